@@ -1,6 +1,5 @@
 using Fabric.Actors;
 using Fabric.Agent.Base;
-using Fabric.Datapath;
 using Fabric.Datapath.Drivers;
 using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
@@ -44,8 +43,8 @@ internal static class FlowChangeBenchmark
     {
         using var stop = new CancellationTokenSource();
         var clock = new HlcClock(TimeProvider.System, default);
-        var reports = new AgentReports(new AgentLog(NullLogger.Instance), new JournalHealth(), metrics: null);
-        await using var bridge = new OvsSwitch(ovs.Endpoint, ovs.RunFolder, TimeProvider.System, Results.Progress);
+        var reports = new AgentReports(NullLoggerFactory.Instance, new JournalHealth(), metrics: null);
+        await using var bridge = new OvsSwitch(ovs.Endpoint, ovs.RunFolder, TimeProvider.System, new CallbackLogger(Results.Progress));
         using var host = new EntityHost(
             new HostOptions { Writer = "bench", Incarnation = 1 }, NodeEvents.Catalog, clock, TimeProvider.System, reports);
         host.Register(new Fabric.Entities.Bridge(), journal);

@@ -3,6 +3,7 @@ using System.Text.Json.Nodes;
 using Fabric.Cluster.Kubernetes;
 using Fabric.Kubernetes;
 using Fabric.KubernetesApi;
+using Fabric.Lab;
 
 namespace Fabric.Bench;
 
@@ -43,7 +44,7 @@ internal static class NodeObjectsBenchmark
     {
         var before = Live();
         using var end = new CancellationTokenSource();
-        var nodes = new KubernetesNodeObjects(api, TimeProvider.System, Results.Progress);
+        var nodes = new KubernetesNodeObjects(api, TimeProvider.System, new CallbackLogger(Results.Progress));
         var began = TimeProvider.System.GetTimestamp();
         var running = nodes.RunAsync(end.Token);
         while (true)

@@ -4,6 +4,7 @@ using Fabric.Cluster;
 using Fabric.Contracts;
 using Fabric.Messages;
 using Fabric.VirtualIps.Agent;
+using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Fabric.Bench;
 
@@ -48,10 +49,10 @@ internal sealed class ScaleNode<TStore>(Func<Func<Task>, Task> run, TStore store
     {
         var address = IpAddress.V4(0xAC10_0000 + (uint)number);
         var identity = new NodeIdentity(_name, $"uid-{number}", 0, [address], [address], "1.0.0", ClusterEvents.Catalog.Level);
-        var lease = new NodeLease(store, identity, Settings.LeaseDuration, time, static _ => { });
+        var lease = new NodeLease(store, identity, Settings.LeaseDuration, time, NullLogger.Instance);
         var record = await lease.AcquireAsync(CancellationToken.None);
         _singletons = new SingletonHost(
-            store, Settings, new SingletonLeaseRecord(_name, record.Uid, record.Incarnation), () => Actors, time, static _ => { },
+            store, Settings, new SingletonLeaseRecord(_name, record.Uid, record.Incarnation), () => Actors, time, NullLogger.Instance,
             [term => new VirtualNetworkController(term, null), term => new AddressController(term, AddressObjects?.Invoke(), ignoresExcludeLabel: false)]);
         var following = !follows
             ? Task.CompletedTask

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Fabric.Actors;
 using Fabric.Messages;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Kubernetes;
 
@@ -16,12 +17,12 @@ namespace Fabric.Kubernetes;
 /// </para>
 /// </remarks>
 /// <param name="keep">Called once for each object that comes.</param>
-/// <param name="report">Receives a sentence when the API stops answering, and when it answers again.</param>
+/// <param name="log">The owner's logger. It gets one line when the API stops answering, and when it answers again.</param>
 /// <param name="jitter">
 /// From 0 to 1, drawn for each pause, so that a thousand followers do not return to a new server at the same moment.
 /// </param>
 public sealed class Informer<T, TKept>(IKubernetesApi api, ResourceKind<T> kind, ObjectQuery query, Func<T, TKept> keep, TimeProvider time,
-    Action<string> report, Func<double>? jitter = null)
+    ILogger log, Func<double>? jitter = null)
     where T : class, IApiObject
 {
     /// <summary>The most objects that are in memory in full at a time.</summary>
@@ -66,6 +67,9 @@ public sealed class Informer<T, TKept>(IKubernetesApi api, ResourceKind<T> kind,
     /// If the kind disappears while it has objects, they stay in effect, and that is a fault.
     /// </summary>
     public bool MayBeAbsent { get; init; }
+
+    /// <summary>Whether to log that the kind's definition is missing. It is a <see cref="Fault"/> either way.</summary>
+    public bool LogsMissingKind { get; init; } = true;
 
     /// <summary>Tried before each list. If the API server refuses the copy's version, a list follows.</summary>
     public SnapshotSource<TKept>? Copy { get; init; }
@@ -298,7 +302,7 @@ public sealed class Informer<T, TKept>(IKubernetesApi api, ResourceKind<T> kind,
         if (Fault is null)
             return;
         Fault = null;
-        report($"{Subject}: the Kubernetes API answers again");
+        log.LogWarning("{Resource}: the Kubernetes API answers again", Subject);
         Changed.Raise();
     }
 
@@ -310,7 +314,13 @@ public sealed class Informer<T, TKept>(IKubernetesApi api, ResourceKind<T> kind,
         Fault = e;
         if (!isNews)
             return;
-        report($"{Subject} can't be watched, so their last known state stays in effect: {e.Message}");
+        if (e.Fault == ApiFault.Forbidden)
+        {
+            log.LogWarning("{Resource} can't be watched, so their last known state stays in effect: {Reason}; "
+                + "apply the ClusterRole of this release's manifests", Subject, e.Message);
+        }
+        else if (LogsMissingKind || e.Fault != ApiFault.NotFound)
+            log.LogWarning("{Resource} can't be watched, so their last known state stays in effect: {Reason}", Subject, e.Message);
         Changed.Raise();
     }
 }

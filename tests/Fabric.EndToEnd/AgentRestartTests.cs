@@ -65,7 +65,7 @@ public sealed class AgentRestartTests(RestartLab lab) : IClassFixture<RestartLab
         {
             using (new StoreLock(node))
                 Assert.Equal(0, node.Agent!.Terminate());
-            Assert.Contains("the cluster could not be told that this agent stops", node.Log, StringComparison.Ordinal);
+            Assert.Contains("the agent's shutdown could not be recorded", node.Log, StringComparison.Ordinal);
         }
         finally
         {

@@ -3,6 +3,7 @@ using Fabric.Linux;
 using Fabric.Messages;
 using Fabric.Node.Install;
 using Fabric.VirtualIps.Agent;
+using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Fabric.EndToEnd;
 
@@ -31,7 +32,7 @@ public sealed class ChainedPortmapTests(PortmapLab lab) : IClassFixture<PortmapL
             ? ("ip6", lab.First.Lab.AddressV6!, $"[{endpoint.AddressV6}]") : ("ip", lab.First.Lab.Address, endpoint.Address);
         using IDisposable service = LabTraffic.Serve(endpoint.Namespace, 80, "service"), hostPort = LabTraffic.Serve(pod.Namespace, 80, "host-port");
         using var node = NetworkNamespace.Open(lab.First.Namespace.NetnsPath);
-        using var addresses = node.Run(() => new LinuxVirtualIpDriver([IpAddress.From(own)], TimeProvider.System, _ => { }));
+        using var addresses = node.Run(() => new LinuxVirtualIpDriver([IpAddress.From(own)], TimeProvider.System, NullLogger.Instance));
         await addresses.HoldAsync([new VirtualIp(IpAddress.Parse(address), null)], IVirtualIpDriver.Longest, default);
         // One step later has the effect of being older.
         lab.First.Namespace.Run("nft",

@@ -117,6 +117,7 @@ public sealed class RedactionTests
     [InlineData("Administratively Down")]
     [InlineData("Disk quota exceeded")]
     [InlineData("warn: Unhandled exception")]
+    [InlineData("""{"Timestamp":"","EventId":0,"LogLevel":"Information","Category":"Fabric.Agent.Cluster.StoreContact","State":{"{OriginalFormat}":""}}""")]
     public void Common_messages_of_other_programs_are_kept(string message) => Assert.Equal(message, _redaction.Redact(message));
 
     [Fact]

@@ -23,7 +23,7 @@ internal static partial class PrintedWords
         InterpolatedStringTextSyntax text => text.TextToken.ValueText,
         EnumMemberDeclarationSyntax value => value.Identifier.Text,
         ClassDeclarationSyntax { Identifier.Text: var name } when name.EndsWith("Exception", StringComparison.Ordinal) => name,
-        GenericNameSyntax { Identifier.Text: "ILogger" or "CreateLogger" } logger => $"{logger.TypeArgumentList}",
+        GenericNameSyntax { Identifier.Text: "ILogger" or "CreateLogger" or "GetLogger" } logger => $"{logger.TypeArgumentList}",
         // Exception types and log categories are printed with their namespace.
         BaseNamespaceDeclarationSyntax declaration => $"{declaration.Name}",
         _ => null,

@@ -4,6 +4,7 @@ using Fabric.Datapath;
 using Fabric.Entities;
 using Fabric.History;
 using Fabric.Messages;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Agent.Base;
 
@@ -46,7 +47,7 @@ public sealed class FeatureJournalWriter : IAsyncDisposable
     /// <param name="read">Reads the opened journal, with <see cref="ReadAsync"/>.</param>
     /// <exception cref="AgentException">It can't be opened, or only by a newer version.</exception>
     public static async Task<T> OpenAsync<T>(
-        FeatureJournal feature, StateDirectory directory, Func<INodeJournal, Task<T>> read, TimeProvider time, AgentLog log)
+        FeatureJournal feature, StateDirectory directory, Func<INodeJournal, Task<T>> read, TimeProvider time, ILogger log)
     {
         var path = feature.PathBeside(directory.JournalPath);
         try
@@ -56,7 +57,8 @@ public sealed class FeatureJournalWriter : IAsyncDisposable
         catch (JournalException e) when (!e.IsTransient && !e.IsNewerFormat && !e.IsDiskFault)
         {
             var keptAs = JournalFile.SetAside(path, time);
-            log.Warn($"the journal of {feature.Title} is damaged, and a new one is begun; the damaged one is kept as {keptAs}: {e.Message}");
+            log.LogWarning("the journal of {Feature} is damaged, so the agent starts a new one; the damaged one is kept as {Path}: {Reason}",
+                feature.Title, keptAs, e.Message);
             return await read(SqliteNodeJournal.Open(path));
         }
         catch (JournalException e)

@@ -1,11 +1,11 @@
 using Fabric.Actors;
-using Fabric.Datapath;
 using Fabric.Datapath.Drivers;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Agent.Base;
 
 /// <summary>Reports changes that other programs make to the host network. Lives on the event loop.</summary>
-public sealed class HostNetworkWatch(IKernel kernel, TimeProvider time, AgentLog log)
+public sealed class HostNetworkWatch(IKernel kernel, TimeProvider time, ILogger<HostNetworkWatch> log)
 {
     private static readonly TimeSpan SettleFor = TimeSpan.FromMilliseconds(200);
 
@@ -33,7 +33,7 @@ public sealed class HostNetworkWatch(IKernel kernel, TimeProvider time, AgentLog
             }
             catch (KernelException e)
             {
-                log.Warn($"{e.Message}; changes to the host network are detected after up to a minute");
+                log.LogWarning("the host network can't be watched, so its changes are detected after up to a minute: {Reason}", e.Message);
             }
             catch (OperationCanceledException)
             {

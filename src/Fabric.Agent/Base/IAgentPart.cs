@@ -1,5 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Agent.Base;
 
@@ -36,4 +37,6 @@ public static class AgentPartRegistration
     /// <summary>Creates an object from the given arguments. The remaining constructor parameters come from registered services.</summary>
     public static T Make<[DynamicallyAccessedMembers(Constructors)] T>(this IServiceProvider services, params object[] given) =>
         ActivatorUtilities.CreateInstance<T>(services, given);
+
+    public static ILogger<T> GetLogger<T>(this IServiceProvider services) => services.GetRequiredService<ILogger<T>>();
 }

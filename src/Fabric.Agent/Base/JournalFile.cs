@@ -1,6 +1,7 @@
 using Fabric.Actors;
 using Fabric.Datapath;
 using Fabric.Messages;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Agent.Base;
 
@@ -10,10 +11,10 @@ public static class JournalFile
     /// <returns>The journal, and the event that reports a replacement if there was one.</returns>
     /// <exception cref="AgentException">The journal was written by a newer version, or can't be opened at all.</exception>
     public static (SqliteNodeJournal Journal, NodeEvent.JournalReplaced? Replaced) Open(
-        string path, long incarnation, TimeProvider time, AgentLog log)
+        string path, long incarnation, TimeProvider time, ILogger log)
     {
         if (SqliteLibrary.Current.Warning is { } warning)
-            log.Warn(warning);
+            log.LogWarning("{Problem}", warning);
         var isMissing = incarnation > 1 && !File.Exists(path);
         try
         {
@@ -35,10 +36,10 @@ public static class JournalFile
 
     /// <summary>Moves a damaged journal aside and starts a new one.</summary>
     public static (SqliteNodeJournal Journal, NodeEvent.JournalReplaced Replaced) Replace(
-        string path, JournalException damage, TimeProvider time, AgentLog log)
+        string path, JournalException damage, TimeProvider time, ILogger log)
     {
         var keptAs = SetAside(path, time);
-        log.Error($"the journal is damaged, and a new one is built from Open vSwitch; the damaged one is kept as {keptAs}: {damage.Message}", null);
+        log.LogError("the journal is damaged, and a new one is built from Open vSwitch; the damaged one is kept as {Path}: {Reason}", keptAs, damage.Message);
         return (SqliteNodeJournal.Open(path), new NodeEvent.JournalReplaced(damage.Message, keptAs));
     }
 

@@ -1,11 +1,12 @@
 using Fabric.Agent.Base;
 using Fabric.Cluster;
 using Fabric.Messages;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Agent.Cluster;
 
 /// <summary>Keeps the replicas of the cluster's streams in the state directory, one JSON file for each.</summary>
-public sealed class CheckpointFiles(string stateDirectory, Action<string> warn) : ICheckpointStore
+public sealed class CheckpointFiles(string stateDirectory, ILogger log) : ICheckpointStore
 {
     private readonly string _folder = Path.Combine(stateDirectory, "replicas");
     private volatile bool _isFailing;
@@ -41,7 +42,7 @@ public sealed class CheckpointFiles(string stateDirectory, Action<string> warn) 
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             if (!_isFailing)
-                warn($"this node's replica of {stream} can't be {verb}: {e.Message}");
+                log.LogWarning("this node's replica of {Stream} can't be {Operation}: {Reason}", stream, verb, e.Message);
             _isFailing = true;
             return false;
         }

@@ -1,10 +1,10 @@
 using System.Text.Json;
 using Fabric.Actors;
 using Fabric.Cluster;
-using Fabric.Datapath;
 using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
 using Fabric.Messages;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Agent.Cluster;
 
@@ -12,7 +12,7 @@ namespace Fabric.Agent.Cluster;
 /// <remarks>
 /// After a restart without the store, the copies provide the mesh. They also provide the cluster's history, as far back as this node's journal reaches.
 /// </remarks>
-public sealed class ClusterEventCopies(IEntityHost host, NodeFold fold, AgentLog log)
+public sealed class ClusterEventCopies(IEntityHost host, NodeFold fold, ILogger<ClusterEventCopies> log)
 {
     private static readonly TimeSpan AskTimeout = TimeSpan.FromSeconds(30);
 
@@ -41,7 +41,7 @@ public sealed class ClusterEventCopies(IEntityHost host, NodeFold fold, AgentLog
         }
         catch (JournalException e) when (!e.IsDamage)
         {
-            log.Warn($"the journal's last event of {stream} can't be compared with the cluster store: {e.Message}");
+            log.LogWarning("the journal's last event of {Stream} can't be compared with the cluster store: {Reason}", stream, e.Message);
         }
 
         return null;
@@ -52,6 +52,7 @@ public sealed class ClusterEventCopies(IEntityHost host, NodeFold fold, AgentLog
     private async Task WriteAsync(ClusterEventObserved copy, AskContext context)
     {
         if (await host.AskAsync(ClusterObserver.Id(copy.Source), new ClusterObserver.Observe(copy), context) is AskResult.Unavailable unavailable)
-            log.Warn($"{copy.Source} #{copy.SequenceNr} is acted on without a copy in the journal: {unavailable.Reason}");
+            log.LogWarning("event {Stream} #{SequenceNr} is applied, but can't be copied to the node's journal: {Reason}",
+                copy.Source, copy.SequenceNr, unavailable.Reason);
     }
 }

@@ -6,6 +6,7 @@ using Fabric.Cluster;
 using Fabric.Datapath;
 using Fabric.Datapath.Reconcile;
 using Fabric.Messages;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Agent.Cluster;
 
@@ -19,7 +20,7 @@ namespace Fabric.Agent.Cluster;
 /// </remarks>
 public sealed class ClusterLink(
     ClusterAccess access, NodeParameters node, NodeInCluster here, long incarnation, ClusterFeatures features,
-    IKubernetesPart? kubernetes, Action confirmed, TimeProvider time, AgentLog log) : IAgentPart
+    IKubernetesPart? kubernetes, Action confirmed, TimeProvider time, ILoggerFactory loggers) : IAgentPart
 {
     private static readonly TimeSpan OpenAgainAfter = TimeSpan.FromSeconds(1);
 
@@ -107,15 +108,16 @@ public sealed class ClusterLink(
         _store = store;
         var replicas = Replicas = new ClusterReplicas(store, access.Checkpoints, ReplicaSettings(), time, cancellationToken);
         var context = new FollowContext(
-            store, replicas, node.Streams.Catalog, here.Fold, new ClusterEventCopies(here.Host, here.Fold, log), _contact, time, log);
+            store, replicas, node.Streams.Catalog, here.Fold, new ClusterEventCopies(here.Host, here.Fold, loggers.CreateLogger<ClusterEventCopies>()),
+            _contact, time, loggers.CreateLogger<StreamFollower>());
         _part = new NodePart(new GuardedClusterStore(replicas), node, here.Host, incarnation, access.RaiseIncarnation, here.PodCidrs.TryLeaveAsync,
-            kubernetes, Placement, _contact, time, log)
+            kubernetes, Placement, _contact, time, loggers)
         { Heard = Heard, Controllers = features.Controllers };
         if (_interfaces is { } interfaces)
             _part.Publish(interfaces);
-        var level = new JournalLevel(here.Fold.Journal, time, log);
+        var level = new JournalLevel(here.Fold.Journal, time, loggers.CreateLogger<JournalLevel>());
         _mesh = new MeshFollower(node, here.Host, here.Fold);
-        _podCidrs = new PodCidrFollower(node, here.PodCidrs, confirmed, log);
+        _podCidrs = new PodCidrFollower(node, here.PodCidrs, confirmed, loggers.CreateLogger<PodCidrFollower>());
         _members = new MembershipFollower(node, here.Standing, _part, level);
         _networks = new NetworksFollower(node);
         _networkMeshes = new NetworkMeshes(node, here.Host, here.Fold, _networks, context);
@@ -135,7 +137,8 @@ public sealed class ClusterLink(
     }
 
     private ReplicaSettings ReplicaSettings() =>
-        new(new NodeRef(node.Options.NodeName, node.NodeUid), incarnation, node.Options.ClusterStore.ToString(), node.Streams.Catalog, log.Warn)
+        new(new NodeRef(node.Options.NodeName, node.NodeUid), incarnation, node.Options.ClusterStore.ToString(), node.Streams.Catalog,
+            loggers.CreateLogger<ClusterReplicas>())
         {
             Rebuilt = () => _part?.RenewLease(),
             ReportLoss = loss => _contact.Report("rebuild", loss),

@@ -1,12 +1,12 @@
 using Fabric.Actors;
 using Fabric.Cluster;
-using Fabric.Datapath;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Agent.Cluster;
 
 /// <summary>Raises this node's journal to the format level that the cluster has finalized. Agents of earlier releases then refuse the journal.</summary>
 /// <remarks>Lives on the event loop.</remarks>
-public sealed class JournalLevel(INodeJournal journal, TimeProvider time, AgentLog log)
+public sealed class JournalLevel(INodeJournal journal, TimeProvider time, ILogger<JournalLevel> log)
 {
     private static readonly TimeSpan RetryAfter = TimeSpan.FromSeconds(10);
 
@@ -39,12 +39,12 @@ public sealed class JournalLevel(INodeJournal journal, TimeProvider time, AgentL
         try
         {
             await journal.RaiseLevelAsync(level, cancellationToken);
-            log.Info($"the cluster's upgrade is final: this node's journal has format {level} now, which earlier releases do not read");
+            log.LogInformation("the cluster's upgrade is finalized: this node's journal now has format {Format}, which earlier releases can't read", level);
             return true;
         }
         catch (JournalException e)
         {
-            log.Warn($"the cluster's upgrade is final, but the journal does not take it yet: {e.Message}");
+            log.LogWarning("the cluster's upgrade is finalized, but this node's journal can't switch to the new format yet: {Reason}", e.Message);
             return false;
         }
     }

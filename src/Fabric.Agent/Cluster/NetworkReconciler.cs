@@ -2,10 +2,10 @@ using System.Collections.Immutable;
 using Fabric.Actors;
 using Fabric.Agent.Options;
 using Fabric.Cluster;
-using Fabric.Datapath;
 using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
 using Fabric.Messages;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Agent.Cluster;
 
@@ -19,7 +19,7 @@ namespace Fabric.Agent.Cluster;
 /// returns any blocks that the cluster still assigns to this node.
 /// </remarks>
 public sealed class NetworkReconciler(
-    NodeParameters node, NodeFold fold, IEntityHost host, Func<long> lastOrdering, TimeProvider time, AgentLog log)
+    NodeParameters node, NodeFold fold, IEntityHost host, Func<long> lastOrdering, TimeProvider time, ILogger<NetworkReconciler> log)
 {
     /// <summary>Keeps the node in the mesh while a pod is replaced by the next one.</summary>
     public static TimeSpan LeaveAfter { get; } = TimeSpan.FromSeconds(10);
@@ -130,7 +130,7 @@ public sealed class NetworkReconciler(
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
-            log.Warn("the newest events of virtual networks are not folded yet");
+            log.LogWarning("the newest events of virtual networks are not folded yet");
         }
     }
 
@@ -222,7 +222,7 @@ public sealed class NetworkReconciler(
         await WhenFoldedAsync(cancellationToken);
         if (!IsUsable(network))
             return new AskResult.Unavailable($"network {network} is being joined");
-        log.Info($"network {network}: {string.Join(", ", taken.Blocks)}");
+        log.LogInformation("network {Network}: {Blocks}", network, string.Join(", ", taken.Blocks));
         return null;
     }
 
@@ -292,7 +292,7 @@ public sealed class NetworkReconciler(
             _ => null,
         };
         if (trouble is not null && trouble != _trouble)
-            log.Warn($"a virtual network's addresses: {trouble}; tried again");
+            log.LogWarning("a virtual network's addresses: {Reason}; tried again", trouble);
         _trouble = trouble;
     }
 

@@ -4,6 +4,7 @@ using Fabric.Agent.Options;
 using Fabric.Cluster;
 using Fabric.Datapath;
 using Fabric.Messages;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Agent.Cluster;
 
@@ -14,10 +15,11 @@ namespace Fabric.Agent.Cluster;
 /// <param name="kubernetes">Null outside Kubernetes.</param>
 /// <param name="placement">The Akka cluster's choice of node for the singletons; null without remoting.</param>
 public sealed class NodePart(IClusterStore store, NodeParameters node, EntityHost host, long incarnation, Action<long> raiseIncarnation,
-    Func<Task<bool>> tryLeave, IKubernetesPart? kubernetes, SingletonPlacement? placement, StoreContact contact, TimeProvider time, AgentLog log)
+    Func<Task<bool>> tryLeave, IKubernetesPart? kubernetes, SingletonPlacement? placement, StoreContact contact, TimeProvider time, ILoggerFactory loggers)
 {
     private static readonly TimeSpan AskAgainAfter = TimeSpan.FromSeconds(1);
 
+    private readonly ILogger _log = loggers.CreateLogger<NodePart>();
     private long _incarnation = incarnation;
     private NodeLease? _lease;
     private ImmutableArray<NodeInterface>? _interfaces;
@@ -55,7 +57,7 @@ public sealed class NodePart(IClusterStore store, NodeParameters node, EntityHos
             }
             cancellationToken.ThrowIfCancellationRequested();
             RaiseIncarnation(_incarnation + 1);
-            log.Info("this node was removed from the cluster and joins again");
+            _log.LogInformation("this node was removed from the cluster and joins again");
         }
     }
 
@@ -102,7 +104,7 @@ public sealed class NodePart(IClusterStore store, NodeParameters node, EntityHos
         var identity = new NodeIdentity(
             node.Options.NodeName, node.NodeUid, last, node.Vteps, node.Vteps, node.Version, node.Streams.Catalog.Level, objectUid)
         { IsNew = last == 0 };
-        var lease = new NodeLease(store, identity, node.Options.LeaseDuration, time, log.Warn)
+        var lease = new NodeLease(store, identity, node.Options.LeaseDuration, time, loggers.CreateLogger<NodeLease>())
         {
             Reachability = Heard,
             Renewed = () => contact.Reached(NodeLeaseRecord.Prefix),
@@ -123,13 +125,13 @@ public sealed class NodePart(IClusterStore store, NodeParameters node, EntityHos
         RaiseIncarnation(_record.Incarnation);
         if (_record.Incarnation <= _removed)
             return;
-        log.Info($"joined cluster {node.Options.ClusterName} as {_record.Node}, incarnation {_record.Incarnation}");
+        _log.LogInformation("joined cluster {Cluster} as {Node}, incarnation {Incarnation}", node.Options.ClusterName, _record.Node, _record.Incarnation);
         if (Operations is { } before)
             await before.DisposeAsync();
         Operations = new ClusterEntities(host, ClusterEntities.Operations, store, node.Options.ClusterName, node.Streams,
             new NodeRef(_record.Node, _record.Uid), _record.Incarnation);
         _singletons = new SingletonHost(store, Settings(),
-            new SingletonLeaseRecord(_record.Node, _record.Uid, _record.Incarnation), () => host, time, log.Info,
+            new SingletonLeaseRecord(_record.Node, _record.Uid, _record.Incarnation), () => host, time, loggers.CreateLogger<SingletonHost>(),
             Controllers, kubernetes is null ? null : kubernetes.FollowNodes, placement, Heard)
         {
             StoreFaulted = fault => contact.Report(SingletonLeaseRecord.LeaseName, fault),
@@ -166,9 +168,9 @@ public sealed class NodePart(IClusterStore store, NodeParameters node, EntityHos
     {
         var leaves = await tryLeave();
         if (await lease.RecordShutdownAsync(leaves ? NodeLeaseState.Left : NodeLeaseState.Stopped) is { } trouble)
-            log.Warn($"the cluster could not be told that this agent stops; it will count as unreachable: {trouble}");
+            _log.LogWarning("the agent's shutdown could not be recorded in the cluster store, so the node will be reported as unreachable: {Reason}", trouble);
         else if (leaves)
-            log.Info("drained and without attachments: this node left the cluster and released its pod CIDR");
+            _log.LogInformation("this node is drained and has no attachments, so it left the cluster and released its pod CIDR");
     }
 
     private void RaiseIncarnation(long to)

@@ -1,14 +1,14 @@
 using System.Collections.Immutable;
 using Fabric.Agent.Options;
 using Fabric.Cluster;
-using Fabric.Datapath;
 using Fabric.Messages;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Agent.Cluster;
 
 /// <summary>Passes this node's blocks and the cluster's CIDRs to the reconciler.</summary>
 /// <param name="confirmed">Called after the first adoption, once the stream of blocks has been read to its end.</param>
-public sealed class PodCidrFollower(NodeParameters node, PodCidrReconciler blocks, Action confirmed, AgentLog log)
+public sealed class PodCidrFollower(NodeParameters node, PodCidrReconciler blocks, Action confirmed, ILogger<PodCidrFollower> log)
     : StreamFollower<PodCidr.State>(new PodCidr(), PodCidr.Id(node.Options.ClusterName), inUse: state => StateInUse.PodCidrs(node, state))
 {
     private (ImmutableArray<Cidr> Own, ImmutableArray<Cidr> Cluster)? _known;
@@ -55,8 +55,8 @@ public sealed class PodCidrFollower(NodeParameters node, PodCidrReconciler block
         ImmutableArray<Cidr> unused = cluster.IsEmpty ? [] : [.. node.Options.ClusterCidrs.Where(c => !cluster.Contains(c))];
         if (!unused.SequenceEqual(Unused) && !unused.IsEmpty)
         {
-            log.Warn($"--cluster-cidr {string.Join(", ", unused)} is not of this cluster, which has {string.Join(", ", cluster)}: "
-                + "add it with fabric cidr add");
+            log.LogWarning("--cluster-cidr {Cidrs} is not among the cluster's CIDRs ({ClusterCidrs}): add it with fabric cidr add",
+                string.Join(", ", unused), string.Join(", ", cluster));
         }
         Unused = unused;
     }

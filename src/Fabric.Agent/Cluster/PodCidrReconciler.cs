@@ -1,17 +1,17 @@
 using System.Collections.Immutable;
 using Fabric.Actors;
 using Fabric.Agent.Options;
-using Fabric.Datapath;
 using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
 using Fabric.Messages;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Agent.Cluster;
 
 /// <summary>Manages this node's pod CIDRs: adopts them, withdraws them when the cluster reclaims them, and releases them when the node leaves.</summary>
 /// <remarks>Lives on the event loop.</remarks>
 public sealed class PodCidrReconciler(
-    NodeParameters node, NodeFold fold, IEntityHost host, MembershipStatus standing, NetworkReconciler networks, AgentLog log)
+    NodeParameters node, NodeFold fold, IEntityHost host, MembershipStatus standing, NetworkReconciler networks, ILogger<PodCidrReconciler> log)
 {
     private static readonly TimeSpan AskTimeout = TimeSpan.FromSeconds(30);
 
@@ -37,7 +37,7 @@ public sealed class PodCidrReconciler(
         standing.AssignedCidrs = cidrs;
         if (!fold.State.PodCidrs.SequenceEqual(cidrs))
         {
-            log.Info($"pod CIDR {string.Join(", ", cidrs)}");
+            log.LogInformation("this node has the pod CIDR {Cidrs}", string.Join(", ", cidrs));
             host.Tell(NodeLife.Id(node.Options.NodeName), new NodeLife.Record(new NodeEvent.PodCidrsAdopted(cidrs)), correlation, cause);
             ReportStranded(cidrs, correlation, cause);
         }
@@ -50,7 +50,7 @@ public sealed class PodCidrReconciler(
         void Report(AskResult result)
         {
             if (result is not AskResult.Replied)
-                log.Warn($"pod CIDR {string.Join(", ", cidrs)} could not be adopted: {result}");
+                log.LogWarning("the assigned pod CIDR {Cidrs} could not be applied on this node: {Reason}", string.Join(", ", cidrs), result);
         }
     }
 
@@ -62,7 +62,7 @@ public sealed class PodCidrReconciler(
         standing.AssignedCidrs = [];
         if (cidrs.IsEmpty)
             return Task.CompletedTask;
-        log.Warn($"pod CIDR {string.Join(", ", cidrs)} is no longer this node's: {reason}");
+        log.LogWarning("pod CIDR {Cidrs} is no longer assigned to this node: {Reason}", string.Join(", ", cidrs), reason);
         host.Tell(NodeLife.Id(node.Options.NodeName), new NodeLife.Record(new NodeEvent.PodCidrsWithdrawn(cidrs, reason)),
             CorrelationId.None, cause);
         return Task.CompletedTask;
@@ -92,7 +92,7 @@ public sealed class PodCidrReconciler(
             if (await host.AskAsync(pool, new AddressPool.Command.Close("drained, and the agent leaves"),
                     new AskContext(CorrelationId.None, LeaveTimeout)) is not AskResult.Replied and var answer)
             {
-                log.Warn($"the node keeps its pod CIDR: {answer}");
+                log.LogWarning("this node's pod CIDR can't be released: {Reason}", answer);
                 return false;
             }
         }
@@ -121,7 +121,7 @@ public sealed class PodCidrReconciler(
             return;
         var e = new NodeEvent.AttachmentsStranded([.. stranded.Select(s => s.Attachment)], cidrs,
             stranded.All(s => s.Pod is not null) ? [.. stranded.Select(s => s.Pod!)] : null);
-        log.Warn(e.Describe());
+        log.LogWarning("{Problem}", e.Describe());
         host.Tell(NodeLife.Id(node.Options.NodeName), new NodeLife.Record(e), correlation, cause);
     }
 }

@@ -1,5 +1,5 @@
 using Fabric.Actors;
-using Fabric.Datapath;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Agent.Cluster;
 
@@ -8,7 +8,7 @@ namespace Fabric.Agent.Cluster;
 /// Each user of the store reports separately, because the store may allow reads but not writes. Each reason is logged once until all users have recovered.
 /// Lives on the event loop.
 /// </remarks>
-public sealed class StoreContact(TimeProvider time, AgentLog log)
+public sealed class StoreContact(TimeProvider time, ILogger<StoreContact> log)
 {
     private readonly SortedDictionary<string, string> _faults = new(StringComparer.Ordinal);
     private readonly HashSet<string> _told = new(StringComparer.Ordinal);
@@ -39,7 +39,7 @@ public sealed class StoreContact(TimeProvider time, AgentLog log)
         var before = Fault;
         _faults[user] = reason;
         if (_told.Add(reason))
-            log.Warn($"the cluster store can't be used, so the last known state stays in effect: {reason}");
+            log.LogWarning("the cluster store can't be used, so the last known state stays in effect: {Reason}", reason);
         if (Fault != before)
             Changes.Raise();
     }
@@ -59,7 +59,7 @@ public sealed class StoreContact(TimeProvider time, AgentLog log)
         if (!_faults.Remove(user) || _faults.Count > 0)
             return;
         _told.Clear();
-        log.Info("the cluster store serves this node again");
+        log.LogInformation("the cluster store is available again");
         Changes.Raise();
     }
 }

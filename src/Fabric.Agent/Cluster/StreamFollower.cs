@@ -1,10 +1,10 @@
 using Fabric.Actors;
 using Fabric.Cluster;
-using Fabric.Datapath;
 using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
 using Fabric.History;
 using Fabric.Messages;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Agent.Cluster;
 
@@ -99,7 +99,7 @@ public class StreamFollower<TState>(
                 case FoldStep<TState>.Stalled stalled:
                     context.Contact.Reached(Id.ToString());
                     Stall = stalled.Reason;
-                    context.Log.Error($"{Id} can't be followed, so its last known state stays in effect: {stalled.Reason}", null);
+                    context.Log.LogError("stream {Stream} can't be followed, so its last known state stays in effect: {Reason}", Id, stalled.Reason);
                     break;
             }
         }
@@ -150,4 +150,4 @@ public class StreamFollower<TState>(
 
 /// <summary>The services that all followers of cluster streams share.</summary>
 public sealed record FollowContext(IClusterStore Store, ClusterReplicas Replicas, EventCatalog Catalog, NodeFold Fold, ClusterEventCopies Copies,
-    StoreContact Contact, TimeProvider Time, AgentLog Log);
+    StoreContact Contact, TimeProvider Time, ILogger<StreamFollower> Log);

@@ -1,15 +1,15 @@
 using Fabric.Actors;
 using Fabric.Cluster;
-using Fabric.Datapath;
 using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
 using Fabric.Messages;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Agent.Cluster;
 
 /// <summary>Keeps a followed stream's state in this node's journal. Copied events alone would not show the state before the first of them.</summary>
 /// <remarks>Lives on the event loop.</remarks>
-public sealed class StreamRecord<TState>(FollowedStream<TState> stream, NodeFold fold, TimeProvider time, AgentLog log)
+public sealed class StreamRecord<TState>(FollowedStream<TState> stream, NodeFold fold, TimeProvider time, ILogger log)
     where TState : class
 {
     // A thousand members take hundreds of kB, and the journal keeps each snapshot as long as the events around it.
@@ -69,7 +69,7 @@ public sealed class StreamRecord<TState>(FollowedStream<TState> stream, NodeFold
         }
         catch (JournalException e)
         {
-            log.Warn($"{followed.Source} could not be noted in the journal, so its past may have a gap: {e.Message}");
+            log.LogWarning("the state of {Stream} could not be journalled, so its history may have a gap: {Reason}", followed.Source, e.Message);
         }
     }
 

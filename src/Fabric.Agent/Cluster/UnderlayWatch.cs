@@ -6,13 +6,14 @@ using Fabric.Datapath.Drivers;
 using Fabric.Linux;
 using Fabric.Linux.Netlink;
 using Fabric.Messages;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Agent.Cluster;
 
 /// <summary>Detects that the node's address or path MTU no longer matches the values that the agent runs with.</summary>
 /// <param name="options">The options as given. Explicitly set values are not replaced by detected ones.</param>
 /// <param name="node">The parameters that the agent runs with.</param>
-internal sealed class UnderlayWatch(NodeOptions options, NodeParameters node, TimeProvider time, AgentLog log)
+internal sealed class UnderlayWatch(NodeOptions options, NodeParameters node, TimeProvider time, ILogger<UnderlayWatch> log)
 {
     /// <summary>Changes come in bursts: a DHCP client removes an address before it adds the next one.</summary>
     private static readonly TimeSpan Settle = TimeSpan.FromSeconds(1);
@@ -49,13 +50,13 @@ internal sealed class UnderlayWatch(NodeOptions options, NodeParameters node, Ti
             var (known, named) = (peers(), Named());
             var (change, fault) = await Task.Run(() => Look(known, named), cancellationToken);
             if (fault != Fault && fault is not null)
-                log.Warn($"the underlay: {fault}");
+                log.LogWarning("the underlay network has a problem: {Reason}", fault);
             else if (fault != Fault)
-                log.Info("the underlay's addresses and MTU fit this agent again");
+                log.LogInformation("the underlay's addresses and MTU match the agent's configuration again");
             Fault = fault;
             if (change is not null)
             {
-                log.Warn($"the underlay has changed: {change}; the agent starts again with the new values");
+                log.LogWarning("the underlay has changed: {Change}; the agent restarts with the new values", change);
                 Change = change;
                 return;
             }

@@ -1,10 +1,10 @@
 using Fabric.Actors;
 using Fabric.Agent.Base;
-using Fabric.Datapath;
 using Fabric.Datapath.Drivers;
 using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
 using Fabric.Messages;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Agent.CniServer;
 
@@ -14,7 +14,8 @@ namespace Fabric.Agent.CniServer;
 /// </summary>
 /// <remarks>Lives on the event loop. Pending detachments are lost when the agent stops; the runtime's next DEL or GC repeats them.</remarks>
 public sealed class DetachWithoutJournal(
-    NodeFold fold, Reconciler reconciler, IKernel kernel, Sandboxes sandboxes, IEntityHost host, JournalHealth journal, TimeProvider time, AgentLog log)
+    NodeFold fold, Reconciler reconciler, IKernel kernel, Sandboxes sandboxes, IEntityHost host, JournalHealth journal, TimeProvider time,
+    ILogger<DetachWithoutJournal> log)
 {
     private static readonly TimeSpan AskTimeout = TimeSpan.FromSeconds(5);
 
@@ -45,7 +46,7 @@ public sealed class DetachWithoutJournal(
         using var sandbox = sandboxes.Acquire(attachment, port.Request!.Sandbox);
         await kernel.DetachAsync(port.Request, sandbox, cancellationToken);
         reconciler.LinkVanished(port.Request.HostInterface);
-        log.Warn($"{attachment} was detached without the journal; its address stays held until the journal can be written");
+        log.LogWarning("{Attachment} was detached without the journal; its address stays allocated until the journal can be written", attachment);
     }
 
     /// <summary>Journals pending detachments as soon as the disk allows it, until cancelled.</summary>

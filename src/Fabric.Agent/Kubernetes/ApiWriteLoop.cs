@@ -1,11 +1,11 @@
-using Fabric.Datapath;
 using Fabric.Kubernetes;
 using Fabric.Messages;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Agent.Kubernetes;
 
 /// <summary>Repeats writes to the Kubernetes API: at an interval, or with backoff while they fail. A failure that repeats is logged once.</summary>
-public sealed class ApiWriteLoop(TimeSpan interval, TimeProvider time, AgentLog log)
+public sealed class ApiWriteLoop(TimeSpan interval, TimeProvider time, ILogger log)
 {
     private readonly Backoff _backoff = new(TimeSpan.FromMinutes(1));
     private string? _failure;
@@ -22,7 +22,7 @@ public sealed class ApiWriteLoop(TimeSpan interval, TimeProvider time, AgentLog 
     public void Failed(string message, KubernetesException cause)
     {
         if (_failure != cause.Reason)
-            log.Warn($"{message}: {cause.Message}");
+            log.LogWarning("{Problem}: {Reason}", message, cause.Message);
         _failure = cause.Reason;
     }
 }

@@ -1,10 +1,10 @@
 using System.Text;
 using System.Text.Json.Nodes;
 using Fabric.Agent.CniSpec;
-using Fabric.Datapath;
 using Fabric.Entities;
 using Fabric.Kubernetes;
 using Fabric.Messages;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Agent.Kubernetes;
 
@@ -14,7 +14,7 @@ namespace Fabric.Agent.Kubernetes;
 /// it.
 /// </remarks>
 /// <param name="state">The node's state, with each pod's interfaces.</param>
-public sealed class InterfaceStatusWriter(IKubernetesApi api, IKnownPods pods, Func<NodeState> state, TimeProvider time, AgentLog log)
+public sealed class InterfaceStatusWriter(IKubernetesApi api, IKnownPods pods, Func<NodeState> state, TimeProvider time, ILogger<InterfaceStatusWriter> log)
 {
     private static readonly TimeSpan LookEvery = TimeSpan.FromSeconds(1);
 

@@ -1,10 +1,10 @@
 using System.Collections.Immutable;
 using Fabric.Actors;
 using Fabric.Agent.CniSpec;
-using Fabric.Datapath;
 using Fabric.Kubernetes;
 using Fabric.Kubernetes.Pods;
 using Fabric.Messages;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Agent.Kubernetes;
 
@@ -14,8 +14,8 @@ public sealed class KnownPods : IKnownPods
     private readonly Informer<PodObject, PodSummary> _pods;
 
     /// <param name="jitter">Returns a number from 0 to 1 that lengthens a delay, so that the nodes don't send their requests at the same time.</param>
-    public KnownPods(IKubernetesApi api, NodeName node, TimeProvider time, AgentLog log, Func<double> jitter) =>
-        _pods = new Informer<PodObject, PodSummary>(api, PodObject.Resource, IKnownPods.Query(node.Value), Note, time, log.Warn, jitter)
+    public KnownPods(IKubernetesApi api, NodeName node, TimeProvider time, ILogger<KnownPods> log, Func<double> jitter) =>
+        _pods = new Informer<PodObject, PodSummary>(api, PodObject.Resource, IKnownPods.Query(node.Value), Note, time, log, jitter)
         {
             // Otherwise each agent start would make etcd read all pods of the cluster. A pod that is missing here is fetched at its ADD.
             TakesCached = true,

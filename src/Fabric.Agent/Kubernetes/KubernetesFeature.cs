@@ -5,7 +5,6 @@ using Fabric.Agent.Endpoints;
 using Fabric.Agent.Options;
 using Fabric.Cluster;
 using Fabric.Cluster.Kubernetes;
-using Fabric.Datapath;
 using Fabric.Datapath.Reconcile;
 using Fabric.Kubernetes;
 using Microsoft.Extensions.DependencyInjection;
@@ -24,7 +23,7 @@ internal static class KubernetesFeature
         })
         .AddSingleton<IKubernetesPart>(s => s.GetRequiredService<KubernetesLink>())
         .AddSingleton<Func<INetworkObjects>>(s => () =>
-            new KubernetesNetworkObjects(s.GetRequiredService<IKubernetesApi>(), s.GetRequiredService<TimeProvider>(), s.GetRequiredService<AgentLog>().Warn))
+            new KubernetesNetworkObjects(s.GetRequiredService<IKubernetesApi>(), s.GetRequiredService<TimeProvider>(), s.GetLogger<KubernetesNetworkObjects>()))
         .AddSingleton(s => s.GetRequiredService<KubernetesLink>().Annotations)
         .AddSingleton(s => s.GetRequiredService<KubernetesLink>().Calls)
         .AddSingleton(s => s.GetRequiredService<KubernetesLink>().Own)
@@ -32,7 +31,7 @@ internal static class KubernetesFeature
         .AddPart(s =>
         {
             var pods = s.GetRequiredService<KnownPods>();
-            return new PodsLeftBehind(() => pods.All, s.GetRequiredService<AgentLog>());
+            return new PodsLeftBehind(() => pods.All, s.GetLogger<PodsLeftBehind>());
         }).AddStatus<PodsLeftBehind>()
         .AddPart<KubernetesReports>()
         .AddSingleton(RefusableKind.Of(PodObject.Resource)).AddSingleton(RefusableKind.Of(NetworkObject.Resource))

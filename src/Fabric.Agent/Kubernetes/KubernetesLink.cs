@@ -7,9 +7,9 @@ using Fabric.Agent.Endpoints;
 using Fabric.Agent.Options;
 using Fabric.Cluster;
 using Fabric.Cluster.Kubernetes;
-using Fabric.Datapath;
 using Fabric.Kubernetes;
 using Fabric.Messages;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Agent.Kubernetes;
 
@@ -19,7 +19,7 @@ public sealed class KubernetesLink : IKubernetesPart, IAgentPart
 {
     private readonly IKubernetesApi _api;
     private readonly TimeProvider _time;
-    private readonly AgentLog _log;
+    private readonly ILoggerFactory _loggers;
     private readonly OwnNode _own;
     private readonly KnownPods _pods;
     private readonly PodEvents _events;
@@ -27,15 +27,15 @@ public sealed class KubernetesLink : IKubernetesPart, IAgentPart
 
     /// <param name="jitter">Returns a new number from 0 to 1 on each call.</param>
     public KubernetesLink(
-        IKubernetesApi api, NodeParameters node, TimeProvider time, AgentLog log, Func<double> jitter, NodeMetrics? metrics = null)
+        IKubernetesApi api, NodeParameters node, TimeProvider time, ILoggerFactory loggers, Func<double> jitter, NodeMetrics? metrics = null)
     {
-        (_api, _time, _log) = (api, time, log);
+        (_api, _time, _loggers) = (api, time, loggers);
         var name = node.Options.NodeName;
-        _own = new OwnNode(api, name, time, log, jitter);
-        _pods = new KnownPods(api, name, time, log, jitter);
-        _events = new PodEvents(api, name, time, log, metrics);
+        _own = new OwnNode(api, name, time, loggers.CreateLogger<OwnNode>(), jitter);
+        _pods = new KnownPods(api, name, time, loggers.CreateLogger<KnownPods>(), jitter);
+        _events = new PodEvents(api, name, time, loggers.CreateLogger<PodEvents>(), metrics);
         _annotations = new PodAnnotationReader(
-            api, _pods, (pod, message) => _events.Report(pod, PodEvents.AnnotationsIgnored, message), time, log);
+            api, _pods, (pod, message) => _events.Report(pod, PodEvents.AnnotationsIgnored, message), time, loggers.CreateLogger<PodAnnotationReader>());
         _annotations.Start();
     }
 
@@ -69,7 +69,7 @@ public sealed class KubernetesLink : IKubernetesPart, IAgentPart
 
     public Task<string?> ReadClusterUidAsync(CancellationToken cancellationToken) => ClusterUid.ReadAsync(_api, cancellationToken);
 
-    public INodeObjects FollowNodes() => new KubernetesNodeObjects(_api, _time, _log.Warn);
+    public INodeObjects FollowNodes() => new KubernetesNodeObjects(_api, _time, _loggers.CreateLogger<KubernetesNodeObjects>());
 
     /// <summary>Follows the API's objects until cancelled.</summary>
     public Task RunAsync(CancellationToken cancellationToken) =>

@@ -2,10 +2,10 @@ using Fabric.Actors;
 using Fabric.Agent.Base;
 using Fabric.Agent.Endpoints;
 using Fabric.Agent.Options;
-using Fabric.Datapath;
 using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
 using Fabric.Kubernetes;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Agent.Kubernetes;
 
@@ -13,7 +13,7 @@ namespace Fabric.Agent.Kubernetes;
 /// <remarks>Lives on the event loop.</remarks>
 /// <param name="jitter">Returns a new number from 0 to 1 on each call.</param>
 internal sealed class KubernetesReports(IKubernetesApi api, KubernetesLink link, NodeParameters node, Func<Readiness> readiness, NodeView view,
-    Reconciler reconciler, Func<NodeState> state, TimeProvider time, AgentLog log, Func<double> jitter) : IAgentPart
+    Reconciler reconciler, Func<NodeState> state, TimeProvider time, ILoggerFactory loggers, Func<double> jitter) : IAgentPart
 {
     public bool BeginsAtOnce => true;
 
@@ -22,9 +22,10 @@ internal sealed class KubernetesReports(IKubernetesApi api, KubernetesLink link,
         var options = node.Options;
         await TaskGroup.RunAsync(term =>
         [
-            new NodeObjectReconciler(api, link.Own, options.NodeName, options.StartupTaint, readiness, () => reconciler.Outage, time, log).RunAsync(term),
-            new NodeNetworkReporter(api, link.Own, node, view.ReadBriefly, time, log, jitter).RunAsync(term),
-            new InterfaceStatusWriter(api, link.Pods, state, time, log).RunAsync(term),
+            new NodeObjectReconciler(api, link.Own, options.NodeName, options.StartupTaint, readiness, () => reconciler.Outage, time,
+                loggers.CreateLogger<NodeObjectReconciler>()).RunAsync(term),
+            new NodeNetworkReporter(api, link.Own, node, view.ReadBriefly, time, loggers.CreateLogger<NodeNetworkReporter>(), jitter).RunAsync(term),
+            new InterfaceStatusWriter(api, link.Pods, state, time, loggers.CreateLogger<InterfaceStatusWriter>()).RunAsync(term),
         ], cancellationToken);
     }
 }

@@ -3,6 +3,7 @@ using System.Globalization;
 using Fabric.Datapath.Drivers;
 using Fabric.Kubernetes;
 using Fabric.Messages;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Agent.Kubernetes;
 
@@ -24,7 +25,7 @@ public static class NodeAddresses
     /// <param name="hasFallback">Whether the agent can start without an answer. If not, it waits for the API server.</param>
     /// <returns>Empty if there are none, or if the API does not answer in time; the reason is reported.</returns>
     public static async Task<ImmutableArray<IpAddress>> FindAsync(IKubernetesApi api, NodeName node, Func<IpAddress, bool> isOwn,
-        bool hasFallback, Action<string> report, TimeProvider time, CancellationToken cancellationToken)
+        bool hasFallback, ILogger log, TimeProvider time, CancellationToken cancellationToken)
     {
         using var timeout = new CancellationTokenSource(Within, time);
         using var both = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellationToken);
@@ -32,26 +33,26 @@ public static class NodeAddresses
         {
             var found = hasFallback
                 ? await api.GetAsync(NodeObject.Resource, null, node.Value, both.Token)
-                : await WaitForNodeAsync(api, node, report, time, cancellationToken);
+                : await WaitForNodeAsync(api, node, log, time, cancellationToken);
             var addresses = Underlay.Choose(Of(found), isOwn);
             if (addresses.IsEmpty)
-                report($"Node {node} has no InternalIP that is an address of this machine");
+                log.LogWarning("Node {Node} has no InternalIP that is an address of this machine", node);
             return addresses;
         }
         catch (KubernetesException e)
         {
-            report($"the addresses of Node {node} can't be read: {e.Message}");
+            log.LogWarning("the addresses of Node {Node} can't be read: {Reason}", node, e.Message);
             return [];
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
-            report($"the addresses of Node {node} can't be read: no answer within {Within.TotalSeconds:0} s");
+            log.LogWarning("the addresses of Node {Node} can't be read: no answer within {Seconds:0} s", node, Within.TotalSeconds);
             return [];
         }
     }
 
     private static async Task<NodeObject> WaitForNodeAsync(
-        IKubernetesApi api, NodeName node, Action<string> report, TimeProvider time, CancellationToken cancellationToken)
+        IKubernetesApi api, NodeName node, ILogger log, TimeProvider time, CancellationToken cancellationToken)
     {
         var backoff = new Backoff(TimeSpan.FromSeconds(10));
         while (true)
@@ -62,7 +63,7 @@ public static class NodeAddresses
             }
             catch (KubernetesException e) when (e.IsTransient)
             {
-                report($"the addresses of Node {node} can't be read yet: {e.Message}");
+                log.LogWarning("the addresses of Node {Node} can't be read yet: {Reason}", node, e.Message);
                 await Task.Delay(backoff.Next(e.RetryAfter), time, cancellationToken);
             }
         }

@@ -5,9 +5,9 @@ using Fabric.Agent.Endpoints;
 using Fabric.Agent.Options;
 using Fabric.Cluster;
 using Fabric.Cluster.Kubernetes;
-using Fabric.Datapath;
 using Fabric.Kubernetes;
 using Fabric.Messages;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Agent.Kubernetes;
 
@@ -19,7 +19,7 @@ namespace Fabric.Agent.Kubernetes;
 /// </remarks>
 /// <param name="jitter">As in <see cref="OwnNode"/>.</param>
 public sealed class NodeNetworkReporter(
-    IKubernetesApi api, OwnNode own, NodeParameters node, Func<AgentStatus> facts, TimeProvider time, AgentLog log,
+    IKubernetesApi api, OwnNode own, NodeParameters node, Func<AgentStatus> facts, TimeProvider time, ILogger<NodeNetworkReporter> log,
     Func<double>? jitter = null)
 {
     /// <summary>Users and programs wait for conditions, so this many changes of a condition's status are written without delay.</summary>
@@ -34,7 +34,7 @@ public sealed class NodeNetworkReporter(
     private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(2);
 
     private readonly Informer<NodeNetworkObject, NodeNetworkObject> _stored = new(api, NodeNetworkObject.Resource,
-        new ObjectQuery(FieldSelector: $"metadata.name={node.Options.NodeName.Value}"), o => o, time, log.Warn, jitter);
+        new ObjectQuery(FieldSelector: $"metadata.name={node.Options.NodeName.Value}"), o => o, time, log, jitter);
 
     private readonly Backoff _backoff = new(TimeSpan.FromSeconds(30));
     private NodeNetworkStatus? _written;
@@ -67,7 +67,8 @@ public sealed class NodeNetworkReporter(
         }
         catch (Exception e) when (e is KubernetesException or OperationCanceledException)
         {
-            log.Info($"this node's NodeNetwork was not marked as stopped: {(e is KubernetesException ? e.Message : "the API server does not answer")}");
+            log.LogInformation("this node's NodeNetwork was not marked as stopped: {Reason}",
+                e is KubernetesException ? e.Message : "the API server does not answer");
         }
     }
 
@@ -120,7 +121,7 @@ public sealed class NodeNetworkReporter(
         {
             var advice = e.Fault == ApiFault.NotFound ? "; is the CustomResourceDefinition nodenetworks.fabric.cni.dev installed?" : "";
             if (_trouble != e.Message)
-                log.Warn($"this node's NodeNetwork was not written: {e.Message}{advice}");
+                log.LogWarning("this node's NodeNetwork was not written: {Reason}{Advice}", e.Message, advice);
             _trouble = e.Message;
             return false;
         }

@@ -1,9 +1,9 @@
 using System.Text.Json.Nodes;
 using Fabric.Agent.Base;
-using Fabric.Datapath;
 using Fabric.Kubernetes;
 using Fabric.Messages;
 using Fabric.Messages.Cni;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Agent.Kubernetes;
 
@@ -14,7 +14,8 @@ namespace Fabric.Agent.Kubernetes;
 /// <remarks>Lives on the event loop.</remarks>
 /// <param name="outage">Why the node can't forward; null if it can.</param>
 public sealed class NodeObjectReconciler(
-    IKubernetesApi api, OwnNode own, NodeName node, string? startupTaint, Func<Readiness> readiness, Func<string?> outage, TimeProvider time, AgentLog log)
+    IKubernetesApi api, OwnNode own, NodeName node, string? startupTaint, Func<Readiness> readiness, Func<string?> outage, TimeProvider time,
+    ILogger<NodeObjectReconciler> log)
 {
     private const string Condition = "NetworkUnavailable", Up = "FabricIsUp", Down = "FabricIsDown";
 
@@ -84,13 +85,13 @@ public sealed class NodeObjectReconciler(
             foreach (var (patch, subresource, what) in changes)
             {
                 await api.PatchAsync(NodeObject.Resource, null, node.Value, patch, subresource, cancellationToken);
-                log.Info($"Node {node}: {what}");
+                log.LogInformation("updated Node {Node}: {Change}", node, what);
             }
             return true;
         }
         catch (KubernetesException e)
         {
-            log.Warn(e.Message);
+            log.LogWarning("the condition or startup taint of Node {Node} can't be updated; retrying: {Reason}", node, e.Message);
             return false;
         }
     }

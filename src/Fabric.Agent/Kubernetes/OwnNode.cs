@@ -1,7 +1,7 @@
 using Fabric.Actors;
-using Fabric.Datapath;
 using Fabric.Kubernetes;
 using Fabric.Messages;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Agent.Kubernetes;
 
@@ -10,10 +10,10 @@ namespace Fabric.Agent.Kubernetes;
 /// <param name="jitter">
 /// Returns a number from 0 to 1 that lengthens a delay, so that the nodes don't send their requests at the same time. Null adds no jitter.
 /// </param>
-public sealed class OwnNode(IKubernetesApi api, NodeName node, TimeProvider time, AgentLog log, Func<double>? jitter = null)
+public sealed class OwnNode(IKubernetesApi api, NodeName node, TimeProvider time, ILogger<OwnNode> log, Func<double>? jitter = null)
 {
     private readonly Informer<NodeObject, NodeObject> _informer = new(
-        api, NodeObject.Resource, new ObjectQuery(FieldSelector: $"metadata.name={node.Value}"), n => n, time, log.Warn, jitter);
+        api, NodeObject.Resource, new ObjectQuery(FieldSelector: $"metadata.name={node.Value}"), n => n, time, log, jitter);
 
     /// <summary>Raised when <see cref="Current"/> or <see cref="Fault"/> has changed.</summary>
     public ChangeSignal Changed => _informer.Changed;

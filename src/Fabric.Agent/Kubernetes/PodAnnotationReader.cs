@@ -1,8 +1,8 @@
 using Fabric.Agent.CniServer;
 using Fabric.Agent.CniSpec;
-using Fabric.Datapath;
 using Fabric.Kubernetes;
 using Fabric.Messages;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Agent.Kubernetes;
 
@@ -13,7 +13,7 @@ namespace Fabric.Agent.Kubernetes;
 /// <remarks>Lives on the event loop.</remarks>
 /// <param name="ignored">Receives each pod whose attachment does not match its annotations.</param>
 public sealed class PodAnnotationReader(
-    IKubernetesApi api, IKnownPods pods, Action<PodRef, string> ignored, TimeProvider time, AgentLog log) : IAddStep
+    IKubernetesApi api, IKnownPods pods, Action<PodRef, string> ignored, TimeProvider time, ILogger<PodAnnotationReader> log) : IAddStep
 {
     /// <summary>How long an ADD waits for the annotations of a pod that the watch does not know.</summary>
     public static TimeSpan AskWithin { get; } = TimeSpan.FromSeconds(1);
@@ -89,7 +89,7 @@ public sealed class PodAnnotationReader(
     private PodAnnotations Unread(PodRef pod, string reason)
     {
         if (_fault is null)
-            log.Warn($"pod {pod} is attached without its annotations, and so are others until the Kubernetes API answers: {reason}");
+            log.LogWarning("pod {Pod} is attached without its annotations, and so are others until the Kubernetes API answers: {Reason}", pod, reason);
         _fault = reason;
         return PodAnnotations.Unread;
     }

@@ -2,9 +2,9 @@ using System.Threading.Channels;
 using Fabric.Actors;
 using Fabric.Agent.CniServer;
 using Fabric.Agent.Endpoints;
-using Fabric.Datapath;
 using Fabric.Kubernetes;
 using Fabric.Messages;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Agent.Kubernetes;
 
@@ -14,7 +14,7 @@ namespace Fabric.Agent.Kubernetes;
 /// server, the oldest events are dropped and counted.
 /// </remarks>
 /// <param name="metrics">Counts the dropped events; null counts nothing.</param>
-public sealed class PodEvents(IKubernetesApi api, NodeName node, TimeProvider time, AgentLog log, NodeMetrics? metrics) : IPodCallObserver
+public sealed class PodEvents(IKubernetesApi api, NodeName node, TimeProvider time, ILogger<PodEvents> log, NodeMetrics? metrics) : IPodCallObserver
 {
     /// <summary>Events kept for the API server, written or not.</summary>
     public const int MaxSeries = 512;
@@ -118,7 +118,7 @@ public sealed class PodEvents(IKubernetesApi api, NodeName node, TimeProvider ti
         catch (KubernetesException e)
         {
             if (_fault != e.Message)
-                log.Warn($"the event {series.Reason} of pod {series.Pod} could not be written: {e.Message}");
+                log.LogWarning("the event {Event} of pod {Pod} could not be written: {Reason}", series.Reason, series.Pod, e.Message);
             _fault = e.Message;
             if (!e.IsTransient && e.Fault is not (ApiFault.Conflict or ApiFault.Unauthorized))
             {

@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
 using Fabric.Agent.Base;
 using Fabric.Agent.Endpoints;
-using Fabric.Datapath;
 using Fabric.Messages;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Agent.Kubernetes;
 
@@ -12,7 +12,7 @@ namespace Fabric.Agent.Kubernetes;
 /// pod after it was detached. Lives on the event loop.
 /// </remarks>
 /// <param name="pods">The pods of this node; null until the watch has synced.</param>
-public sealed class PodsLeftBehind(Func<IEnumerable<PodSummary>?> pods, AgentLog log) : IAgentPart, IStatusSource
+public sealed class PodsLeftBehind(Func<IEnumerable<PodSummary>?> pods, ILogger<PodsLeftBehind> log) : IAgentPart, IStatusSource
 {
     private ImmutableArray<PodSummary> _found;
     private bool _hasBegun;
@@ -40,7 +40,7 @@ public sealed class PodsLeftBehind(Func<IEnumerable<PodSummary>?> pods, AgentLog
             var known = attached.ToLookup(p => (p.Namespace, p.Name));
             _found = [.. there.Where(p => p.HasPodNetwork && !known[(p.Namespace, p.Name)].Any(p.IsFor))];
             if (!_found.IsEmpty)
-                log.Warn(Sentence([.. _found.Select(p => $"{p.Namespace}/{p.Name}")])!);
+                log.LogWarning("{Problem}", Sentence([.. _found.Select(p => $"{p.Namespace}/{p.Name}")])!);
         }
         else if (!_found.IsEmpty)
         {

@@ -1,16 +1,16 @@
 using System.Collections.Immutable;
 using Fabric.Agent.Base;
-using Fabric.Datapath;
 using Fabric.Datapath.Reconcile;
 using Fabric.Kubernetes;
 using Fabric.Messages;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Agent.Kubernetes;
 
 /// <summary>Writes an Event on each object whose flows this node's Open vSwitch refuses, or on the Node if the API has no such object.</summary>
 /// <remarks>Lives on the event loop.</remarks>
 internal sealed class RefusalEvents(IKubernetesApi api, NodeName node, Func<ImmutableArray<FlowRefusal>> refusals,
-    IEnumerable<RefusableKind> kinds, TimeProvider time, AgentLog log) : IAgentPart
+    IEnumerable<RefusableKind> kinds, TimeProvider time, ILogger<RefusalEvents> log) : IAgentPart
 {
     public const string Reason = "FabricFlowsRefused";
 

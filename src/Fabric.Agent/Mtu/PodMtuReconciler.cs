@@ -1,15 +1,15 @@
 using Fabric.Actors;
-using Fabric.Datapath;
 using Fabric.Datapath.Drivers;
 using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
 using Fabric.Messages;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Agent.Mtu;
 
 /// <summary>Gives running pods a new MTU. A pod whose configuration asks for another MTU keeps it.</summary>
 /// <remarks>Lives on the event loop.</remarks>
-public sealed class PodMtuReconciler(IKernel kernel, LinkReconciler links, NodeFold fold, IEntityHost host, AgentLog log)
+public sealed class PodMtuReconciler(IKernel kernel, LinkReconciler links, NodeFold fold, IEntityHost host, ILogger<PodMtuReconciler> log)
 {
     private static readonly TimeSpan WriteTimeout = TimeSpan.FromSeconds(10);
 
@@ -52,7 +52,7 @@ public sealed class PodMtuReconciler(IKernel kernel, LinkReconciler links, NodeF
             var answer = await host.AskAsync(Port.Id(attachment), new ChangeMtu(port.Attempt, toBytes), new AskContext(CorrelationId.None, WriteTimeout));
             if (answer is AskResult.Replied { Reply: Port.Reply.Attached { State.Request: { } request } }
                 && !await kernel.SetMtuAsync(request, fromBytes, cancellationToken))
-                log.Warn($"the pod of {attachment} keeps the MTU {fromBytes}, because its network namespace can't be opened: restart it");
+                log.LogWarning("the pod of {Attachment} keeps the MTU {Mtu}, because its network namespace can't be opened: restart it", attachment, fromBytes);
         }
         finally
         {

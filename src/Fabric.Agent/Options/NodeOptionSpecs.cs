@@ -69,6 +69,7 @@ public static class NodeOptionSpecs
         new("drift", "repair|report", "Whether to repair foreign changes to the bridge's flows, or only to report them.", "repair"),
         new("audit-interval", "TIME", "How often the agent compares the bridge's flows with those it programmed.", "30s"),
         new("log-level", "LEVEL", "The lowest level to log: trace, debug, information, warning, error or critical.", "information"),
+        new("log-format", "text|json", "The format of log lines. With json, each value in a message is also a named field.", "text"),
     ];
 }
 

@@ -117,6 +117,8 @@ public sealed record NodeOptions
 
     public required LogLevel LogLevel { get; init; }
 
+    public bool LogsJson { get; init; }
+
     /// <summary>Whether the node tries to reach peers without encapsulation. It does not while a feature encapsulates the tunnel traffic.</summary>
     public bool RoutesDirectly { get => field && OuterEncapsulation is null; init; }
 

@@ -63,6 +63,7 @@ public sealed class NodeOptionsCheck(RawOptions raw, ICollection<string> errors)
             RepairsDrift = _values.OneOf("drift", "repair", "report") == "repair",
             AuditInterval = _values.Duration("audit-interval", TimeSpan.FromSeconds(1), TimeSpan.FromHours(1)),
             LogLevel = Level(),
+            LogsJson = _values.OneOf("log-format", "text", "json") == "json",
         };
         var features = InstalledFeatures.Of<IOptionSource>();
         options = features.Aggregate(options, (read, feature) => feature.ReadOptions(read, _values));

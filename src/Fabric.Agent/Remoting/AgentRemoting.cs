@@ -4,10 +4,10 @@ using Akka.Event;
 using Fabric.Actors;
 using Fabric.Agent.Options;
 using Fabric.Cluster;
-using Fabric.Datapath;
 using Fabric.Kubernetes;
 using Fabric.Messages;
 using Fabric.Remoting;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Agent.Remoting;
 
@@ -20,7 +20,7 @@ namespace Fabric.Agent.Remoting;
 /// <param name="heard">Receives the agents that are reachable.</param>
 /// <param name="changes">Raised when the result of <see cref="Read"/> changes.</param>
 public sealed class AgentRemoting(NodeOptions options, IPEndPoint address, SingletonPlacement placement, ReachableAgents heard, ChangeSignal changes,
-    TimeProvider time, AgentLog log)
+    TimeProvider time, ILogger<AgentRemoting> log)
 {
     private static readonly TimeSpan OpenAgainAfter = TimeSpan.FromSeconds(5);
 
@@ -43,7 +43,7 @@ public sealed class AgentRemoting(NodeOptions options, IPEndPoint address, Singl
     private static readonly TimeSpan ReturnsTimeout = TimeSpan.FromSeconds(15);
 
     private readonly Contact _contact = new(time);
-    private readonly AssociationLog _associations = new(text => log.Info($"remoting: {text}"), time);
+    private readonly AssociationLog _associations = new(text => log.LogInformation("remoting: {Event}", text), time);
     private volatile AgentCluster? _cluster;
     private volatile string? _trouble;
 
@@ -277,14 +277,14 @@ public sealed class AgentRemoting(NodeOptions options, IPEndPoint address, Singl
 
     private void Report(string what)
     {
-        log.Info($"remoting: {what}");
+        log.LogInformation("remoting: {Event}", what);
         changes.Raise();
     }
 
     /// <summary>Akka's own log also reports peers that restart, with stack traces, so it is only useful for debugging Akka.</summary>
     private void Log(LogEvent e)
     {
-        log.Debug($"remoting: {e.LogLevel()} {e.Message}");
+        log.LogDebug("remoting: {AkkaLevel} {Event}", e.LogLevel(), e.Message);
         _associations.OnAkkaLog(e);
     }
 }

@@ -3,6 +3,7 @@ using System.Globalization;
 using Fabric.Actors;
 using Fabric.Kubernetes;
 using Fabric.Messages;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Cluster.Kubernetes;
 
@@ -10,12 +11,12 @@ namespace Fabric.Cluster.Kubernetes;
 /// Watches the Node objects (name, uid, labels, addresses and pod CIDRs), and updates the NodeNetworks of nodes without an agent. An instance runs once,
 /// for one leader term.
 /// </summary>
-public sealed class KubernetesNodeObjects(IKubernetesApi api, TimeProvider time, Action<string> report) : INodeObjects
+public sealed class KubernetesNodeObjects(IKubernetesApi api, TimeProvider time, ILogger log) : INodeObjects
 {
     private readonly Informer<NodeObject, NodeObservation?> _nodes = new(
-        api, NodeObject.Resource, ObjectQuery.All, n => Observe(n, report), time, report);
+        api, NodeObject.Resource, ObjectQuery.All, n => Observe(n, log), time, log);
 
-    private readonly NodeNetworkMarker _marker = new(api, time, report);
+    private readonly NodeNetworkMarker _marker = new(api, time, log);
 
     private ImmutableSortedDictionary<ObjectKey, NodeObservation?>? _cachedObjects;
     private ImmutableSortedDictionary<NodeName, NodeObservation> _observations = ImmutableSortedDictionary<NodeName, NodeObservation>.Empty;
@@ -85,7 +86,7 @@ public sealed class KubernetesNodeObjects(IKubernetesApi api, TimeProvider time,
         }
     }
 
-    private static NodeObservation? Observe(NodeObject node, Action<string> report)
+    private static NodeObservation? Observe(NodeObject node, ILogger log)
     {
         if (node.Metadata is not { Name: { } name, Uid: { } uid } || NodeName.Fault(name) is not null)
             return null;
@@ -95,7 +96,7 @@ public sealed class KubernetesNodeObjects(IKubernetesApi api, TimeProvider time,
             if (Cidr.TryParse(text, CultureInfo.InvariantCulture, out var cidr))
                 cidrs.Add(cidr);
             else
-                report($"Node {name}: spec.podCIDRs holds '{text}', which is not a CIDR");
+                log.LogWarning("Node {Node}: spec.podCIDRs holds '{Value}', which is not a CIDR", name, text);
         }
         return new NodeObservation(new NodeName(name), uid, cidrs.ToImmutable())
         {

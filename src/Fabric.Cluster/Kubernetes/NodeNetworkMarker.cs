@@ -4,6 +4,7 @@ using System.Text.Json.Nodes;
 using Fabric.Actors;
 using Fabric.Kubernetes;
 using Fabric.Messages;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Cluster.Kubernetes;
 
@@ -12,8 +13,8 @@ namespace Fabric.Cluster.Kubernetes;
 /// An agent that has lost only the cluster store still runs, and rightly overwrites the condition. So the write is repeated only rarely. Used on one event
 /// loop.
 /// </remarks>
-/// <param name="report">Logs a failure once, however long it lasts.</param>
-internal sealed class NodeNetworkMarker(IKubernetesApi api, TimeProvider time, Action<string> report)
+/// <param name="log">Logs a failure once, however long it lasts.</param>
+internal sealed class NodeNetworkMarker(IKubernetesApi api, TimeProvider time, ILogger log)
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(2);
 
@@ -25,10 +26,10 @@ internal sealed class NodeNetworkMarker(IKubernetesApi api, TimeProvider time, A
     private static readonly TimeSpan RepeatAfter = TimeSpan.FromMinutes(5);
 
     private readonly Informer<NodeNetworkObject, CachedStatus> _objects = new(api, NodeNetworkObject.Resource, ObjectQuery.All,
-        o => new CachedStatus(o.Metadata.ResourceVersion, o.Status is { Conditions.IsDefault: false } status ? status.Conditions : []), time, report);
+        o => new CachedStatus(o.Metadata.ResourceVersion, o.Status is { Conditions.IsDefault: false } status ? status.Conditions : []), time, log);
 
     private readonly SortedDictionary<NodeName, (AbsentAgent Agent, long At)> _marked = [];
-    private readonly FailureLog _failureLog = new(report);
+    private readonly FailureStreak _failures = new();
 
     private sealed record CachedStatus(string? Version, ImmutableArray<ObjectCondition> Conditions);
 
@@ -58,12 +59,13 @@ internal sealed class NodeNetworkMarker(IKubernetesApi api, TimeProvider time, A
                 if (_objects.Objects.TryGetValue(new ObjectKey(null, node.Value), out var cached) && IsDue(node, agent, cached))
                     await MarkAsync(node, agent, cached, cancellationToken);
             }
-            _failureLog.Reset();
+            _failures.Reset();
             return true;
         }
         catch (KubernetesException e)
         {
-            _failureLog.Report($"the NodeNetworks of unreachable agents can't be updated: {e.Message}");
+            if (_failures.Begin())
+                log.LogWarning("the NodeNetworks of unreachable agents can't be updated: {Reason}", e.Message);
             return false;
         }
     }

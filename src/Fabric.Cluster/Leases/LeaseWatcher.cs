@@ -1,13 +1,20 @@
 using Fabric.Actors;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Cluster;
 
 /// <summary>Watches leases in the store, updates a <see cref="LeaseObserver"/>, and signals relevant changes.</summary>
-internal sealed class LeaseWatcher(IClusterStore store, string prefix, TimeProvider time, Action<string> report)
+/// <param name="failed">Receives the reason when the watch starts to fail.</param>
+internal sealed class LeaseWatcher(IClusterStore store, string prefix, TimeProvider time, Action<string> failed)
 {
     private static readonly TimeSpan RetryAfter = TimeSpan.FromSeconds(1);
 
-    private readonly FailureLog _failureLog = new(report);
+    private readonly FailureStreak _failures = new();
+
+    public LeaseWatcher(IClusterStore store, string prefix, TimeProvider time, ILogger log)
+        : this(store, prefix, time, reason => log.LogWarning("leases can't be watched: {Reason}", reason))
+    {
+    }
 
     public LeaseObserver Observer { get; } = new(time);
 
@@ -23,7 +30,7 @@ internal sealed class LeaseWatcher(IClusterStore store, string prefix, TimeProvi
             {
                 await foreach (var changes in store.WatchLeasesAsync(prefix, cancellationToken))
                 {
-                    _failureLog.Reset();
+                    _failures.Reset();
                     if (Observer.Apply(changes))
                         Changed.Raise();
                 }
@@ -31,7 +38,8 @@ internal sealed class LeaseWatcher(IClusterStore store, string prefix, TimeProvi
             catch (JournalException e)
             {
                 Observer.Invalidate();
-                _failureLog.Report($"leases can't be watched: {e.Message}");
+                if (_failures.Begin())
+                    failed(e.Message);
                 await Quiet.Delay(RetryAfter, time, cancellationToken);
             }
             catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)

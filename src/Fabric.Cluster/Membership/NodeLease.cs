@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Text;
 using Fabric.Actors;
 using Fabric.Messages;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Cluster;
 
@@ -11,9 +12,9 @@ namespace Fabric.Cluster;
 /// meanwhile, the node becomes Unreachable, but its pods' traffic still flows.
 /// </remarks>
 /// <param name="duration">The same on all nodes; 10 s by default in the agent.</param>
-/// <param name="report">Logs failures to watch or read leases.</param>
+/// <param name="log">Logs failures to watch or read leases.</param>
 public sealed class NodeLease(
-    IClusterStore store, NodeIdentity identity, TimeSpan duration, TimeProvider time, Action<string> report)
+    IClusterStore store, NodeIdentity identity, TimeSpan duration, TimeProvider time, ILogger log)
 {
     private static readonly TimeSpan RetryAfter = TimeSpan.FromSeconds(1);
 
@@ -78,7 +79,7 @@ public sealed class NodeLease(
             return first;
         if (await AcquireWithoutWatchAsync(cancellationToken) is { } free)
             return free;
-        var watcher = new LeaseWatcher(store, NodeLeaseRecord.Prefix, time, report);
+        var watcher = new LeaseWatcher(store, NodeLeaseRecord.Prefix, time, log);
         using var watching = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         var watch = watcher.RunAsync(watching.Token);
         try
@@ -214,7 +215,7 @@ public sealed class NodeLease(
                 held.Expect(current.Version);
                 return await WriteAsync(held, cancellationToken);
             case HoldOutcome.Taken:
-                report($"this version can't read the lease of node {identity.Node}");
+                log.LogWarning("this version can't read the lease of node {Node}", identity.Node);
                 return null;
             case HoldOutcome.Unknown unknown:
                 Interrupted?.Invoke(unknown.Reason);

@@ -1,6 +1,7 @@
 using System.Text.Json;
 using Fabric.Actors;
 using Fabric.Messages;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Cluster;
 
@@ -84,7 +85,7 @@ internal sealed class CheckpointWriter<TState>(IEntity<TState> entity, Persisten
         }
         catch (Exception e) when (e is JsonException or FormatException or ArgumentException)
         {
-            cluster.Settings.Warn($"this node's replica of {id} is unreadable, and is replaced from the cluster store: {e.Message}");
+            cluster.Settings.Log.LogWarning("this node's replica of {Stream} is unreadable, and is replaced from the cluster store: {Reason}", id, e.Message);
             return null;
         }
     }

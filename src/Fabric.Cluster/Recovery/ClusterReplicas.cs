@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Fabric.Actors;
 using Fabric.Messages;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Cluster;
 
@@ -105,12 +106,12 @@ public sealed class ClusterReplicas(IClusterStore store, ICheckpointStore checkp
         if (!IsSettling)
             settings.Rebuilt();
         _rebuiltAt = time.GetTimestamp();
-        settings.Warn($"{stream}: {rebuilt.Describe()}");
+        settings.Log.LogWarning("{Stream}: {Event}", stream, rebuilt.Describe());
     }
 }
 
 /// <param name="Location">The store's address.</param>
-public sealed record ReplicaSettings(NodeRef Node, long Incarnation, string Location, EventCatalog Catalog, Action<string> Warn)
+public sealed record ReplicaSettings(NodeRef Node, long Incarnation, string Location, EventCatalog Catalog, ILogger Log)
 {
     /// <summary>Receives <see cref="ClusterReplicas.Loss"/> after each check.</summary>
     public Action<string?> ReportLoss { get; init; } = _ => { };

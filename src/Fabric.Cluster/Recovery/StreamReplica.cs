@@ -1,5 +1,6 @@
 using Fabric.Actors;
 using Fabric.Messages;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Cluster;
 
@@ -166,7 +167,7 @@ public sealed class StreamReplica<TState> : IStreamReplica
             {
                 // The follower reports an unavailable store.
                 if (Loss is not null)
-                    _cluster.Settings.Warn($"{_id} could not be rebuilt yet: {e.Reason}");
+                    _cluster.Settings.Log.LogWarning("{Stream} could not be rebuilt yet: {Reason}", _id, e.Reason);
             }
         }
     }

@@ -3,6 +3,7 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using Fabric.Actors;
 using Fabric.Messages;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Cluster;
 
@@ -17,13 +18,13 @@ namespace Fabric.Cluster;
 /// </remarks>
 /// <param name="self">This node, with the incarnation that its lease has.</param>
 /// <param name="actors">Returns this agent's entity host. The singleton actors run in its actor system for the duration of a term.</param>
-/// <param name="report">Logs leadership changes and failures.</param>
+/// <param name="log">Logs leadership changes and failures.</param>
 /// <param name="controllers">Create the features' controllers for one term, in the order in which they run.</param>
 /// <param name="nodeObjects">Creates the watcher of Node objects for one term; null outside Kubernetes.</param>
 /// <param name="placement">The Akka cluster's candidates for leader; null without that cluster.</param>
 /// <param name="reachability">The agents that are reachable in the Akka cluster; null without that cluster.</param>
 public sealed class SingletonHost(IClusterStore store, ClusterSettings settings, SingletonLeaseRecord self, Func<EntityHost> actors,
-    TimeProvider time, Action<string> report, IEnumerable<SingletonControllerFactory> controllers, Func<INodeObjects>? nodeObjects = null,
+    TimeProvider time, ILogger log, IEnumerable<SingletonControllerFactory> controllers, Func<INodeObjects>? nodeObjects = null,
     SingletonPlacement? placement = null, ReachableAgents? reachability = null)
 {
     /// <summary>How often a cluster client reads the lease. If thousands watched it, the store would send each renewal to all of them.</summary>
@@ -57,14 +58,14 @@ public sealed class SingletonHost(IClusterStore store, ClusterSettings settings,
             {
                 return;
             }
-            SetRole(isLeader: true, "this node is now the leader, and runs the cluster singletons");
+            SetRole(isLeader: true);
             try
             {
                 await LeadAsync(held, cancellationToken);
             }
             finally
             {
-                SetRole(isLeader: false, "this node is no longer the leader");
+                SetRole(isLeader: false);
                 await ReleaseAsync(held);
             }
             // This gives another node the chance to take over, whatever ended the term.
@@ -87,7 +88,7 @@ public sealed class SingletonHost(IClusterStore store, ClusterSettings settings,
     {
         var held = new HeldLease(store, SingletonLeaseRecord.LeaseName, settings.LeaseDuration, time,
             lease => SingletonLeaseRecord.TryDecode(lease.Value.Span) is { } holder && holder with { StoreFault = null, IsListening = false } == self);
-        var watcher = new LeaseWatcher(store, SingletonLeaseRecord.LeaseName, time, report);
+        var watcher = new LeaseWatcher(store, SingletonLeaseRecord.LeaseName, time, log);
         using var watching = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         var watch = watcher.RunAsync(watching.Token);
         var forwarding = placement?.Changed.ForwardAsync(watcher.Changed, watching.Token) ?? Task.CompletedTask;
@@ -169,7 +170,7 @@ public sealed class SingletonHost(IClusterStore store, ClusterSettings settings,
     private async Task LeadAsync(HeldLease held, CancellationToken cancellationToken)
     {
         using var term = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        var watcher = new LeaseWatcher(store, NodeLeaseRecord.Prefix, time, report);
+        var watcher = new LeaseWatcher(store, NodeLeaseRecord.Prefix, time, log);
         await using var entities = new ClusterEntities(actors(), ClusterEntities.Singletons, store, settings.Cluster, settings.Streams,
             new NodeRef(self.Node, self.Uid), self.Incarnation, () => held.IsSurelyHeld);
         var nodes = nodeObjects?.Invoke();
@@ -208,7 +209,7 @@ public sealed class SingletonHost(IClusterStore store, ClusterSettings settings,
 
     private async Task RenewAsync(HeldLease held, CancellationToken cancellationToken)
     {
-        var failureLog = new FailureLog(report);
+        var failures = new FailureStreak();
         while (held.IsSurelyHeld)
         {
             var pause = held.SinceConfirmed < settings.LeaseDuration / 6 ? settings.LeaseDuration / 5 : settings.LeaseDuration / 12;
@@ -217,17 +218,21 @@ public sealed class SingletonHost(IClusterStore store, ClusterSettings settings,
             {
                 case HoldOutcome.Taken taken:
                     var holder = taken.Current is { } lease ? SingletonLeaseRecord.TryDecode(lease.Value.Span)?.Node : null;
-                    report(holder is { } node ? $"the singleton lease is node {node}'s now" : "the singleton lease is gone");
+                    if (holder is { } node)
+                        log.LogInformation("node {Node} has taken over the singleton lease", node);
+                    else
+                        log.LogInformation("the singleton lease was deleted or is unreadable");
                     return;
                 case HoldOutcome.Unknown unknown:
-                    failureLog.Report($"the singleton lease was not renewed: {unknown.Reason}");
+                    if (failures.Begin())
+                        log.LogInformation("the singleton lease was not renewed: {Reason}", unknown.Reason);
                     break;
                 default:
-                    failureLog.Reset();
+                    failures.Reset();
                     break;
             }
         }
-        report("the singleton lease could not be renewed in time");
+        log.LogInformation("the singleton lease could not be renewed in time");
     }
 
     // The caller's token is not used, because a graceful shutdown has already cancelled it and must still release the lease. The store's timeout limits
@@ -235,19 +240,22 @@ public sealed class SingletonHost(IClusterStore store, ClusterSettings settings,
     private async Task ReleaseAsync(HeldLease held)
     {
         if (await held.DeleteAsync(CancellationToken.None) is { } error)
-            report($"the singleton lease could not be released, so the next leader waits until it expires: {error}");
+            log.LogInformation("the singleton lease could not be released, so the next leader waits until it expires: {Reason}", error);
     }
 
-    private void SetRole(bool isLeader, string message)
+    private void SetRole(bool isLeader)
     {
         Status = new SingletonStatus(isLeader, time.GetUtcNow(), []);
-        report(message);
+        if (isLeader)
+            log.LogInformation("this node is now the leader, and runs the cluster singletons");
+        else
+            log.LogInformation("this node is no longer the leader");
     }
 
     private void ReportFaults(ImmutableArray<string> faults, string? storeFault)
     {
         foreach (var fault in faults.Except(Status.Faults))
-            report(fault);
+            log.LogInformation("{Problem}", fault);
         Status = Status with { Faults = faults };
         ReportFaults(storeFault);
     }

@@ -4,6 +4,7 @@ using Fabric.Entities;
 using Fabric.Linux.Conntrack;
 using Fabric.Linux.Netlink;
 using Fabric.Messages;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Datapath.Drivers;
 
@@ -20,11 +21,11 @@ internal sealed class ConnectionReaper : IDisposable
     private readonly HostConnections _connections;
     private readonly ConcurrentQueue<IpAddress> _released = new(), _outbound = new();
     private readonly CoalescingWorker _worker;
-    private readonly Action<string> _failed;
+    private readonly ILogger _log;
     private bool _hasFailed;
 
-    public ConnectionReaper(HostConnections connections, Action<string> failed) =>
-        (_connections, _failed, _worker) = (connections, failed, new CoalescingWorker(Reap, s_delay));
+    public ConnectionReaper(HostConnections connections, ILogger log) =>
+        (_connections, _log, _worker) = (connections, log, new CoalescingWorker(Reap, s_delay));
 
     public void Forget(IEnumerable<IpAddress> addresses) => Schedule(_released, addresses);
 
@@ -64,7 +65,7 @@ internal sealed class ConnectionReaper : IDisposable
         {
             // Report a persistent failure once, not for each pod.
             if (!_hasFailed)
-                _failed(e.Message);
+                _log.LogWarning("stale conntrack entries can't be deleted, and stay until they time out: {Reason}", e.Message);
             _hasFailed = true;
         }
         catch (ObjectDisposedException)

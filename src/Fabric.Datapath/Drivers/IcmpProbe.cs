@@ -1,5 +1,6 @@
 using System.Net.Sockets;
 using Fabric.Messages;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Datapath.Drivers;
 
@@ -11,16 +12,16 @@ public sealed class IcmpProbe : IMachineProbe, IDisposable
     private const int Attempts = 3;
 
     private readonly TimeProvider _time;
-    private readonly Action<string> _failed;
+    private readonly ILogger _log;
     private readonly EchoSocket? _v4;
     private readonly EchoSocket? _v6;
     private int _hasReported;
 
     /// <summary>Opens the sockets in the calling thread's network namespace.</summary>
-    /// <param name="failed">Called once if sending echo requests is not permitted.</param>
-    public IcmpProbe(TimeProvider time, Action<string> failed)
+    /// <param name="log">Called once if sending echo requests is not permitted.</param>
+    public IcmpProbe(TimeProvider time, ILogger log)
     {
-        (_time, _failed) = (time, failed);
+        (_time, _log) = (time, log);
         (_v4, _v6) = (TryOpen(isV6: false), TryOpen(isV6: true));
     }
 
@@ -80,7 +81,7 @@ public sealed class IcmpProbe : IMachineProbe, IDisposable
     private void Report(string fault)
     {
         if (Interlocked.Exchange(ref _hasReported, 1) == 0)
-            _failed($"other nodes can't be probed: {fault}");
+            _log.LogWarning("other nodes can't be probed: {Reason}", fault);
     }
 
     public void Dispose()

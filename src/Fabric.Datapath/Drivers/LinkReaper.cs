@@ -1,5 +1,6 @@
 using Fabric.Linux.Netlink;
 using Fabric.Linux.Route;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Datapath.Drivers;
 
@@ -14,11 +15,11 @@ public sealed class LinkReaper
     public const uint RemovalGroup = 0xFABD;
 
     private readonly RouteNetlink _host;
-    private readonly Action<string> _failed;
+    private readonly ILogger _log;
     private readonly CoalescingWorker _worker;
 
-    public LinkReaper(RouteNetlink host, Action<string> failed) =>
-        (_host, _failed, _worker) = (host, failed, new CoalescingWorker(DeleteGroup));
+    public LinkReaper(RouteNetlink host, ILogger log) =>
+        (_host, _log, _worker) = (host, log, new CoalescingWorker(DeleteGroup));
 
     /// <summary>Frees the link's name, and leaves the link to the next <see cref="Reap"/>.</summary>
     public void Mark(Link link)
@@ -47,7 +48,7 @@ public sealed class LinkReaper
         }
         catch (NetlinkException e)
         {
-            _failed(e.Message);
+            _log.LogWarning("the veth pairs of deleted pods can't be removed: {Reason}", e.Message);
         }
     }
 }

@@ -9,6 +9,7 @@ using Fabric.Linux.Nftables;
 using Fabric.Linux.Pods;
 using Fabric.Linux.Route;
 using Fabric.Messages;
+using Microsoft.Extensions.Logging;
 using static Fabric.Datapath.Drivers.KernelCall;
 using PodRoute = Fabric.Messages.PodRoute;
 
@@ -41,13 +42,13 @@ public sealed class LinuxKernel : IKernel, IDisposable
     /// Whether the datapath is in userspace. The host stack must then ignore packets meant for Open vSwitch, and checksum offload must be off.
     /// </param>
     /// <param name="sysctl">Writable, under <c>net/</c> at least.</param>
-    /// <param name="failed">Receives the failures of background work, which has no caller to report to.</param>
+    /// <param name="log">Receives the failures of background work, which has no caller to report to.</param>
     /// <param name="changing">Called on a pool thread before each of the host's sysctls is changed.</param>
-    public LinuxKernel(bool netdev, Sysctl sysctl, Action<string> failed, Action<SysctlChange>? changing = null)
+    public LinuxKernel(bool netdev, Sysctl sysctl, ILogger log, Action<SysctlChange>? changing = null)
     {
         _links = new PodLink(_host, sysctl);
-        _reaper = new LinkReaper(_host, failed);
-        _connections = new ConnectionReaper(_hostConnections, failed);
+        _reaper = new LinkReaper(_host, log);
+        _connections = new ConnectionReaper(_hostConnections, log);
         _isUserspace = _usesIngressDrop = netdev;
         // Create the table at startup rather than with the first pod, so that attaching and detaching a pod leaves the host unchanged.
         if (netdev)

@@ -5,6 +5,7 @@ using Fabric.Ovs.OpenFlow;
 using Fabric.Ovs.Ovsdb;
 using Fabric.Ovs.Ovsdb.OpenVSwitch;
 using Fabric.Ovs.Unixctl;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Datapath.Drivers;
 
@@ -12,8 +13,8 @@ namespace Fabric.Datapath.Drivers;
 /// <remarks>Lives on the event loop; the connections themselves run on pool threads.</remarks>
 /// <param name="database">unix: and the absolute path of the database's socket.</param>
 /// <param name="runDirectory">Where Open vSwitch keeps <c>BRIDGE.mgmt</c>.</param>
-/// <param name="notice">Receives a message, once, about each function that Open vSwitch does not support.</param>
-public sealed class OvsSwitch(string database, string runDirectory, TimeProvider time, Action<string> notice)
+/// <param name="log">Receives a message, once, about each function that Open vSwitch does not support.</param>
+public sealed class OvsSwitch(string database, string runDirectory, TimeProvider time, ILogger log)
     : ISwitch, IAsyncDisposable
 {
     /// <summary>A running ovs-vswitchd applies a configuration within milliseconds.</summary>
@@ -206,13 +207,10 @@ public sealed class OvsSwitch(string database, string runDirectory, TimeProvider
         ? new KernelConnectionTable(FlushFailed)
         : new UserspaceConnectionTable(connection, _database.Bridge.DatapathType, runDirectory, FlushFailed);
 
-    private void FlushFailed(string reason) =>
-        NoticeOnce("flush", $"connections can't be flushed ({reason}); a new pod may inherit its address's old connections until they time out");
-
-    private void NoticeOnce(string subject, string message)
+    private void FlushFailed(string reason)
     {
-        if (_noticed.Add(subject))
-            notice(message);
+        if (_noticed.Add("flush"))
+            log.LogWarning("connections can't be flushed ({Reason}); a new pod may inherit its address's old connections until they time out", reason);
     }
 
     /// <summary>Sets <c>flow-restore-wait</c> after a lost session, so that the next ovs-vswitchd keeps the kernel's datapath flows.</summary>
@@ -247,7 +245,7 @@ public sealed class OvsSwitch(string database, string runDirectory, TimeProvider
         }
         catch (Exception e) when (e is OvsdbException or OperationCanceledException)
         {
-            notice($"flow-restore-wait stays set in Open vSwitch until an agent runs again: {e.Message}");
+            log.LogWarning("flow-restore-wait stays set in Open vSwitch until an agent runs again: {Reason}", e.Message);
         }
     }
 
@@ -287,12 +285,13 @@ public sealed class OvsSwitch(string database, string runDirectory, TimeProvider
         }
         catch (UnixctlException e)
         {
-            NoticeOnce("features", $"the datapath's features are not checked: {e.Message}");
+            if (_noticed.Add("features"))
+                log.LogWarning("the datapath's features are not checked: {Reason}", e.Message);
             return;
         }
         _datapathLimits = DatapathCheck.Run(features, bridge.Bridge);
-        if (_datapathLimits is not null)
-            NoticeOnce("features", _datapathLimits);
+        if (_datapathLimits is not null && _noticed.Add("features"))
+            log.LogWarning("{Problem}", _datapathLimits);
         _needsPurge = DatapathFlowPurge.IsNeeded(bridge.DatapathType, features.Version);
         SchedulePurge();
     }
@@ -320,8 +319,11 @@ public sealed class OvsSwitch(string database, string runDirectory, TimeProvider
         }
         catch (OpenFlowException e) when (e.Failure == OpenFlowFailure.Refused)
         {
-            NoticeOnce("monitor", $"Open vSwitch {Version} can't report flows that others change ({e.ErrorName}); "
-                + "the agent finds such changes when it next compares the flows (--audit-interval)");
+            if (_noticed.Add("monitor"))
+            {
+                log.LogWarning("Open vSwitch {Version} can't report flows that other programs change ({Reason}); "
+                    + "the agent finds such changes when it next compares the flows (--audit-interval)", Version, e.ErrorName);
+            }
         }
     }
 

@@ -3,6 +3,7 @@ using Fabric.Actors;
 using Fabric.Datapath.Drivers;
 using Fabric.Entities;
 using Fabric.Messages;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Datapath.Reconcile;
 
@@ -12,7 +13,7 @@ namespace Fabric.Datapath.Reconcile;
 /// without host ports, cause no work.
 /// </remarks>
 public sealed class GatewayReconciler(IKernel kernel, NodeFold fold, Reconciler reconciler, ImmutableArray<Cidr> notMasqueraded,
-    ImmutableArray<Cidr> serviceCidrs, IEnumerable<HostFeature> features, TimeProvider time, AgentLog log)
+    ImmutableArray<Cidr> serviceCidrs, IEnumerable<HostFeature> features, TimeProvider time, ILogger<GatewayReconciler> log)
 {
     private static readonly TimeSpan ResyncInterval = TimeSpan.FromMinutes(1);
 
@@ -123,7 +124,7 @@ public sealed class GatewayReconciler(IKernel kernel, NodeFold fold, Reconciler 
         {
             var result = await kernel.ConfigureGatewayAsync(request, cancellationToken);
             foreach (var change in result.Changes)
-                log.Info(change);
+                log.LogInformation("{Change}", change);
             ReportForeignRoutes(result.ForeignRoutes);
             Fault = null;
             return null;
@@ -131,7 +132,7 @@ public sealed class GatewayReconciler(IKernel kernel, NodeFold fold, Reconciler 
         catch (KernelException e)
         {
             if (Fault != e.Message)
-                log.Warn($"the gateway can't be configured; trying again: {e.Message}");
+                log.LogWarning("the gateway can't be configured; trying again: {Reason}", e.Message);
             Fault = e.Message;
             _applied = null;
             return e;
@@ -145,9 +146,9 @@ public sealed class GatewayReconciler(IKernel kernel, NodeFold fold, Reconciler 
                 + (routes.Length > MaxListedRoutes ? $" and {routes.Length - MaxListedRoutes} more" : "")
                 + "; this node does not reach Fabric's pods there: delete the routes if they are unused, or use another cluster CIDR";
         if (warning is not null && warning != ForeignRoutes)
-            log.Warn(warning);
+            log.LogWarning("{Problem}", warning);
         else if (warning is null && ForeignRoutes is not null)
-            log.Info("no foreign route covers pod addresses any more");
+            log.LogInformation("no foreign route covers pod addresses any more");
         ForeignRoutes = warning;
     }
 

@@ -3,6 +3,7 @@ using Fabric.Actors;
 using Fabric.Datapath.Drivers;
 using Fabric.Entities;
 using Fabric.Messages;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Datapath.Reconcile;
 
@@ -11,7 +12,7 @@ namespace Fabric.Datapath.Reconcile;
 /// Lives on the event loop. Changes by a firewall's reload, by NetworkManager or by hand are repaired soon after the kernel reports them. An event of
 /// the port says what was found.
 /// </remarks>
-public sealed class LinkReconciler(IKernel kernel, NodeFold fold, IEntityHost host, TimeProvider time, AgentLog log)
+public sealed class LinkReconciler(IKernel kernel, NodeFold fold, IEntityHost host, TimeProvider time, ILogger<LinkReconciler> log)
 {
     private static readonly TimeSpan ResyncInterval = TimeSpan.FromMinutes(1);
 
@@ -40,7 +41,7 @@ public sealed class LinkReconciler(IKernel kernel, NodeFold fold, IEntityHost ho
             var pause = ResyncInterval;
             if (await RepairAsync(fold.State.Ports.Values, cancellationToken) is { } failure)
             {
-                log.Warn($"pods' links can't be checked or repaired; trying again: {failure}");
+                log.LogWarning("the pods' veth pairs can't be checked or repaired; retrying: {Reason}", failure);
                 pause = RetryDelay;
             }
             await _wake.WaitAsync(pause, time, cancellationToken);
@@ -60,7 +61,7 @@ public sealed class LinkReconciler(IKernel kernel, NodeFold fold, IEntityHost ho
         {
             foreach (var repair in await kernel.RepairLinksAsync(wanted, cancellationToken))
             {
-                log.Warn($"the host's end of the link of {repair.Attachment} was repaired: {string.Join(", ", repair.Findings)}");
+                log.LogWarning("the host-side veth of {Attachment} was repaired: {Findings}", repair.Attachment, string.Join(", ", repair.Findings));
                 host.Tell(Port.Id(repair.Attachment), new Port.Command.LinkRepaired(repair.Findings), CorrelationId.None);
             }
             return null;

@@ -3,12 +3,13 @@ using Fabric.Actors;
 using Fabric.Datapath.Drivers;
 using Fabric.Entities;
 using Fabric.Messages;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Datapath.Reconcile;
 
 /// <summary>Resolves the peers' MACs ahead of time for the userspace datapath, which drops a tunnel's packet while its next hop is unknown.</summary>
 /// <remarks>That datapath learns from the replies that pass through it. The kernel datapath queues the packet instead. Lives on the event loop.</remarks>
-public sealed class NeighborWarmer(SolicitNeighbors solicit, Func<NodeState> state, TimeProvider time, AgentLog log)
+public sealed class NeighborWarmer(SolicitNeighbors solicit, Func<NodeState> state, TimeProvider time, ILogger<NeighborWarmer> log)
 {
     /// <summary>
     /// With more VTEPs, none is resolved ahead of time. Each takes an entry in the neighbor tables of both nodes, and all pods of a node share that table,
@@ -63,7 +64,8 @@ public sealed class NeighborWarmer(SolicitNeighbors solicit, Func<NodeState> sta
         ImmutableArray<IpAddress> cold = [.. vteps.Except(_warm)];
         _warm = vteps;
         if (!cold.IsEmpty && await SolicitAsync(cold, cancellationToken) is [var first, ..] failures)
-            log.Warn($"the MACs of {failures.Length} of {cold.Length} peers can't be resolved, so a first packet to them may be lost: {first}");
+            log.LogWarning("the MACs of {Failed} of {Peers} peers can't be resolved, so a first packet to them may be lost: {Reason}",
+                failures.Length, cold.Length, first);
     }
 
     private async Task<ImmutableArray<string>> SolicitAsync(ImmutableArray<IpAddress> vteps, CancellationToken cancellationToken)

@@ -4,13 +4,15 @@ using Fabric.Entities;
 using Fabric.Linux;
 using Fabric.Linux.Netlink;
 using Fabric.Messages;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Datapath.Reconcile;
 
 /// <summary>Keeps the journal's list of the node's own addresses equal to the kernel's, because isolated pods reach the node at each of them.</summary>
 /// <remarks>Lives on the event loop.</remarks>
 /// <param name="read">As <see cref="Drivers.LocalAddresses.Read"/>; called on any thread.</param>
-public sealed class NodeAddressReconciler(Func<ImmutableArray<IpAddress>> read, NodeFold fold, IEntityHost host, TimeProvider time, AgentLog log)
+public sealed class NodeAddressReconciler(Func<ImmutableArray<IpAddress>> read, NodeFold fold, IEntityHost host, TimeProvider time,
+    ILogger<NodeAddressReconciler> log)
 {
     private static readonly TimeSpan ResyncInterval = TimeSpan.FromMinutes(1);
 
@@ -58,7 +60,7 @@ public sealed class NodeAddressReconciler(Func<ImmutableArray<IpAddress>> read, 
         }
         catch (Exception e) when (e is NetlinkException or SystemCallException)
         {
-            log.Warn($"the node's addresses can't be read; using the previous list until the next retry: {e.Message}");
+            log.LogWarning("the node's addresses can't be read; using the previous list until the next retry: {Reason}", e.Message);
             return;
         }
         ImmutableArray<IpAddress> extra = [.. current.Except(OwnAddresses.Of(bridge with { NodeAddresses = null })).Order()];
@@ -67,6 +69,6 @@ public sealed class NodeAddressReconciler(Func<ImmutableArray<IpAddress>> read, 
         var answer = await host.AskAsync(
             Bridge.Id(bridge.Bridge), new Bridge.Command.SetNodeAddresses(extra), new AskContext(CorrelationId.None, WriteTimeout));
         if (answer is not AskResult.Replied)
-            log.Warn($"the node's addresses can't be journalled; isolated pods can't reach the new ones until a retry succeeds: {answer}");
+            log.LogWarning("the node's addresses can't be journalled; isolated pods can't reach the new ones until a retry succeeds: {Reason}", answer);
     }
 }

@@ -3,12 +3,13 @@ using Fabric.Actors;
 using Fabric.Datapath.Drivers;
 using Fabric.Entities;
 using Fabric.Messages;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Datapath.Reconcile;
 
 /// <summary>Cleans up after a restart or reboot: unfinished attachments, and leaked links, addresses and port numbers.</summary>
 /// <remarks>Lives on the event loop. Each finding becomes an event of the entity that it concerns.</remarks>
-public sealed class Recovery(NodeFold fold, IEntityHost host, IKernel kernel, Reconciler reconciler, AgentLog log)
+public sealed class Recovery(NodeFold fold, IEntityHost host, IKernel kernel, Reconciler reconciler, ILogger<Recovery> log)
 {
     /// <summary>Runs once, before the first ADD is served.</summary>
     /// <param name="started">The agent's start event, which is recorded as the cause of each repair.</param>
@@ -58,7 +59,7 @@ public sealed class Recovery(NodeFold fold, IEntityHost host, IKernel kernel, Re
         {
             foreach (var attachment in held.Allocator.Held.Keys.Where(a => !state.Ports.ContainsKey(a)))
             {
-                log.Warn($"{pool}: {attachment} holds an address but is not attached; the address is released");
+                log.LogWarning("{Pool}: {Attachment} holds an address but is not attached; the address is released", pool, attachment);
                 host.Tell(pool, new AddressPool.Command.Release(attachment), CorrelationId.None, cause);
             }
         }
@@ -66,7 +67,7 @@ public sealed class Recovery(NodeFold fold, IEntityHost host, IKernel kernel, Re
             return;
         foreach (var attachment in state.Bridge.Allocator.Held.Keys.Where(a => !state.Ports.ContainsKey(a)))
         {
-            log.Warn($"bridge {bridge.Bridge}: {attachment} holds an ofport but is not attached; the ofport is released");
+            log.LogWarning("bridge {Bridge}: {Attachment} holds an ofport but is not attached; the ofport is released", bridge.Bridge, attachment);
             host.Tell(Bridge.Id(bridge.Bridge), new Bridge.Command.FreeOfPort(attachment), CorrelationId.None, cause);
         }
     }
@@ -75,14 +76,14 @@ public sealed class Recovery(NodeFold fold, IEntityHost host, IKernel kernel, Re
     {
         foreach (var link in links.Where(l => !state.Ports.ContainsKey(l.Attachment)))
         {
-            log.Warn($"link {link.Name} belongs to {link.Attachment}, which is not attached; the link is removed");
+            log.LogWarning("link {Link} belongs to {Attachment}, which is not attached; the link is removed", link.Name, link.Attachment);
             try
             {
                 await kernel.DetachAsync(link.Attachment, link.Name, null, cancellationToken);
             }
             catch (KernelException e)
             {
-                log.Warn($"link {link.Name} could not be removed: {e.Message}");
+                log.LogWarning("link {Link} could not be removed: {Reason}", link.Name, e.Message);
             }
         }
     }

@@ -8,6 +8,7 @@ using Fabric.Entities;
 using Fabric.Kubernetes;
 using Fabric.Linux.State;
 using Fabric.Messages;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Node.Agent;
 
@@ -33,7 +34,7 @@ public sealed partial class Agent
         if (known.IsEmpty)
         {
             var hasFallback = directory.LastVteps.Any(Underlay.IsOwn) || Underlay.FindDefaultAddress() is not null;
-            known = await NodeAddresses.FindAsync(api, options.NodeName, Underlay.IsOwn, hasFallback, log.Warn, time, cancellationToken);
+            known = await NodeAddresses.FindAsync(api, options.NodeName, Underlay.IsOwn, hasFallback, _log, time, cancellationToken);
         }
         if (known.IsEmpty)
             known = [.. directory.LastVteps.Where(Underlay.IsOwn)];
@@ -45,7 +46,7 @@ public sealed partial class Agent
         }
         catch (IOException e)
         {
-            log.Warn($"the tunnels' addresses could not be noted for a start without the Kubernetes API: {e.Message}");
+            _log.LogWarning("the tunnel addresses could not be saved, so the next start needs the Kubernetes API: {Reason}", e.Message);
         }
         return known;
     }

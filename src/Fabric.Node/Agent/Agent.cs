@@ -16,13 +16,15 @@ using Fabric.Linux;
 using Fabric.Linux.Unix;
 using Fabric.Messages;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Node.Agent;
 
 /// <summary>The node's agent: runs the control plane with the real kernel, Open vSwitch, journal and sockets.</summary>
 /// <remarks>Stopping it touches nothing that forwards: bridge, ports, flows and pods stay as they are.</remarks>
-public sealed partial class Agent(NodeOptions options, string version, AgentLog log, TimeProvider time)
+public sealed partial class Agent(NodeOptions options, string version, ILoggerFactory loggers, TimeProvider time)
 {
+    private readonly ILogger _log = loggers.CreateLogger<Agent>();
     private bool _beginsAnew;
     private ClusterFacts? _approval;
 
@@ -46,14 +48,14 @@ public sealed partial class Agent(NodeOptions options, string version, AgentLog 
     {
         using var directory = OpenStateDirectory();
         using var api = options.Kubernetes is { } place ? StartOptions.OpenApi(place, isOfStore: $"{place}" == $"{options.ClusterStore}", time) : null;
-        await using var loop = new EventLoop("fabric", e => log.Error("unexpected failure on the event loop", e));
-        var (journal, replaced) = JournalFile.Open(directory.JournalPath, directory.Incarnation, time, log);
+        await using var loop = new EventLoop("fabric", e => _log.LogError(e, "unexpected failure on the event loop"));
+        var (journal, replaced) = JournalFile.Open(directory.JournalPath, directory.Incarnation, time, _log);
         var damage = await RunWithAsync(journal, replaced);
         if (damage is null)
             return;
         // Begin a new journal and run again; forwarding goes on meanwhile. SQLite can open a file whose events are damaged, and a file can be damaged
         // while it is open.
-        (journal, replaced) = JournalFile.Replace(directory.JournalPath, damage, time, log);
+        (journal, replaced) = JournalFile.Replace(directory.JournalPath, damage, time, _log);
         if (await RunWithAsync(journal, replaced) is { } again)
             throw new AgentException(again.Message, again);
 
@@ -78,8 +80,8 @@ public sealed partial class Agent(NodeOptions options, string version, AgentLog 
         {
             return e;
         }
-        var compared = api is null ? Task.CompletedTask : ClusterChange.CompareKubernetesAsync(api, directory, time, log, cancellationToken);
-        var guard = new OptionGuard(options, fold, directory, api, time, log);
+        var compared = api is null ? Task.CompletedTask : ClusterChange.CompareKubernetesAsync(api, directory, time, _log, cancellationToken);
+        var guard = new OptionGuard(options, fold, directory, api, time, loggers.CreateLogger<OptionGuard>());
         var effective = await guard.ReviewAsync(_approval, cancellationToken);
         var node = await ParametersAsync(effective, directory, api, VtepsOf(fold.State), cancellationToken);
         await compared;
@@ -109,8 +111,8 @@ public sealed partial class Agent(NodeOptions options, string version, AgentLog 
             .. remoting is null ? Array.Empty<Task>() : [MeetOthersAsync(remoting)],
             Task.Run(() => listener.RunAsync(term.Token), CancellationToken.None),
         ];
-        log.Info($"fabric-node {version}: node {options.NodeName} ({directory.Uid}), incarnation {directory.Incarnation}, "
-            + $"CNI on {options.CniSocket}");
+        _log.LogInformation("fabric-node {Version}: node {Node} ({Uid}), incarnation {Incarnation}, CNI on {Socket}",
+            version, options.NodeName, directory.Uid, directory.Incarnation, options.CniSocket);
 
         async Task MeetOthersAsync(AgentRemoting others)
         {
@@ -157,7 +159,7 @@ public sealed partial class Agent(NodeOptions options, string version, AgentLog 
         finally
         {
             await services.GetRequiredService<JournalMaintenance>().RecordStopAsync(failure?.Message ?? RestartReason() ?? "shutdown was requested");
-            log.Info("stopped; bridge, ports and flows stay as they are");
+            _log.LogInformation("the agent has stopped; the bridge, its ports and its flows keep forwarding");
         }
     }
 
@@ -171,7 +173,7 @@ public sealed partial class Agent(NodeOptions options, string version, AgentLog 
     private IServiceCollection Services(
         NodeOptions effective, EventLoop loop, StateDirectory directory, IKubernetesApi? api, SqliteNodeJournal journal, NodeFold fold, NodeParameters node)
     {
-        var services = new ServiceCollection().AddSingleton(effective).AddSingleton(time).AddSingleton(log).AddSingleton(loop).AddSingleton(node)
+        var services = new ServiceCollection().AddSingleton(effective).AddSingleton(time).AddSingleton(loggers).AddSingleton(loop).AddSingleton(node)
             .AddSingleton(directory).AddSingleton(journal).AddSingleton(fold)
             .AddSingleton(new AgentIdentity(options.NodeName, directory.Uid, directory.Incarnation, version, time.GetUtcNow()));
         if (api is not null)

@@ -1,8 +1,6 @@
 using Fabric.Agent.Options;
-using Fabric.Datapath;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
-using Microsoft.Extensions.Logging;
 
 namespace Fabric.Node.Agent;
 
@@ -14,17 +12,10 @@ internal static class AgentHost
     {
         // An empty builder reads no settings from files beside the program or from environment variables of its own. The options alone decide.
         var builder = Host.CreateEmptyApplicationBuilder(new HostApplicationBuilderSettings { ApplicationName = "fabric-node" });
-        builder.Logging.SetMinimumLevel(options.LogLevel).AddSimpleConsole(console =>
-        {
-            console.SingleLine = true;
-            console.TimestampFormat = "yyyy-MM-ddTHH:mm:ss.fffZ ";
-            console.UseUtcTimestamp = true;
-            console.ColorBehavior = Microsoft.Extensions.Logging.Console.LoggerColorBehavior.Disabled;
-        });
+        builder.Logging.AddAgentConsole(options);
         // The agent logs its own start.
         builder.Services.Configure<ConsoleLifetimeOptions>(lifetime => lifetime.SuppressStatusMessages = true);
-        builder.Services.AddSingleton(options).AddSingleton(time).AddSingleton<AgentService>()
-            .AddSingleton(services => new AgentLog(services.GetRequiredService<ILoggerFactory>().CreateLogger(AgentLog.Category)));
+        builder.Services.AddSingleton(options).AddSingleton(time).AddSingleton<AgentService>();
         builder.Services.AddHostedService(services => services.GetRequiredService<AgentService>()).AddHostedService<UnusedMemory>();
         var host = builder.Build();
         var agent = host.Services.GetRequiredService<AgentService>();

@@ -2,18 +2,21 @@ using Fabric.Actors;
 using Fabric.Agent.Base;
 using Fabric.Agent.CniServer;
 using Fabric.Agent.Endpoints;
-using Fabric.Datapath;
 using Fabric.Datapath.Drivers;
 using Fabric.Datapath.Reconcile;
 using Fabric.Messages;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Node.Agent;
 
 /// <summary>Passes on what the agent's parts report: to the log, to the metrics and to the journal's health.</summary>
 /// <param name="metrics">Null: nothing is counted.</param>
-public sealed class AgentReports(AgentLog log, JournalHealth journal, NodeMetrics? metrics = null)
+public sealed partial class AgentReports(ILoggerFactory loggers, JournalHealth journal, NodeMetrics? metrics = null)
     : IHostObserver, IReconcileObserver, IPlumberObserver, ICniObserver, IAdminObserver
 {
+    private readonly ILogger _entityLog = loggers.CreateLogger<EntityHost>();
+    private readonly ILogger _switchLog = loggers.CreateLogger<Reconciler>();
+    private readonly ILogger _cniLog = loggers.CreateLogger<CniListener>();
     private volatile bool _hasServed;
     private string? _lastStatus;
     private string _lastFailure = "";
@@ -25,68 +28,70 @@ public sealed class AgentReports(AgentLog log, JournalHealth journal, NodeMetric
     {
         if (restarts)
             metrics?.ActorRestarted();
-        log.Error(restarts ? $"{id} failed and is recovered from its journal" : $"{id} failed too often and stays stopped until the agent restarts",
-            failure);
+        _entityLog.LogError(failure, "entity {Stream} failed, and {Outcome}",
+            id, restarts ? "restarts from its journal" : "stays stopped after too many failures; restart the agent");
     }
 
     /// <summary>Akka's own messages, at Akka's levels.</summary>
     public void Logged(Akka.Event.LogEvent e)
     {
-        var text = $"{e.LogSource}: {e.Message}";
         switch (e.LogLevel())
         {
             case Akka.Event.LogLevel.ErrorLevel:
-                log.Error(text, e.Cause);
+                _entityLog.LogError(e.Cause, "{Source}: {Event}", e.LogSource, e.Message);
                 break;
             case Akka.Event.LogLevel.WarningLevel:
-                log.Warn(text);
+                _entityLog.LogWarning("{Source}: {Event}", e.LogSource, e.Message);
                 break;
             default:
-                log.Info(text);
+                _entityLog.LogInformation("{Source}: {Event}", e.LogSource, e.Message);
                 break;
         }
     }
 
-    public void MailboxDeep(PersistenceId id, int depth) => log.Warn($"{depth} commands wait for {id}");
+    public void MailboxDeep(PersistenceId id, int depth) =>
+        _entityLog.LogWarning("{Count} commands are queued in the mailbox of {Stream}; check the node's CPU load and disk latency", depth, id);
 
     public void AppendUnknown(PersistenceId id, string reason)
     {
         metrics?.AppendUnknown();
         journal.WriteFailed(reason);
-        log.Warn($"an append to {id} has an unknown outcome: {reason}");
+        _entityLog.LogWarning("a journal write to {Stream} may have failed; check the disk of the state directory: {Reason}", id, reason);
     }
 
     public void JournalDamaged(PersistenceId id, JournalException damage)
     {
         journal.FoundDamaged(damage);
-        log.Warn($"{id} can't be read: {damage.Message}");
+        _entityLog.LogWarning("stream {Stream} can't be read from the journal: {Reason}", id, damage.Message);
     }
 
-    public void SnapshotFailed(PersistenceId id, string reason) => log.Warn($"the snapshot of {id} could not be stored: {reason}");
+    public void SnapshotFailed(PersistenceId id, string reason) => _entityLog.LogWarning("the snapshot of {Stream} could not be stored: {Reason}", id, reason);
 
-    public void ManifestUnknown(PersistenceId id, string manifest, long sequenceNr) => log.Error(
-        $"event {sequenceNr} of {id} is {manifest}, which this version does not know; a newer agent has been here, install it again", null);
+    public void ManifestUnknown(PersistenceId id, string manifest,
+        long sequenceNr) => _entityLog.LogError(
+        "event {SequenceNr} of {Stream} is {Manifest}, which this version does not know; reinstall the newer agent that wrote it", sequenceNr, id, manifest);
 
-    public void GapOpened(PersistenceId id, string reason) => log.Warn($"{id} can't be recorded, work goes on: {reason}");
+    public void GapOpened(PersistenceId id, string reason) =>
+        _entityLog.LogWarning("events of {Stream} can't be journalled, so its history will have a gap: {Reason}", id, reason);
 
     public void GapClosed(PersistenceId id, DateTimeOffset from, DateTimeOffset to) =>
-        log.Info($"{id} is recorded again; nothing is known from {from:O} to {to:O}");
+        _entityLog.LogInformation("events of {Stream} are journalled again; its history has a gap from {From:O} to {To:O}", id, from, to);
 
     public void ClockStepped(TimeSpan by)
     {
-        log.Warn($"the clock stepped by {by.TotalSeconds:+0.0;-0.0} s");
+        _entityLog.LogWarning("the system clock stepped by {Seconds:+0.0;-0.0} s", by.TotalSeconds);
         ClockWasSet?.Invoke(by);
     }
 
     public void ClockAhead(PersistenceId id, TimeSpan by) =>
-        log.Warn($"an event of {id} is {by.TotalSeconds:0.0} s ahead of this machine's clock; one of the two clocks is wrong");
+        _entityLog.LogWarning("an event of {Stream} is {Seconds:0.0} s ahead of this node's clock; check the nodes' time synchronization", id, by.TotalSeconds);
 
-    public void SwitchLost(string reason) => log.Warn($"Open vSwitch lost: {reason}");
+    public void SwitchLost(string reason) => _switchLog.LogWarning("the connection to Open vSwitch was lost; reconnecting: {Reason}", reason);
 
     public void SwitchBack(int ports, int flows, TimeSpan outage)
     {
         _lastFailure = "";
-        log.Info($"Open vSwitch in sync after {outage.TotalMilliseconds:0} ms: {ports} ports, {flows} flows");
+        _switchLog.LogInformation("Open vSwitch in sync after {Milliseconds:0} ms: {Ports} ports, {Flows} flows", outage.TotalMilliseconds, ports, flows);
     }
 
     public void PassFailed(string operation, string message)
@@ -94,45 +99,50 @@ public sealed class AgentReports(AgentLog log, JournalHealth journal, NodeMetric
         // A failed pass is repeated every few seconds. Log the same failure only once.
         var failure = $"{operation}: {message}";
         if (failure != _lastFailure)
-            log.Warn(failure);
+            _switchLog.LogWarning("reconciling Open vSwitch failed, and is retried: {Operation}: {Reason}", operation, message);
         _lastFailure = failure;
     }
 
-    public void FlowsRefused(FlowRefusal refusal) => log.Warn(refusal.ToString());
+    public void FlowsRefused(FlowRefusal refusal) => _switchLog.LogWarning("{Problem}", refusal.ToString());
 
-    public void NoFlowsRefused() => log.Info("Open vSwitch refuses no flows any more");
+    public void NoFlowsRefused() => _switchLog.LogInformation("Open vSwitch accepts all flows again");
 
     public void DriftFound(int foreign, int missing, bool repaired)
     {
         metrics?.DriftFound();
-        log.Warn($"drift {(repaired ? "repaired" : "found")}: {foreign} foreign flows, {missing} missing");
+        _switchLog.LogWarning("drift {Outcome}: {Foreign} foreign flows, {Missing} missing; check whether another program changes the bridge",
+            repaired ? "repaired" : "found", foreign, missing);
     }
 
     public void PathChanged(BfdStatus path)
     {
         if (path.IsUp)
-            log.Info($"the path to {path.Peer} is up again");
+            _switchLog.LogInformation("the tunnel to {Peer} is up again", path.Peer);
         else
-            log.Warn($"the path to {path.Peer} is {path.State}: {path.Diagnostic ?? "no reason given"}");
+            _switchLog.LogWarning("BFD reports the tunnel to {Peer} as {State}; check that node and the underlay network: {Reason}",
+                path.Peer, path.State, path.Diagnostic ?? "no reason given");
     }
 
     public void ForeignGroupsFound(int count, bool removed)
     {
         metrics?.DriftFound();
-        log.Warn($"{count} foreign groups on the bridge{(removed ? ", removed" : "")}");
+        _switchLog.LogWarning("{Outcome} {Count} OpenFlow groups that Fabric did not create; check whether another program changes the bridge",
+            removed ? "removed" : "found", count);
     }
 
     public void ForeignPortsFound(IReadOnlyCollection<string> ports)
     {
         if (ports.Count == 0)
-            log.Info("no foreign port is on the bridge any more");
+            _switchLog.LogInformation("the bridge no longer has ports that Fabric did not create");
         else
-            log.Warn($"ports on the bridge that Fabric did not create, left alone: {string.Join(", ", ports)}");
+            _switchLog.LogWarning("ignoring ports on the bridge that Fabric did not create: {Ports}", string.Join(", ", ports));
     }
 
-    public void RequestFailed(string path, Exception failure) => log.Error($"request {path} failed", failure);
+    public void RequestFailed(string path, Exception failure) =>
+        loggers.CreateLogger<AdminServer>().LogError(failure, "the admin request {Path} failed unexpectedly", path);
 
-    public void PlumbingBroke(AttachmentId attachment, Exception failure) => log.Error($"plumbing {attachment} failed unexpectedly", failure);
+    public void PlumbingBroke(AttachmentId attachment, Exception failure) =>
+        _cniLog.LogError(failure, "setting up or removing the interface of {Attachment} failed unexpectedly", attachment);
 
     public void Answered(string command, AttachmentId? attachment, CorrelationId correlation, int code, string message, TimeSpan elapsed)
     {
@@ -141,21 +151,27 @@ public sealed class AgentReports(AgentLog log, JournalHealth journal, NodeMetric
         {
             if (command is "STATUS" or "ADD")
                 _hasServed = true;
-            log.CniDone(command, attachment?.ToString() ?? "-", correlation.Value, elapsed.TotalMilliseconds);
+            LogCniDone(_cniLog, command, attachment?.ToString() ?? "-", correlation.Value, elapsed.TotalMilliseconds);
         }
         else if (command == "STATUS" && !_hasServed)
         {
             // A runtime polls while the agent starts. Whatever delays the start logs its own warning.
             if (Interlocked.Exchange(ref _lastStatus, message) != message)
-                log.Info($"CNI STATUS while starting: {message}");
+                _cniLog.LogInformation("CNI STATUS while starting: {Reason}", message);
         }
         else
-            log.CniError(command, attachment?.ToString() ?? "-", correlation.Value, code, elapsed.TotalMilliseconds, message);
+            LogCniError(_cniLog, command, attachment?.ToString() ?? "-", correlation.Value, code, elapsed.TotalMilliseconds, message);
     }
 
-    public void PeerRefused(string reason) => log.Warn($"CNI socket: a peer was refused: {reason}");
+    public void PeerRefused(string reason) => _cniLog.LogWarning("a client of the CNI socket was refused: {Reason}", reason);
 
-    public void PeerBroke(string reason) => log.Warn($"CNI socket: {reason}");
+    public void PeerBroke(string reason) => _cniLog.LogWarning("a connection on the CNI socket failed: {Reason}", reason);
 
-    public void Failed(CorrelationId correlation, Exception failure) => log.Error($"CNI call [{correlation}] failed unexpectedly", failure);
+    public void Failed(CorrelationId correlation, Exception failure) => _cniLog.LogError(failure, "CNI call [{Correlation}] failed unexpectedly", correlation);
+
+    [LoggerMessage(1, LogLevel.Debug, "CNI {Command} {Attachment} [{Correlation}] done in {Milliseconds:0.0} ms")]
+    private static partial void LogCniDone(ILogger log, string command, string attachment, string correlation, double milliseconds);
+
+    [LoggerMessage(2, LogLevel.Warning, "CNI {Command} {Attachment} [{Correlation}] error {Code} after {Milliseconds:0.0} ms: {Reason}")]
+    private static partial void LogCniError(ILogger log, string command, string attachment, string correlation, int code, double milliseconds, string reason);
 }

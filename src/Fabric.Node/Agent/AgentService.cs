@@ -3,11 +3,12 @@ using Fabric.Agent.Options;
 using Fabric.Datapath;
 using Fabric.Messages;
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Node.Agent;
 
 /// <summary>The agent as a .NET service: it ends with the host, and the host with it.</summary>
-internal sealed class AgentService(NodeOptions options, AgentLog log, TimeProvider time, IHostApplicationLifetime lifetime) : BackgroundService
+internal sealed class AgentService(NodeOptions options, ILoggerFactory loggers, TimeProvider time, IHostApplicationLifetime lifetime) : BackgroundService
 {
     private Exception? _failure;
 
@@ -32,7 +33,7 @@ internal sealed class AgentService(NodeOptions options, AgentLog log, TimeProvid
     {
         try
         {
-            await new Agent(options, ThisVersion.Text, log, time).RunAsync(stoppingToken);
+            await new Agent(options, ThisVersion.Text, loggers, time).RunAsync(stoppingToken);
         }
         catch (OperationCanceledException) when (stoppingToken.IsCancellationRequested)
         {

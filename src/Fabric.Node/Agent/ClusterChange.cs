@@ -5,6 +5,7 @@ using Fabric.Agent.Options;
 using Fabric.Datapath;
 using Fabric.Entities;
 using Fabric.Kubernetes;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Node.Agent;
 
@@ -31,7 +32,7 @@ internal static class ClusterChange
 
     /// <summary>In another Kubernetes cluster, ADD must wait until the store has confirmed the node's pod CIDRs, as after a boot.</summary>
     public static async Task CompareKubernetesAsync(
-        KubernetesApi api, StateDirectory directory, TimeProvider time, AgentLog log, CancellationToken cancellationToken)
+        KubernetesApi api, StateDirectory directory, TimeProvider time, ILogger log, CancellationToken cancellationToken)
     {
         using var timeout = new CancellationTokenSource(ApiTimeout, time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellationToken);
@@ -48,7 +49,7 @@ internal static class ClusterChange
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            log.Warn($"the Kubernetes cluster's identity could not be saved: {e.Message}");
+            log.LogWarning("the Kubernetes cluster's identity could not be saved: {Reason}", e.Message);
         }
     }
 }

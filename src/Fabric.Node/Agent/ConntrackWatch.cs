@@ -1,15 +1,15 @@
-using Fabric.Datapath;
 using Fabric.Entities;
 using Fabric.History;
 using Fabric.Linux;
 using Fabric.Ovs.Unixctl;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Node.Agent;
 
 /// <summary>Warns early that the conntrack table is filling up. Nothing else would explain why new connections fail.</summary>
 /// <param name="state">The node's current state.</param>
 /// <param name="runDirectory">The directory of ovs-vswitchd's control socket.</param>
-internal sealed class ConntrackWatch(Func<NodeState> state, string runDirectory, Sysctl settings, TimeProvider time, AgentLog log)
+internal sealed class ConntrackWatch(Func<NodeState> state, string runDirectory, Sysctl settings, TimeProvider time, ILogger<ConntrackWatch> log)
 {
     private static readonly TimeSpan LookEvery = TimeSpan.FromSeconds(10);
 
@@ -45,12 +45,12 @@ internal sealed class ConntrackWatch(Func<NodeState> state, string runDirectory,
         }
         if (Load.Fault is { } fault && fault != _told)
         {
-            log.Warn(fault);
+            log.LogWarning("{Problem}", fault);
             _told = fault;
         }
         else if (_told is not null && Load.Usage < RoomAgain)
         {
-            log.Info("the conntrack table is below 90% of its limit again");
+            log.LogInformation("the conntrack table is below 90% of its limit again");
             _told = null;
         }
     }

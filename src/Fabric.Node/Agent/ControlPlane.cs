@@ -18,6 +18,7 @@ using Fabric.Linux.Netlink;
 using Fabric.Messages;
 using Fabric.Node.Install;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Node.Agent;
 
@@ -29,11 +30,11 @@ internal static class ControlPlane
     /// <summary>This machine's kernel, Open vSwitch and cluster store.</summary>
     public static IServiceCollection AddMachine(this IServiceCollection services) => services
         .AddSingleton<IKernel>(OpenKernel)
-        .AddSingleton<IMachineProbe>(s => new IcmpProbe(s.GetRequiredService<TimeProvider>(), s.GetRequiredService<AgentLog>().Warn))
+        .AddSingleton<IMachineProbe>(s => new IcmpProbe(s.GetRequiredService<TimeProvider>(), s.GetLogger<IcmpProbe>()))
         .AddSingleton(s =>
         {
-            var (options, log) = (s.GetRequiredService<NodeOptions>(), s.GetRequiredService<AgentLog>());
-            return new OvsSwitch(options.OvsDb, options.OvsRunDir, s.GetRequiredService<TimeProvider>(), log.Warn)
+            var (options, log) = (s.GetRequiredService<NodeOptions>(), s.GetLogger<OvsSwitch>());
+            return new OvsSwitch(options.OvsDb, options.OvsRunDir, s.GetRequiredService<TimeProvider>(), log)
             {
                 SFlowTargets = options.SFlowTargets,
                 TakeOver = s.GetService<SwitchTakeOver>(),
@@ -43,8 +44,8 @@ internal static class ControlPlane
         // A store call may block on another process's transaction; the control plane must not.
         .AddKeyedSingleton(StoreLoop, (s, _) =>
         {
-            var log = s.GetRequiredService<AgentLog>();
-            return new EventLoop(StoreLoop, e => log.Error("unexpected failure in the cluster store", e));
+            var log = s.GetLogger<ClusterLink>();
+            return new EventLoop(StoreLoop, e => log.LogError(e, "unexpected failure in the cluster store"));
         })
         .AddSingleton(AccessCluster)
         .AddSingleton<BootConfirmed>(s => () => s.GetRequiredService<StateDirectory>().IsBootConfirmed(s.GetRequiredService<NodeParameters>().BootId))
@@ -54,9 +55,10 @@ internal static class ControlPlane
     /// <summary>The node's entities, their reconcilers, and the answers to CNI calls.</summary>
     /// <remarks>
     /// It uses nothing of the real machine. It needs <see cref="NodeOptions"/>, <see cref="NodeParameters"/>, <see cref="AgentIdentity"/>,
-    /// <see cref="NodeFold"/>, <see cref="IKernel"/>, <see cref="ISwitch"/>, <see cref="TimeProvider"/> and <see cref="AgentLog"/>.
+    /// <see cref="NodeFold"/>, <see cref="IKernel"/>, <see cref="ISwitch"/>, <see cref="TimeProvider"/> and <see cref="ILoggerFactory"/>.
     /// </remarks>
     public static IServiceCollection AddControlPlane(this IServiceCollection services) => services
+        .AddSingleton(typeof(ILogger<>), typeof(Logger<>))
         .AddEntities().AddReconcilers().AddCni()
         .AddSingleton<NodeCore>().AddSingleton<Recovery>().AddSingleton<Rebuild>()
         .AddSingleton<PortRecordReader>(s =>
@@ -131,7 +133,7 @@ internal static class ControlPlane
             var options = s.GetRequiredService<NodeOptions>();
             return new GatewayReconciler(s.GetRequiredService<IKernel>(), s.GetRequiredService<NodeFold>(), s.GetRequiredService<Reconciler>(),
                 options.NoMasqueradeCidrs, options.ServiceCidrs, [.. AgentFeature.All.Select(feature => feature.NewHostSetup(options)).OfType<HostFeature>()],
-                s.GetRequiredService<TimeProvider>(), s.GetRequiredService<AgentLog>());
+                s.GetRequiredService<TimeProvider>(), s.GetLogger<GatewayReconciler>());
         })
         .AddSingleton(s => s.Make<NetworkReconciler>((Func<long>)(() => s.GetRequiredService<NodeFold>().Journal.LastOrdering)))
         .AddSingleton<LinkReconciler>().AddSingleton<PodMtuReconciler>().AddSingleton<HostNetworkWatch>()
@@ -156,7 +158,7 @@ internal static class ControlPlane
                 {
                     readiness.NeedsConfirmation = false;
                     access.ConfirmBoot();
-                }, s.GetRequiredService<TimeProvider>(), s.GetRequiredService<AgentLog>())
+                }, s.GetRequiredService<TimeProvider>(), s.GetRequiredService<ILoggerFactory>())
             {
                 Placement = s.GetService<SingletonPlacement>(),
                 Heard = s.GetService<ReachableAgents>(),
@@ -170,11 +172,11 @@ internal static class ControlPlane
         var (node, directory) = (s.GetRequiredService<NodeParameters>(), s.GetRequiredService<StateDirectory>());
         var loop = s.GetRequiredKeyedService<EventLoop>(StoreLoop);
         return new ClusterAccess(() => node.Options.ClusterStore.Open(node.Options.ClusterName, s.GetRequiredService<TimeProvider>(), loop),
-            directory.RaiseIncarnation, () => Confirm(directory, node.BootId, s.GetRequiredService<AgentLog>()),
-            new CheckpointFiles(directory.Path, s.GetRequiredService<AgentLog>().Warn));
+            directory.RaiseIncarnation, () => Confirm(directory, node.BootId, s.GetLogger<ClusterLink>()),
+            new CheckpointFiles(directory.Path, s.GetLogger<CheckpointFiles>()));
     }
 
-    private static void Confirm(StateDirectory directory, string bootId, AgentLog log)
+    private static void Confirm(StateDirectory directory, string bootId, ILogger log)
     {
         try
         {
@@ -182,13 +184,13 @@ internal static class ControlPlane
         }
         catch (IOException e)
         {
-            log.Warn($"the cluster store's confirmation of this node's pod CIDRs could not be saved, so the next start asks again: {e.Message}");
+            log.LogWarning("the cluster store's confirmation of this node's pod CIDRs could not be saved, so the next start asks again: {Reason}", e.Message);
         }
     }
 
     private static LinuxKernel OpenKernel(IServiceProvider services)
     {
-        var (options, log) = (services.GetRequiredService<NodeOptions>(), services.GetRequiredService<AgentLog>());
+        var (options, log) = (services.GetRequiredService<NodeOptions>(), services.GetLogger<LinuxKernel>());
         var settings = new ChangedSettings(services.GetRequiredService<StateDirectory>().Path, services.GetRequiredService<NodeParameters>().BootId);
         var sysctl = new Sysctl(options.SysctlDir);
         try
@@ -203,7 +205,7 @@ internal static class ControlPlane
         }
         try
         {
-            return new LinuxKernel(options.DatapathType == "netdev", sysctl, log.Warn, change => Note(settings, change, log));
+            return new LinuxKernel(options.DatapathType == "netdev", sysctl, log, change => Note(settings, change, log));
         }
         catch (NetlinkException e)
         {
@@ -211,7 +213,7 @@ internal static class ControlPlane
         }
     }
 
-    private static void Note(ChangedSettings settings, SysctlChange change, AgentLog log)
+    private static void Note(ChangedSettings settings, SysctlChange change, ILogger log)
     {
         try
         {
@@ -219,7 +221,7 @@ internal static class ControlPlane
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            log.Warn($"the previous value of {change.Name} could not be saved, so uninstalling will not restore it: {e.Message}");
+            log.LogWarning("the previous value of {Sysctl} could not be saved, so uninstalling will not restore it: {Reason}", change.Name, e.Message);
         }
     }
 }

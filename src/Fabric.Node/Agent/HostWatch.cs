@@ -2,20 +2,21 @@ using Fabric.Actors;
 using Fabric.Agent.Base;
 using Fabric.Agent.Endpoints;
 using Fabric.Agent.Options;
-using Fabric.Datapath;
 using Fabric.Datapath.Drivers;
 using Fabric.Datapath.Reconcile;
 using Fabric.History;
 using Fabric.Linux;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Node.Agent;
 
 /// <summary>Watches what pods' connections depend on beside Fabric: the machine's addresses and its conntrack table.</summary>
 internal sealed class HostWatch(NodeFold fold, IEntityHost host, HostNetworkWatch hostNetwork,
-    NodeOptions options, TimeProvider time, AgentLog log) : IAgentPart, IStatusSource
+    NodeOptions options, TimeProvider time, ILoggerFactory loggers) : IAgentPart, IStatusSource
 {
-    private readonly NodeAddressReconciler _addresses = new(LocalAddresses.Read, fold, host, time, log);
-    private readonly ConntrackWatch _tracker = new(() => fold.State, options.OvsRunDir, new Sysctl(options.SysctlDir), time, log);
+    private readonly NodeAddressReconciler _addresses = new(LocalAddresses.Read, fold, host, time, loggers.CreateLogger<NodeAddressReconciler>());
+    private readonly ConntrackWatch _tracker = new(() => fold.State, options.OvsRunDir, new Sysctl(options.SysctlDir), time,
+        loggers.CreateLogger<ConntrackWatch>());
 
     public ConntrackLoad? Conntrack => _tracker.Load;
 

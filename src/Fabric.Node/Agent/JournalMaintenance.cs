@@ -2,17 +2,17 @@ using Fabric.Actors;
 using Fabric.Agent.Base;
 using Fabric.Agent.Endpoints;
 using Fabric.Agent.Options;
-using Fabric.Datapath;
 using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
 using Fabric.Messages;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Node.Agent;
 
 /// <summary>Records the agent's start and stop in the journal, compacts the journal, and probes it after a failed write.</summary>
 /// <remarks>Lives on the event loop.</remarks>
 internal sealed class JournalMaintenance(
-    NodeParameters node, AgentIdentity identity, NodeFold fold, EntityHost host, JournalHealth health, TimeProvider time, AgentLog log)
+    NodeParameters node, AgentIdentity identity, NodeFold fold, EntityHost host, JournalHealth health, TimeProvider time, ILogger<JournalMaintenance> log)
 {
     private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(1);
 
@@ -54,7 +54,7 @@ internal sealed class JournalMaintenance(
         }
         catch (JournalException e)
         {
-            log.Warn($"no snapshot at the end, the next start reads more: {e.Message}");
+            log.LogWarning("no snapshot was saved at shutdown, so the next start replays more events: {Reason}", e.Message);
         }
     }
 
@@ -68,7 +68,7 @@ internal sealed class JournalMaintenance(
         if (report.HeldBy is { } held && host.IsRegistered(held))
             host.Activate(held);
         if (report.DroppedEvents > 0 || report.HeldEvents > 0)
-            log.Info($"journal compacted: {report.Describe()}");
+            log.LogInformation("journal compacted: {Summary}", report.Describe());
         return report;
     }
 

@@ -7,6 +7,7 @@ using Fabric.Datapath;
 using Fabric.Datapath.Drivers;
 using Fabric.Datapath.Reconcile;
 using Fabric.Messages;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Node.Agent;
 
@@ -18,7 +19,7 @@ namespace Fabric.Node.Agent;
 /// <param name="isBootConfirmed">If null, the journal alone decides; it can't tell whether an earlier agent of this boot died before the confirmation.</param>
 internal sealed class NodeCore(
     NodeParameters node, NodeFold fold, NodeReconcilers reconcilers, JournalMaintenance journal, Rebuild rebuild, Recovery recovery, PodCidrReconciler podCidrs,
-    AgentReadiness readiness, IEnumerable<IAgentPart> parts, TimeProvider time, AgentLog log, BootConfirmed? isBootConfirmed = null)
+    AgentReadiness readiness, IEnumerable<IAgentPart> parts, TimeProvider time, ILogger<NodeCore> log, BootConfirmed? isBootConfirmed = null)
 {
     private static readonly TimeSpan OrphanCheckInterval = TimeSpan.FromSeconds(30);
 
@@ -114,7 +115,7 @@ internal sealed class NodeCore(
             }
             catch (Exception e) when (e is KernelException or JournalException { IsDamage: false })
             {
-                log.Warn(e.Message);
+                log.LogWarning("{Problem}", e.Message);
             }
         }
     }

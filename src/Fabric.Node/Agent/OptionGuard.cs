@@ -5,18 +5,19 @@ using Fabric.Agent.Cluster;
 using Fabric.Agent.Endpoints;
 using Fabric.Agent.Kubernetes;
 using Fabric.Agent.Options;
-using Fabric.Datapath;
 using Fabric.Datapath.Reconcile;
 using Fabric.Kubernetes;
 using Fabric.Messages;
 using Fabric.Messages.Cni;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Node.Agent;
 
 /// <summary>Stops a rollout of options that would cut the node off. The agent runs with the previous values, and fails its readiness probe.</summary>
 /// <remarks>CNI STATUS is not affected, because pods can still be attached. Lives on the event loop.</remarks>
 /// <param name="api">Null outside Kubernetes.</param>
-internal sealed class OptionGuard(NodeOptions wanted, NodeFold fold, StateDirectory directory, IKubernetesReader? api, TimeProvider time, AgentLog log)
+internal sealed class OptionGuard(NodeOptions wanted, NodeFold fold, StateDirectory directory, IKubernetesReader? api, TimeProvider time,
+    ILogger<OptionGuard> log)
     : IStatusSource
 {
     private static readonly TimeSpan ApiTimeout = TimeSpan.FromSeconds(5);
@@ -80,7 +81,7 @@ internal sealed class OptionGuard(NodeOptions wanted, NodeFold fold, StateDirect
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            log.Warn($"the cluster store's address could not be saved: {e.Message}");
+            log.LogWarning("the cluster store's address could not be saved: {Reason}", e.Message);
         }
     }
 
@@ -88,7 +89,7 @@ internal sealed class OptionGuard(NodeOptions wanted, NodeFold fold, StateDirect
     {
         var faults = Faults();
         foreach (var fault in faults.Except(_logged))
-            log.Error($"the readiness probe fails: {fault}", null);
+            log.LogError("the readiness probe fails: {Reason}", fault);
         _logged = faults;
     }
 
@@ -118,7 +119,7 @@ internal sealed class OptionGuard(NodeOptions wanted, NodeFold fold, StateDirect
         _facts = facts;
         if (OptionReview.Of(wanted, fold.State, facts).Refusals.Length >= _review.Refusals.Length)
             return false;
-        log.Info("the changed options match the cluster: the agent restarts to apply them");
+        log.LogInformation("the changed options match the cluster: the agent restarts to apply them");
         Approval = facts;
         return true;
     }

@@ -2,10 +2,10 @@ using System.Collections.Immutable;
 using Fabric.Actors;
 using Fabric.Agent.Base;
 using Fabric.Agent.Options;
-using Fabric.Datapath;
 using Fabric.Datapath.Drivers;
 using Fabric.Entities;
 using Fabric.Messages;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Node.Agent;
 
@@ -14,7 +14,8 @@ namespace Fabric.Node.Agent;
 /// Running pods keep running. Their addresses, port numbers and ports are taken into the new journal before the reconciler's first pass, which would
 /// otherwise remove what it does not know. Lives on the event loop.
 /// </remarks>
-public sealed class Rebuild(IEnumerable<PortRecordReader> readers, IKernel kernel, IEntityHost host, NodeParameters node, TimeProvider time, AgentLog log)
+public sealed class Rebuild(IEnumerable<PortRecordReader> readers, IKernel kernel, IEntityHost host, NodeParameters node, TimeProvider time,
+    ILogger<Rebuild> log)
 {
     private static readonly TimeSpan AskWithin = TimeSpan.FromSeconds(10);
 
@@ -43,7 +44,7 @@ public sealed class Rebuild(IEnumerable<PortRecordReader> readers, IKernel kerne
             if (await AdoptAsync(record, links[record.Request.Attachment]))
                 adopted++;
         }
-        log.Warn($"{adopted} of {records.Length} ports in Open vSwitch were taken into the new journal");
+        log.LogWarning("{Adopted} of {Ports} ports in Open vSwitch were taken into the new journal", adopted, records.Length);
         return adopted;
     }
 
@@ -60,7 +61,7 @@ public sealed class Rebuild(IEnumerable<PortRecordReader> readers, IKernel kerne
             }
             catch (SwitchException e) when (e.IsTransient)
             {
-                log.Warn($"the lost journal can't be rebuilt until Open vSwitch answers; trying again: {e.Message}");
+                log.LogWarning("the lost journal can't be rebuilt until Open vSwitch answers; trying again: {Reason}", e.Message);
                 await Task.Delay(RetryAfter, time, cancellationToken);
             }
         }
@@ -104,7 +105,7 @@ public sealed class Rebuild(IEnumerable<PortRecordReader> readers, IKernel kerne
             AskResult.Unavailable unavailable => unavailable.Reason,
             _ => answer.ToString(),
         };
-        log.Warn($"{to} can't be rebuilt from Open vSwitch: {why}");
+        log.LogWarning("{Stream} can't be rebuilt from Open vSwitch: {Reason}", to, why);
         return false;
     }
 }

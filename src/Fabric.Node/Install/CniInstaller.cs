@@ -1,7 +1,7 @@
 using Fabric.Agent.Base;
 using Fabric.Agent.Endpoints;
 using Fabric.Agent.Options;
-using Fabric.Datapath;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Node.Install;
 
@@ -15,7 +15,8 @@ namespace Fabric.Node.Install;
 /// </remarks>
 /// <param name="readiness">Whether ADD can be served; asked on the event loop.</param>
 public sealed class CniInstaller(
-    CniInstallation wanted, InstalledFiles files, string socket, Func<Readiness> readiness, TimeProvider time, AgentLog log, bool hasIptables = false)
+    CniInstallation wanted, InstalledFiles files, string socket, Func<Readiness> readiness, TimeProvider time, ILogger<CniInstaller> log,
+    bool hasIptables = false)
     : IAgentPart, IStatusSource
 {
     private static readonly TimeSpan LookEvery = TimeSpan.FromSeconds(1);
@@ -97,7 +98,7 @@ public sealed class CniInstaller(
             Tell(ref _passedOver, other);
         else if (_passedOver is not null)
         {
-            log.Info("new pods get Fabric's network: no other configuration comes first any more");
+            log.LogInformation("new pods get Fabric's network: no other CNI configuration takes precedence any more");
             _passedOver = null;
         }
     }
@@ -111,8 +112,9 @@ public sealed class CniInstaller(
         {
             var copy = list.Path + ".rejected";
             Install(copy, edited, mode);
-            log.Warn($"{NameOf(list.Path)} is rewritten, and the edited file is kept as {NameOf(copy)}: "
-                + (list.ReplacesDamaged ? "it is not a network configuration list" : $"the agent manages these values: {string.Join("; ", list.Overruled)}"));
+            var cause = list.ReplacesDamaged ? "it is not a network configuration list"
+                : $"the agent manages these values: {string.Join("; ", list.Overruled)}";
+            log.LogWarning("{File} is rewritten, and the edited file is kept as {Backup}: {Reason}", NameOf(list.Path), NameOf(copy), cause);
         }
         Install(list.Path, content, mode);
     }
@@ -141,14 +143,14 @@ public sealed class CniInstaller(
             return;
         files.WillBe(path, content);
         AtomicFile.Write(path, content, mode);
-        log.Info($"{NameOf(path)} written");
+        log.LogInformation("{File} written", NameOf(path));
     }
 
     /// <summary>Warns once, however long a fault lasts.</summary>
     private void Tell(ref string? known, string fault)
     {
         if (known != fault)
-            log.Warn(fault);
+            log.LogWarning("{Problem}", fault);
         known = fault;
     }
 

@@ -2,14 +2,14 @@ using System.Collections.Immutable;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Fabric.Agent.CniSpec;
-using Fabric.Datapath;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Node.Install;
 
 /// <summary>Keeps Fabric's part of the network configuration list, and leaves the others' parts alone.</summary>
 /// <param name="path">The list's file.</param>
 /// <param name="binDir">Where the runtime looks for plugins; null if that is not known, and then no plugin can be asked.</param>
-internal sealed class ConflistReconciler(string path, string? binDir, string socket, TimeProvider time, AgentLog log)
+internal sealed class ConflistReconciler(string path, string? binDir, string socket, TimeProvider time, ILogger log)
 {
     private static readonly TimeSpan PluginPatience = TimeSpan.FromSeconds(10);
 
@@ -83,7 +83,7 @@ internal sealed class ConflistReconciler(string path, string? binDir, string soc
         catch (IOException e)
         {
             if (_faults.GetValueOrDefault(type) != e.Message)
-                log.Warn($"{without}: {e.Message}");
+                log.LogWarning("{Problem}: {Reason}", without, e.Message);
             _faults[type] = e.Message;
             return [];
         }

@@ -1,7 +1,6 @@
 using Fabric.Agent.Base;
 using Fabric.Agent.Endpoints;
 using Fabric.Agent.Options;
-using Fabric.Datapath;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace Fabric.Node.Install;
@@ -17,7 +16,7 @@ internal static class InstallationFeature
         {
             var state = s.GetRequiredService<StateDirectory>().Path;
             return new CniInstaller(wanted, new InstalledFiles(state), s.GetRequiredService<NodeOptions>().CniSocket, s.GetRequiredService<Func<Readiness>>(),
-                s.GetRequiredService<TimeProvider>(), s.GetRequiredService<AgentLog>(), new RuntimeLinks(state).HasIptables())
+                s.GetRequiredService<TimeProvider>(), s.GetLogger<CniInstaller>(), new RuntimeLinks(state).HasIptables())
             {
                 Paths = HostPaths.Read(state),
                 ChosenNetwork = new RuntimeLinks(state).ChosenNetwork,

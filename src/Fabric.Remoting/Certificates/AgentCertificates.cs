@@ -26,7 +26,8 @@ public sealed class AgentCertificates
     private readonly IPAddress _address;
     private readonly CertificateTimes _times;
     private readonly TimeProvider _time;
-    private readonly FailureLog _faultReporter;
+    private readonly Action<string> _report;
+    private readonly FailureStreak _failures = new();
     private readonly Lock _renewalLock = new();
     private ClusterAuthority _authority = null!;
     private X509Certificate2? _certificate;
@@ -36,7 +37,7 @@ public sealed class AgentCertificates
 
     private AgentCertificates(
         ISharedRecord record, string node, IPAddress address, CertificateTimes times, TimeProvider time, Action<string> report) =>
-        (_record, _node, _address, _times, _time, _faultReporter) = (record, node, address, times, time, new FailureLog(report));
+        (_record, _node, _address, _times, _time, _report) = (record, node, address, times, time, report);
 
     /// <summary>When the current certificate expires.</summary>
     public DateTimeOffset ValidUntil => _current.Certificate.TargetCertificate.NotAfter.ToUniversalTime();
@@ -123,12 +124,13 @@ public sealed class AgentCertificates
         {
             await UpdateAuthorityAsync(authority => authority.Maintain(_time.GetUtcNow(), _times), cancellationToken);
             _readFault = null;
-            _faultReporter.Reset();
+            _failures.Reset();
         }
         catch (Exception e) when (e is JournalException or FormatException)
         {
             _readFault = $"the cluster's certificate authority can't be read: {e.Message}";
-            _faultReporter.Report(_readFault);
+            if (_failures.Begin())
+                _report(_readFault);
         }
         Renew();
     }

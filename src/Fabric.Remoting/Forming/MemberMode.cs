@@ -6,7 +6,8 @@ namespace Fabric.Remoting;
 /// <summary>Runs an agent that has a member slot. A downed actor system can't join again, so it starts a new incarnation each time.</summary>
 internal sealed class MemberMode(ClusterContext context)
 {
-    private readonly LeaseWatcher _watcher = new(context.Store, RemotingJson.Prefix, context.Time, fault => context.StoreFault = fault);
+    private readonly LeaseWatcher _watcher = new(context.Store, RemotingJson.Prefix, context.Time,
+        reason => context.StoreFault = $"leases can't be watched: {reason}");
 
     /// <summary>Returns if all slots are taken.</summary>
     public async Task RunAsync(CancellationToken cancellationToken)

@@ -1,5 +1,6 @@
 using Fabric.Contracts;
 using Fabric.Messages;
+using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Fabric.Cluster.Tests;
 
@@ -114,5 +115,5 @@ public sealed class NodeLeaseTests
 
     private NodeLease Lease(string name, string uid, TimeProvider time, long lastIncarnation = 0, IClusterStore? store = null) => new(store ?? _store,
         new NodeIdentity(new NodeName(name), uid, lastIncarnation, [IpAddress.Parse("192.0.2.1")], [IpAddress.Parse("192.0.2.1")], "0.1.0", 1),
-        Duration, time, _ => { });
+        Duration, time, NullLogger.Instance);
 }

@@ -1,6 +1,7 @@
 using System.Globalization;
 using Fabric.Actors;
 using Fabric.Contracts;
+using Fabric.Lab;
 using Fabric.Messages;
 using Fabric.VirtualIps.Agent;
 
@@ -67,7 +68,8 @@ internal sealed class TestNode(IClusterStore store, TimeProvider time, int numbe
     /// <param name="follows">Whether it also follows the mesh and the pod CIDRs.</param>
     public async Task RunAsync(bool follows = true)
     {
-        Lease = new NodeLease(store, Identity, settings.LeaseDuration, time, Reports.Add) { Reachability = Heard, Renewed = () => Renewals++ };
+        Lease = new NodeLease(store, Identity, settings.LeaseDuration, time, new CallbackLogger(Reports.Add)) { Reachability = Heard,
+        Renewed = () => Renewals++ };
         var record = await Lease.AcquireAsync(_life.Token);
         var self = new SingletonLeaseRecord(Name, record.Uid, record.Incarnation);
         SingletonControllerFactory[] controllers =
@@ -75,7 +77,7 @@ internal sealed class TestNode(IClusterStore store, TimeProvider time, int numbe
             term => new VirtualNetworkController(term, Networks?.Invoke()), term => new AddressController(term, Addresses?.Invoke(term), IgnoresExcludeLabel),
             .. ExtraControllers,
         ];
-        _host = new SingletonHost(store, settings, self, () => Actors, time, Reports.Add, controllers,
+        _host = new SingletonHost(store, settings, self, () => Actors, time, new CallbackLogger(Reports.Add), controllers,
             Objects is null ? null : () => Objects, Placement, Heard);
         await Task.WhenAll(
             KeepLeaseAsync(),

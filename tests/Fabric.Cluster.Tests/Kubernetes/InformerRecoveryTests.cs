@@ -1,5 +1,6 @@
 using Fabric.Kubernetes;
 using Fabric.KubernetesApi;
+using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Fabric.Cluster.Tests;
 
@@ -79,7 +80,7 @@ public sealed class InformerRecoveryTests
         _api = new SimulatedKubernetesApi(ApiState.Start(time));
         _api.State.Load([Definition]);
         await CreateAsync("a");
-        _informer = new(_api, NodeNetworkObject.Resource, ObjectQuery.All, o => o.Metadata.Name!, time, _ => { }, () => 1)
+        _informer = new(_api, NodeNetworkObject.Resource, ObjectQuery.All, o => o.Metadata.Name!, time, NullLogger.Instance, () => 1)
         {
             TakesCached = true,
             MayBeAbsent = true,

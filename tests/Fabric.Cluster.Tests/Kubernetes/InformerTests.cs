@@ -1,6 +1,8 @@
 using System.Threading.Channels;
 using Fabric.Kubernetes;
+using Fabric.Lab;
 using Fabric.Messages;
+using Microsoft.Extensions.Logging.Abstractions;
 using static Fabric.Cluster.Tests.ScriptedServer;
 
 namespace Fabric.Cluster.Tests;
@@ -19,7 +21,7 @@ public sealed class InformerTests
             null);
         using var api = server.Open();
         var informer = new Informer<NodeObject, string>(
-            api, NodeObject.Resource, ObjectQuery.All, n => n.Metadata.Name!, TimeProvider.System, _ => { });
+            api, NodeObject.Resource, ObjectQuery.All, n => n.Metadata.Name!, TimeProvider.System, NullLogger.Instance);
         using var stop = new CancellationTokenSource(TimeSpan.FromSeconds(30));
         var running = informer.RunAsync(stop.Token);
         while (true)
@@ -45,7 +47,7 @@ public sealed class InformerTests
         using var api = server.Open();
         var index = new HashSet<string>();
         var informer = new Informer<NodeObject, bool>(
-            api, NodeObject.Resource, ObjectQuery.All, n => index.Add(n.Metadata.Name!), TimeProvider.System, _ => { }, () => -1)
+            api, NodeObject.Resource, ObjectQuery.All, n => index.Add(n.Metadata.Name!), TimeProvider.System, NullLogger.Instance, () => -1)
         {
             Told = (key, isThere) => index.RemoveWhere(name => name == key.Name && !isThere),
         };
@@ -71,7 +73,7 @@ public sealed class InformerTests
         using var api = server.Open();
         var reports = Channel.CreateUnbounded<string>();
         var informer = new Informer<NodeObject, string>(
-            api, NodeObject.Resource, ObjectQuery.All, n => n.Metadata.Name!, TimeProvider.System, text => reports.Writer.TryWrite(text));
+            api, NodeObject.Resource, ObjectQuery.All, n => n.Metadata.Name!, TimeProvider.System, new CallbackLogger(text => reports.Writer.TryWrite(text)));
         using var stop = new CancellationTokenSource(TimeSpan.FromSeconds(30));
         var running = informer.RunAsync(stop.Token);
 
@@ -100,7 +102,8 @@ public sealed class InformerTests
         var reports = Channel.CreateUnbounded<string>();
         // A jitter of -1 takes the pauses out.
         var informer = new Informer<NodeObject, string>(
-            api, NodeObject.Resource, ObjectQuery.All, n => n.Metadata.Name!, TimeProvider.System, text => reports.Writer.TryWrite(text), () => -1);
+            api, NodeObject.Resource, ObjectQuery.All, n =>
+                n.Metadata.Name!, TimeProvider.System, new CallbackLogger(text => reports.Writer.TryWrite(text)), () => -1);
         using var stop = new CancellationTokenSource(TimeSpan.FromSeconds(60));
         var running = informer.RunAsync(stop.Token);
 
@@ -131,7 +134,7 @@ public sealed class InformerTests
         ]);
         using var api = server.Open();
         var informer = new Informer<NodeObject, string>(
-            api, NodeObject.Resource, ObjectQuery.All, n => n.Metadata.Name!, TimeProvider.System, _ => { })
+            api, NodeObject.Resource, ObjectQuery.All, n => n.Metadata.Name!, TimeProvider.System, NullLogger.Instance)
         { TakesCached = true };
         using var stop = new CancellationTokenSource(TimeSpan.FromSeconds(60));
         var running = informer.RunAsync(stop.Token);
@@ -158,7 +161,7 @@ public sealed class InformerTests
             Answer("200 OK", """{"metadata":{"resourceVersion":"7"},"items":[{"metadata":{"name":"a"}}]}"""),
             null);
         using var api = server.Open();
-        var informer = new Informer<NetworkObject, bool>(api, NetworkObject.Resource, ObjectQuery.All, _ => true, TimeProvider.System, _ => { })
+        var informer = new Informer<NetworkObject, bool>(api, NetworkObject.Resource, ObjectQuery.All, _ => true, TimeProvider.System, NullLogger.Instance)
         {
             MayBeAbsent = true,
         };
@@ -186,7 +189,7 @@ public sealed class InformerTests
             new NodeObservation(new NodeName(n.Metadata.Name!), n.Metadata.Uid!, [.. (n.Spec?.PodCIDRs ?? []).Select(cidr => Cidr.Parse(cidr))])
             {
                 Labels = n.Metadata.Labels,
-            }, TimeProvider.System, _ => { });
+            }, TimeProvider.System, NullLogger.Instance);
         using var stop = new CancellationTokenSource(TimeSpan.FromSeconds(45));
         var running = informer.RunAsync(stop.Token);
 

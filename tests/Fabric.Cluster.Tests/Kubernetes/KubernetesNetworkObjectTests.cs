@@ -2,7 +2,9 @@ using System.Text.Json.Nodes;
 using Fabric.Cluster.Kubernetes;
 using Fabric.Kubernetes;
 using Fabric.KubernetesApi;
+using Fabric.Lab;
 using Fabric.Messages;
+using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Fabric.Cluster.Tests;
 
@@ -194,7 +196,7 @@ public sealed class KubernetesNetworkObjectTests
         var api = new ApiWorld(time);
         api.Install(ApiWorld.Definition);
         api.OnceBefore("WATCH", () => throw new InvalidOperationException("unexpected"));
-        var running = new AllNetworkObjects([new KubernetesNetworkObjects(api.Client, time, _ => { })]).RunAsync(CancellationToken.None);
+        var running = new AllNetworkObjects([new KubernetesNetworkObjects(api.Client, time, NullLogger.Instance)]).RunAsync(CancellationToken.None);
         await Task.Delay(TimeSpan.FromMinutes(1), time);
         Assert.Equal("unexpected", running.Exception?.InnerException?.Message);
     });
@@ -204,7 +206,7 @@ public sealed class KubernetesNetworkObjectTests
         var api = new ApiWorld(time);
         if (isInstalled)
             api.Install(ApiWorld.Definition);
-        var world = new NetworkWorld(time, w => new KubernetesNetworkObjects(api.Client, time, w.Troubles.Add));
+        var world = new NetworkWorld(time, w => new KubernetesNetworkObjects(api.Client, time, new CallbackLogger(w.Troubles.Add)));
         world.Start(0);
         world.Start(1);
         await world.Until(() => world.Nodes.All(n => n.Mesh?.Joined.Count == 2));

@@ -3,6 +3,7 @@ using System.Text.Json.Nodes;
 using Fabric.Cluster.Kubernetes;
 using Fabric.Kubernetes;
 using Fabric.KubernetesApi;
+using Fabric.Lab;
 using Fabric.Messages;
 
 namespace Fabric.Cluster.Tests;
@@ -97,7 +98,7 @@ public sealed class NodeNetworkMarkerTests
             _state.LoadText("""{"apiVersion": "fabric.cni.dev/v1alpha1", "kind": "NodeNetwork", "metadata": {"name": "node-a"}}""");
             AgentWrites();
             Objects = new KubernetesNodeObjects(
-                new SimulatedKubernetesApi(_state) { Before = BeforeAsync }, time, Troubles.Add);
+                new SimulatedKubernetesApi(_state) { Before = BeforeAsync }, time, new CallbackLogger(Troubles.Add));
         }
 
         public SimulatedTime Time { get; }

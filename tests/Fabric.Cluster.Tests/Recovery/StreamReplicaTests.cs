@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using Fabric.Actors;
 using Fabric.Contracts;
 using Fabric.Messages;
+using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Fabric.Cluster.Tests;
 
@@ -199,7 +200,7 @@ public sealed class StreamReplicaTests
     {
         // Writes pause after a recent rebuild.
         await Task.Delay(TimeSpan.FromMinutes(1), _time);
-        var settings = new ReplicaSettings(Node("leader"), ++_incarnation, _location, ClusterEvents.Catalog, _ => { });
+        var settings = new ReplicaSettings(Node("leader"), ++_incarnation, _location, ClusterEvents.Catalog, NullLogger.Instance);
         var store = new GuardedClusterStore(new ClusterReplicas(_store, new MemoryCheckpoints(), settings, _time, default));
         await using var leader = ClusterActors.Start(store, _time, "leader", _rules, _incarnation);
         Assert.IsType<AskResult.Replied>(await leader.PodCidr.AskAsync(command, default));
@@ -219,7 +220,7 @@ public sealed class StreamReplicaTests
     private async Task<StreamRebuilt?> VisitAsync(string node)
     {
         _disks.TryAdd(node, new MemoryCheckpoints());
-        var settings = new ReplicaSettings(Node(node), ++_incarnation, _location, ClusterEvents.Catalog, _ => { })
+        var settings = new ReplicaSettings(Node(node), ++_incarnation, _location, ClusterEvents.Catalog, NullLogger.Instance)
         {
             ReadKubernetesClusterAsync = _ => Task.FromResult(_kubernetes),
         };

@@ -1,6 +1,5 @@
 using Fabric.Agent.Base;
 using Fabric.Agent.Options;
-using Fabric.Datapath;
 using Fabric.Lab;
 using Fabric.Node.Install;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -24,7 +23,7 @@ public sealed class ContainerdLab() : EndToEndLab(2)
     {
         var wanted = new CniInstallation(Shipped.Plugin, BinDirOf(node), ConfDirOf(node), "10-fabric.conflist", HasCompatibilityNames: false);
         var installer = new CniInstaller(wanted, new InstalledFiles(node.Ovs.Folder), node.CniSocket, () => Readiness.Ready, TimeProvider.System,
-            new AgentLog(NullLogger.Instance));
+            NullLogger<CniInstaller>.Instance);
         await installer.StepAsync(isReady: true);
         Assert.Null(installer.Fault);
     }

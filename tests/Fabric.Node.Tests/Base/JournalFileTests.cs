@@ -2,6 +2,7 @@ using System.Buffers.Binary;
 using Fabric.Actors;
 using Fabric.Agent.Base;
 using Fabric.Datapath;
+using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Fabric.Node.Tests;
@@ -13,7 +14,7 @@ public sealed class JournalFileTests : IDisposable
     private const int UserVersion = 60;
 
     private readonly DirectoryInfo _root = Directory.CreateTempSubdirectory("fab-t-version-");
-    private readonly AgentLog _log = new(NullLogger<AgentLog>.Instance);
+    private readonly ILogger _log = NullLogger.Instance;
     private readonly string _path;
 
     public JournalFileTests() => _path = Path.Combine(_root.CreateSubdirectory("conversion").FullName, "journal.db");

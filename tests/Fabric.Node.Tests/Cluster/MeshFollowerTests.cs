@@ -4,11 +4,11 @@ using Fabric.Agent.Cluster;
 using Fabric.Cluster;
 using Fabric.Cluster.Tests;
 using Fabric.Contracts;
-using Fabric.Datapath;
 using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
 using Fabric.Messages;
 using Fabric.Node.Tests.Kubernetes;
+using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Fabric.Node.Tests;
@@ -80,7 +80,7 @@ public sealed class MeshFollowerTests
     {
         var (store, journal) = (new MemoryClusterStore(), new MemoryJournal());
         var node = SampleOptions.Parameters("node-0");
-        var log = new AgentLog(NullLogger<AgentLog>.Instance);
+        var loggers = NullLoggerFactory.Instance;
         var fold = new NodeFold(journal, NodeEvents.Catalog, new HlcClock(time, default));
         var host = new Tunnels(journal, fold, time);
         fold.Changed += host.Published;
@@ -89,9 +89,10 @@ public sealed class MeshFollowerTests
         await SyncAsync(mesh, Enumerable.Range(1, existingPeers));
         var follower = new MeshFollower(node, host, fold);
         var replicas = new ClusterReplicas(store, new MemoryCheckpoints(),
-            new ReplicaSettings(new NodeRef(node.Options.NodeName, node.NodeUid), 1, "memory", node.Streams.Catalog, log.Warn), time, default);
+            new ReplicaSettings(new NodeRef(node.Options.NodeName, node.NodeUid), 1, "memory", node.Streams.Catalog, NullLogger.Instance), time, default);
         var context = new FollowContext(
-            store, replicas, node.Streams.Catalog, fold, new ClusterEventCopies(host, fold, log), new StoreContact(time, log), time, log);
+            store, replicas, node.Streams.Catalog, fold, new ClusterEventCopies(host, fold, loggers.CreateLogger<ClusterEventCopies>()),
+            new StoreContact(time, loggers.CreateLogger<StoreContact>()), time, loggers.CreateLogger<StreamFollower>());
         using var ending = new CancellationTokenSource();
         Task[] work = [fold.RunAsync(ending.Token), follower.RunAsync(context, ending.Token)];
         await act(host, mesh, time);

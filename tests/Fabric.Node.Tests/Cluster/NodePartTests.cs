@@ -24,11 +24,12 @@ public sealed class NodePartTests
         {
             var node = SampleOptions.Parameters(name) with { NodeUid = $"uid of {name}" };
             var store = KubernetesClusterStore.Open(api.Api, "default", "test", time, SynchronizationContext.Current);
-            var contact = new StoreContact(time, api.Log);
+            var contact = new StoreContact(time, api.Log<StoreContact>());
             contacts.Add(contact);
             stores.Add(store);
             var part = new NodePart(
-                store, node, ClusterActors.StartHost(time), 1, _ => { }, () => Task.FromResult(false), null, null, contact, time, api.Log);
+                store, node, ClusterActors.StartHost(time), 1, _ => { }, () =>
+                    Task.FromResult(false), null, null, contact, time, api.Loggers);
             work.Add(part.RunAsync(ending.Token));
         }
         while (!contacts.All(c => c.Fault?.Contains("do the installed kinds belong to this version of Fabric?", StringComparison.Ordinal) == true))

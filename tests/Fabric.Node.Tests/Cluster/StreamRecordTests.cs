@@ -2,7 +2,6 @@ using Fabric.Actors;
 using Fabric.Agent.Cluster;
 using Fabric.Cluster;
 using Fabric.Contracts;
-using Fabric.Datapath;
 using Fabric.Datapath.Reconcile;
 using Fabric.Messages;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -18,7 +17,7 @@ public sealed class StreamRecordTests
     {
         var journal = new MemoryJournal();
         var fold = new NodeFold(journal, NodeEvents.Catalog, new HlcClock(TimeProvider.System, default));
-        var record = new StreamRecord<Membership.State>(FollowedStreams.Membership, fold, TimeProvider.System, new AgentLog(NullLogger<AgentLog>.Instance));
+        var record = new StreamRecord<Membership.State>(FollowedStreams.Membership, fold, TimeProvider.System, NullLogger.Instance);
 
         await record.FollowAsync(s_source, 3, new Membership().Initial);
         Assert.Null(await journal.ReadSnapshotAsync(FollowedStreams.Membership.Id, CancellationToken.None));

@@ -28,7 +28,7 @@ internal sealed class LinuxMachineBench : MachineBench
         SetUp(Beside, "eth0", 2);
         _entered = NetworkNamespace.Open(Machine.NetnsPath);
         // What is opened inside stays bound to that namespace.
-        _probe = _entered.Run(() => new IcmpProbe(TimeProvider.System, failed));
+        _probe = _entered.Run(() => new IcmpProbe(TimeProvider.System, new CallbackLogger(failed)));
     }
 
     public LabNamespace Machine { get; }
@@ -46,7 +46,7 @@ internal sealed class LinuxMachineBench : MachineBench
     /// <param name="time">By which announcements are repeated.</param>
     public IVirtualIpDriver NewAddresses(TimeProvider time)
     {
-        var addresses = Run(() => new LinuxVirtualIpDriver([Own], time, _failed));
+        var addresses = Run(() => new LinuxVirtualIpDriver([Own], time, new CallbackLogger(_failed)));
         _agents.Add(addresses);
         return addresses;
     }

@@ -12,7 +12,7 @@ internal sealed class OvsSwitchBench(ScratchOvs ovs) : SwitchBench, IAsyncDispos
 
     public override ISwitch NewSwitch()
     {
-        var made = new OvsSwitch(ovs.Endpoint, ovs.RunFolder, TimeProvider.System, notice => Assert.Fail(notice));
+        var made = new OvsSwitch(ovs.Endpoint, ovs.RunFolder, TimeProvider.System, new CallbackLogger(notice => Assert.Fail(notice)));
         _switches.Add(made);
         return made;
     }

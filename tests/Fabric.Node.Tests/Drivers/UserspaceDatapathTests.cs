@@ -78,7 +78,7 @@ public sealed class UserspaceDatapathTests
     {
         var notices = new List<string>();
         ovs.Appctl("dpif/set-dp-features", s_bridge, "ct_state_nat", "false");
-        await using var limited = new OvsSwitch(ovs.Endpoint, ovs.RunFolder, TimeProvider.System, notices.Add);
+        await using var limited = new OvsSwitch(ovs.Endpoint, ovs.RunFolder, TimeProvider.System, new CallbackLogger(notices.Add));
         await limited.ConnectAsync(SwitchBench.Bridge, CancellationToken.None);
         Assert.StartsWith("the datapath lacks CT state NAT, which Services need; ", Assert.Single(notices), StringComparison.Ordinal);
         var refused = await Assert.ThrowsAsync<SwitchException>(() => AddAsync(limited, "ip actions=ct(table=5,zone=7,nat)"));
@@ -86,7 +86,7 @@ public sealed class UserspaceDatapathTests
         Assert.StartsWith("NXBAC_CT_DATAPATH_SUPPORT (the datapath lacks CT state NAT", refused.Message, StringComparison.Ordinal);
 
         ovs.Appctl("dpif/set-dp-features", s_bridge, "ct_zone", "false");
-        await using var unusable = new OvsSwitch(ovs.Endpoint, ovs.RunFolder, TimeProvider.System, notices.Add);
+        await using var unusable = new OvsSwitch(ovs.Endpoint, ovs.RunFolder, TimeProvider.System, new CallbackLogger(notices.Add));
         var failure = await Assert.ThrowsAsync<SwitchException>(() => unusable.ConnectAsync(SwitchBench.Bridge, CancellationToken.None));
         Assert.False(failure.IsTransient);
         Assert.StartsWith("it lacks CT zone; ", failure.Message, StringComparison.Ordinal);
@@ -102,7 +102,7 @@ public sealed class UserspaceDatapathTests
         await using var loop = new EventLoop("test", e => escaped = e);
         await loop.RunAsync(async () =>
         {
-            await using var bridge = new OvsSwitch(ovs.Endpoint, ovs.RunFolder, TimeProvider.System, notice => Assert.Fail(notice));
+            await using var bridge = new OvsSwitch(ovs.Endpoint, ovs.RunFolder, TimeProvider.System, new CallbackLogger(notice => Assert.Fail(notice)));
             await bridge.ConnectAsync(SwitchBench.Bridge, CancellationToken.None);
             ovs.Namespace.Run("sh", "-ec", $"ip address add 10.1.255.1/16 dev {s_gateway}; ip link set {s_gateway} arp off up");
             await test(ovs, bridge);

@@ -1,10 +1,10 @@
 using System.Text.Json.Nodes;
 using Fabric.Agent.Base;
 using Fabric.Agent.Options;
-using Fabric.Datapath;
 using Fabric.Lab;
 using Fabric.Node.Install;
 using Fabric.Node.Tests.Kubernetes;
+using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Time.Testing;
 
@@ -115,7 +115,7 @@ public sealed class CniInstallerTests : IDisposable
         Directory.Delete(At("conf"));
         _readiness = Readiness.Ready;
         var warnings = new List<string>();
-        var installer = Installer(log: new AgentLog(new ListLogger<AgentLog>(warnings)));
+        var installer = Installer(log: new ListLogger<CniInstaller>(warnings));
         for (var i = 0; i < 5; i++)
             await installer.StepAsync(isReady: true);
         Assert.Single(warnings, w => w.Contains("not installed", StringComparison.Ordinal));
@@ -163,7 +163,7 @@ public sealed class CniInstallerTests : IDisposable
     {
         Plugin("portmap", script);
         var warnings = new List<string>();
-        var installer = Installer(log: new AgentLog(new ListLogger<AgentLog>(warnings)));
+        var installer = Installer(log: new ListLogger<CniInstaller>(warnings));
         await installer.StepAsync(isReady: true);
         await installer.StepAsync(isReady: true);
         Assert.Equal("fabric-cni", Assert.Single(Written()["plugins"]!.AsArray())!["type"]!.ToString());
@@ -241,7 +241,7 @@ public sealed class CniInstallerTests : IDisposable
         Append("old-cni");
         Plugin("old-cni", """echo '{"cniVersion":"0.2.0","supportedVersions":["0.1.0","0.2.0"]}'""");
         var warnings = new List<string>();
-        await Installer(log: new AgentLog(new ListLogger<AgentLog>(warnings))).StepAsync(isReady: true);
+        await Installer(log: new ListLogger<CniInstaller>(warnings)).StepAsync(isReady: true);
         Assert.Contains("old-cni, which is not Fabric's", Assert.Single(warnings, w => w.Contains("it speaks CNI 0.1.0", StringComparison.Ordinal)), StringComparison.Ordinal);
         Assert.Equal(["fabric-cni", "old-cni"], Types());
     }
@@ -314,7 +314,7 @@ public sealed class CniInstallerTests : IDisposable
     public async Task Another_configuration_that_comes_first_is_told_once_also_if_it_comes_later_and_until_it_is_gone()
     {
         var said = new List<string>();
-        var installer = Installer(log: new AgentLog(new ListLogger<AgentLog>(said)));
+        var installer = Installer(log: new ListLogger<CniInstaller>(said));
         await installer.StepAsync(isReady: true);
         Assert.Null(installer.Fault);
         File.WriteAllText(At("conf", "05-cilium.conflist"), """{"cniVersion":"0.3.1","name":"cilium","plugins":[{"type":"cilium-cni"}]}""");
@@ -336,9 +336,9 @@ public sealed class CniInstallerTests : IDisposable
 
     public void Dispose() => _folder.Delete(recursive: true);
 
-    private CniInstaller Installer(bool names = false, AgentLog? log = null, string socket = "/run/x.sock") => new(
+    private CniInstaller Installer(bool names = false, ILogger<CniInstaller>? log = null, string socket = "/run/x.sock") => new(
         new CniInstallation(At("fabric-cni"), At("bin"), At("conf"), "10-fabric.conflist", names), new InstalledFiles(At("state")),
-        socket, () => _readiness, TimeProvider.System, log ?? new AgentLog(NullLogger<AgentLog>.Instance));
+        socket, () => _readiness, TimeProvider.System, log ?? NullLogger<CniInstaller>.Instance);
 
     private JsonNode Written() => JsonNode.Parse(File.ReadAllText(At("conf", "10-fabric.conflist")))!;
 

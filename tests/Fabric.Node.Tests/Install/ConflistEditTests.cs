@@ -1,7 +1,6 @@
 using System.Text.Json.Nodes;
 using Fabric.Agent.Base;
 using Fabric.Agent.Options;
-using Fabric.Datapath;
 using Fabric.Node.Install;
 
 namespace Fabric.Node.Tests;
@@ -84,7 +83,7 @@ public sealed class ConflistEditTests : IDisposable
     private async Task StepAsync(string socket = "/run/x.sock")
     {
         var installer = new CniInstaller(new CniInstallation("/unused", null, _folder.FullName, "10-fabric.conflist", false),
-            new InstalledFiles(_folder.FullName), socket, () => Readiness.Ready, TimeProvider.System, new AgentLog(new ListLogger<AgentLog>(_said)));
+            new InstalledFiles(_folder.FullName), socket, () => Readiness.Ready, TimeProvider.System, new ListLogger<CniInstaller>(_said));
         await installer.StepAsync(isReady: true);
         await installer.StepAsync(isReady: true);
     }

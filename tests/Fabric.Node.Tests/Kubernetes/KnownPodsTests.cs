@@ -1,6 +1,5 @@
 using Fabric.Agent.Kubernetes;
 using Fabric.Cluster.Tests;
-using Fabric.Datapath;
 using Fabric.Kubernetes;
 using Fabric.Kubernetes.Pods;
 using Fabric.KubernetesApi;
@@ -31,7 +30,7 @@ public sealed class KnownPodsTests
                 """);
         }
         using var ending = new CancellationTokenSource();
-        var running = new KnownPods(api, new NodeName("node-a"), time, new AgentLog(NullLogger<AgentLog>.Instance), () => 0).RunAsync(ending.Token);
+        var running = new KnownPods(api, new NodeName("node-a"), time, NullLogger<KnownPods>.Instance, () => 0).RunAsync(ending.Token);
         await Task.Delay(TimeSpan.FromSeconds(1), time);
         // One pod from etcd, for the current version; then this node's pods from the cache.
         Assert.Equal([null, $"{api.State.Revision}"], lists);

@@ -3,7 +3,9 @@ using Fabric.Agent.Kubernetes;
 using Fabric.Cluster.Tests;
 using Fabric.Kubernetes;
 using Fabric.KubernetesApi;
+using Fabric.Lab;
 using Fabric.Messages;
+using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Fabric.Node.Tests.Kubernetes;
 
@@ -24,7 +26,7 @@ public sealed class NodeAddressesTests
         await api.Api.PatchAsync(NodeObject.Resource, null, "node-a", new ApiPatch.Merge(Encoding.UTF8.GetBytes(
             $$$"""{"status": {"addresses": [{{{string.Join(',', addresses)}}}]}}""")), "status", default);
         var found = await NodeAddresses.FindAsync(api.Api, new NodeName("node-a"),
-            a => a.ToString().StartsWith("192.0.2.", StringComparison.Ordinal) || a.IsV6, hasFallback: true, _ => { }, time, default);
+            a => a.ToString().StartsWith("192.0.2.", StringComparison.Ordinal) || a.IsV6, hasFallback: true, NullLogger.Instance, time, default);
         Assert.Equal(expected, string.Join(", ", found));
     });
 
@@ -38,7 +40,7 @@ public sealed class NodeAddressesTests
         await api.Api.PatchAsync(NodeObject.Resource, null, "node-a", new ApiPatch.Merge(
             """{"status": {"addresses": [{"type": "InternalIP", "address": "192.0.2.1"}]}}"""u8.ToArray()), "status", default);
         var slow = new SimulatedKubernetesApi(api.Api.State) { Before = (_, token) => Task.Delay(TimeSpan.FromSeconds(8), time, token) };
-        var found = await NodeAddresses.FindAsync(slow, new NodeName("node-a"), _ => true, hasFallback, _ => { }, time, default);
+        var found = await NodeAddresses.FindAsync(slow, new NodeName("node-a"), _ => true, hasFallback, NullLogger.Instance, time, default);
         Assert.Equal(expected, string.Join(", ", found));
     });
 
@@ -53,14 +55,15 @@ public sealed class NodeAddressesTests
         {
             Before = (_, _) => failures-- > 0 ? throw new KubernetesException("GET", ApiFault.Unreachable, "refused", true) : Task.CompletedTask,
         };
-        Assert.Single(await NodeAddresses.FindAsync(down, new NodeName("node-a"), _ => true, hasFallback: false, _ => { }, time, default));
+        Assert.Single(await NodeAddresses.FindAsync(down, new NodeName("node-a"), _ => true, hasFallback: false, NullLogger.Instance, time, default));
     });
 
     [Fact]
     public void A_node_that_is_not_there_is_no_reason_to_wait() => SimulatedLoop.Run(async time =>
     {
         var said = new List<string>();
-        Assert.Empty(await NodeAddresses.FindAsync(new ObservedApi(time).Api, new NodeName("node-a"), _ => true, hasFallback: false, said.Add, time, default));
+        Assert.Empty(await NodeAddresses.FindAsync(new ObservedApi(time).Api, new NodeName("node-a"), _ => true, hasFallback: false,
+            new CallbackLogger(said.Add), time, default));
         Assert.Contains("not found", said.Single(), StringComparison.Ordinal);
     });
 }

@@ -18,8 +18,8 @@ public sealed class NodeNetworkReporterTests
         api.Api.State.Load([Path.Combine(AppContext.BaseDirectory, "crds", "nodenetworks.yaml")]);
         await api.MakeNodeAsync("node-a");
         var node = SampleOptions.Parameters("node-a");
-        var own = new OwnNode(api.Api, node.Options.NodeName, time, api.Log);
-        var reporter = new NodeNetworkReporter(api.Api, own, node, () => NodeNetworkReportTests.Facts(), time, api.Log);
+        var own = new OwnNode(api.Api, node.Options.NodeName, time, api.Log<OwnNode>());
+        var reporter = new NodeNetworkReporter(api.Api, own, node, () => NodeNetworkReportTests.Facts(), time, api.Log<NodeNetworkReporter>());
         using var ending = new CancellationTokenSource();
         Task[] work = [own.RunAsync(ending.Token), reporter.RunAsync(ending.Token)];
         await Task.Delay(TimeSpan.FromMinutes(1), time);
@@ -44,8 +44,8 @@ public sealed class NodeNetworkReporterTests
         await api.MakeNodeAsync("node-a");
         api.DeclinedKind = "nodenetworks";
         var node = SampleOptions.Parameters("node-a");
-        var own = new OwnNode(api.Api, node.Options.NodeName, time, api.Log);
-        var reporter = new NodeNetworkReporter(api.Api, own, node, () => NodeNetworkReportTests.Facts(), time, api.Log);
+        var own = new OwnNode(api.Api, node.Options.NodeName, time, api.Log<OwnNode>());
+        var reporter = new NodeNetworkReporter(api.Api, own, node, () => NodeNetworkReportTests.Facts(), time, api.Log<NodeNetworkReporter>());
         using var ending = new CancellationTokenSource();
         Task[] work = [own.RunAsync(ending.Token), reporter.RunAsync(ending.Token)];
         while (await StatusAsync() is null)
@@ -65,8 +65,9 @@ public sealed class NodeNetworkReporterTests
         api.Api.State.Load([Path.Combine(AppContext.BaseDirectory, "crds", "nodenetworks.yaml")]);
         await api.MakeNodeAsync("node-a");
         var (node, readiness) = (SampleOptions.Parameters("node-a"), new Readiness(50, "starting"));
-        var own = new OwnNode(api.Api, node.Options.NodeName, time, api.Log);
-        var reporter = new NodeNetworkReporter(api.Api, own, node, () => NodeNetworkReportTests.Facts() with { Readiness = readiness }, time, api.Log);
+        var own = new OwnNode(api.Api, node.Options.NodeName, time, api.Log<OwnNode>());
+        var reporter = new NodeNetworkReporter(api.Api, own, node, () => NodeNetworkReportTests.Facts() with { Readiness = readiness }, time,
+            api.Log<NodeNetworkReporter>());
         using var ending = new CancellationTokenSource();
         Task[] work = [own.RunAsync(ending.Token), reporter.RunAsync(ending.Token)];
         while (await ReadyAsync() is null)
@@ -97,10 +98,10 @@ public sealed class NodeNetworkReporterTests
         api.Api.State.Load([Path.Combine(AppContext.BaseDirectory, "crds", "nodenetworks.yaml")]);
         await api.MakeNodeAsync("node-a");
         var node = SampleOptions.Parameters("node-a");
-        var own = new OwnNode(api.Api, node.Options.NodeName, time, api.Log);
+        var own = new OwnNode(api.Api, node.Options.NodeName, time, api.Log<OwnNode>());
         var reporter = new NodeNetworkReporter(
-            api.Api, own, node, () => NodeNetworkReportTests.Facts() with { At = time.GetUtcNow() }, time, api.Log);
-        var holder = new KubernetesNodeObjects(api.Api, time, api.Log.Warn);
+            api.Api, own, node, () => NodeNetworkReportTests.Facts() with { At = time.GetUtcNow() }, time, api.Log<NodeNetworkReporter>());
+        var holder = new KubernetesNodeObjects(api.Api, time, api.Log<KubernetesNodeObjects>());
         using var ending = new CancellationTokenSource();
         Task[] work = [own.RunAsync(ending.Token), reporter.RunAsync(ending.Token), holder.RunAsync(ending.Token)];
         await UntilAsync("True");

@@ -92,8 +92,8 @@ public sealed class NodeObjectReconcilerTests
     private void Play(Func<ObservedApi, SimulatedTime, Task> act) => SimulatedLoop.Run(async time =>
     {
         var api = new ObservedApi(time);
-        var own = new OwnNode(api.Api, new NodeName(Name), time, api.Log);
-        var keeper = new NodeObjectReconciler(api.Api, own, new NodeName(Name), Taint, () => _readiness, () => _outage, time, api.Log);
+        var own = new OwnNode(api.Api, new NodeName(Name), time, api.Log<OwnNode>());
+        var keeper = new NodeObjectReconciler(api.Api, own, new NodeName(Name), Taint, () => _readiness, () => _outage, time, api.Log<NodeObjectReconciler>());
         using var end = new CancellationTokenSource();
         var work = Task.WhenAll(own.RunAsync(end.Token), keeper.RunAsync(end.Token));
         await act(api, time);

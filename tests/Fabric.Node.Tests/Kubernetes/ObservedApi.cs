@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using Fabric.Agent.Endpoints;
-using Fabric.Datapath;
 using Fabric.Kubernetes;
 using Fabric.KubernetesApi;
 using Microsoft.Extensions.Logging;
@@ -28,12 +27,11 @@ internal sealed class ObservedApi
                 await Task.Delay(TimeSpan.FromMilliseconds(5), time, cancellationToken);
             },
         };
-        Log = new AgentLog(new Recorder(Lines));
     }
 
     public SimulatedKubernetesApi Api { get; }
 
-    public AgentLog Log { get; }
+    public ILoggerFactory Loggers => new Recorder(Lines);
 
     public NodeMetrics Metrics { get; } = new("1.0.0");
 
@@ -53,8 +51,18 @@ internal sealed class ObservedApi
         new NodeObject(new ObjectMeta(name), Status: new NodeStatus(
             Capacity: capacity.ToImmutableSortedDictionary(c => c.Name, c => c.Value))), default);
 
-    private sealed class Recorder(List<string> lines) : ILogger<AgentLog>
+    public ILogger<T> Log<T>() => Loggers.CreateLogger<T>();
+
+    private sealed class Recorder(List<string> lines) : ILogger, ILoggerFactory
     {
+        public ILogger CreateLogger(string categoryName) => this;
+
+        public void AddProvider(ILoggerProvider provider) => throw new NotSupportedException();
+
+        public void Dispose()
+        {
+        }
+
         public IDisposable? BeginScope<TState>(TState state)
             where TState : notnull => null;
 

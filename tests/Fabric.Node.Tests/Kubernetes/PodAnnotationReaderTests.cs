@@ -107,7 +107,7 @@ public sealed class PodAnnotationReaderTests
         {
             Time = time;
             Api = new ObservedApi(time);
-            Reader = new PodAnnotationReader(Api.Api, Pods, (pod, _) => Ignored.Add(pod), time, Api.Log);
+            Reader = new PodAnnotationReader(Api.Api, Pods, (pod, _) => Ignored.Add(pod), time, Api.Log<PodAnnotationReader>());
             Reader.Start();
         }
 

@@ -166,7 +166,7 @@ public sealed class PodEventsTests
     private static async Task RunAsync(ObservedApi api, SimulatedTime time, Func<PodEvents, Task> test)
     {
         using var ending = new CancellationTokenSource();
-        var events = new PodEvents(api.Api, new NodeName("node-a"), time, api.Log, api.Metrics);
+        var events = new PodEvents(api.Api, new NodeName("node-a"), time, api.Log<PodEvents>(), api.Metrics);
         var work = events.RunAsync(ending.Token);
         await test(events);
         ending.Cancel();

@@ -1,5 +1,4 @@
 using Fabric.Agent.Kubernetes;
-using Fabric.Datapath;
 using Fabric.Kubernetes;
 using Fabric.Messages;
 
@@ -14,7 +13,7 @@ public sealed class PodsLeftBehindTests
     [Fact]
     public void A_running_pod_without_an_attachment_is_named_until_it_is_deleted()
     {
-        var left = new PodsLeftBehind(() => _pods, new AgentLog(new ListLogger<AgentLog>(_warnings)));
+        var left = new PodsLeftBehind(() => _pods, new ListLogger<PodsLeftBehind>(_warnings));
         PodRef[] attached = [new("default", "web", "uid-web"), new("default", "db", "uid-of-an-earlier-db")];
         Assert.Empty(left.Names(attached));
         _pods = [Pod("web"), Pod("db"), Pod("proxy", hostNetwork: true), Pod("job", phase: "Succeeded"), Pod("new", ip: null), Pod("ending", isEnding: true)];

@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using Fabric.Cluster.Tests;
-using Fabric.Datapath;
 using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
 using Fabric.Messages;
@@ -21,7 +20,7 @@ public sealed class NeighborWarmerTests
         {
             calls.Add(addresses.Length);
             return Task.FromResult(ImmutableArray<string>.Empty);
-        }, () => state, time, new AgentLog(NullLogger.Instance));
+        }, () => state, time, NullLogger<NeighborWarmer>.Instance);
         using var end = new CancellationTokenSource();
         var running = warmer.RunAsync(end.Token);
 

@@ -16,6 +16,7 @@ using Fabric.Services.Agent;
 using Fabric.VirtualIps;
 using Fabric.VirtualIps.Agent;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Simulation;
 
@@ -138,7 +139,7 @@ internal sealed class SimulatedNode : ICniExecutor
         var node = Parameters();
         var services = new ServiceCollection().AddSingleton(node).AddSingleton(node.Options).AddSingleton(fold)
             .AddSingleton(new AgentIdentity(node.Options.NodeName, node.NodeUid, _incarnation, node.Version, Process.Time.GetUtcNow()))
-            .AddSingleton<TimeProvider>(Process.Time).AddSingleton(new AgentLog(new TraceLogger(Process, _machine.Excuses)))
+            .AddSingleton<TimeProvider>(Process.Time).AddSingleton<ILoggerFactory>(new TraceLogger(Process, _machine.Excuses))
             .AddSingleton<IKernel>(Kernel).AddSingleton<ISwitch>(Switch);
         if (_machine.Spec.Store is { } store)
             AddClusterMember(services.AddFeatures(node.Options), node.Options, fold, store);

@@ -1,11 +1,18 @@
-using Fabric.Datapath;
 using Microsoft.Extensions.Logging;
 
 namespace Fabric.Simulation;
 
 /// <summary>The agent's log as lines of the run's trace; what is logged as an error is a bug and fails the run.</summary>
-internal sealed class TraceLogger(SimulatedProcess process, Func<string, bool> excuses) : ILogger<AgentLog>
+internal sealed class TraceLogger(SimulatedProcess process, Func<string, bool> excuses) : ILogger, ILoggerFactory
 {
+    public ILogger CreateLogger(string categoryName) => this;
+
+    public void AddProvider(ILoggerProvider provider) => throw new NotSupportedException();
+
+    public void Dispose()
+    {
+    }
+
     public IDisposable? BeginScope<TState>(TState state)
         where TState : notnull => null;
 

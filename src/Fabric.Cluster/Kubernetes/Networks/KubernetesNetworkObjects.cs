@@ -1,14 +1,15 @@
 using System.Collections.Immutable;
 using Fabric.Kubernetes;
 using Fabric.Messages;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Cluster.Kubernetes;
 
 /// <summary>The cluster's Network objects in the Kubernetes API.</summary>
-public sealed class KubernetesNetworkObjects(IKubernetesApi api, TimeProvider time, Action<string> report)
-    : WatchedNetworkObjects<NetworkObject>(api, NetworkObject.Resource, time, report)
+public sealed class KubernetesNetworkObjects(IKubernetesApi api, TimeProvider time, ILogger log)
+    : WatchedNetworkObjects<NetworkObject>(api, NetworkObject.Resource, time, log)
 {
-    private readonly NetworkObjectWriter _writer = new(api, time, report);
+    private readonly NetworkObjectWriter _writer = new(api, time, log);
 
     public override ImmutableArray<NetworkObservation>? Snapshot() => Objects.HasSynced ? base.Snapshot() : null;
 

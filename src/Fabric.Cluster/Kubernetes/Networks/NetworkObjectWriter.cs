@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Fabric.Kubernetes;
 using Fabric.Messages;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Cluster.Kubernetes;
 
@@ -9,7 +10,7 @@ namespace Fabric.Cluster.Kubernetes;
 /// Each write is conditional on the resourceVersion that was read. After a conflict the object is read and compared again, which also detects a successful
 /// write whose response was lost. Used on one event loop.
 /// </remarks>
-internal sealed class NetworkObjectWriter(IKubernetesApi api, TimeProvider time, Action<string> report)
+internal sealed class NetworkObjectWriter(IKubernetesApi api, TimeProvider time, ILogger log)
 {
     /// <summary>The minimum interval between writes that only update the node count, which changes with each node's first and last pod.</summary>
     private static readonly TimeSpan MinorWriteInterval = TimeSpan.FromSeconds(10);
@@ -79,7 +80,7 @@ internal sealed class NetworkObjectWriter(IKubernetesApi api, TimeProvider time,
         if (!IsApiUnavailable)
             _backoff.Reset();
         if (error is not null && error != _lastError)
-            report(error);
+            log.LogWarning("{Problem}", error);
         _lastError = error;
         return next;
     }

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Fabric.Actors;
 using Fabric.Kubernetes;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Cluster.Kubernetes;
 
@@ -15,16 +16,12 @@ public abstract class WatchedNetworkObjects<T> : INetworkObjects
     private ImmutableSortedDictionary<ObjectKey, T>? _cachedObjects;
     private ImmutableArray<NetworkObservation> _observations = [];
 
-    /// <param name="report">Logs a failure once, however long it lasts.</param>
+    /// <param name="log">Logs a failure once, however long it lasts.</param>
     /// <param name="isOptional">Whether the CRD is optional, so that its absence is not logged.</param>
-    protected WatchedNetworkObjects(IKubernetesApi api, ResourceKind<T> kind, TimeProvider time, Action<string> report, bool isOptional = false)
+    protected WatchedNetworkObjects(IKubernetesApi api, ResourceKind<T> kind, TimeProvider time, ILogger log, bool isOptional = false)
     {
         _time = time;
-        Objects = new Informer<T, T>(api, kind, ObjectQuery.All, o => o, time, text =>
-        {
-            if (!isOptional || Objects!.Fault?.Fault != ApiFault.NotFound)
-                report(text);
-        });
+        Objects = new Informer<T, T>(api, kind, ObjectQuery.All, o => o, time, log) { LogsMissingKind = !isOptional };
     }
 
     public ChangeSignal Changed => Objects.Changed;

@@ -1,12 +1,12 @@
 using Fabric.Agent.Base;
-using Fabric.Datapath;
 using Fabric.Kubernetes;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Archive.Agent;
 
 /// <summary>Deletes the history server's APIService while that is unavailable. The server registers it again when it is back.</summary>
 /// <remarks>Kubernetes deletes no namespace while any APIService is unavailable, and a server whose node has died can't withdraw its own.</remarks>
-internal sealed class ApiServiceGuard(Func<bool> isLeader, IKubernetesApi api, TimeProvider time, AgentLog log) : IAgentPart
+internal sealed class ApiServiceGuard(Func<bool> isLeader, IKubernetesApi api, TimeProvider time, ILogger<ApiServiceGuard> log) : IAgentPart
 {
     /// <summary>A new server has the time between so many checks to become ready.</summary>
     private const int MaxFailedChecks = 3;
@@ -28,7 +28,7 @@ internal sealed class ApiServiceGuard(Func<bool> isLeader, IKubernetesApi api, T
             catch (KubernetesException e)
             {
                 if (!e.IsTransient && _fault != e.Message)
-                    log.Warn($"the history server's APIService can't be checked, and may block the deletion of namespaces: {e.Message}");
+                    log.LogWarning("the history server's APIService can't be checked, and may block the deletion of namespaces: {Reason}", e.Message);
                 _fault = e.Message;
             }
         }
@@ -42,6 +42,7 @@ internal sealed class ApiServiceGuard(Func<bool> isLeader, IKubernetesApi api, T
             return;
         await api.DeleteAsync(ApiServiceObject.Resource, null, HistoryApi.ServiceName, new DeletePreconditions(service!.Metadata.Uid), cancellationToken);
         _failedChecks = 0;
-        log.Warn($"deleted the unavailable APIService {HistoryApi.ServiceName}; check the history server: {service.Available!.Message}");
+        log.LogWarning("deleted the unavailable APIService {ApiService}; check the history server: {Reason}",
+            HistoryApi.ServiceName, service.Available!.Message);
     }
 }

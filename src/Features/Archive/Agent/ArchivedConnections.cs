@@ -3,17 +3,17 @@ using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using Fabric.Actors;
 using Fabric.CommandLine.Sources;
-using Fabric.Datapath;
 using Fabric.FlowRecords;
 using Fabric.History;
 using Fabric.Messages;
 using Fabric.Policy;
 using Fabric.Policy.Agent;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Archive.Agent;
 
 /// <summary>Gives <c>fabric policy test</c> the connections of dead and deleted nodes.</summary>
-internal sealed class ArchivedConnections(ServerConnection server, TimeProvider time, AgentLog log) : IArchivedConnections, ISegmentSource
+internal sealed class ArchivedConnections(ServerConnection server, TimeProvider time, ILogger<ArchivedConnections> log) : IArchivedConnections, ISegmentSource
 {
     /// <summary>The answer names the nodes that were not read in this time.</summary>
     private static readonly TimeSpan s_timeout = TimeSpan.FromSeconds(45);
@@ -34,7 +34,7 @@ internal sealed class ArchivedConnections(ServerConnection server, TimeProvider 
         catch (Exception e) when (e is ArchiveException or JsonException or IOException or OperationCanceledException
             && !cancellationToken.IsCancellationRequested)
         {
-            log.Warn($"a policy test lacks the connections of archived nodes: {e.Message}");
+            log.LogWarning("a policy test lacks the connections of archived nodes: {Reason}", e.Message);
         }
 
         return answers;

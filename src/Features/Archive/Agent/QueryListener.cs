@@ -1,14 +1,14 @@
 using Fabric.Agent.Base;
 using Fabric.Agent.Endpoints;
 using Fabric.CommandLine.Sources;
-using Fabric.Datapath;
 using Fabric.Messages;
 using Microsoft.AspNetCore.Http;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Archive.Agent;
 
 /// <summary>Lets the history server read the agents on its users' behalf.</summary>
-internal sealed class QueryListener(NodeName node, ArchiveOptions options, TimeProvider time, AgentLog log) : IAgentPart, IReadOnlyListener
+internal sealed class QueryListener(NodeName node, ArchiveOptions options, TimeProvider time, ILogger<QueryListener> log) : IAgentPart, IReadOnlyListener
 {
     private readonly TaskCompletionSource<RequestDelegate> _admin = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
@@ -28,7 +28,7 @@ internal sealed class QueryListener(NodeName node, ArchiveOptions options, TimeP
             catch (HttpSocketException e)
             {
                 // The pod network must not depend on it.
-                log.Warn($"the history server can't ask this agent; free the port, or change --history-query-address: {e.Message}");
+                log.LogWarning("the history server can't query this agent; free the port, or change --history-query-address: {Reason}", e.Message);
                 await Task.Delay(backoff.Next(), time, cancellationToken);
             }
         }

@@ -1,15 +1,15 @@
 using Fabric.Agent.Base;
-using Fabric.Datapath;
 using Fabric.Kubernetes;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Archive.Agent;
 
 /// <summary>Watches the history server's Service. An agent on the host network can't use the cluster's DNS.</summary>
-internal sealed class ServerAddress(ObjectKey service, IKubernetesApi api, TimeProvider time, AgentLog log, Func<double> jitter) : IAgentPart
+internal sealed class ServerAddress(ObjectKey service, IKubernetesApi api, TimeProvider time, ILogger<ServerAddress> log, Func<double> jitter) : IAgentPart
 {
     private readonly Informer<ServiceObject, string?> _service = new(api, ServiceObject.Resource,
         new ObjectQuery(service.Namespace, FieldSelector: $"metadata.name={service.Name}"),
-        found => found.Spec?.ClusterIPs?.FirstOrDefault(address => address != "None"), time, log.Warn, jitter);
+        found => found.Spec?.ClusterIPs?.FirstOrDefault(address => address != "None"), time, log, jitter);
 
     /// <summary>Null if it is not known. Any thread may read it.</summary>
     public string? ClusterIp => _service.Objects.GetValueOrDefault(service);

@@ -1,10 +1,10 @@
 using System.Text.Json;
 using Fabric.Agent.Base;
 using Fabric.Agent.Endpoints;
-using Fabric.Datapath;
 using Fabric.Entities;
 using Fabric.FlowRecords.Agent;
 using Fabric.Messages;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Archive.Agent;
 
@@ -12,7 +12,7 @@ namespace Fabric.Archive.Agent;
 /// <remarks>Lives on the event loop, and reads and sends off it.</remarks>
 /// <param name="traffic">Null if flow records are off.</param>
 internal sealed class Uploader(ArchiveOptions options, ServerConnection server, StateDirectory directory, Func<NodeState> state, TimeProvider time,
-    AgentLog log, Func<double> jitter, ITrafficFile? traffic = null) : IAgentPart, IStatusSource, IMetricSource
+    ILogger<Uploader> log, Func<double> jitter, ITrafficFile? traffic = null) : IAgentPart, IStatusSource, IMetricSource
 {
     /// <summary>While it catches up, it pauses so many times as long as it took to read a segment.</summary>
     private const int PauseFactor = 4;
@@ -79,7 +79,7 @@ internal sealed class Uploader(ArchiveOptions options, ServerConnection server, 
         }
         catch (OperationCanceledException) when (deadline.IsCancellationRequested)
         {
-            log.Debug($"the history was not uploaded within {timeout.TotalSeconds:0} s");
+            log.LogDebug("the history was not uploaded within {Seconds:0} s", timeout.TotalSeconds);
         }
     }
 
@@ -90,7 +90,7 @@ internal sealed class Uploader(ArchiveOptions options, ServerConnection server, 
         {
             await CatchUpAsync(cancellationToken);
             if (_fault is not null)
-                log.Info("the history is uploaded again");
+                log.LogInformation("uploads to the history server have resumed");
             _fault = null;
             _backoff.Reset();
         }
@@ -98,7 +98,7 @@ internal sealed class Uploader(ArchiveOptions options, ServerConnection server, 
         {
             // A part that fails stops the agent, and no answer of the server may do that.
             if (_fault is null)
-                log.Warn($"the history can't be uploaded, and waits in this node's files: {e.Message}");
+                log.LogWarning("the history can't be uploaded, and stays on this node until a retry succeeds: {Reason}", e.Message);
             _fault = e.Message;
         }
         finally

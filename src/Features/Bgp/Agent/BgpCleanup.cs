@@ -1,12 +1,12 @@
 using Fabric.Agent.Base;
-using Fabric.Datapath;
 using Fabric.Linux;
 using Fabric.Linux.Netlink;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Bgp.Agent;
 
 /// <summary>Withdraws what an agent with other BGP options has left. A node that has never advertised a route costs nothing.</summary>
-internal sealed class BgpCleanup(BgpOptions options, BgpJournal journal, TimeProvider time, AgentLog log) : IAgentPart
+internal sealed class BgpCleanup(BgpOptions options, BgpJournal journal, TimeProvider time, ILogger<BgpCleanup> log) : IAgentPart
 {
     public async Task RunAsync(CancellationToken cancellationToken)
     {
@@ -15,7 +15,7 @@ internal sealed class BgpCleanup(BgpOptions options, BgpJournal journal, TimePro
             await Task.Run(() => ClearSpeakersAsync(cancellationToken), cancellationToken);
             if (options.Speaker == BgpSpeakerKind.Off
                 && (await journal.RecordRoutesAsync(BgpPlan.None, "--bgp is off") ?? await journal.RecordSessionsAsync([])) is { } fault)
-                log.Warn($"the journal does not say that BGP is off: {fault}");
+                log.LogWarning("BGP is disabled, but that can't be journalled: {Reason}", fault);
         }
         await Task.Delay(Timeout.InfiniteTimeSpan, time, cancellationToken);
     }
@@ -32,7 +32,7 @@ internal sealed class BgpCleanup(BgpOptions options, BgpJournal journal, TimePro
         }
         catch (Exception e) when (e is BgpSpeakerException or NetlinkException or SystemCallException)
         {
-            log.Info($"an earlier BGP speaker was not cleared: {e.Message}");
+            log.LogInformation("the BGP configuration of an earlier run could not be removed from FRR: {Reason}", e.Message);
         }
     }
 }

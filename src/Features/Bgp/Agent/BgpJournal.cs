@@ -1,13 +1,13 @@
 using System.Collections.Immutable;
 using Fabric.Actors;
 using Fabric.Agent.Options;
-using Fabric.Datapath;
 using Fabric.Datapath.Reconcile;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Bgp.Agent;
 
 /// <summary>Records what the speaker has been told and what it reports. Lives on the event loop.</summary>
-internal sealed class BgpJournal(IEntityHost host, NodeFold fold, NodeOptions options, AgentLog log)
+internal sealed class BgpJournal(IEntityHost host, NodeFold fold, NodeOptions options, ILogger<BgpJournal> log)
 {
     private const int MaxRoutesPerEvent = 500;
 
@@ -58,7 +58,7 @@ internal sealed class BgpJournal(IEntityHost host, NodeFold fold, NodeOptions op
         foreach (var e in events)
         {
             yield return e;
-            log.Info(e.Summarize());
+            log.LogInformation("{Event}", e.Summarize());
         }
     }
 }

@@ -2,13 +2,14 @@ using System.Collections.Immutable;
 using Fabric.Actors;
 using Fabric.Agent.Base;
 using Fabric.Agent.Options;
-using Fabric.Datapath;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Bgp.Agent;
 
 /// <summary>Keeps the speaker's sessions and routes as the cluster's objects ask for, and the journal as the speaker is.</summary>
 /// <remarks>The speaker comes first, so a full disk withholds no route. Lives on the event loop; planning and the speaker's calls do not.</remarks>
-internal sealed class BgpReconciler(BgpInputReader inputs, IBgpSpeaker speaker, BgpJournal journal, NodeOptions options, TimeProvider time, AgentLog log)
+internal sealed class BgpReconciler(BgpInputReader inputs, IBgpSpeaker speaker, BgpJournal journal, NodeOptions options, TimeProvider time,
+    ILogger<BgpReconciler> log)
     : IAgentPart
 {
     private const int MaxNamed = 5;
@@ -96,12 +97,12 @@ internal sealed class BgpReconciler(BgpInputReader inputs, IBgpSpeaker speaker, 
     private void Note(ImmutableArray<string> faults)
     {
         foreach (var fault in faults.Except(Faults).Where(fault => fault != inputs.Fault))
-            log.Warn($"BGP: {fault}");
+            log.LogWarning("BGP: {Problem}", fault);
         Faults = faults;
         var unselected = _planned?.Plan.Unselected is not [_, ..] addresses ? null : $"no BGPAdvertisement selects {string.Join(", ", addresses.Take(MaxNamed))}"
             + $"{(addresses.Length > MaxNamed ? $" and {addresses.Length - MaxNamed} more" : "")}: check the advertisements' addressPools and selectors";
         if (unselected is not null && unselected != Unselected)
-            log.Warn($"BGP: {unselected}");
+            log.LogWarning("BGP: {Problem}", unselected);
         Unselected = unselected;
     }
 }

@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
 using Fabric.Actors;
 using Fabric.Agent.Options;
-using Fabric.Datapath;
 using Fabric.Kubernetes;
 using Fabric.Messages;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Bgp.Agent;
 
@@ -60,10 +60,10 @@ internal sealed class ServiceAddressSource
     // Most changes of endpoints change no summary, and then this stays the same object.
     private ImmutableDictionary<ObjectKey, SliceSummary> _summaries = ServiceAddresses.None.Slices;
 
-    public ServiceAddressSource(IKubernetesApi api, NodeOptions options, TimeProvider time, AgentLog log, Func<double> jitter)
+    public ServiceAddressSource(IKubernetesApi api, NodeOptions options, TimeProvider time, ILogger<ServiceAddressSource> log, Func<double> jitter)
     {
-        _services = new(api, ServiceObject.Resource, ObjectQuery.All, RoutableService.Of, time, log.Warn, jitter);
-        _slices = new(api, EndpointSliceObject.Resource, ObjectQuery.All, slice => SliceSummary.Of(slice, options.NodeName), time, log.Warn, jitter)
+        _services = new(api, ServiceObject.Resource, ObjectQuery.All, RoutableService.Of, time, log, jitter);
+        _slices = new(api, EndpointSliceObject.Resource, ObjectQuery.All, slice => SliceSummary.Of(slice, options.NodeName), time, log, jitter)
         {
             Told = (key, summary) => _summaries = summary is null ? _summaries.Remove(key) : _summaries.SetItem(key, summary),
         };

@@ -1,10 +1,10 @@
 using System.Collections.Immutable;
 using Fabric.Actors;
-using Fabric.Datapath;
 using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
 using Fabric.Kubernetes;
 using Fabric.Messages;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Compatibility.Agent;
 
@@ -16,7 +16,7 @@ internal sealed record ForeignPeer(TunnelEvent.TunnelOpened? Tunnel, string? Fau
 /// <summary>Keeps a tunnel to every node that still runs another plugin, so that a cluster can migrate node by node.</summary>
 /// <remarks>Once a node's agent has joined the mesh, the mesh decides its tunnel. Lives on the event loop.</remarks>
 /// <param name="closeReason">The reason given for closing a tunnel that no object requires any more.</param>
-internal sealed class ForeignTunnels(string plugin, string closeReason, NodeFold fold, IEntityHost host, AgentLog log)
+internal sealed class ForeignTunnels(string plugin, string closeReason, NodeFold fold, IEntityHost host, ILogger log)
 {
     private HashSet<string> _faults = [];
 
@@ -58,7 +58,7 @@ internal sealed class ForeignTunnels(string plugin, string closeReason, NodeFold
     {
         var faults = peers.Select(p => p.Fault).OfType<string>().ToHashSet();
         foreach (var fault in faults.Except(_faults))
-            log.Warn(fault);
+            log.LogWarning("{Problem}", fault);
         _faults = faults;
         var wanted = peers.Select(p => p.Tunnel).OfType<TunnelEvent.TunnelOpened>().ToImmutableSortedDictionary(t => t.Peer, t => t);
         foreach (var gone in tunnels.Values.Where(t => IsOwn(t) && !wanted.ContainsKey(t.Peer)))

@@ -5,7 +5,6 @@ using Fabric.Agent.Endpoints;
 using Fabric.Agent.Features;
 using Fabric.Agent.Kubernetes;
 using Fabric.Agent.Options;
-using Fabric.Datapath;
 using Fabric.Datapath.Drivers;
 using Fabric.Datapath.Reconcile;
 using Fabric.FlowRecords.Agent;
@@ -51,6 +50,6 @@ public sealed class DiagnosisAgentFeature : AgentFeature
         return FeatureJournalWriter.OpenAsync(EvidenceJournal.Instance, s.GetRequiredService<StateDirectory>(),
             file => FeatureJournalWriter.ReadAsync(EvidenceJournal.Instance, file, options.NodeName, retention, s.GetRequiredService<EntityHost>(),
                 s.GetRequiredService<NodeFold>().Clock, cancellationToken),
-            s.GetRequiredService<TimeProvider>(), s.GetRequiredService<AgentLog>());
+            s.GetRequiredService<TimeProvider>(), s.GetLogger<EvidenceRecorder>());
     }
 }

@@ -3,11 +3,13 @@ using Fabric.Agent.Base;
 using Fabric.Agent.Endpoints;
 using Fabric.Datapath;
 using Fabric.Messages;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Diagnosis.Agent;
 
 /// <summary>Writes observations to the journal of evidence in batches. Lives on the event loop.</summary>
-internal sealed class EvidenceRecorder(Func<CancellationToken, Task<FeatureJournalWriter>> open, StateDirectory directory, TimeProvider time, AgentLog log)
+internal sealed class EvidenceRecorder(Func<CancellationToken, Task<FeatureJournalWriter>> open, StateDirectory directory, TimeProvider time,
+    ILogger<EvidenceRecorder> log)
     : IAgentPart, IStatusSource, IFaultLog
 {
     /// <summary>While the journal can't be written, further observations are lost.</summary>
@@ -88,7 +90,7 @@ internal sealed class EvidenceRecorder(Func<CancellationToken, Task<FeatureJourn
             _isDue = false;
             var error = await OpenAsync() ?? await _journal!.WriteAsync(recorded => Events((EvidenceState)recorded), CancellationToken.None);
             if (error is not null && _error is null)
-                log.Warn($"evidence for fabric why can't be journalled: {error}");
+                log.LogWarning("evidence for fabric why can't be journalled: {Reason}", error);
             if ((_error = error) is not null)
                 Schedule();
         }

@@ -3,15 +3,15 @@ using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using Fabric.Actors;
 using Fabric.Agent.Base;
-using Fabric.Datapath;
 using Fabric.Entities;
 using Fabric.Kubernetes;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Diagnosis.Agent;
 
 /// <summary>Records all Services and EndpointSlices while this node is one of the <see cref="ServiceRecorders"/>. Lives on the event loop.</summary>
 internal sealed class ServiceWatcher(IKubernetesApi api, Func<NodeState> state, JoinProgress join, EvidenceRecorder recorder, ChangeTracker changes,
-    TimeProvider time, AgentLog log, Func<double> jitter) : IAgentPart
+    TimeProvider time, ILogger<ServiceWatcher> log, Func<double> jitter) : IAgentPart
 {
     /// <summary>Limits the time for which one event blocks the event loop.</summary>
     private const int ObjectsPerEvent = 200;
@@ -76,7 +76,7 @@ internal sealed class ServiceWatcher(IKubernetesApi api, Func<NodeState> state, 
     }
 
     private Func<Action<ObjectKey>, Informer<T, TRecord>> Watch<T, TRecord>(ResourceKind<T> kind, Func<T, TRecord> read)
-        where T : class, IApiObject => touched => new(api, kind, ObjectQuery.All, read, time, log.Warn, jitter)
+        where T : class, IApiObject => touched => new(api, kind, ObjectQuery.All, read, time, log, jitter)
         {
             Told = (key, record) =>
             {

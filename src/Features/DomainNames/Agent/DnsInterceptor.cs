@@ -3,11 +3,11 @@ using Fabric.Actors;
 using Fabric.Agent.Base;
 using Fabric.Agent.CniServer;
 using Fabric.Agent.CniSpec;
-using Fabric.Datapath;
 using Fabric.Datapath.Reconcile;
 using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;
 using Fabric.Policy;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.DomainNames.Agent;
 
@@ -16,7 +16,7 @@ namespace Fabric.DomainNames.Agent;
 /// The same loop renews the lease without which the bridge holds no answer. So DNS goes on if the agent dies or hangs (docs/decisions/0040).
 /// </remarks>
 internal sealed class DnsInterceptor(DnsOptions options, DnsConnector connect, AnswerLearner learner, DnsRecorder recorder, TrustedResolvers resolvers,
-    ConnectionScanner scanner, NodeFold fold, TimeProvider time, AgentLog log) : IAgentPart, IAddStep
+    ConnectionScanner scanner, NodeFold fold, TimeProvider time, ILogger<DnsInterceptor> log) : IAgentPart, IAddStep
 {
     /// <summary>Packets only wait here while the event loop is busy. Beyond this, they are lost.</summary>
     private const int MaxWaiting = 8192;
@@ -218,7 +218,7 @@ internal sealed class DnsInterceptor(DnsOptions options, DnsConnector connect, A
         {
             // The next audit finds a flow missing, and it is sent again.
             if (Fault is null)
-                log.Warn($"Open vSwitch refuses the flow of a resolved address: {e.Message}");
+                log.LogWarning("Open vSwitch refuses the flow of a resolved address: {Reason}", e.Message);
             Fault = $"Open vSwitch refuses flows of resolved addresses ({e.ErrorName})";
         }
     }

@@ -2,13 +2,14 @@ using Fabric.Actors;
 using Fabric.Agent.Base;
 using Fabric.Datapath;
 using Fabric.Messages;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.DomainNames.Agent;
 
 /// <summary>Keeps the node's DNS answers as an immutable state, and writes their changes to the journal in batches. Lives on the event loop.</summary>
 /// <remarks>Changes are recorded after they take effect, so a slow or full disk never delays an answer.</remarks>
 /// <param name="open">Opens the journal of <see cref="DnsHistory"/>.</param>
-public sealed class DnsRecorder(Func<CancellationToken, Task<FeatureJournalWriter>> open, TimeProvider time, AgentLog log)
+public sealed class DnsRecorder(Func<CancellationToken, Task<FeatureJournalWriter>> open, TimeProvider time, ILogger<DnsRecorder> log)
 {
     /// <summary>Limits the time for which one event blocks the event loop.</summary>
     private const int ChangesPerEvent = 256;
@@ -145,7 +146,7 @@ public sealed class DnsRecorder(Func<CancellationToken, Task<FeatureJournalWrite
     private void Note(string? fault)
     {
         if (fault is not null && Fault is null)
-            log.Warn($"DNS answers can't be journalled, so their history has a gap: {fault}");
+            log.LogWarning("DNS answers can't be journalled, so their history has a gap: {Reason}", fault);
         Fault = fault;
     }
 

@@ -4,7 +4,6 @@ using Fabric.Agent.CniServer;
 using Fabric.Agent.Endpoints;
 using Fabric.Agent.Features;
 using Fabric.Agent.Options;
-using Fabric.Datapath;
 using Fabric.Datapath.Drivers;
 using Fabric.Datapath.Pipeline;
 using Fabric.Datapath.Reconcile;
@@ -39,7 +38,7 @@ public sealed class DomainNamesAgentFeature : AgentFeature
 
     public override void AddHostServices(IServiceCollection services, NodeOptions options) => services
         .AddPart(s => s.Make<TrustedResolvers>(options.Dns, (Func<IEnumerable<IpAddress>>)TrustedResolvers.OfNodeLocalCache))
-        .AddSingleton(s => new DnsRecorder(token => OpenJournalAsync(s, token), s.GetRequiredService<TimeProvider>(), s.GetRequiredService<AgentLog>()))
+        .AddSingleton(s => new DnsRecorder(token => OpenJournalAsync(s, token), s.GetRequiredService<TimeProvider>(), s.GetLogger<DnsRecorder>()))
         .AddSingleton(s => new AnswerLearner(options.Dns, s.GetRequiredService<DnsRecorder>(), s.GetRequiredService<TrustedResolvers>().Contains))
         .AddSingleton(s => s.GetRequiredService<AnswerLearner>().Failures)
         .AddSingleton(s => s.Make<ConnectionScanner>((ConnectionLister)new OpenConnections(options.DatapathType, options.OvsRunDir).ListAsync))
@@ -65,6 +64,6 @@ public sealed class DomainNamesAgentFeature : AgentFeature
         return FeatureJournalWriter.OpenAsync(DnsHistory.Instance, s.GetRequiredService<StateDirectory>(),
             file => FeatureJournalWriter.ReadAsync(DnsHistory.Instance, file, options.NodeName, options.Dns.Retention, s.GetRequiredService<EntityHost>(),
                 s.GetRequiredService<NodeFold>().Clock, cancellationToken),
-            s.GetRequiredService<TimeProvider>(), s.GetRequiredService<AgentLog>());
+            s.GetRequiredService<TimeProvider>(), s.GetLogger<DnsRecorder>());
     }
 }

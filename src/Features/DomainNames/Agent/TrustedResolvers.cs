@@ -1,11 +1,11 @@
 using System.Collections.Immutable;
 using Fabric.Actors;
 using Fabric.Agent.Base;
-using Fabric.Datapath;
 using Fabric.Kubernetes;
 using Fabric.Linux.Netlink;
 using Fabric.Linux.Route;
 using Fabric.Messages;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.DomainNames.Agent;
 
@@ -28,11 +28,12 @@ internal sealed class TrustedResolvers : IAgentPart
     /// <param name="ofHost">Reads the addresses of a resolver on this node.</param>
     /// <param name="api">Null without Kubernetes.</param>
     public TrustedResolvers(
-        DnsOptions options, Func<IEnumerable<IpAddress>> ofHost, TimeProvider time, AgentLog log, Func<double> jitter, IKubernetesApi? api = null)
+        DnsOptions options, Func<IEnumerable<IpAddress>> ofHost, TimeProvider time, ILogger<TrustedResolvers> log, Func<double> jitter,
+        IKubernetesApi? api = null)
     {
         (_options, _ofHost, _time) = (options, ofHost, time);
         if (api is not null && options.DetectsResolvers)
-            _services = new(api, ServiceObject.Resource, s_clusterDns, ClusterIpsOf, time, log.Warn, jitter) { TakesCached = true };
+            _services = new(api, ServiceObject.Resource, s_clusterDns, ClusterIpsOf, time, log, jitter) { TakesCached = true };
     }
 
     public ImmutableArray<IpAddress> All => _needed.Count == 0 ? _options.Resolvers : [.. _options.Resolvers.Concat(OfCluster).Concat(OnHost()).Distinct()];

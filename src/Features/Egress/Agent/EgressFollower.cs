@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
 using Fabric.Actors;
 using Fabric.Agent.Base;
-using Fabric.Datapath;
 using Fabric.Datapath.Reconcile;
 using Fabric.Messages;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Egress.Agent;
 
@@ -14,7 +14,7 @@ namespace Fabric.Egress.Agent;
 /// </remarks>
 /// <param name="fold">Loaded.</param>
 public sealed class EgressFollower(
-    IEgressSource cluster, PodLabels pods, NodeFold fold, IEntityHost host, NodeName node, TimeProvider time, AgentLog log) : IAgentPart
+    IEgressSource cluster, PodLabels pods, NodeFold fold, IEntityHost host, NodeName node, TimeProvider time, ILogger<EgressFollower> log) : IAgentPart
 {
     private static readonly TimeSpan RetryAfter = TimeSpan.FromSeconds(1);
 
@@ -81,7 +81,7 @@ public sealed class EgressFollower(
                 continue;
             var fault = await _journal.WriteAsync(state => EgressChange.From(state, objects, attached, pods) is { IsEmpty: false } change ? [change] : []);
             if (fault is not null && _fault is null)
-                log.Warn($"the egress IPs of this node's pods can't be journalled, so the previous ones stay in effect: {fault}");
+                log.LogWarning("the egress IPs of this node's pods can't be journalled, so the previous ones stay in effect: {Reason}", fault);
             _fault = fault;
             Note(before, _journal.State);
             if (fault is null)

@@ -4,7 +4,6 @@ using Fabric.Agent.Cluster;
 using Fabric.Agent.Kubernetes;
 using Fabric.Agent.Options;
 using Fabric.Cluster;
-using Fabric.Datapath;
 using Fabric.Datapath.Drivers;
 using Fabric.Datapath.Reconcile;
 using Fabric.Kubernetes;
@@ -22,7 +21,7 @@ internal static class EgressParts
     public static IServiceCollection AddEgress(this IServiceCollection services) => services
         .AddClusterStream(Egresses.Stream)
         .AddSingleton<Func<SingletonTerm, IAddressClaimSource>>(s => term =>
-            new EgressClaimSource(term, s.GetRequiredService<IKubernetesApi>(), s.GetRequiredService<AgentLog>().Warn))
+            new EgressClaimSource(term, s.GetRequiredService<IKubernetesApi>(), s.GetLogger<EgressClaimSource>()))
         .AddPart(s => s.Make<EgressRedirector>(s.GetRequiredService<NodeOptions>().NodeName, s.Make<ClusterEgress>()))
         .AddPart(CreateFollower);
 
@@ -31,7 +30,7 @@ internal static class EgressParts
         var reconciler = s.GetRequiredService<Reconciler>();
         var egress = new EgressFollower(s.Make<ClusterEgress>(), s.Make<PodLabels>(), s.GetRequiredService<NodeFold>(),
             s.GetRequiredService<IEntityHost>(), s.GetRequiredService<NodeOptions>().NodeName, s.GetRequiredService<TimeProvider>(),
-            s.GetRequiredService<AgentLog>())
+            s.GetLogger<EgressFollower>())
         {
             Moved = s.GetRequiredService<IKernel>().FlushOutboundConnections,
             Confined = (pod, message) => s.GetRequiredService<KubernetesLink>().Report(pod, PodConfined, message),

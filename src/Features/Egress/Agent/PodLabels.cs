@@ -1,22 +1,22 @@
 using System.Collections.Immutable;
 using Fabric.Actors;
 using Fabric.Agent.Kubernetes;
-using Fabric.Datapath;
 using Fabric.Kubernetes;
 using Fabric.Kubernetes.Pods;
 using Fabric.Messages;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Egress.Agent;
 
 /// <summary>The labels of this node's pods and of namespaces, from the Kubernetes API. Lives on the event loop.</summary>
 /// <remarks>The API is not queried until labels are needed. The pods come from the agent's existing watch.</remarks>
 /// <param name="jitter">Returns a new random number from 0 to 1 on each call.</param>
-public sealed class PodLabels(IKubernetesApi api, KnownPods known, TimeProvider time, AgentLog log, Func<double> jitter) : IPodLabels
+public sealed class PodLabels(IKubernetesApi api, KnownPods known, TimeProvider time, ILogger<PodLabels> log, Func<double> jitter) : IPodLabels
 {
     private static readonly TimeSpan MaxPause = TimeSpan.FromSeconds(5);
 
     private readonly Informer<NamespaceObject, ImmutableSortedDictionary<string, string>> _namespaces = new(
-        api, NamespaceObject.Resource, ObjectQuery.All, o => NamespaceLabels.Of(o.Metadata.Name!, o.Metadata.Labels), time, log.Warn, jitter)
+        api, NamespaceObject.Resource, ObjectQuery.All, o => NamespaceLabels.Of(o.Metadata.Name!, o.Metadata.Labels), time, log, jitter)
     { TakesCached = true };
 
     /// <summary>The last known version of each needed pod. A sandbox can outlive its Pod, and must keep its egress IP.</summary>

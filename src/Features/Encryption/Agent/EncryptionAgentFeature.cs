@@ -3,7 +3,6 @@ using Fabric.Agent.Cluster;
 using Fabric.Agent.Endpoints;
 using Fabric.Agent.Features;
 using Fabric.Agent.Options;
-using Fabric.Datapath;
 using Fabric.Datapath.Pipeline;
 using Fabric.Datapath.Reconcile;
 using Fabric.Linux;
@@ -49,7 +48,7 @@ public sealed class EncryptionAgentFeature : AgentFeature
             return new LinuxWireGuard(SettingsOf(node), new Sysctl(node.Options.SysctlDir), s.GetRequiredService<TimeProvider>());
         })
         .AddSingleton<IKeyStore>(s =>
-            new KeyFile(s.GetRequiredService<StateDirectory>().Path, s.GetRequiredService<NodeParameters>().NodeUid, s.GetRequiredService<AgentLog>().Warn))
+            new KeyFile(s.GetRequiredService<StateDirectory>().Path, s.GetRequiredService<NodeParameters>().NodeUid, s.GetLogger<KeyFile>()))
         .AddSingleton<IAdminRoutes, KeyRotationRoute>();
 
     public override HostRequirements RequirementsOf(NodeOptions options) => new()

@@ -7,6 +7,7 @@ using Fabric.Datapath;
 using Fabric.Datapath.Drivers;
 using Fabric.Datapath.Reconcile;
 using Fabric.Messages;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Encryption.Agent;
 
@@ -14,7 +15,7 @@ namespace Fabric.Encryption.Agent;
 /// <remarks>Each pass reads the kernel, plans, applies, and journals the result. Lives on the event loop.</remarks>
 internal sealed class EncryptionController(NodeParameters node, NodeFold fold, ClusterLink cluster, StreamFollower<ClusterKeys.State> published,
     IWireGuard wireGuard, KeyRing keys, SessionWatch sessions, FirewallWatch firewall, ModeSelector modes, EncryptionJournal journal,
-    HostNetworkWatch hostNetwork, TimeProvider time, AgentLog log) : IAgentPart
+    HostNetworkWatch hostNetwork, TimeProvider time, ILogger<EncryptionController> log) : IAgentPart
 {
     /// <summary>The kernel does not report handshakes, so passes are frequent for a while after each change.</summary>
     private static readonly TimeSpan BusyInterval = TimeSpan.FromMilliseconds(500), BusyTime = TimeSpan.FromSeconds(15), IdleInterval = TimeSpan.FromSeconds(5);
@@ -102,7 +103,7 @@ internal sealed class EncryptionController(NodeParameters node, NodeFold fold, C
             fault = e.Message;
         }
         if (fault is not null && fault != Fault)
-            log.Warn($"encryption: {fault}");
+            log.LogWarning("encryption: {Problem}", fault);
         Fault = fault;
     }
 
@@ -182,7 +183,7 @@ internal sealed class EncryptionController(NodeParameters node, NodeFold fold, C
             fault = e.Message;
         }
         foreach (var change in changes)
-            log.Info(change);
+            log.LogInformation("{Change}", change);
         if (!changes.IsEmpty)
             _changedAt = time.GetTimestamp();
         // The plan holds even if the next read fails: the kernel may have given up what the previous state had.
@@ -195,7 +196,7 @@ internal sealed class EncryptionController(NodeParameters node, NodeFold fold, C
         Misrouted = [.. Applied.ByPeer.Values.Where(p => p.Session is not null && !planner.IsRouted(p.Peer, Status)).Select(p => p.Peer)];
         journal.NoteMode(mode);
         if (mode != previous.Mode)
-            log.Info($"encryption is {Names.Of(mode)} now");
+            log.LogInformation("encryption is {Mode} now", Names.Of(mode));
         return fault;
     }
 }

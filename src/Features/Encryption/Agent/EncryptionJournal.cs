@@ -1,15 +1,15 @@
 using Fabric.Actors;
 using Fabric.Agent.Options;
-using Fabric.Datapath;
 using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
 using Fabric.Messages;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Encryption.Agent;
 
 /// <summary>Writes the evidence for <c>fabric encryption report</c>. The journal never claims more protection than the kernel gives.</summary>
 /// <remarks>Lives on the event loop. The methods return why they could not write, or null.</remarks>
-internal sealed class EncryptionJournal(NodeOptions options, IEntityHost host, NodeFold fold, TimeProvider time, AgentLog log)
+internal sealed class EncryptionJournal(NodeOptions options, IEntityHost host, NodeFold fold, TimeProvider time, ILogger<EncryptionJournal> log)
 {
     private const int MaxAffectedPeers = 100, MaxEventsReadBack = 64;
 
@@ -49,7 +49,7 @@ internal sealed class EncryptionJournal(NodeOptions options, IEntityHost host, N
         else
             _unwritten.Add(interruption);
         Interruptions++;
-        log.Warn($"encryption: {interruption.Summarize()}; repairing that");
+        log.LogWarning("encryption: {Problem}; the agent is repairing it", interruption.Summarize());
     }
 
     /// <summary>Notes what the kernel has now, for the next write.</summary>

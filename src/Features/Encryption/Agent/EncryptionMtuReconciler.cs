@@ -3,18 +3,18 @@ using Fabric.Agent.Base;
 using Fabric.Agent.Cluster;
 using Fabric.Agent.Mtu;
 using Fabric.Agent.Options;
-using Fabric.Datapath;
 using Fabric.Datapath.Drivers;
 using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
 using Fabric.Messages;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Encryption.Agent;
 
 /// <summary>Leaves room for WireGuard in the MTU of the gateway and the pods, from when the leader says so. Until then WireGuard fragments.</summary>
 /// <remarks>Lives on the event loop.</remarks>
 internal sealed class EncryptionMtuReconciler(NodeParameters node, NodeFold fold, IEntityHost host, ClusterLink cluster,
-    StreamFollower<ClusterKeys.State> published, PodMtuReconciler pods, TimeProvider time, AgentLog log) : IAgentPart
+    StreamFollower<ClusterKeys.State> published, PodMtuReconciler pods, TimeProvider time, ILogger<EncryptionMtuReconciler> log) : IAgentPart
 {
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(1), WriteTimeout = TimeSpan.FromSeconds(10);
 
@@ -60,7 +60,7 @@ internal sealed class EncryptionMtuReconciler(NodeParameters node, NodeFold fold
             catch (KernelException e)
             {
                 if (e.Message != lastFault)
-                    log.Warn($"the pods' MTU can't be changed; trying again: {e.Message}");
+                    log.LogWarning("the pods' MTU can't be changed; trying again: {Reason}", e.Message);
                 lastFault = e.Message;
             }
             await Task.Delay(RetryInterval, time, cancellationToken);
@@ -75,7 +75,7 @@ internal sealed class EncryptionMtuReconciler(NodeParameters node, NodeFold fold
         if (!await pods.ChangeAsync(from, to, IsTunneled, cancellationToken)
             || await host.AskAsync(Bridge.Id(bridge.Bridge), new Bridge.Command.ReserveBytes(bytes), context) is not AskResult.Replied)
             return;
-        log.Info($"the pods' MTU is {to} now, {(bytes > 0 ? "with" : "without")} room for WireGuard");
+        log.LogInformation("the pods' MTU is now {Mtu}, which {Overhead} WireGuard's overhead", to, bytes > 0 ? "allows for" : "no longer allows for");
         // An ADD that had begun before still has the previous MTU.
         do
             await Task.Delay(RetryInterval, time, cancellationToken);

@@ -1,7 +1,6 @@
 using Fabric.Agent.Base;
 using Fabric.Agent.Endpoints;
 using Fabric.Agent.Options;
-using Fabric.Datapath;
 using Fabric.DomainNames;
 using Fabric.DomainNames.Agent;
 using Fabric.Entities;
@@ -39,7 +38,7 @@ internal static class FlowRecordParts
         [
             .. from target in records.Exports
                let time = s.GetRequiredService<TimeProvider>()
-               select new ExportQueue(target, SinkOf(target, node, time), time, s.GetRequiredService<AgentLog>()),
+               select new ExportQueue(target, SinkOf(target, node, time), time, s.GetLogger<ExportQueue>()),
         ]))
         .AddStatus<FlowExports>().AddSingleton<ITrafficListener>(s => s.GetRequiredService<FlowExports>())
         .AddSingleton<IMetricSource>(s => s.GetRequiredService<FlowExports>());

@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
 using Fabric.Actors;
 using Fabric.Agent.Base;
-using Fabric.Datapath;
 using Fabric.Kubernetes;
 using Fabric.Messages;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.FlowRecords.Agent;
 
@@ -17,10 +17,10 @@ internal sealed class ServiceNames : IAgentPart
     private readonly ChangeSignal _needed = new();
     private (long Version, Dictionary<IpAddress, string> Addresses, Dictionary<int, string> NodePorts) _index = (-1, [], []);
 
-    public ServiceNames(IKubernetesApi api, TimeProvider time, AgentLog log, Func<double> jitter)
+    public ServiceNames(IKubernetesApi api, TimeProvider time, ILogger<ServiceNames> log, Func<double> jitter)
     {
         _time = time;
-        _services = new(api, ServiceObject.Resource, ObjectQuery.All, Places.Of, time, log.Warn, jitter) { TakesCached = true };
+        _services = new(api, ServiceObject.Resource, ObjectQuery.All, Places.Of, time, log, jitter) { TakesCached = true };
     }
 
     public async Task RunAsync(CancellationToken cancellationToken)

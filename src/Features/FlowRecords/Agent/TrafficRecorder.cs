@@ -2,7 +2,6 @@ using Fabric.Actors;
 using Fabric.Agent.Base;
 using Fabric.Agent.Endpoints;
 using Fabric.Agent.Options;
-using Fabric.Datapath;
 using Fabric.Datapath.Drivers;
 using Fabric.DomainNames;
 using Fabric.DomainNames.Agent;
@@ -12,6 +11,7 @@ using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;
 using Fabric.Policy;
 using Fabric.Policy.Agent;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.FlowRecords.Agent;
 
@@ -64,7 +64,7 @@ internal sealed class TrafficRecorder : IAgentPart, IStatusSource, IConnectionRe
     private bool _isRunning;
 
     public TrafficRecorder(NodeOptions options, Func<NodeState> state, Func<NodeSnapshot> snapshot, OvsSwitch ovs, FlowNamer namer,
-        IEnumerable<ITrafficListener> listeners, LookupFailures lookups, TimeProvider time, AgentLog log)
+        IEnumerable<ITrafficListener> listeners, LookupFailures lookups, TimeProvider time, ILogger<TrafficRecorder> log)
     {
         (_node, _state, _snapshot, _namer, _listeners, _time) = (options.NodeName, state, snapshot, namer, [.. listeners], time);
         (_sums, _lookups) = (new ConnectionSums(_node, time), lookups);

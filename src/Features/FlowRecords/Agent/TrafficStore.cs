@@ -1,12 +1,12 @@
 using Fabric.Actors;
-using Fabric.Datapath;
 using Fabric.Messages;
 using Fabric.Policy;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.FlowRecords.Agent;
 
 /// <summary>The agent's file of flow records. A failure loses records, but never stops the agent. One thread at a time, off the event loop.</summary>
-internal sealed class TrafficStore(string path, NodeName node, Retention retention, TimeProvider time, AgentLog log) : IDisposable
+internal sealed class TrafficStore(string path, NodeName node, Retention retention, TimeProvider time, ILogger log) : IDisposable
 {
     /// <summary>The write interval of an idle node, so that the next agent knows when recording stopped.</summary>
     private static readonly TimeSpan s_heartbeat = TimeSpan.FromMinutes(1);
@@ -54,7 +54,7 @@ internal sealed class TrafficStore(string path, NodeName node, Retention retenti
     {
         Dispose();
         if (Fault is null)
-            log.Warn($"flow records can't be stored{(failure.IsDamage ? ", and their file is replaced" : "")}: {failure.Message}");
+            log.LogWarning("flow records can't be stored, and their file is {Outcome}: {Reason}", failure.IsDamage ? "replaced" : "kept", failure.Message);
         Fault = $"they can't be stored in {path}: {failure.Reason}";
         try
         {

@@ -1,9 +1,9 @@
 using System.Globalization;
 using Fabric.Agent.Base;
-using Fabric.Datapath;
 using Fabric.Entities;
 using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Policy.Agent;
 
@@ -15,7 +15,7 @@ namespace Fabric.Policy.Agent;
 /// During a flood, the pipeline's meter limits the packets that arrive here, and the number of logged kinds is capped. Only the flow counters count every
 /// drop. Lives on the event loop, except <see cref="Take"/>.
 /// </remarks>
-internal sealed class DropLog(Func<NodeState> now, TimeProvider time, AgentLog log) : IAgentPart
+internal sealed class DropLog(Func<NodeState> now, TimeProvider time, ILogger<DropLog> log) : IAgentPart
 {
     private const int MaxKinds = 300;
     private const int MaxWaiting = 256;
@@ -81,7 +81,7 @@ internal sealed class DropLog(Func<NodeState> now, TimeProvider time, AgentLog l
                 (seen.More, seen.Since) = (0, time.GetTimestamp());
             }
             if (_unnamed > 0)
-                log.Info($"{_unnamed} more dropped packets are not named, because they are of too many kinds");
+                log.LogInformation("{Count} more dropped packets are not logged, because too many different connections were dropped", _unnamed);
             _unnamed = 0;
         }
     }
@@ -93,7 +93,8 @@ internal sealed class DropLog(Func<NodeState> now, TimeProvider time, AgentLog l
     {
         var source = await NameOfAsync(kind.Connection.Source, kind.Network, cancellationToken);
         var destination = await NameOfAsync(kind.Connection.Target, kind.Network, cancellationToken);
-        log.Dropped(kind.Connection.Service, source, destination, Names.Of(kind.Direction), reason, more);
+        log.LogInformation("dropped {Service} from {Source} to {Destination}, {Direction}: {Reason}{Repeats}",
+            kind.Connection.Service, source, destination, Names.Of(kind.Direction), reason, more);
     }
 
     /// <summary>Why the packet was dropped; null if the pod is unknown or no longer known.</summary>

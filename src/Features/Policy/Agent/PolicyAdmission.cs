@@ -1,11 +1,11 @@
 using System.Collections.Immutable;
 using Fabric.Actors;
 using Fabric.Agent.Kubernetes;
-using Fabric.Datapath;
 using Fabric.Datapath.Reconcile;
 using Fabric.Kubernetes;
 using Fabric.Kubernetes.Pods;
 using Fabric.Messages;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Policy.Agent;
 
@@ -15,7 +15,7 @@ namespace Fabric.Policy.Agent;
 /// <param name="report">Receives each closed pod, with a human-readable message.</param>
 internal sealed class PolicyAdmission(
     IKubernetesApi api, OwnPods own, PolicyObjects objects, SliceWriter<PolicyState, PoliciesChanged> journal, Action<string, Action<NodePolicies>> hear,
-    Action<PodRef, string> report, TimeProvider time, AgentLog log)
+    Action<PodRef, string> report, TimeProvider time, ILogger<PolicyAdmission> log)
 {
     /// <summary>How long an ADD waits to learn which policies select its pod.</summary>
     private static readonly TimeSpan KnowTimeout = TimeSpan.FromSeconds(2);
@@ -166,7 +166,7 @@ internal sealed class PolicyAdmission(
         });
         var text = $"it is not known which policies select this pod, so only its own node reaches it until the Kubernetes API answers: {why}";
         if (!_isClosing)
-            log.Warn($"pod {pod} is closed, and so are others until the Kubernetes API answers: {text}");
+            log.LogWarning("traffic of pod {Pod} and of other new pods is blocked until the Kubernetes API answers: {Reason}", pod, text);
         _isClosing = true;
         report(pod, text);
     }

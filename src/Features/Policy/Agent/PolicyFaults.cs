@@ -1,15 +1,15 @@
 using System.Collections.Immutable;
 using Fabric.Agent.Kubernetes;
-using Fabric.Datapath;
 using Fabric.Kubernetes;
 using Fabric.Messages;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Policy.Agent;
 
 /// <summary>Reports errors in a policy as an Event, and for a ClusterNetworkPolicy also as a condition.</summary>
 /// <remarks>All agents find the same errors, so only the leader reports them. Lives on the event loop.</remarks>
 /// <param name="isLeader">Whether this agent reports the errors.</param>
-internal sealed class PolicyFaults(IKubernetesApi api, NodeName node, Func<bool> isLeader, TimeProvider time, AgentLog log)
+internal sealed class PolicyFaults(IKubernetesApi api, NodeName node, Func<bool> isLeader, TimeProvider time, ILogger<PolicyFaults> log)
 {
     public const string Reason = "FabricPolicyFault";
 

@@ -4,12 +4,12 @@ using Fabric.Agent.Base;
 using Fabric.Agent.Endpoints;
 using Fabric.Agent.Kubernetes;
 using Fabric.Agent.Options;
-using Fabric.Datapath;
 using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
 using Fabric.Kubernetes;
 using Fabric.Kubernetes.Pods;
 using Fabric.Messages;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Policy.Agent;
 
@@ -40,7 +40,7 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
     private readonly KnownPods _known;
     private readonly NodeFold _fold;
     private readonly TimeProvider _time;
-    private readonly AgentLog _log;
+    private readonly ILogger _log;
     private readonly LoggedDrops _logged;
     private readonly ReceivedPolicies _policies;
     private readonly PolicyObjects _objects;
@@ -77,18 +77,18 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
     /// <param name="others">The source of peers if this agent is not the leader. If null, the agent watches all pods itself.</param>
     /// <param name="jitter">Returns a new number from 0 to 1 on each call.</param>
     internal PolicyFollower(IKubernetesApi api, KnownPods pods, NodeOptions options, NodeFold fold, IEntityHost host, IPeerSource? others, TimeProvider time,
-        AgentLog log, Func<double> jitter)
+        ILoggerFactory loggers, Func<double> jitter)
     {
-        (_known, _fold, _time, _log) = (pods, fold, time, log);
+        (_known, _fold, _time, _log) = (pods, fold, time, loggers.CreateLogger<PolicyFollower>());
         var node = options.NodeName;
         _logged = options.Policy.LoggedDrops;
         _journal = WriterOf(host, fold, node);
-        _faults = new PolicyFaults(api, node, () => IsSingleton(), time, log);
-        _services = new ServiceCidrCheck(api, options.ServiceCidrs, time, log, jitter);
-        _objects = new PolicyObjects(api, time, log, jitter, Heard, Heard, Heard);
-        _watched = new WatchedPeers(api, node, time, log, jitter);
+        _faults = new PolicyFaults(api, node, () => IsSingleton(), time, loggers.CreateLogger<PolicyFaults>());
+        _services = new ServiceCidrCheck(api, options.ServiceCidrs, time, loggers.CreateLogger<ServiceCidrCheck>(), jitter);
+        _objects = new PolicyObjects(api, time, loggers.CreateLogger<PolicyObjects>(), jitter, Heard, Heard, Heard);
+        _watched = new WatchedPeers(api, node, time, loggers.CreateLogger<WatchedPeers>(), jitter);
         _watched.SetClusterCidrs(options.ClusterCidrs);
-        _peers = new SharedPeers(_watched, others, () => IsSingleton(), time, log, jitter)
+        _peers = new SharedPeers(_watched, others, () => IsSingleton(), time, loggers.CreateLogger<SharedPeers>(), jitter)
         {
             Changed = Heard,
             Remembered = set => _journal.State.Sets.GetValueOrDefault(set),
@@ -97,7 +97,8 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
         };
         _policies = new ReceivedPolicies(_peers.Members);
         _own = new OwnPods(time, Set, Remove);
-        _admission = new PolicyAdmission(api, _own, _objects, _journal, Hear, (pod, text) => Closed?.Invoke(pod, text), time, log);
+        _admission = new PolicyAdmission(api, _own, _objects, _journal, Hear, (pod, text) => Closed?.Invoke(pod, text), time,
+            loggers.CreateLogger<PolicyAdmission>());
         pods.Changed += note =>
         {
             _own.Watched(note);
@@ -237,7 +238,7 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
             var fault = await _journal.WriteAsync(
                 state => PolicyChangeParts.Of(_admission.IsKnown ? _policies.ChangeFrom(state, step) : _admission.ChangeWhileUnknown(state)));
             if (fault is not null && _fault is null)
-                _log.Warn($"this node's policy rules can't be journalled, so the previous ones stay in effect: {fault}");
+                _log.LogWarning("this node's policy rules can't be journalled, so the previous ones stay in effect: {Reason}", fault);
             _fault = fault;
             if (fault is null)
                 (_next, _written) = (null, step.Number);
@@ -316,7 +317,7 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
     private void Heard(string ns, NamespaceSummary? note)
     {
         if (note?.Problem is { } problem)
-            _log.Warn($"Namespace {ns}, {problem}");
+            _log.LogWarning("Namespace {Namespace}, {Problem}", ns, problem);
         var labels = note?.Labels;
         _peers.SetNamespace(ns, labels);
         _admission.SetNamespace(ns, labels);

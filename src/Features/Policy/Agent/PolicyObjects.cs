@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
 using System.Text.Json;
 using Fabric.Actors;
-using Fabric.Datapath;
 using Fabric.Kubernetes;
 using Fabric.Messages;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Policy.Agent;
 
@@ -31,20 +31,20 @@ internal sealed class PolicyObjects
     /// <param name="policy">Called with each added or changed policy, and with null for a deleted one.</param>
     /// <param name="ns">The same for namespaces.</param>
     /// <param name="attachment">Called with a network attachment's name and its virtual network, or null if it has none.</param>
-    public PolicyObjects(IKubernetesApi api, TimeProvider time, AgentLog log, Func<double> jitter, Action<PolicyRef, PolicySummary?> policy,
+    public PolicyObjects(IKubernetesApi api, TimeProvider time, ILogger<PolicyObjects> log, Func<double> jitter, Action<PolicyRef, PolicySummary?> policy,
         Action<string, NamespaceSummary?> ns, Action<string, NetworkName?> attachment)
     {
         _policies = Follow(NetworkPolicyObject.Resource, PolicyReader.Read, o => o.Spec, false);
         _clusterPolicies = Follow(ClusterNetworkPolicyObject.Resource, PolicyReader.Read, o => o.Spec, true);
         _multiPolicies = Follow(MultiNetworkPolicyObject.Resource, PolicyReader.Read, o => o.Spec, true);
-        _attachments = new(api, AttachmentObject.Resource, ObjectQuery.All, o => o, time, log.Warn, jitter)
+        _attachments = new(api, AttachmentObject.Resource, ObjectQuery.All, o => o, time, log, jitter)
         {
             TakesCached = true,
             MayBeAbsent = true,
             Told = (key, seen) => attachment($"{key}", seen?.Network()),
         };
         _namespaces = new(api, NamespaceObject.Resource, ObjectQuery.All, o => Announce(NamespaceObject.Resource, o, null, NamespaceSummary.Of(o)),
-            time, log.Warn, jitter)
+            time, log, jitter)
         {
             TakesCached = true,
             Told = (key, note) => ns(key.Name, AnnounceIfDeleted(NamespaceObject.Resource, key, note)),
@@ -54,7 +54,7 @@ internal sealed class PolicyObjects
             where T : class, IApiObject =>
                 new(api, kind, ObjectQuery.All, o => Announce(kind, o, specOf(o), new PolicySummary(read(o), o.Metadata.Uid ?? "", o.Metadata.Generation ?? 0)),
                 time,
-                log.Warn, jitter)
+                log, jitter)
             {
                 TakesCached = true,
                 MayBeAbsent = mayBeAbsent,

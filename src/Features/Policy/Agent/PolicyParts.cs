@@ -6,11 +6,11 @@ using Fabric.Agent.Endpoints;
 using Fabric.Agent.Kubernetes;
 using Fabric.Agent.Options;
 using Fabric.Agent.Remoting;
-using Fabric.Datapath;
 using Fabric.Datapath.Drivers;
 using Fabric.Datapath.Reconcile;
 using Fabric.Kubernetes;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Policy.Agent;
 
@@ -25,7 +25,7 @@ internal static class PolicyParts
             var others = s.GetService<AgentRemoting>() is { } remoting ? new RemotePeers(remoting, () => cluster.Singleton) : null;
             var policies = new PolicyFollower(s.GetRequiredService<IKubernetesApi>(), kubernetes.Pods, s.GetRequiredService<NodeOptions>(),
                 s.GetRequiredService<NodeFold>(), s.GetRequiredService<IEntityHost>(), others, s.GetRequiredService<TimeProvider>(),
-                s.GetRequiredService<AgentLog>(), s.GetRequiredService<Func<double>>())
+                s.GetRequiredService<ILoggerFactory>(), s.GetRequiredService<Func<double>>())
             {
                 Closed = (pod, message) => kubernetes.Report(pod, PolicyFollower.PodClosed, message),
                 IsSingleton = () => cluster.IsSingleton,
@@ -59,7 +59,7 @@ internal static class PolicyParts
         .AddPart(s =>
         {
             var names = s.GetRequiredService<RemotePodNames>();
-            var drops = new DropLog(s.GetRequiredService<Func<Entities.NodeState>>(), s.GetRequiredService<TimeProvider>(), s.GetRequiredService<AgentLog>())
+            var drops = new DropLog(s.GetRequiredService<Func<Entities.NodeState>>(), s.GetRequiredService<TimeProvider>(), s.GetLogger<DropLog>())
             {
                 PodAt = async (node, network, address, cancellationToken) =>
                 {

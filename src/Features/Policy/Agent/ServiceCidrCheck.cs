@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
 using Fabric.Agent.Kubernetes;
-using Fabric.Datapath;
 using Fabric.Kubernetes;
 using Fabric.Messages;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Policy.Agent;
 
@@ -11,7 +11,7 @@ namespace Fabric.Policy.Agent;
 /// Connections to these addresses are evaluated after the host has chosen an endpoint. An isolated pod can't reach a Service outside that range, unless a
 /// rule allows the Service's own address.
 /// </remarks>
-internal sealed class ServiceCidrCheck(IKubernetesApi api, ImmutableArray<Cidr> given, TimeProvider time, AgentLog log, Func<double> jitter)
+internal sealed class ServiceCidrCheck(IKubernetesApi api, ImmutableArray<Cidr> given, TimeProvider time, ILogger<ServiceCidrCheck> log, Func<double> jitter)
 {
     private static readonly TimeSpan LookEvery = TimeSpan.FromHours(1);
 
@@ -46,6 +46,6 @@ internal sealed class ServiceCidrCheck(IKubernetesApi api, ImmutableArray<Cidr> 
         Fault = outside.IsEmpty ? null
             : $"--service-cidr is {string.Join(',', given)}, and Services have addresses of {string.Join(", ", outside)}: pods that policies isolate do not reach them";
         if (Fault is not null && Fault != before)
-            log.Warn(Fault);
+            log.LogWarning("{Problem}", Fault);
     }
 }

@@ -3,11 +3,11 @@ using Fabric.Actors;
 using Fabric.Agent.Base;
 using Fabric.Agent.Mtu;
 using Fabric.Agent.Options;
-using Fabric.Datapath;
 using Fabric.Datapath.Drivers;
 using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
 using Fabric.Messages;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Routing.Agent;
 
@@ -18,7 +18,7 @@ namespace Fabric.Routing.Agent;
 /// </remarks>
 /// <param name="areAllAgentsUp">Only a running agent changes its node's paths.</param>
 internal sealed class RoutingController(NodeParameters node, NodeFold fold, IEntityHost host, Reconciler reconciler, GatewayReconciler gateway,
-    PathProber prober, PodMtuReconciler pods, Func<bool> areAllAgentsUp, TimeProvider time, AgentLog log) : IAgentPart
+    PathProber prober, PodMtuReconciler pods, Func<bool> areAllAgentsUp, TimeProvider time, ILogger<RoutingController> log) : IAgentPart
 {
     private const int MaxPathsPerEvent = 200;
 
@@ -95,9 +95,9 @@ internal sealed class RoutingController(NodeParameters node, NodeFold fold, IEnt
         var before = _journal.State;
         var fault = await _journal.WriteAsync(state => ChangesFrom(state, found));
         if (before.Mode != _journal.State.Mode)
-            log.Info($"the routing mode is {Names.Of(_mode)} now");
+            log.LogInformation("the routing mode is {Mode} now", Names.Of(_mode));
         foreach (var path in found.Where(path => _journal.State.PathTo(path.Peer, path.PodCidr) != before.PathTo(path.Peer, path.PodCidr)))
-            log.Info($"{path}");
+            log.LogInformation("{Change}", path);
         return fault is null ? null : $"the journal does not take the paths to peers, so the previous ones stay in effect: {fault}";
     }
 
@@ -118,7 +118,7 @@ internal sealed class RoutingController(NodeParameters node, NodeFold fold, IEnt
     private void Note(string? fault)
     {
         if (fault is not null && fault != Fault)
-            log.Warn($"direct routing: {fault}");
+            log.LogWarning("direct routing: {Problem}", fault);
         Fault = fault;
     }
 }

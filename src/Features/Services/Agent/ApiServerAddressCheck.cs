@@ -1,15 +1,16 @@
 using System.Collections.Immutable;
 using Fabric.Agent.Base;
 using Fabric.Agent.Endpoints;
-using Fabric.Datapath;
 using Fabric.Kubernetes;
 using Fabric.Messages;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Services.Agent;
 
 /// <summary>Reports that agents know the API server only by a ClusterIP that they serve themselves. Running nodes work, but a new one can't start.</summary>
 /// <param name="read">As <see cref="ApiServerAddress.Read()"/>; called on any thread.</param>
-internal sealed class ApiServerAddressCheck(ImmutableArray<Cidr> serviceCidrs, Func<ApiServerAddress?> read, TimeProvider time, AgentLog log)
+internal sealed class ApiServerAddressCheck(ImmutableArray<Cidr> serviceCidrs, Func<ApiServerAddress?> read, TimeProvider time,
+    ILogger<ApiServerAddressCheck> log)
     : IAgentPart, IStatusSource
 {
     private static readonly TimeSpan CheckEvery = TimeSpan.FromMinutes(1);
@@ -33,7 +34,7 @@ internal sealed class ApiServerAddressCheck(ImmutableArray<Cidr> serviceCidrs, F
     {
         var fault = FindFault();
         if (fault is not null && fault != Fault)
-            log.Warn(fault);
+            log.LogWarning("{Problem}", fault);
         Fault = fault;
     }
 

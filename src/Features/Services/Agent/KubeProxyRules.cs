@@ -1,9 +1,9 @@
 using System.Buffers.Binary;
 using System.Net.Sockets;
-using Fabric.Datapath;
 using Fabric.Linux.Netlink;
 using Fabric.Linux.Nftables;
 using Fabric.Linux.Route;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Services.Agent;
 
@@ -11,7 +11,7 @@ namespace Fabric.Services.Agent;
 /// Detects kube-proxy's rules on a node whose Services the bridge serves. kube-proxy updates them while it runs, and leaves them behind when it stops.
 /// </summary>
 /// <param name="find">As <see cref="Find"/>; called on any thread.</param>
-internal sealed class KubeProxyRules(Func<string?> find, TimeProvider time, AgentLog log)
+internal sealed class KubeProxyRules(Func<string?> find, TimeProvider time, ILogger<KubeProxyRules> log)
 {
     private static readonly TimeSpan LookEvery = TimeSpan.FromMinutes(1);
 
@@ -35,7 +35,7 @@ internal sealed class KubeProxyRules(Func<string?> find, TimeProvider time, Agen
             catch (Exception e) when (e is NftablesException or NetlinkException or SocketException or IOException)
             {
                 if (e.Message != _obstacle)
-                    log.Warn($"it is not known whether kube-proxy's rules are on this node: {e.Message}");
+                    log.LogWarning("this node can't be checked for kube-proxy's rules: {Reason}", e.Message);
                 _obstacle = e.Message;
             }
             await Task.Delay(LookEvery, time, cancellationToken);
@@ -94,9 +94,9 @@ internal sealed class KubeProxyRules(Func<string?> find, TimeProvider time, Agen
             : "rules of kube-proxy are on this node, and translate its own connections to ClusterIPs, also when kube-proxy does not run any more and their "
                 + $"endpoints are gone; without kube-proxy, remove them: {commands}";
         if (now is not null && now != Fault)
-            log.Warn(now);
+            log.LogWarning("{Problem}", now);
         else if (now is null && Fault is not null)
-            log.Info("no rules of kube-proxy are on this node any more");
+            log.LogInformation("kube-proxy's rules have been removed from this node");
         Fault = now;
     }
 }

@@ -1,14 +1,15 @@
 using Fabric.Actors;
 using Fabric.Agent.Base;
 using Fabric.Agent.Options;
-using Fabric.Datapath;
 using Fabric.Datapath.Reconcile;
 using Fabric.Messages;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Services.Agent;
 
 /// <summary>Replaces <see cref="ServiceFollower"/> when Services are off, and records that in the journal left by an earlier agent.</summary>
-internal sealed class ServiceCleanup(StateDirectory directory, NodeOptions options, NodeFold fold, EntityHost host, TimeProvider time, AgentLog log)
+internal sealed class ServiceCleanup(StateDirectory directory, NodeOptions options, NodeFold fold, EntityHost host, TimeProvider time,
+    ILogger<ServiceCleanup> log)
     : IAgentPart
 {
     public async Task RunAsync(CancellationToken cancellationToken)
@@ -17,7 +18,7 @@ internal sealed class ServiceCleanup(StateDirectory directory, NodeOptions optio
         {
             await using var journal = await ServiceJournal.OpenAsync(directory, options, host, fold.Clock, time, log, cancellationToken);
             if (await journal.WriteAsync(journal.State.With(ServiceScope.Off, areRead: false), "--services is off", cancellationToken) is { } fault)
-                log.Warn($"the journal of Services does not say that they are off: {fault}");
+                log.LogWarning("the Service proxy is disabled, but that can't be journalled: {Reason}", fault);
         }
         await Task.Delay(Timeout.InfiniteTimeSpan, time, cancellationToken);
     }

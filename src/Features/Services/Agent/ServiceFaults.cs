@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
 using Fabric.Agent.Kubernetes;
-using Fabric.Datapath;
 using Fabric.Kubernetes;
 using Fabric.Messages;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Services.Agent;
 
@@ -11,7 +11,7 @@ namespace Fabric.Services.Agent;
 /// <param name="problems">By <c>namespace/name</c>.</param>
 /// <param name="isSpeaker">Whether this agent is the one that reports them.</param>
 internal sealed class ServiceFaults(IKubernetesApi api, NodeName node, Func<IReadOnlyDictionary<string, ImmutableArray<ServiceProblem>>> problems,
-    Func<bool> isSpeaker, TimeProvider time, AgentLog log)
+    Func<bool> isSpeaker, TimeProvider time, ILogger<ServiceFaults> log)
 {
     public const string Reason = "FabricServiceFault";
 

@@ -3,10 +3,10 @@ using Fabric.Agent.Base;
 using Fabric.Agent.Endpoints;
 using Fabric.Agent.Kubernetes;
 using Fabric.Agent.Options;
-using Fabric.Datapath;
 using Fabric.Datapath.Reconcile;
 using Fabric.Kubernetes;
 using Fabric.Messages;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Services.Agent;
 
@@ -35,7 +35,7 @@ internal sealed class ServiceFollower : IAgentPart, IStatusSource
     private readonly NodeOptions _options;
     private readonly NodeFold _fold;
     private readonly TimeProvider _time;
-    private readonly AgentLog _log;
+    private readonly ILogger _log;
     private readonly Func<double> _jitter;
     private readonly Func<CancellationToken, Task<ServiceJournal>> _open;
     private readonly ServiceFaults _faults;
@@ -58,11 +58,11 @@ internal sealed class ServiceFollower : IAgentPart, IStatusSource
     /// <param name="isSingleton">Whether this node is the leader, which reports on behalf of all agents.</param>
     /// <param name="jitter">Returns a new random number from 0 to 1 on each call.</param>
     public ServiceFollower(IKubernetesApi api, OwnNode own, NodeOptions options, NodeFold fold, Func<CancellationToken, Task<ServiceJournal>> open,
-        Func<bool> isSingleton, TimeProvider time, AgentLog log, Func<double> jitter)
+        Func<bool> isSingleton, TimeProvider time, ILoggerFactory loggers, Func<double> jitter)
     {
-        (_api, _own, _options, _fold, _open, _time, _log, _jitter) = (api, own, options, fold, open, time, log, jitter);
-        _faults = new ServiceFaults(api, options.NodeName, () => _services.Problems, isSingleton, time, log);
-        _kubeProxy = new KubeProxyRules(KubeProxyRules.Find, time, log);
+        (_api, _own, _options, _fold, _open, _time, _log, _jitter) = (api, own, options, fold, open, time, loggers.CreateLogger<ServiceFollower>(), jitter);
+        _faults = new ServiceFaults(api, options.NodeName, () => _services.Problems, isSingleton, time, loggers.CreateLogger<ServiceFaults>());
+        _kubeProxy = new KubeProxyRules(KubeProxyRules.Find, time, loggers.CreateLogger<KubeProxyRules>());
     }
 
     public INodeJournal Journal => _journal.Events;
@@ -107,11 +107,11 @@ internal sealed class ServiceFollower : IAgentPart, IStatusSource
             var zone = ZoneOf(_own.Current);
             var services = _services = new ServiceTable(_fold.State.Services);
             var reader = new EndpointSliceReader(_options.NodeName.Value, zone);
-            _objects = new(_api, ServiceObject.Resource, Served, ServiceObjectReader.Read, _time, _log.Warn, _jitter)
+            _objects = new(_api, ServiceObject.Resource, Served, ServiceObjectReader.Read, _time, _log, _jitter)
             {
                 Told = (key, service) => Heard("Service", key, service is null, () => services.SetService(key.Namespace!, key.Name, service)),
             };
-            _slices = new(_api, EndpointSliceObject.Resource, Served, reader.Read, _time, _log.Warn, _jitter)
+            _slices = new(_api, EndpointSliceObject.Resource, Served, reader.Read, _time, _log, _jitter)
             {
                 Told = (key, slice) => Heard("EndpointSlice", key, slice is null, () => services.SetSlice(key.Namespace!, key.Name, slice)),
             };
@@ -170,7 +170,7 @@ internal sealed class ServiceFollower : IAgentPart, IStatusSource
         {
             var fault = await _journal.WriteAsync(state, because, cancellationToken);
             if (fault is not null && _fault is null)
-                _log.Warn($"this node's Services can't be journalled: {fault}");
+                _log.LogWarning("this node's Services can't be journalled: {Reason}", fault);
             _fault = fault;
             if (fault is not null)
                 return;

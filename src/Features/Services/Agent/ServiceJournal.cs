@@ -1,7 +1,7 @@
 using Fabric.Actors;
 using Fabric.Agent.Base;
 using Fabric.Agent.Options;
-using Fabric.Datapath;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Services.Agent;
 
@@ -19,7 +19,7 @@ internal sealed class ServiceJournal(FeatureJournalWriter writer) : IAsyncDispos
 
     /// <summary>See <see cref="FeatureJournalWriter.OpenAsync"/>.</summary>
     public static Task<ServiceJournal> OpenAsync(
-        StateDirectory directory, NodeOptions options, EntityHost host, HlcClock clock, TimeProvider time, AgentLog log,
+        StateDirectory directory, NodeOptions options, EntityHost host, HlcClock clock, TimeProvider time, ILogger log,
         CancellationToken cancellationToken) =>
         FeatureJournalWriter.OpenAsync(ServiceHistory.Instance, directory, file => ReadAsync(file, options, host, clock, cancellationToken), time, log);
 

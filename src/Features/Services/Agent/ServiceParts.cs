@@ -5,7 +5,6 @@ using Fabric.Agent.Cluster;
 using Fabric.Agent.Endpoints;
 using Fabric.Agent.Kubernetes;
 using Fabric.Agent.Options;
-using Fabric.Datapath;
 using Fabric.Datapath.Reconcile;
 using Fabric.Kubernetes;
 using Microsoft.Extensions.DependencyInjection;
@@ -18,7 +17,7 @@ internal static class ServiceParts
     public static IServiceCollection AddServiceProxy(this IServiceCollection services) => services
         .AddSingleton<Func<CancellationToken, Task<ServiceJournal>>>(s => token => ServiceJournal.OpenAsync(s.GetRequiredService<StateDirectory>(),
             s.GetRequiredService<NodeOptions>(), s.GetRequiredService<EntityHost>(), s.GetRequiredService<NodeFold>().Clock,
-            s.GetRequiredService<TimeProvider>(), s.GetRequiredService<AgentLog>(), token))
+            s.GetRequiredService<TimeProvider>(), s.GetLogger<ServiceJournal>(), token))
         .AddPart(s =>
         {
             var cluster = s.GetRequiredService<ClusterLink>();

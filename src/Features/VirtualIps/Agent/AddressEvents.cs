@@ -2,9 +2,9 @@ using System.Collections.Immutable;
 using System.Globalization;
 using Fabric.Agent.Base;
 using Fabric.Agent.Kubernetes;
-using Fabric.Datapath;
 using Fabric.Kubernetes;
 using Fabric.Messages;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.VirtualIps.Agent;
 
@@ -13,7 +13,7 @@ namespace Fabric.VirtualIps.Agent;
 /// <param name="known">The owner and the announcing node of each address; null until they have been read.</param>
 /// <param name="isSpeaker">Whether this agent is the one that reports.</param>
 internal sealed class AddressEvents(IKubernetesApi api, NodeName node, Func<(ClusterAddresses.State? Addresses, AddressAssignments.State? Places)> known,
-    Func<bool> isSpeaker, TimeProvider time, AgentLog log) : IAgentPart
+    Func<bool> isSpeaker, TimeProvider time, ILogger<AddressEvents> log) : IAgentPart
 {
     public const string Placed = "FabricAddressPlaced";
 
@@ -77,7 +77,7 @@ internal sealed class AddressEvents(IKubernetesApi api, NodeName node, Func<(Clu
         catch (KubernetesException e) when (!e.IsTransient)
         {
             // Its namespace is being deleted, or this agent may not write Events.
-            log.Warn($"the Event about the announcing node of {service} could not be written: {e.Message}");
+            log.LogWarning("the Event about the announcing node of {Service} could not be written: {Reason}", service, e.Message);
         }
         catch (KubernetesException e)
         {

@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
-using Fabric.Datapath;
 using Fabric.Datapath.Drivers;
 using Fabric.Datapath.Reconcile;
 using Fabric.Messages;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.VirtualIps.Agent;
 
@@ -16,7 +16,7 @@ namespace Fabric.VirtualIps.Agent;
 /// </remarks>
 /// <param name="hasSwitch">Whether Open vSwitch is connected.</param>
 internal sealed partial class AddressWatch(
-    NodeName self, IAddressAssignments assignments, IMachineProbe probe, Func<bool> hasSwitch, NodeFold fold, TimeProvider time, AgentLog log)
+    NodeName self, IAddressAssignments assignments, IMachineProbe probe, Func<bool> hasSwitch, NodeFold fold, TimeProvider time, ILogger<AddressWatch> log)
 {
     private static readonly TimeSpan AskEvery = TimeSpan.FromMilliseconds(500);
 
@@ -127,9 +127,9 @@ internal sealed partial class AddressWatch(
         Trouble = trouble;
         // A first start takes a few seconds to set up the bridge.
         if (trouble is null)
-            log.Info("this node can announce virtual IPs again");
+            log.LogInformation("this node can announce virtual IPs again");
         else if (_hasHadSwitch)
-            log.Warn($"this node announces no virtual IPs{(_isSwitchDown ? "" : " that another node may take over")}: {trouble}");
+            log.LogWarning("this node announces no virtual IPs{Scope}: {Reason}", _isSwitchDown ? "" : " that another node may take over", trouble);
         Changed?.Invoke();
     }
 
@@ -164,7 +164,7 @@ internal sealed partial class AddressWatch(
     {
         var newest = await WithinAsync(TellsTimeout, token => assignments.AskAsync(news, token), cancellationToken);
         if (news is AddressAssignments.Command.Fail { By: not null } lost && newest?.Failed.ContainsKey(lost.Node) == true)
-            log.Warn($"node {lost.Node} loses its addresses: {lost.Reason}");
+            log.LogWarning("node {Node} loses its virtual IPs: {Reason}", lost.Node, lost.Reason);
     }
 
     /// <summary>Applies a timeout, because waiting for one response would delay the detection of other failures.</summary>

@@ -1,10 +1,10 @@
 using System.Collections.Immutable;
 using Fabric.Actors;
 using Fabric.Agent.Base;
-using Fabric.Datapath;
 using Fabric.Linux;
 using Fabric.Linux.Netlink;
 using Fabric.Messages;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.VirtualIps.Agent;
 
@@ -12,7 +12,7 @@ namespace Fabric.VirtualIps.Agent;
 /// <remarks>Lives on the event loop.</remarks>
 /// <param name="read">As <see cref="Datapath.Drivers.LocalAddresses.ReadInterfaces"/>.</param>
 internal sealed class InterfacePublisher(
-    Func<ImmutableArray<NodeInterface>> read, Action<ImmutableArray<NodeInterface>> publish, TimeProvider time, AgentLog log) : IAgentPart
+    Func<ImmutableArray<NodeInterface>> read, Action<ImmutableArray<NodeInterface>> publish, TimeProvider time, ILogger<InterfacePublisher> log) : IAgentPart
 {
     /// <summary>Shorter changes are not published: moving a virtual IP breaks its connections, and a link flap does not.</summary>
     private static readonly TimeSpan HoldDown = TimeSpan.FromSeconds(2);
@@ -56,7 +56,7 @@ internal sealed class InterfacePublisher(
         }
         catch (Exception e) when (e is NetlinkException or SystemCallException)
         {
-            log.Warn($"the cluster knows this node's interfaces as last read: {e.Message}");
+            log.LogWarning("this node's interfaces can't be read, so the cluster keeps the previous list: {Reason}", e.Message);
             return null;
         }
     }

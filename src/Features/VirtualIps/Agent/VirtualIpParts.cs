@@ -21,7 +21,7 @@ internal static class VirtualIpParts
         .AddClusterStream(AddressAssignments.Stream, VirtualIpStreams.AddressAssignments)
         .AddSingleton<Func<SingletonTerm, IAddressObjects?>>(s => term => s.GetService<IKubernetesApi>() is not { } api ? null
             : new KubernetesAddressObjects(api, s.GetServices<Func<SingletonTerm, IAddressClaimSource>>().Select(create => create(term)),
-                s.GetRequiredService<NodeOptions>().NodeName, term.Time, s.GetRequiredService<AgentLog>().Warn))
+                s.GetRequiredService<NodeOptions>().NodeName, term.Time, s.GetLogger<KubernetesAddressObjects>()))
         .AddSingletonController((s, term) => new AddressController(term, s.GetRequiredService<Func<SingletonTerm, IAddressObjects?>>()(term),
             s.GetRequiredService<NodeOptions>().VirtualIps.IgnoresExcludeLabel))
         .AddSingleton(s =>
@@ -52,7 +52,7 @@ internal static class VirtualIpParts
         .AddPart(s =>
         {
             var publisher = new InterfacePublisher(LocalAddresses.ReadInterfaces, s.GetRequiredService<ClusterLink>().Publish,
-                s.GetRequiredService<TimeProvider>(), s.GetRequiredService<AgentLog>());
+                s.GetRequiredService<TimeProvider>(), s.GetLogger<InterfacePublisher>());
             publisher.PublishNow();
             onNetworkChange(s, publisher.Wake);
             return publisher;
@@ -70,7 +70,7 @@ internal static class VirtualIpParts
         try
         {
             return new LinuxVirtualIpDriver(services.GetRequiredService<NodeParameters>().Vteps, services.GetRequiredService<TimeProvider>(),
-                services.GetRequiredService<AgentLog>().Warn);
+                services.GetLogger<LinuxVirtualIpDriver>());
         }
         catch (SystemCallException e)
         {

@@ -1,15 +1,15 @@
 using System.Collections.Immutable;
 using Fabric.Actors;
-using Fabric.Datapath;
 using Fabric.Datapath.Drivers;
 using Fabric.Messages;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.VirtualIps.Agent;
 
 /// <summary>Keeps one protocol's announcements equal to the addresses that it selects for this node. A node that can't forward withdraws all.</summary>
 /// <remarks>Lives on the event loop.</remarks>
 internal sealed class VirtualIpReconciler(
-    NodeName self, IAddressAssignments assignments, IVirtualIpAnnouncer announcer, AddressWatch watch, TimeProvider time, AgentLog log)
+    NodeName self, IAddressAssignments assignments, IVirtualIpAnnouncer announcer, AddressWatch watch, TimeProvider time, ILogger<VirtualIpReconciler> log)
 {
     private static readonly TimeSpan RenewEvery = TimeSpan.FromSeconds(5);
 
@@ -74,11 +74,12 @@ internal sealed class VirtualIpReconciler(
             fault = e;
         }
         foreach (var address in wanted.Except(Announced))
-            log.Info($"this node announces {address} now: {assignments.State?.Places.GetValueOrDefault(address)?.Reason}");
+            log.LogInformation("this node announces {Address} now: {Reason}", address, assignments.State?.Places.GetValueOrDefault(address)?.Reason);
         // After a transient failure, the host may still have the addresses that should have been removed.
         var left = fault?.IsTransient == true ? Announced.Except(wanted).ToImmutableArray() : [];
         foreach (var address in Announced.Except(wanted).Except(left))
-            log.Info($"this node no longer announces {address}: {watch.Trouble ?? assignments.State?.Places.GetValueOrDefault(address)?.Reason ?? "it was released"}");
+            log.LogInformation("this node no longer announces {Address}: {Reason}",
+                address, watch.Trouble ?? assignments.State?.Places.GetValueOrDefault(address)?.Reason ?? "it was released");
         Announced = [.. wanted, .. left];
         Note(fault);
         return fault is null;
@@ -87,7 +88,7 @@ internal sealed class VirtualIpReconciler(
     private void Note(KernelException? fault)
     {
         if (fault is not null && fault.Message != Fault)
-            log.Warn(fault.Message);
+            log.LogWarning("{Problem}", fault.Message);
         Fault = fault?.Message;
     }
 }

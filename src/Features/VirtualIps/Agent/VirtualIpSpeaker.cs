@@ -2,18 +2,18 @@ using System.Collections.Immutable;
 using Fabric.Actors;
 using Fabric.Agent.Base;
 using Fabric.Agent.Endpoints;
-using Fabric.Datapath;
 using Fabric.Messages;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.VirtualIps.Agent;
 
 /// <summary>Announces virtual IPs from this node by each registered protocol. A protocol that fails does not delay the others.</summary>
 /// <remarks>Lives on the event loop.</remarks>
 internal sealed class VirtualIpSpeaker(NodeName self, IAddressAssignments assignments, IEnumerable<IVirtualIpAnnouncer> announcers, AddressWatch watch,
-    TimeProvider time, AgentLog log) : IAgentPart, IStatusSource, IMetricSource
+    TimeProvider time, ILoggerFactory loggers) : IAgentPart, IStatusSource, IMetricSource
 {
     private readonly ImmutableArray<VirtualIpReconciler> _reconcilers =
-        [.. announcers.Select(announcer => new VirtualIpReconciler(self, assignments, announcer, watch, time, log))];
+        [.. announcers.Select(announcer => new VirtualIpReconciler(self, assignments, announcer, watch, time, loggers.CreateLogger<VirtualIpReconciler>()))];
 
     // Metrics read it off the event loop.
     private volatile AddressAssignments.State? _followed;

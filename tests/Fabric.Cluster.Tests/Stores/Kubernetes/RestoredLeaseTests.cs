@@ -1,4 +1,5 @@
 using Fabric.Messages;
+using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Fabric.Cluster.Tests;
 
@@ -30,6 +31,6 @@ public sealed class RestoredLeaseTests
 
         NodeLease Lease(string uid) =>
             new(store, new NodeIdentity(new NodeName("a"), uid, 0, [IpAddress.Parse("192.0.2.1")], [IpAddress.Parse("192.0.2.1")], "0.1.0", 1),
-                TimeSpan.FromSeconds(10), TimeProvider.System, _ => { }) { Renewed = end.Cancel };
+                TimeSpan.FromSeconds(10), TimeProvider.System, NullLogger.Instance) { Renewed = end.Cancel };
     }
 }

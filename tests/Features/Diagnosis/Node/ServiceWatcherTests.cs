@@ -21,10 +21,10 @@ public sealed class ServiceWatcherTests
         {
             Agent = new NodeEvent.AgentStarted(new NodeName(name), "uid", 1, "1.0.0", "boot", NewBoot: false), PodCidrs = [Cidr.Parse("10.244.1.0/24")],
         };
-        var recorder = new EvidenceRecorder(_ => throw new NotSupportedException(), null!, time, observed.Log);
+        var recorder = new EvidenceRecorder(_ => throw new NotSupportedException(), null!, time, observed.Log<EvidenceRecorder>());
         using var ending = new CancellationTokenSource();
         var running = new ServiceWatcher(observed.Api, () => state, new JoinProgress(() => hasMesh, _ => isProgramming), recorder,
-            new ChangeTracker(recorder.Add, _ => true, time), time, observed.Log, () => 0).RunAsync(ending.Token);
+            new ChangeTracker(recorder.Add, _ => true, time), time, observed.Log<ServiceWatcher>(), () => 0).RunAsync(ending.Token);
 
         await Task.Delay(TimeSpan.FromMinutes(1), time);
         (state, hasMesh) = (state with { Tunnels = Tunnels(peers) }, true);

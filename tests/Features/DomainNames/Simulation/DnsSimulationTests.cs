@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using Fabric.Actors;
 using Fabric.Agent.Base;
 using Fabric.Contracts;
-using Fabric.Datapath;
 using Fabric.Datapath.Reconcile;
 using Fabric.DomainNames;
 using Fabric.DomainNames.Agent;
@@ -10,6 +9,7 @@ using Fabric.Entities;
 using Fabric.Lab;
 using Fabric.Messages;
 using Fabric.Policy;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Simulation;
 
@@ -207,7 +207,7 @@ public sealed class DnsSimulationTests
             _agent = (process, stop);
             _ = process.Run(async () =>
             {
-                var (time, own, log) = (process.Time, new MemoryJournal(), new AgentLog(new TraceLogger(process, _ => false)));
+                var (time, own, loggers) = (process.Time, new MemoryJournal(), new TraceLogger(process, _ => false));
                 var fold = new NodeFold(own, NodeEvents.Catalog, new HlcClock(time, default));
                 await own.SaveSnapshotAsync(NodeStateSnapshot.Of(State()), default);
                 await fold.LoadAsync(default);
@@ -216,11 +216,12 @@ public sealed class DnsSimulationTests
                 var disk = new SimulatedJournal(_disk, _run.Loop, process) { Faults = _faults };
                 var recorder = _recorder = new DnsRecorder(
                     token => FeatureJournalWriter.ReadAsync(DnsHistory.Instance, disk, new NodeName("a"), s_options.Retention, host, fold.Clock, token),
-                    time, log);
-                var resolvers = new TrustedResolvers(s_options, () => [], time, log, () => 0);
+                    time, loggers.CreateLogger<DnsRecorder>());
+                var resolvers = new TrustedResolvers(s_options, () => [], time, loggers.CreateLogger<TrustedResolvers>(), () => 0);
                 _learner = new AnswerLearner(s_options, recorder, resolvers.Contains);
                 var scanner = new ConnectionScanner(_learner, (_, _) => Task.FromResult(true), time);
-                var interceptor = new DnsInterceptor(s_options, _bridge.ConnectorOf(process), _learner, recorder, resolvers, scanner, fold, time, log);
+                var interceptor = new DnsInterceptor(s_options, _bridge.ConnectorOf(process), _learner, recorder, resolvers, scanner, fold, time,
+                    loggers.CreateLogger<DnsInterceptor>());
 
                 await Assert.ThrowsAnyAsync<OperationCanceledException>(() => interceptor.RunAsync(stop.Token));
                 _stopped.Add(process);

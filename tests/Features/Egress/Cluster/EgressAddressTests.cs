@@ -1,4 +1,5 @@
 using Fabric.Egress.Agent;
+using Fabric.Lab;
 using Fabric.Messages;
 using Fabric.VirtualIps.Agent;
 
@@ -108,7 +109,8 @@ public sealed class EgressAddressTests
         {
             NodeObjects = nodes,
             FollowAddresses = (w, term) =>
-                new KubernetesAddressObjects(api.Client, [new EgressClaimSource(term, api.Client, w.Troubles.Add)], new NodeName("node-a"), time, w.Troubles.Add),
+                new KubernetesAddressObjects(api.Client, [new EgressClaimSource(term, api.Client, new CallbackLogger(w.Troubles.Add))], new NodeName("node-a"),
+                    time, new CallbackLogger(w.Troubles.Add)),
         };
         world.Start(0);
         await world.Until(() => world.Nodes.All(n => n.Mesh?.Joined.Count == 1));

@@ -158,8 +158,9 @@ internal sealed class EgressNode(SimulatedTime time) : IEntityHost, IEgressSourc
     {
         Fold = new NodeFold(_journal, NodeEvents.Catalog, new HlcClock(time, default));
         await Fold.LoadAsync(default);
-        var pods = new KnownPods(Api.Api, Name, time, Api.Log, () => 0);
-        _follower = new EgressFollower(this, new PodLabels(Api.Api, pods, time, Api.Log, () => 0), Fold, this, Name, time, Api.Log)
+        var pods = new KnownPods(Api.Api, Name, time, Api.Log<KnownPods>(), () => 0);
+        _follower = new EgressFollower(this, new PodLabels(Api.Api, pods, time, Api.Log<PodLabels>(), () => 0), Fold, this, Name, time,
+            Api.Log<EgressFollower>())
         {
             Moved = addresses => Forgotten.AddRange(addresses.Select(a => a.ToString())),
             Confined = (pod, text) => Told.Add($"{pod}: {text}"),

@@ -1,5 +1,6 @@
 using Fabric.Encryption;
 using Fabric.Encryption.Agent;
+using Fabric.Lab;
 
 namespace Fabric.Node.Tests;
 
@@ -56,5 +57,5 @@ public sealed class KeyFileTests : IDisposable
         new WireGuardKey(generation, new PublicKey([.. Enumerable.Repeat((byte)(100 + generation), PublicKey.Bytes)])),
         [.. Enumerable.Repeat(generation, PublicKey.Bytes)], DateTimeOffset.UnixEpoch.AddDays(generation));
 
-    private KeyFile Open(string uid) => new(_folder, uid, _warnings.Add);
+    private KeyFile Open(string uid) => new(_folder, uid, new CallbackLogger(_warnings.Add));
 }

@@ -2,7 +2,6 @@ using System.Diagnostics;
 using System.Text.Json;
 using Fabric.Agent.Endpoints;
 using Fabric.Cluster.Tests;
-using Fabric.Datapath;
 using Fabric.FlowRecords;
 using Fabric.FlowRecords.Agent;
 using Fabric.Lab;
@@ -86,7 +85,7 @@ public sealed class FlowExportTests : IDisposable
     public void While_the_destination_is_down_the_queue_fills_and_then_counts_what_it_drops() => SimulatedLoop.Run(async time =>
     {
         using var sink = new FlakySink { IsDown = true };
-        var queue = new ExportQueue(FlowExportTarget.Parse("ipfix://collector.example?port=5432"), sink, time, new AgentLog(NullLogger.Instance));
+        var queue = new ExportQueue(FlowExportTarget.Parse("ipfix://collector.example?port=5432"), sink, time, NullLogger<ExportQueue>.Instance);
         queue.Add([Record(Direct with { Port = 80 }), .. Enumerable.Repeat(Record(Direct), ExportQueue.Capacity + 25)]);
         _ = queue.RunAsync(CancellationToken.None);
         await Task.Delay(TimeSpan.FromMinutes(5), time);

@@ -1,5 +1,4 @@
 using Fabric.Cluster.Tests;
-using Fabric.Datapath;
 using Fabric.Datapath.Pipeline;
 using Fabric.Entities;
 using Fabric.Messages;
@@ -117,13 +116,13 @@ public sealed class DropLogTests
         }
         await Task.Delay(TimeSpan.FromSeconds(11), time);
         Assert.Equal(301, lines.Count);
-        Assert.Equal("9700 more dropped packets are not named, because they are of too many kinds", lines[^1]);
+        Assert.Equal("9700 more dropped packets are not logged, because too many different connections were dropped", lines[^1]);
     });
 
     private static void Run(Func<DropLog, List<string>, TimeProvider, Task> test, NodeState? state = null) => SimulatedLoop.Run(async time =>
     {
         var lines = new List<string>();
-        var drops = new DropLog(() => state ?? State, time, new AgentLog(new ListLogger<AgentLog>(lines))) { PodAt = FindAsync };
+        var drops = new DropLog(() => state ?? State, time, new ListLogger<DropLog>(lines)) { PodAt = FindAsync };
         using var end = new CancellationTokenSource();
         var running = drops.RunAsync(end.Token);
         await test(drops, lines, time);

@@ -74,8 +74,8 @@ internal sealed class PolicyNode(SimulatedTime time) : IEntityHost
     {
         Fold = new NodeFold(_journal, NodeEvents.Catalog, new HlcClock(time, default));
         await Fold.LoadAsync(default);
-        var pods = new KnownPods(Api.Api, Name, time, Api.Log, () => 0);
-        Follower = new PolicyFollower(Api.Api, pods, SampleOptions.Parameters(Name.Value).Options, Fold, this, Others, time, Api.Log, () => 0)
+        var pods = new KnownPods(Api.Api, Name, time, Api.Log<KnownPods>(), () => 0);
+        Follower = new PolicyFollower(Api.Api, pods, SampleOptions.Parameters(Name.Value).Options, Fold, this, Others, time, Api.Loggers, () => 0)
         {
             Closed = (pod, _) => Closed.Add($"{pod}"),
             IsSingleton = () => IsSingleton,

@@ -75,7 +75,7 @@ public sealed class PolicyServicesTests
         const string missing = "this agent may not read Services and EndpointSlices: apply the ClusterRole of this release's manifests";
         Assert.Equal($"isolated pods reach every Service that has endpoints outside of the pods' addresses, because {missing}",
             Assert.Single(node.Follower.Read().Conditions));
-        Assert.Contains(node.Api.Lines, line => line.Contains(missing, StringComparison.Ordinal));
+        Assert.Contains(node.Api.Lines, line => line.Contains("apply the ClusterRole of this release's manifests", StringComparison.Ordinal));
 
         node.Api.Api.Before = null;
         await node.UntilAsync(s => s.Sets.ContainsKey($"endpoints of {ApiServer}"));

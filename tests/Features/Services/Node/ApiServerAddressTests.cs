@@ -1,4 +1,3 @@
-using Fabric.Datapath;
 using Fabric.Kubernetes;
 using Fabric.Messages;
 using Fabric.Services.Agent;
@@ -36,7 +35,7 @@ public sealed class ApiServerAddressTests : IDisposable
     public void An_agent_that_knows_only_the_ClusterIP_warns_once_until_the_ConfigMap_is_there()
     {
         var said = new List<string>();
-        var check = new ApiServerAddressCheck([Cidr.Parse("10.96.0.0/12")], Read, TimeProvider.System, new AgentLog(new ListLogger<AgentLog>(said)));
+        var check = new ApiServerAddressCheck([Cidr.Parse("10.96.0.0/12")], Read, TimeProvider.System, new ListLogger<ApiServerAddressCheck>(said));
         check.Check();
         check.Check();
         Assert.Contains("ConfigMap fabric-system/fabric-api-server", Assert.Single(said), StringComparison.Ordinal);

@@ -1,4 +1,3 @@
-using Fabric.Datapath;
 using Fabric.Lab;
 using Fabric.Linux;
 using Fabric.Services.Agent;
@@ -35,7 +34,7 @@ public sealed class KubeProxyRulesTests
     {
         var (warnings, looks) = (new List<string>(), 0);
         using var ending = new CancellationTokenSource();
-        var rules = new KubeProxyRules(Find, new Hurried(), new AgentLog(new ListLogger<AgentLog>(warnings)));
+        var rules = new KubeProxyRules(Find, new Hurried(), new ListLogger<KubeProxyRules>(warnings));
 
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => rules.RunAsync(ending.Token));
 

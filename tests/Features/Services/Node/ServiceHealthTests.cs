@@ -112,8 +112,8 @@ public sealed class ServiceHealthTests : IAsyncLifetime
     private void Begin() => _running = _loop.RunAsync(() =>
     {
         _fold = new NodeFold(new MemoryJournal(), NodeEvents.Catalog, new HlcClock(_time, default));
-        var own = new OwnNode(_api.Api, new NodeName("node-a"), TimeProvider.System, _api.Log);
-        var health = new ServiceHealth(_port.EndPoint, _loop, _fold, () => _isInStep, own, _time, _api.Log);
+        var own = new OwnNode(_api.Api, new NodeName("node-a"), TimeProvider.System, _api.Log<OwnNode>());
+        var health = new ServiceHealth(_port.EndPoint, _loop, _fold, () => _isInStep, own, _time, _api.Log<ServiceHealth>());
         return Task.WhenAll(own.RunAsync(_end.Token), health.RunAsync(_end.Token));
     });
 

@@ -73,11 +73,11 @@ internal sealed class ServiceNode
     public async Task StartAsync()
     {
         Fold = new NodeFold(new MemoryJournal(), NodeEvents.Catalog, new HlcClock(_time, default));
-        var own = new OwnNode(Api.Api, Options.NodeName, _time, Api.Log);
+        var own = new OwnNode(Api.Api, Options.NodeName, _time, Api.Log<OwnNode>());
         _host = HostOf(++_incarnation, Fold.Clock, _time);
         Follower = new ServiceFollower(Api.Api, own, Options, Fold,
             cancellationToken => ServiceJournal.ReadAsync(Disk, Options, _host, Fold.Clock, cancellationToken),
-            () => true, _time, Api.Log, () => 0);
+            () => true, _time, Api.Loggers, () => 0);
         await Follower.LoadAsync(default);
         _ending = new CancellationTokenSource();
         _running = Task.WhenAll(own.RunAsync(_ending.Token), Follower.RunAsync(_ending.Token));

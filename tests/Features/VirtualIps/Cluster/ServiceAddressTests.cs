@@ -1,3 +1,4 @@
+using Fabric.Lab;
 using Fabric.Messages;
 using Fabric.VirtualIps;
 using Fabric.VirtualIps.Agent;
@@ -204,7 +205,7 @@ public sealed class ServiceAddressTests
         var api = new AddressApi(time, hasPools);
         var world = new NetworkWorld(time)
         {
-            FollowAddresses = (w, _) => new KubernetesAddressObjects(api.Client, [], new NodeName("node-a"), time, w.Troubles.Add),
+            FollowAddresses = (w, _) => new KubernetesAddressObjects(api.Client, [], new NodeName("node-a"), time, new CallbackLogger(w.Troubles.Add)),
         };
         world.Start(0);
         world.Start(1);

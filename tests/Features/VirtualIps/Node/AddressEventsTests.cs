@@ -148,7 +148,8 @@ public sealed class AddressEventsTests
         }
 
         private Task RunAsync() =>
-            new AddressEvents(Api.Api, new NodeName("node-a"), () => (_addresses, _places), () => true, _time, Api.Log).RunAsync(_ending.Token);
+            new AddressEvents(Api.Api, new NodeName("node-a"), () => (_addresses, _places), () => true, _time,
+                Api.Log<AddressEvents>()).RunAsync(_ending.Token);
 
         private async Task<ImmutableArray<EventObject>> ListAsync() =>
             [.. (await Api.Api.ListAsync(EventObject.Resource, ObjectQuery.All, 10_000, null, null, default)).Items.OrderBy(e => e.FirstTimestamp)];

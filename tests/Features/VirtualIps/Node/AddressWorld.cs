@@ -3,13 +3,13 @@ using System.Globalization;
 using Fabric.Actors;
 using Fabric.Cluster.Tests;
 using Fabric.Contracts;
-using Fabric.Datapath;
 using Fabric.Datapath.Drivers;
 using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
 using Fabric.Messages;
 using Fabric.VirtualIps;
 using Fabric.VirtualIps.Agent;
+using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Fabric.Node.Tests.Addresses;
@@ -163,13 +163,13 @@ internal sealed class AddressWorld(SimulatedTime time) : IAddressAssignments, IM
 
     private async Task StartAsync(string[] nodes, IVirtualIpAnnouncer[] others)
     {
-        var log = new AgentLog(NullLogger.Instance);
+        var loggers = NullLoggerFactory.Instance;
         var fold = await FoldAsync(nodes.Where(n => n != Self));
         Decide(new AddressAssignments.Command.Sync(ImmutableSortedDictionary<IpAddress, ImmutableArray<NodeName>?>.Empty,
             nodes.ToImmutableSortedDictionary(n => new NodeName(n), _ => (string?)null)));
         Hear();
-        Watch = new AddressWatch(new NodeName(Self), this, this, () => HasSwitch, fold, time, log);
-        _running = new VirtualIpSpeaker(new NodeName(Self), this, [new Layer2Announcer(this), .. others], Watch, time, log).RunAsync(_life.Token);
+        Watch = new AddressWatch(new NodeName(Self), this, this, () => HasSwitch, fold, time, loggers.CreateLogger<AddressWatch>());
+        _running = new VirtualIpSpeaker(new NodeName(Self), this, [new Layer2Announcer(this), .. others], Watch, time, loggers).RunAsync(_life.Token);
         // Everybody has answered once.
         Place("192.0.2.1", nodes[^1]);
         await PassAsync(1);

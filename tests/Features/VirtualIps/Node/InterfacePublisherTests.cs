@@ -1,5 +1,4 @@
 using Fabric.Cluster.Tests;
-using Fabric.Datapath;
 using Fabric.Messages;
 using Fabric.VirtualIps.Agent;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -14,7 +13,7 @@ public sealed class InterfacePublisherTests
     {
         var (hasLink, published) = (true, new List<bool>());
         var publisher = new InterfacePublisher(
-            () => [new NodeInterface("eth1", hasLink, [], [])], all => published.Add(all[0].HasLink), time, new AgentLog(NullLogger.Instance));
+            () => [new NodeInterface("eth1", hasLink, [], [])], all => published.Add(all[0].HasLink), time, NullLogger<InterfacePublisher>.Instance);
         using var life = new CancellationTokenSource();
         publisher.PublishNow();
         var running = publisher.RunAsync(life.Token);

@@ -1,8 +1,9 @@
 using System.Collections.Immutable;
 using Fabric.Actors;
 using Fabric.Agent.Options;
-using Fabric.Datapath;
 using Fabric.Kubernetes;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Fabric.Bgp.Agent;
 
@@ -15,12 +16,12 @@ internal sealed record BgpObjectSet(
 internal sealed record BgpObjectFault(string Object, string Message);
 
 /// <summary>Follows the BGPPeers, their Secrets and the BGPAdvertisements. Lives on the event loop.</summary>
-internal sealed class BgpObjectSource(IKubernetesApi api, NodeOptions options, TimeProvider time, AgentLog log, Func<double> jitter)
+internal sealed class BgpObjectSource(IKubernetesApi api, NodeOptions options, TimeProvider time, ILogger<BgpObjectSource> log, Func<double> jitter)
 {
-    private readonly Informer<BgpPeerObject, BgpPeerObject> _peers = new(api, BgpPeerObject.Resource, ObjectQuery.All, o => o, time, log.Warn, jitter);
+    private readonly Informer<BgpPeerObject, BgpPeerObject> _peers = new(api, BgpPeerObject.Resource, ObjectQuery.All, o => o, time, log, jitter);
 
     private readonly Informer<BgpAdvertisementObject, BgpAdvertisementObject> _advertisements =
-        new(api, BgpAdvertisementObject.Resource, ObjectQuery.All, o => o, time, log.Warn, jitter);
+        new(api, BgpAdvertisementObject.Resource, ObjectQuery.All, o => o, time, log, jitter);
 
     // One watch for each, because RBAC grants Secrets by name.
     private readonly Dictionary<string, FollowedSecret> _secrets = new(StringComparer.Ordinal);
@@ -110,7 +111,7 @@ internal sealed class BgpObjectSource(IKubernetesApi api, NodeOptions options, T
         {
             // The peer's status says what is wrong with its Secret.
             var informer = new Informer<SecretObject, SecretObject>(
-                api, SecretObject.Resource, new ObjectQuery(Namespace, FieldSelector: $"metadata.name={name}"), o => o, time, _ => { }, jitter);
+                api, SecretObject.Resource, new ObjectQuery(Namespace, FieldSelector: $"metadata.name={name}"), o => o, time, NullLogger.Instance, jitter);
             var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
             _secrets[name] = new FollowedSecret(informer, stop);
             _ = TaskGroup.RunAsync(term => [informer.Changed.SubscribeAsync(Changed.Raise, term), informer.RunAsync(term)], stop.Token);

@@ -2,13 +2,14 @@ using System.Text.Json;
 using Fabric.Agent.Base;
 using Fabric.Agent.Cluster;
 using Fabric.Agent.Kubernetes;
-using Fabric.Datapath;
 using Fabric.Kubernetes;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Bgp.Agent;
 
 /// <summary>On the leader, says in each BGP object's status whether it is valid. Lives on the event loop.</summary>
-internal sealed class BgpStatusWriter(BgpObjectSource source, ClusterLink cluster, IKubernetesApi api, TimeProvider time, AgentLog log) : IAgentPart
+internal sealed class BgpStatusWriter(BgpObjectSource source, ClusterLink cluster, IKubernetesApi api, TimeProvider time, ILogger<BgpStatusWriter> log)
+    : IAgentPart
 {
     private const string Ready = "Ready";
 

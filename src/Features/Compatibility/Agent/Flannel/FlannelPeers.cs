@@ -6,6 +6,7 @@ using Fabric.Datapath;
 using Fabric.Datapath.Reconcile;
 using Fabric.Kubernetes;
 using Fabric.Linux.Route;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Compatibility.Agent;
 
@@ -14,7 +15,8 @@ namespace Fabric.Compatibility.Agent;
 /// Those nodes need no change. A migrated Node keeps flannel's annotations, so they keep sending its pods' packets to its address, and Fabric's bridge
 /// accepts any destination MAC from a tunnel.
 /// </remarks>
-internal sealed class FlannelPeers(IKubernetesApi api, NodeParameters node, NodeFold fold, IEntityHost host, TimeProvider time, AgentLog log) : IAgentPart
+internal sealed class FlannelPeers(IKubernetesApi api, NodeParameters node, NodeFold fold, IEntityHost host, TimeProvider time, ILogger<FlannelPeers> log)
+    : IAgentPart
 {
     /// <summary>Refuses leftover flannel devices: they would occupy the overlay port, and their routes are more specific than Fabric's.</summary>
     /// <exception cref="AgentException">The devices still exist on this machine.</exception>
@@ -33,7 +35,7 @@ internal sealed class FlannelPeers(IKubernetesApi api, NodeParameters node, Node
 
     public Task RunAsync(CancellationToken cancellationToken) =>
         new ForeignTunnels(FlannelNode.Plugin, "its Node no longer has flannel's annotations", fold, host, log).RunAsync(
-            new Informer<NodeObject, ForeignPeer>(api, NodeObject.Resource, ObjectQuery.All, Read, time, log.Warn), cancellationToken);
+            new Informer<NodeObject, ForeignPeer>(api, NodeObject.Resource, ObjectQuery.All, Read, time, log), cancellationToken);
 
     private ForeignPeer Read(NodeObject peer)
     {

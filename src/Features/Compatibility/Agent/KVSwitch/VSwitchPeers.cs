@@ -2,15 +2,16 @@ using System.Globalization;
 using Fabric.Actors;
 using Fabric.Agent.Base;
 using Fabric.Agent.Options;
-using Fabric.Datapath;
 using Fabric.Datapath.Reconcile;
 using Fabric.Kubernetes;
 using Fabric.Messages;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Compatibility.Agent;
 
 /// <summary>Tunnels to the nodes that still run k-vswitch.</summary>
-public sealed class VSwitchPeers(IKubernetesApi api, NodeOptions options, NodeFold fold, IEntityHost host, TimeProvider time, AgentLog log) : IAgentPart
+public sealed class VSwitchPeers(IKubernetesApi api, NodeOptions options, NodeFold fold, IEntityHost host, TimeProvider time, ILogger<VSwitchPeers> log)
+    : IAgentPart
 {
     /// <summary>The key that k-vswitch's tunnels carry.</summary>
     private const uint Key = 0;
@@ -18,7 +19,7 @@ public sealed class VSwitchPeers(IKubernetesApi api, NodeOptions options, NodeFo
     private const string Uid = "k-vswitch";
 
     public Task RunAsync(CancellationToken cancellationToken) => new ForeignTunnels(Uid, "its VSwitchConfig is gone", fold, host, log).RunAsync(
-        new Informer<VSwitchConfigObject, ForeignPeer>(api, VSwitchConfigObject.Resource, ObjectQuery.All, Read, time, log.Warn), cancellationToken);
+        new Informer<VSwitchConfigObject, ForeignPeer>(api, VSwitchConfigObject.Resource, ObjectQuery.All, Read, time, log), cancellationToken);
 
     private ForeignPeer Read(VSwitchConfigObject config)
     {

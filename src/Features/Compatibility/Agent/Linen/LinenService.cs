@@ -3,13 +3,13 @@ using Fabric.Actors;
 using Fabric.Agent.Base;
 using Fabric.Agent.CniServer;
 using Fabric.Agent.CniSpec;
-using Fabric.Datapath;
 using Fabric.Datapath.Drivers;
 using Fabric.Datapath.Reconcile;
 using Fabric.Linux.Netlink;
 using Fabric.Linux.Route;
 using Fabric.Messages;
 using Fabric.Messages.Cni;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Compatibility.Agent;
 
@@ -17,7 +17,8 @@ namespace Fabric.Compatibility.Agent;
 /// Handles CNI calls for the Linen plugin, which is chained after the <c>bridge</c> plugin and connects its pods across nodes. Lives on the event loop.
 /// </summary>
 /// <param name="ownBridge">Fabric's own bridge.</param>
-public sealed class LinenService(LinenBridges bridges, NodeFold fold, string ownBridge, AgentLog log, TimeProvider time) : IAgentPart, IChainedPlugin
+public sealed class LinenService(LinenBridges bridges, NodeFold fold, string ownBridge, ILogger<LinenService> log, TimeProvider time)
+    : IAgentPart, IChainedPlugin
 {
     /// <summary>Open vSwitch answers within milliseconds unless it is not running.</summary>
     private static readonly TimeSpan Within = TimeSpan.FromSeconds(10);
@@ -80,7 +81,7 @@ public sealed class LinenService(LinenBridges bridges, NodeFold fold, string own
                 {
                     // An Open vSwitch outage is reported elsewhere.
                     if (e is not SwitchException { IsTransient: true } && told != e.Message)
-                        log.Warn($"the bridges of the plugin linen: {told = e.Message}");
+                        log.LogWarning("the bridges of the linen plugin can't be reconciled: {Reason}", told = e.Message);
                 }
                 await _wake.WaitAsync(RepairInterval, time, cancellationToken);
             }

@@ -4,6 +4,7 @@ using System.Text.Json;
 using Fabric.Actors;
 using Fabric.Kubernetes;
 using Fabric.Messages;
+using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Fabric.Compatibility.Agent;
 
@@ -57,7 +58,7 @@ public sealed class ChainFollower(IKubernetesApi api, TimeProvider time)
                     await EndAsync(gone);
                 foreach (var query in wanted.Where(q => !_pods.ContainsKey(q)))
                 {
-                    var pods = new Informer<PodObject, PodSeen>(api, PodObject.Resource, query, PodSeen.Of, time, _ => { });
+                    var pods = new Informer<PodObject, PodSeen>(api, PodObject.Resource, query, PodSeen.Of, time, NullLogger.Instance);
                     var end = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
                     _pods[query] = (pods, end, Task.WhenAll(pods.RunAsync(end.Token), pods.Changed.SubscribeAsync(Changed.Raise, end.Token)));
                 }
@@ -142,7 +143,8 @@ public sealed class ChainFollower(IKubernetesApi api, TimeProvider time)
         && wish.Subnets.FirstOrDefault(s => !s.Cidr.IsV6) is { } subnet ? new ChainNetwork(name, subnet.Cidr) : null;
 
     private static Informer<Ovn4nfvObject, Ovn4nfvObject> Objects(IKubernetesApi api, string kind, TimeProvider time) => new(
-        api, Ovn4nfvKind.All.Single(k => k.Resource.Kind == kind).Resource, ObjectQuery.All, o => o, time, _ => { }) { TakesCached = true, MayBeAbsent = true };
+        api, Ovn4nfvKind.All.Single(k => k.Resource.Kind == kind).Resource, ObjectQuery.All, o =>
+            o, time, NullLogger.Instance) { TakesCached = true, MayBeAbsent = true };
 
     /// <param name="Pod">Null while the pod is not running.</param>
     private sealed record PodSeen(DateTimeOffset? Since, ChainPod? Pod)

@@ -2,13 +2,13 @@ using System.Collections.Immutable;
 using System.Net.Sockets;
 using Fabric.Actors;
 using Fabric.Agent.Base;
-using Fabric.Datapath;
 using Fabric.Datapath.Drivers;
 using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
 using Fabric.Linux.Netlink;
 using Fabric.Linux.Route;
 using Fabric.Messages;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Compatibility.Agent;
 
@@ -17,7 +17,7 @@ namespace Fabric.Compatibility.Agent;
 /// A pod's address resolves to its own MAC while the pod is in a chain, and to the virtual router's MAC otherwise. The kernel uses a stale entry for up to
 /// a minute. Entries are deleted only after the flows return the new MAC, because a pod resolves the address again immediately. Lives on the event loop.
 /// </remarks>
-internal sealed class ChainNeighbors(NodeFold fold, Reconciler reconciler, AgentLog log) : IAgentPart
+internal sealed class ChainNeighbors(NodeFold fold, Reconciler reconciler, ILogger<ChainNeighbors> log) : IAgentPart
 {
     private readonly AsyncSignal _wake = new();
 
@@ -41,7 +41,8 @@ internal sealed class ChainNeighbors(NodeFold fold, Reconciler reconciler, Agent
                 {
                     if (port.Request is { Virtual: { } on } request && changed.TryGetValue(on.Network, out var addresses)
                         && await Task.Run(() => Delete(request.Sandbox, request.Attachment.IfName, addresses), cancellationToken) is { } fault)
-                        log.Warn($"pod {request.Pod} may reach its chain up to a minute late, because its neighbor entries can't be deleted: {fault}");
+                        log.LogWarning("pod {Pod} may reach its chain up to a minute late, because its neighbor entries can't be deleted: {Reason}",
+                            request.Pod, fault);
                 }
             }
         }

@@ -3,19 +3,20 @@ using Fabric.Actors;
 using Fabric.Cluster;
 using Fabric.Kubernetes;
 using Fabric.Messages;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Compatibility.Agent;
 
 /// <summary>Writes the status of NetworkChaining objects. They do not create virtual networks.</summary>
 /// <remarks>An instance runs on one loop, for one term of the node that runs the singletons. Each node programs its own part of the chains.</remarks>
 /// <param name="node">The node that the Events name as their source.</param>
-/// <param name="report">Receives one message for each failure, however long it lasts.</param>
-public sealed class ChainObjects(IKubernetesApi api, Ovn4nfvKind kind, NodeName node, TimeProvider time, Action<string> report) : INetworkObjects
+/// <param name="log">Receives one message for each failure, however long it lasts.</param>
+public sealed class ChainObjects(IKubernetesApi api, Ovn4nfvKind kind, NodeName node, TimeProvider time, ILogger log) : INetworkObjects
 {
     private static readonly TimeSpan RetryAfter = TimeSpan.FromSeconds(5);
 
     private readonly ChainFollower _chains = new(api, time);
-    private readonly Ovn4nfvObjectWriter _writer = new(api, kind, node, time, report);
+    private readonly Ovn4nfvObjectWriter _writer = new(api, kind, node, time, log);
 
     public ChangeSignal Changed => _chains.Changed;
 

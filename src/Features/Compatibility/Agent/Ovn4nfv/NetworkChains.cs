@@ -3,12 +3,13 @@ using Fabric.Actors;
 using Fabric.Agent.Base;
 using Fabric.Agent.CniServer;
 using Fabric.Agent.Kubernetes;
-using Fabric.Datapath;
 using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
 using Fabric.Kubernetes;
 using Fabric.Kubernetes.Pods;
 using Fabric.Messages;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Fabric.Compatibility.Agent;
 
@@ -18,7 +19,7 @@ namespace Fabric.Compatibility.Agent;
 /// could claim another pod's address for it. So this node trusts the API server's data about its own pods only if the journal agrees.
 /// </remarks>
 public sealed class NetworkChains(IKubernetesApi api, KnownPods pods, NodeName node, NodeFold fold, IEntityHost host, ChainRoutes routes,
-    Func<CniSettings> settings, TimeProvider time, AgentLog log) : IAgentPart
+    Func<CniSettings> settings, TimeProvider time, ILogger<NetworkChains> log) : IAgentPart
 {
     /// <summary>How soon a deleted route is restored.</summary>
     private static readonly TimeSpan LookEvery = TimeSpan.FromSeconds(5);
@@ -27,7 +28,7 @@ public sealed class NetworkChains(IKubernetesApi api, KnownPods pods, NodeName n
 
     private readonly ChainFollower _chains = new(api, time);
     private readonly Informer<NamespaceObject, NamespaceObject> _namespaces = new(
-        api, NamespaceObject.Resource, ObjectQuery.All, o => o, time, _ => { }) { TakesCached = true };
+        api, NamespaceObject.Resource, ObjectQuery.All, o => o, time, NullLogger.Instance) { TakesCached = true };
 
     private readonly Ovn4nfvWarnings _notes = new(api, Ovn4nfvKind.All.Single(k => !k.IsNetwork), node, time);
     private readonly AsyncSignal _wake = new();
@@ -182,7 +183,7 @@ public sealed class NetworkChains(IKubernetesApi api, KnownPods pods, NodeName n
             if (trouble is null)
                 _troubles.Remove(first);
             else if (_troubles.GetValueOrDefault(first) != trouble)
-                log.Warn($"routes of chains in pod {request.Pod}: {_troubles[first] = trouble}; tried again");
+                log.LogWarning("the chain routes of pod {Pod} can't be configured; retrying: {Reason}", request.Pod, _troubles[first] = trouble);
         }
     }
 
@@ -196,7 +197,8 @@ public sealed class NetworkChains(IKubernetesApi api, KnownPods pods, NodeName n
         {
             // Do not let this failure block the other chains.
             if (_fault != e.Message)
-                log.Warn($"{message}; the status of NetworkChaining {ObjectKey.Of(stored)} can't be written: {_fault = e.Message}");
+                log.LogWarning("{Problem}; the status of NetworkChaining {Chain} can't be written: {Reason}",
+                    message, ObjectKey.Of(stored), _fault = e.Message);
         }
     }
 }

@@ -3,18 +3,19 @@ using Fabric.Cluster;
 using Fabric.Cluster.Kubernetes;
 using Fabric.Kubernetes;
 using Fabric.Messages;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Compatibility.Agent;
 
 /// <summary>The objects of one ovn4nfv kind, each of which defines a virtual network.</summary>
 /// <remarks>A kind that can't be read must not block other kinds, so it counts as empty until it can be read.</remarks>
 /// <param name="node">The node that the Events name as their source.</param>
-public sealed class Ovn4nfvNetworkObjects(IKubernetesApi api, Ovn4nfvKind kind, NodeName node, TimeProvider time, Action<string> report)
-    : WatchedNetworkObjects<Ovn4nfvObject>(api, kind.Resource, time, report, isOptional: true)
+public sealed class Ovn4nfvNetworkObjects(IKubernetesApi api, Ovn4nfvKind kind, NodeName node, TimeProvider time, ILogger log)
+    : WatchedNetworkObjects<Ovn4nfvObject>(api, kind.Resource, time, log, isOptional: true)
 {
     private static readonly TimeSpan RetryAfter = TimeSpan.FromSeconds(5);
 
-    private readonly Ovn4nfvObjectWriter _writer = new(api, kind, node, time, report);
+    private readonly Ovn4nfvObjectWriter _writer = new(api, kind, node, time, log);
 
     protected override async Task<(TimeSpan? Next, bool IsInTrouble)> WriteAsync(
         IEnumerable<Ovn4nfvObject> objects, ImmutableSortedDictionary<string, NetworkResult> results, CancellationToken cancellationToken)

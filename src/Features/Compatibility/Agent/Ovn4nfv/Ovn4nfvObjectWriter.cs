@@ -4,12 +4,13 @@ using System.Text.Json;
 using Fabric.Cluster;
 using Fabric.Kubernetes;
 using Fabric.Messages;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Compatibility.Agent;
 
 /// <summary>Reports a network's state on its ovn4nfv object: in <c>status.state</c>, which users read, and in Events with the reason.</summary>
 /// <remarks>Each write patches only the changed fields, so the object's other fields are preserved. Used on one loop.</remarks>
-internal sealed class Ovn4nfvObjectWriter(IKubernetesApi api, Ovn4nfvKind kind, NodeName node, TimeProvider time, Action<string> report)
+internal sealed class Ovn4nfvObjectWriter(IKubernetesApi api, Ovn4nfvKind kind, NodeName node, TimeProvider time, ILogger log)
 {
     /// <summary>The annotation that identifies the object's network. The status of these kinds has no field for it.</summary>
     public const string VniKey = "fabric.cni.dev/vni";
@@ -33,9 +34,9 @@ internal sealed class Ovn4nfvObjectWriter(IKubernetesApi api, Ovn4nfvKind kind, 
         }
         catch (KubernetesException e)
         {
-            var trouble = $"the status of {kind.Resource} {ObjectKey.Of(stored)} can't be written: {e.Message}";
+            var trouble = $"{ObjectKey.Of(stored)}: {e.Message}";
             if (trouble != _trouble)
-                report(trouble);
+                log.LogWarning("the status of {Resource} {Object} can't be written: {Reason}", kind.Resource, ObjectKey.Of(stored), e.Message);
             _trouble = trouble;
             return false;
         }

@@ -3,7 +3,6 @@ using Fabric.Agent.Cluster;
 using Fabric.Agent.Options;
 using Fabric.Cluster;
 using Fabric.Cluster.Kubernetes;
-using Fabric.Datapath;
 using Fabric.Datapath.Drivers;
 using Fabric.Kubernetes;
 using Fabric.Linux;
@@ -24,11 +23,11 @@ internal static class Ovn4nfvParts
         })
         .AddSingleton<Func<INetworkObjects>>(s => () =>
         {
-            var (api, time, log) = (s.GetRequiredService<IKubernetesApi>(), s.GetRequiredService<TimeProvider>(), s.GetRequiredService<AgentLog>());
+            var (api, time, log) = (s.GetRequiredService<IKubernetesApi>(), s.GetRequiredService<TimeProvider>(), s.GetLogger<Ovn4nfvNetworkObjects>());
             var node = s.GetRequiredService<NodeOptions>().NodeName;
             return new AllNetworkObjects([.. Ovn4nfvKind.All.Select(kind => kind.IsNetwork
-                ? new Ovn4nfvNetworkObjects(api, kind, node, time, log.Warn)
-                : (INetworkObjects)new ChainObjects(api, kind, node, time, log.Warn))]);
+                ? new Ovn4nfvNetworkObjects(api, kind, node, time, log)
+                : (INetworkObjects)new ChainObjects(api, kind, node, time, log))]);
         })
         .AddPart(s =>
         {

@@ -2,13 +2,14 @@ using System.Collections.Immutable;
 using Fabric.Actors;
 using Fabric.Agent.Base;
 using Fabric.Agent.Kubernetes;
-using Fabric.Datapath;
 using Fabric.Datapath.Drivers;
 using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
 using Fabric.Kubernetes;
 using Fabric.Linux.Netlink;
 using Fabric.Messages;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Fabric.Compatibility.Agent;
 
@@ -33,7 +34,7 @@ public sealed class ProviderNetworks : IAgentPart
     private readonly Reconciler _reconciler;
     private readonly UplinkPorts _ports;
     private readonly TimeProvider _time;
-    private readonly AgentLog _log;
+    private readonly ILogger _log;
     private readonly Informer<Ovn4nfvObject, Ovn4nfvObject> _objects;
     private readonly Ovn4nfvWarnings _notes;
     private readonly AsyncSignal _wake = new();
@@ -45,11 +46,11 @@ public sealed class ProviderNetworks : IAgentPart
     private string? _trouble;
 
     public ProviderNetworks(IKubernetesApi api, OwnNode own, NodeName node, NodeFold fold, IEntityHost host, Reconciler reconciler, UplinkPorts ports,
-        TimeProvider time, AgentLog log)
+        TimeProvider time, ILogger<ProviderNetworks> log)
     {
         (_own, _node, _fold, _host, _reconciler, _ports, _time, _log) = (own, node, fold, host, reconciler, ports, time, log);
         // The node that runs the singletons reports failures for all nodes, and a cluster that never had the plugin lacks the CRD.
-        _objects = new Informer<Ovn4nfvObject, Ovn4nfvObject>(api, s_kind.Resource, ObjectQuery.All, o => o, time, _ => { }) { TakesCached = true };
+        _objects = new Informer<Ovn4nfvObject, Ovn4nfvObject>(api, s_kind.Resource, ObjectQuery.All, o => o, time, NullLogger.Instance) { TakesCached = true };
         _notes = new Ovn4nfvWarnings(api, s_kind, node, time);
     }
 
@@ -103,7 +104,7 @@ public sealed class ProviderNetworks : IAgentPart
         {
             // The next pass retries. An Open vSwitch outage is reported elsewhere.
             if (e is not SwitchException { IsTransient: true } && _trouble != e.Message)
-                _log.Warn($"interfaces of provider networks: {e.Message}");
+                _log.LogWarning("the interfaces of provider networks can't be reconciled: {Reason}", e.Message);
             _trouble = e.Message;
         }
     }
@@ -147,7 +148,7 @@ public sealed class ProviderNetworks : IAgentPart
         if (VlanInterfaces.Make(name, lower, vlan) is { } refusal)
             return $"{lower} has the node's own address {own}, so these pods need the VLAN interface {name} on it, and the kernel can't create it: {refusal}";
         _made.Add(name);
-        _log.Info($"VLAN interface {name} created on {lower}, which has the node's own address {own}");
+        _log.LogInformation("VLAN interface {Interface} created on {Parent}, which has the node's own address {Address}", name, lower, own);
         return null;
     }
 
@@ -161,7 +162,7 @@ public sealed class ProviderNetworks : IAgentPart
         try
         {
             await _ports.AddAsync(name, _fold.State.Networks.Values.Select(n => n.Uplink?.OfPort).OfType<OfPort>(), cancellationToken);
-            _log.Info($"{name} is joined with its provider networks");
+            _log.LogInformation("interface {Interface} is connected to its provider networks", name);
             return null;
         }
         catch (SwitchException e) when (!e.IsTransient)
@@ -181,7 +182,8 @@ public sealed class ProviderNetworks : IAgentPart
         {
             // Do not let this failure block the other networks.
             if (_trouble != e.Message)
-                _log.Warn($"{message}; the Event on ProviderNetwork {ObjectKey.Of(stored)} can't be written: {_trouble = e.Message}");
+                _log.LogWarning("{Problem}; the Event on ProviderNetwork {Network} can't be written: {Reason}",
+                    message, ObjectKey.Of(stored), _trouble = e.Message);
         }
     }
 
@@ -225,7 +227,8 @@ public sealed class ProviderNetworks : IAgentPart
             await _ports.RemoveAsync(name, cancellationToken);
             VlanInterfaces.Delete(name);
             _unusedSince.Remove(name);
-            _log.Info(_made.Remove(name) ? $"VLAN interface {name} deleted" : $"{name} is the node's own again");
+            _log.LogInformation("interface {Interface} is no longer used by provider networks, and was {Outcome}",
+                name, _made.Remove(name) ? "deleted" : "returned to the host");
         }
     }
 }

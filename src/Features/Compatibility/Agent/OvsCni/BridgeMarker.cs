@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
 using Fabric.Actors;
-using Fabric.Datapath;
 using Fabric.Kubernetes;
 using Fabric.Messages;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Compatibility.Agent;
 
@@ -15,7 +15,7 @@ namespace Fabric.Compatibility.Agent;
 /// <param name="bridges">The bridges' names; null while they are unknown, in which case nothing is written.</param>
 public sealed class BridgeMarker(
     IKubernetesApi api, NodeName node, BridgeResources resources, Func<NodeObject?> observed, Func<ImmutableSortedSet<string>?> bridges,
-    TimeProvider time, AgentLog log)
+    TimeProvider time, ILogger<BridgeMarker> log)
 {
     /// <summary>The number of external changes that are reverted immediately.</summary>
     private const int PromptRepairs = 3;
@@ -68,7 +68,7 @@ public sealed class BridgeMarker(
         foreach (var name in names.Where(n => !BridgeCapacity.CanBeNamed(n)))
         {
             if (_unnameable.Add(name))
-                log.Warn($"bridge {name} is not published as a node resource: its name is not a valid resource name; rename it if pods need it");
+                log.LogWarning("bridge {Bridge} is not published as a node resource: its name is not a valid resource name; rename it if pods need it", name);
         }
         // The watch may not have delivered the last write yet.
         return resources.Difference(_written is { } last && ReferenceEquals(seen, last.Before) ? last.After : seen, names);
@@ -104,12 +104,13 @@ public sealed class BridgeMarker(
             _markedFor = names;
             _backoff.Reset();
             _fault = null;
-            log.Info($"resources of node {node}: {string.Join(", ", difference.Select(d => $"{d.Key} {(d.Value is { } v ? $"= {v}" : "removed")}"))}");
+            log.LogInformation("updated the resources of node {Node}: {Changes}",
+                node, string.Join(", ", difference.Select(d => $"{d.Key} {(d.Value is { } v ? $"= {v}" : "removed")}")));
         }
         catch (KubernetesException e)
         {
             if (_fault != e.Message)
-                log.Warn($"the bridges could not be written to the resources of node {node}, it is tried again: {e.Message}");
+                log.LogWarning("the bridges can't be published as resources of node {Node}; retrying: {Reason}", node, e.Message);
             _fault = e.Message;
             _notBefore = Now() + _backoff.Next(e.RetryAfter);
         }

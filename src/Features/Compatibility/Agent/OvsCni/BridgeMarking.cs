@@ -2,22 +2,22 @@ using Fabric.Actors;
 using Fabric.Agent.Base;
 using Fabric.Agent.Kubernetes;
 using Fabric.Agent.Options;
-using Fabric.Datapath;
 using Fabric.Kubernetes;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Compatibility.Agent;
 
 /// <summary>Publishes the Open vSwitch bridges as Node resources, as ovs-cni's marker does.</summary>
 /// <remarks>Lives on the event loop.</remarks>
 internal sealed class BridgeMarking(
-    IKubernetesApi api, OwnNode own, NodeOptions options, BridgeResources resources, TimeProvider time, AgentLog log) : IAgentPart
+    IKubernetesApi api, OwnNode own, NodeOptions options, BridgeResources resources, TimeProvider time, ILoggerFactory loggers) : IAgentPart
 {
     public bool BeginsAtOnce => true;
 
     public async Task RunAsync(CancellationToken cancellationToken)
     {
-        var bridges = new BridgeWatch(options.OvsDb, time, log);
-        var marker = new BridgeMarker(api, options.NodeName, resources, () => own.Current, () => bridges.Names, time, log);
+        var bridges = new BridgeWatch(options.OvsDb, time, loggers.CreateLogger<BridgeWatch>());
+        var marker = new BridgeMarker(api, options.NodeName, resources, () => own.Current, () => bridges.Names, time, loggers.CreateLogger<BridgeMarker>());
         bridges.Changed = marker.Wake;
         await TaskGroup.RunAsync(term => [bridges.RunAsync(term), marker.RunAsync(term), own.Changed.SubscribeAsync(marker.Wake, term)], cancellationToken);
     }

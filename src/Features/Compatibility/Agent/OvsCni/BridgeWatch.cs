@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
-using Fabric.Datapath;
 using Fabric.Ovs.Ovsdb;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Compatibility.Agent;
 
@@ -10,7 +10,7 @@ namespace Fabric.Compatibility.Agent;
 /// While ovsdb-server is down, the last names stay valid, because its restart does not add or remove bridges. Lives on the event loop.
 /// </remarks>
 /// <param name="database">unix: and the absolute path of the database's socket.</param>
-public sealed class BridgeWatch(string database, TimeProvider time, AgentLog log)
+public sealed class BridgeWatch(string database, TimeProvider time, ILogger<BridgeWatch> log)
 {
     private static readonly TimeSpan RetryAfter = TimeSpan.FromSeconds(1);
 
@@ -37,7 +37,7 @@ public sealed class BridgeWatch(string database, TimeProvider time, AgentLog log
             catch (OvsdbException e)
             {
                 if (_fault != e.Message)
-                    log.Warn($"the bridges of Open vSwitch can't be watched, the node's resources stay as they are: {e.Message}");
+                    log.LogWarning("the bridges of Open vSwitch can't be watched, so the node's resources are not updated: {Reason}", e.Message);
                 _fault = e.Message;
             }
             await Task.Delay(RetryAfter, time, cancellationToken);

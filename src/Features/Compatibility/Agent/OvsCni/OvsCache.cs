@@ -4,9 +4,9 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using Fabric.Agent.Base;
 using Fabric.Agent.CniSpec;
-using Fabric.Datapath;
 using Fabric.Messages;
 using Fabric.Messages.Cni;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Compatibility.Agent;
 
@@ -15,7 +15,7 @@ namespace Fabric.Compatibility.Agent;
 /// them too, so that ovs-cni can delete Fabric's attachments. Fabric does not need them for its own.
 /// </summary>
 /// <param name="folder"><c>/var/lib/cni/ovs-cni/cache</c>, except in tests.</param>
-public sealed class OvsCache(string folder, AgentLog log)
+public sealed class OvsCache(string folder, ILogger<OvsCache> log)
 {
     public const string Folder = "/var/lib/cni/ovs-cni/cache";
 
@@ -107,7 +107,8 @@ public sealed class OvsCache(string folder, AgentLog log)
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             if (!_hasFailed)
-                log.Warn($"ovs-cni could not delete what Fabric attaches, because its files can't be written: {e.Message}");
+                log.LogWarning("ovs-cni's cache files can't be written, so after a rollback it can't delete the ports that Fabric attaches: {Reason}",
+                    e.Message);
             _hasFailed = true;
         }
     }

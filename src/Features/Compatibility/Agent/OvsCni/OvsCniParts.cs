@@ -3,7 +3,6 @@ using Fabric.Agent.CniServer;
 using Fabric.Agent.CniSpec;
 using Fabric.Agent.Features;
 using Fabric.Agent.Options;
-using Fabric.Datapath;
 using Fabric.Datapath.Reconcile;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -17,7 +16,7 @@ internal static class OvsCniParts
     {
         services.AddOvsCniPlugins().AddSingleton(new WatchedPath(OvsCache.Folder))
             .AddSingleton<IUserBridges>(s => new OvsUserBridges(options.OvsDb, options.NodeName, s.GetRequiredService<TimeProvider>()))
-            .AddSingleton(s => new OvsCache(OvsCache.Folder, s.GetRequiredService<AgentLog>()));
+            .AddSingleton(s => new OvsCache(OvsCache.Folder, s.GetLogger<OvsCache>()));
         return options is { Kubernetes: not null, Compatibility.BridgeResources: { } resources }
             ? services.AddPart(s => s.Make<BridgeMarking>(resources)) : services;
     }
@@ -35,7 +34,7 @@ internal static class OvsCniParts
     /// <summary>The cache files and the marker's resources. The kubelet creates the cache's folder for the DaemonSet, even if ovs-cni never ran.</summary>
     public static HostCleanup Cleanup(RawOptions raw) => new()
     {
-        PortRemovedAsync = new OvsCache(OvsCache.Folder, new AgentLog(NullLogger.Instance)).DeleteAsync,
+        PortRemovedAsync = new OvsCache(OvsCache.Folder, NullLogger<OvsCache>.Instance).DeleteAsync,
         Folders = [OvsCache.Folder, Path.GetDirectoryName(OvsCache.Folder)!],
         CleanNodeAsync = (api, node, token) => raw.Text("bridge-marker") == "on"
             ? BridgeMarker.RemoveAllAsync(api, node, new BridgeResources(raw.Text("bridge-marker-prefix")!), token)

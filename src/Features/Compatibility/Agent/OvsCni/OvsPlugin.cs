@@ -4,11 +4,11 @@ using Fabric.Actors;
 using Fabric.Agent.Base;
 using Fabric.Agent.CniServer;
 using Fabric.Agent.CniSpec;
-using Fabric.Datapath;
 using Fabric.Datapath.Drivers;
 using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
 using Fabric.Messages;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Compatibility.Agent;
 
@@ -17,7 +17,8 @@ namespace Fabric.Compatibility.Agent;
 /// <param name="cache">The cache that ovs-cni reads on DEL; null if there is none.</param>
 internal sealed class OvsPlugin(
     IEntityHost host, NodeFold fold, IUserBridges bridges, UserBridgeReconciler reconciler, IKernel kernel, LinkReconciler links, Func<CniSettings> settings,
-    BasicReadiness readiness, IEnumerable<IAddStep> steps, PendingAdds pending, Detacher detacher, TimeProvider time, AgentLog log, OvsCache? cache = null)
+    BasicReadiness readiness, IEnumerable<IAddStep> steps, PendingAdds pending, Detacher detacher, TimeProvider time, ILogger<OvsPlugin> log,
+    OvsCache? cache = null)
     : IInterfacePlugin
 {
     /// <summary>The kernel's default MTU for a veth pair.</summary>
@@ -193,7 +194,7 @@ internal sealed class OvsPlugin(
             {
                 if (noted?.Function is null)
                     await kernel.DeleteForeignLinkAsync(device, cancellationToken);
-                log.Info($"{attachment}: port {name}, which ovs-cni had created, was removed");
+                log.LogInformation("{Attachment}: port {Port}, which ovs-cni had created, was removed", attachment, name);
             }
             if (noted?.Function is { NetDevice: not null } lent)
             {
@@ -229,7 +230,7 @@ internal sealed class OvsPlugin(
         }
         catch (SwitchException e)
         {
-            log.Warn($"ports that ovs-cni has left can't be removed: {e.Message}");
+            log.LogWarning("stale ports of ovs-cni can't be removed: {Reason}", e.Message);
         }
     }
 

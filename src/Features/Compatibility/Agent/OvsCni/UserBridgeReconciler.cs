@@ -1,11 +1,11 @@
 using System.Collections.Immutable;
 using Fabric.Actors;
 using Fabric.Agent.Base;
-using Fabric.Datapath;
 using Fabric.Datapath.Drivers;
 using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
 using Fabric.Messages;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Compatibility.Agent;
 
@@ -28,14 +28,14 @@ public sealed class UserBridgeReconciler : IAgentPart
     private readonly NodeFold _fold;
     private readonly IEntityHost _host;
     private readonly TimeProvider _time;
-    private readonly AgentLog _log;
+    private readonly ILogger _log;
     private readonly AsyncSignal _wake = new();
     private readonly SortedDictionary<string, string> _faults = new(StringComparer.Ordinal);
 
     /// <summary>The attachments whose ports were deleted externally and then recreated.</summary>
     private readonly HashSet<AttachmentId> _madeAgain = [];
 
-    public UserBridgeReconciler(IUserBridges bridges, NodeFold fold, IEntityHost host, TimeProvider time, AgentLog log)
+    public UserBridgeReconciler(IUserBridges bridges, NodeFold fold, IEntityHost host, TimeProvider time, ILogger<UserBridgeReconciler> log)
     {
         (_bridges, _fold, _host, _time, _log) = (bridges, fold, host, time, log);
         bridges.Changed = _wake.Set;
@@ -127,7 +127,7 @@ public sealed class UserBridgeReconciler : IAgentPart
         {
             if (repair.IsMade)
                 _madeAgain.Add(repair.Attachment);
-            _log.Warn($"the port of {repair.Attachment} was repaired: {string.Join(", ", repair.Findings)}");
+            _log.LogWarning("the port of {Attachment} was repaired: {Findings}", repair.Attachment, string.Join(", ", repair.Findings));
             _host.Tell(Port.Id(repair.Attachment), new Port.Command.LinkRepaired(repair.Findings), CorrelationId.None);
         }
         return repairs;
@@ -137,7 +137,7 @@ public sealed class UserBridgeReconciler : IAgentPart
     private void Report(string database, string? fault)
     {
         if (fault is not null && fault != _faults.GetValueOrDefault(database))
-            _log.Warn($"pods' ports on other bridges can't be kept; trying again: {fault}");
+            _log.LogWarning("the pods' ports on other bridges can't be reconciled; retrying: {Reason}", fault);
         if (fault is null)
             _faults.Remove(database);
         else

@@ -1,12 +1,12 @@
 using Fabric.Actors;
 using Fabric.Agent.Base;
-using Fabric.Datapath;
 using Fabric.Datapath.Drivers;
 using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
 using Fabric.Messages;
 using Fabric.Policy;
 using Fabric.Policy.Agent;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Compatibility.Agent;
 
@@ -20,7 +20,7 @@ public sealed class UserPortPolicies : IAgentPart
     private readonly IKernel _kernel;
     private readonly NodeFold _fold;
     private readonly TimeProvider _time;
-    private readonly AgentLog _log;
+    private readonly ILogger _log;
     private readonly AsyncSignal _wake = new();
     private readonly SortedDictionary<AttachmentId, (PolicyState Policies, string Rules)> _applied = [];
     private readonly HashSet<AttachmentId> _unreachable = [];
@@ -28,7 +28,7 @@ public sealed class UserPortPolicies : IAgentPart
     private object? _ports;
     private object? _policies;
 
-    public UserPortPolicies(IKernel kernel, NodeFold fold, TimeProvider time, AgentLog log)
+    public UserPortPolicies(IKernel kernel, NodeFold fold, TimeProvider time, ILogger<UserPortPolicies> log)
     {
         (_kernel, _fold, _time, _log) = (kernel, fold, time, log);
         fold.Changed += Look;
@@ -101,7 +101,8 @@ public sealed class UserPortPolicies : IAgentPart
         catch (KernelException e)
         {
             if (policies is not null && _unreachable.Add(request.Attachment))
-                _log.Warn($"the current policy rules for {request.Attachment} of pod {request.Pod} are not enforced: {e.Message}");
+                _log.LogWarning("the current policy rules for {Attachment} of pod {Pod} are not enforced: {Reason}",
+                    request.Attachment, request.Pod, e.Message);
         }
     }
 

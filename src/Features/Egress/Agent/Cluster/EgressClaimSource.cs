@@ -5,14 +5,15 @@ using Fabric.Kubernetes;
 using Fabric.Messages;
 using Fabric.VirtualIps;
 using Fabric.VirtualIps.Agent;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Egress.Agent;
 
 /// <summary>The EgressAddress objects: claims their addresses, and tells all nodes by <see cref="Egresses"/> which pods each one selects.</summary>
-public sealed class EgressClaimSource(SingletonTerm term, IKubernetesApi api, Action<string> report) : IAddressClaimSource
+public sealed class EgressClaimSource(SingletonTerm term, IKubernetesApi api, ILogger log) : IAddressClaimSource
 {
     private readonly Informer<EgressAddressObject, EgressAddressObject> _objects =
-        new(api, EgressAddressObject.Resource, ObjectQuery.All, e => e, term.Time, report) { MayBeAbsent = true };
+        new(api, EgressAddressObject.Resource, ObjectQuery.All, e => e, term.Time, log) { MayBeAbsent = true };
 
     private readonly ClusterEntity<Egresses.State> _egresses = term.Entities.Of(Egresses.Stream);
     private readonly QuarantineTimer<EgressNumber, Egresses.NumberQuarantine> _resting = new(term.Time);

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using Fabric.Agent.Base;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Encryption.Agent;
 
@@ -17,7 +18,7 @@ internal interface IKeyStore
 
 /// <summary>The one place that has the private keys beside the kernel: a file in the state directory that only root reads.</summary>
 /// <param name="nodeUid">A file that another node wrote is ignored.</param>
-internal sealed class KeyFile(string directory, string nodeUid, Action<string> warn) : IKeyStore
+internal sealed class KeyFile(string directory, string nodeUid, ILogger log) : IKeyStore
 {
     public const string Name = "wireguard-keys.json";
 
@@ -30,7 +31,7 @@ internal sealed class KeyFile(string directory, string nodeUid, Action<string> w
         var stored = Parse(Guarded(() => File.ReadAllBytes(_path)));
         if (stored?.NodeUid == nodeUid)
             return [.. stored.Keys.Select(key => new OwnKey(new WireGuardKey(key.Generation, key.PublicKey), [.. key.PrivateKey], key.Created))];
-        warn($"{_path} {(stored is null ? "is damaged" : "belongs to another node")}, so this node creates a new WireGuard key");
+        log.LogWarning("{Path} {Problem}, so this node creates a new WireGuard key", _path, stored is null ? "is damaged" : "belongs to another node");
         return [];
     }
 

@@ -3,14 +3,14 @@ using Fabric.Agent.Base;
 using Fabric.Agent.Cluster;
 using Fabric.Agent.Options;
 using Fabric.Cluster;
-using Fabric.Datapath;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Encryption.Agent;
 
 /// <summary>Tells the cluster the public keys that this node's kernel accepts.</summary>
 /// <remarks>It runs by itself, so that a slow store delays no change of the kernel. Lives on the event loop.</remarks>
 internal sealed class KeyPublisher(NodeParameters node, ClusterLink cluster, StreamFollower<ClusterKeys.State> published,
-    EncryptionController controller, TimeProvider time, AgentLog log) : IAgentPart
+    EncryptionController controller, TimeProvider time, ILogger<KeyPublisher> log) : IAgentPart
 {
     /// <summary>Also lets the follower see a write before it is compared again.</summary>
     private static readonly TimeSpan MinInterval = TimeSpan.FromSeconds(1);
@@ -43,7 +43,7 @@ internal sealed class KeyPublisher(NodeParameters node, ClusterLink cluster, Str
                 _ => null,
             };
             if (fault is not null && Fault is null)
-                log.Warn(fault);
+                log.LogWarning("{Problem}", fault);
             Fault = fault;
             await Task.Delay(MinInterval, time, cancellationToken);
         }

@@ -3,6 +3,7 @@ using Fabric.Agent.Options;
 using Fabric.Datapath;
 using Fabric.Datapath.Drivers;
 using Fabric.Datapath.Reconcile;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Encryption.Agent;
 
@@ -12,7 +13,7 @@ namespace Fabric.Encryption.Agent;
 /// nothing. Lives on the event loop.
 /// </remarks>
 internal sealed class KeyRing(
-    NodeParameters node, NodeFold fold, IWireGuard wireGuard, IKeyStore store, SessionWatch sessions, TimeProvider time, AgentLog log)
+    NodeParameters node, NodeFold fold, IWireGuard wireGuard, IKeyStore store, SessionWatch sessions, TimeProvider time, ILogger<KeyRing> log)
 {
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(15);
 
@@ -36,7 +37,7 @@ internal sealed class KeyRing(
             Keys = store.Load();
             if (!Keys.IsEmpty && MayBeClone())
             {
-                log.Warn("the state directory was last used under another node name or address, so this node creates a new WireGuard key");
+                log.LogWarning("the state directory was last used under another node name or address, so this node creates a new WireGuard key");
                 Save([]);
             }
         }
@@ -93,14 +94,14 @@ internal sealed class KeyRing(
     {
         var key = await wireGuard.CreateKeyAsync(Keys.IsEmpty ? 1 : Keys[^1].Key.Generation + 1, cancellationToken);
         Save(Keys.Add(key));
-        log.Info($"created the WireGuard key {key.Key}, because {reason}");
+        log.LogInformation("created the WireGuard key {Key}, because {Reason}", key.Key, reason);
     }
 
     private void Delete(ImmutableArray<OwnKey> obsolete)
     {
         Save(Keys.RemoveRange(obsolete));
         _obsoleteSince = null;
-        log.Info($"deleted the WireGuard key {string.Join(" and ", obsolete.Select(key => key.Key))}, which no peer uses any more");
+        log.LogInformation("deleted the WireGuard key {Keys}, which no peer uses any more", string.Join(" and ", obsolete.Select(key => key.Key)));
     }
 
     private void Save(ImmutableArray<OwnKey> keys)

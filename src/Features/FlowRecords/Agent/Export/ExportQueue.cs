@@ -1,6 +1,6 @@
 using System.Threading.Channels;
-using Fabric.Datapath;
 using Fabric.Messages;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.FlowRecords.Agent;
 
@@ -24,7 +24,7 @@ internal sealed class RetryAfterException(string message, TimeSpan delay) : IOEx
 }
 
 /// <summary>Queues records until their destination accepts them. When full, it drops new records and counts them. Thread-safe.</summary>
-internal sealed class ExportQueue(FlowExportTarget target, IFlowSink sink, TimeProvider time, AgentLog log)
+internal sealed class ExportQueue(FlowExportTarget target, IFlowSink sink, TimeProvider time, ILogger<ExportQueue> log)
 {
     /// <summary>More than the largest batch of the recorder; about 10 MB.</summary>
     public const int Capacity = 20_000;
@@ -67,7 +67,7 @@ internal sealed class ExportQueue(FlowExportTarget target, IFlowSink sink, TimeP
             catch (RecordsRefusedException e)
             {
                 if (Fault != e.Message)
-                    log.Warn($"{e.Count} flow records for {Name} are lost: {e.Message}");
+                    log.LogWarning("{Count} flow records for {Target} are lost: {Reason}", e.Count, Name, e.Message);
                 Interlocked.Add(ref _sent, batch.Count - e.Count);
                 Interlocked.Add(ref _refused, e.Count);
                 batch.Clear();
@@ -77,7 +77,7 @@ internal sealed class ExportQueue(FlowExportTarget target, IFlowSink sink, TimeP
             catch (IOException e)
             {
                 if (Fault is null)
-                    log.Warn($"flow records can't be exported to {Name}, and are queued: {e.Message}");
+                    log.LogWarning("flow records can't be exported to {Target}, and are queued: {Reason}", Name, e.Message);
                 Fault = e.Message;
                 await Task.Delay(backoff.Next() is var next && e is RetryAfterException asked && asked.Delay > next
                     ? asked.Delay : next, time, cancellationToken);

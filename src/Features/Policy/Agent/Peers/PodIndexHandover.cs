@@ -1,12 +1,12 @@
-using Fabric.Datapath;
 using Fabric.Kubernetes;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Policy.Agent;
 
 /// <summary>Lets the leader's successor copy the leader's pods, so that a rolling update of a large cluster makes no agent list them.</summary>
 /// <remarks>Lives on the event loop.</remarks>
 /// <param name="isSuccessor">Whether this agent still waits behind a leader. Once it does not, it needs the pods at once.</param>
-internal sealed class PodIndexHandover(IPeerSource leader, Func<bool> isSuccessor, TimeProvider time, AgentLog log)
+internal sealed class PodIndexHandover(IPeerSource leader, Func<bool> isSuccessor, TimeProvider time, ILogger log)
 {
     /// <summary>Enough for a leader that is listing the pods itself.</summary>
     public static readonly TimeSpan Timeout = TimeSpan.FromMinutes(3);
@@ -24,7 +24,7 @@ internal sealed class PodIndexHandover(IPeerSource leader, Func<bool> isSuccesso
             {
                 if (!await leader.CopyPodsAsync(Take, cancellationToken))
                     return Abandon("the leader runs another release");
-                log.Info($"copied {count} pods from the leader in {time.GetElapsedTime(began).TotalSeconds:0.0} s");
+                log.LogInformation("copied {Count} pods from the leader in {Seconds:0.0} s", count, time.GetElapsedTime(began).TotalSeconds);
                 return version;
             }
             catch (IOException e)
@@ -49,7 +49,7 @@ internal sealed class PodIndexHandover(IPeerSource leader, Func<bool> isSuccesso
 
     private string? Abandon(string why)
     {
-        log.Info($"listing all pods, because the leader's can't be copied: {why}");
+        log.LogInformation("listing all pods from the API server, because the leader's index can't be copied: {Reason}", why);
         return null;
     }
 }

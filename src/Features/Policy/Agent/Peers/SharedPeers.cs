@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
 using Fabric.Actors;
-using Fabric.Datapath;
 using Fabric.Kubernetes;
 using Fabric.Kubernetes.Pods;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Policy.Agent;
 
@@ -53,7 +53,7 @@ internal sealed class SharedPeers : IPeerSets
 
     /// <param name="others">Null if no other agent can be queried.</param>
     /// <param name="jitter">Returns a new number from 0 to 1 on each call.</param>
-    public SharedPeers(WatchedPeers watched, IPeerSource? others, Func<bool> isLeader, TimeProvider time, AgentLog log, Func<double> jitter)
+    public SharedPeers(WatchedPeers watched, IPeerSource? others, Func<bool> isLeader, TimeProvider time, ILogger<SharedPeers> log, Func<double> jitter)
     {
         (_watched, _others, _isLeader, _time, _jitter, _turn) = (watched, others, isLeader, time, jitter, jitter());
         _publisher = new PeerPublisher(Members, Reconsider, time);

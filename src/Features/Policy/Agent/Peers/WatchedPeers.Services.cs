@@ -33,20 +33,18 @@ internal sealed partial class WatchedPeers
 
     // Of thousands of Services and EndpointSlices, only the addresses and ports are kept.
     private Informer<ServiceObject, ServicePorts?> Services() =>
-        _services = new(api, ServiceObject.Resource, ObjectQuery.All, ServiceReader.Read, time, Report, jitter) { Told = Take };
+        _services = new(api, ServiceObject.Resource, ObjectQuery.All, ServiceReader.Read, time, log, jitter) { Told = Take };
 
     private Informer<EndpointSliceObject, SliceEndpoints?> Endpoints() =>
-        _endpoints = new(api, EndpointSliceObject.Resource, ObjectQuery.All, ServiceReader.Read, time, Report, jitter) { Told = Take };
+        _endpoints = new(api, EndpointSliceObject.Resource, ObjectQuery.All, ServiceReader.Read, time, log, jitter) { Told = Take };
 
     private Informer<ServiceCidrObject, ImmutableArray<Cidr>> Addresses() =>
-        new(api, ServiceCidrObject.Resource, ObjectQuery.All, ServiceReader.Read, time, log.Warn, jitter)
+        new(api, ServiceCidrObject.Resource, ObjectQuery.All, ServiceReader.Read, time, log, jitter)
         {
             TakesCached = true,
             MayBeAbsent = true,
             Told = (key, blocks) => Take(key, blocks.IsDefault ? [] : blocks),
         };
-
-    private void Report(string text) => log.Warn(AreServicesForbidden ? $"{text}; {NoRightToServices}" : text);
 
     private void Take(ObjectKey service, ServicePorts? ports)
     {

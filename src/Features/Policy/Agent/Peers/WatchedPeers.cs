@@ -1,15 +1,15 @@
 using System.Collections.Immutable;
 using Fabric.Actors;
-using Fabric.Datapath;
 using Fabric.Kubernetes;
 using Fabric.Kubernetes.Pods;
 using Fabric.Messages;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Policy.Agent;
 
 /// <summary>Computes members from cluster-wide watches of pods, nodes and Services. Each watch runs as long as a followed selector needs it.</summary>
 /// <remarks>With <see cref="IsWatching"/> off it knows this node's own pods only.</remarks>
-internal sealed partial class WatchedPeers(IKubernetesApi api, NodeName node, TimeProvider time, AgentLog log, Func<double> jitter) : IPeerSets
+internal sealed partial class WatchedPeers(IKubernetesApi api, NodeName node, TimeProvider time, ILogger<WatchedPeers> log, Func<double> jitter) : IPeerSets
 {
     private readonly PeerIndex _index = new();
 
@@ -156,7 +156,7 @@ internal sealed partial class WatchedPeers(IKubernetesApi api, NodeName node, Ti
 
     // A list from the API server's cache would not be paginated. This node's own pods are included, because the next leader needs them.
     private Informer<PodObject, WatchedPod> Pods() => _pods = new(api, PodObject.Resource, ObjectQuery.All,
-        pod => Take(new WatchedPod(PodInfoReader.Read(pod), pod.Spec?.NodeName)), time, log.Warn, jitter)
+        pod => Take(new WatchedPod(PodInfoReader.Read(pod), pod.Spec?.NodeName)), time, log, jitter)
     {
         Copy = CopyPods is { } copy ? (add, cancellationToken) => copy((key, pod) => add(key, Take(pod)), cancellationToken) : null,
         Told = (key, pod) =>
@@ -175,7 +175,7 @@ internal sealed partial class WatchedPeers(IKubernetesApi api, NodeName node, Ti
         _nodeNames.Clear();
     }
 
-    private Informer<NodeObject, bool> Nodes() => new(api, NodeObject.Resource, ObjectQuery.All, Take, time, log.Warn, jitter)
+    private Informer<NodeObject, bool> Nodes() => new(api, NodeObject.Resource, ObjectQuery.All, Take, time, log, jitter)
     {
         Told = (key, isThere) =>
         {

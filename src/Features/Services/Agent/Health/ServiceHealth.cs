@@ -6,10 +6,10 @@ using Fabric.Actors;
 using Fabric.Agent.Base;
 using Fabric.Agent.Endpoints;
 using Fabric.Agent.Kubernetes;
-using Fabric.Datapath;
 using Fabric.Datapath.Reconcile;
 using Fabric.Kubernetes;
 using Microsoft.AspNetCore.Http;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.Services.Agent;
 
@@ -20,7 +20,8 @@ namespace Fabric.Services.Agent;
 /// </remarks>
 /// <param name="isInStep">Whether Open vSwitch is in sync with the node's state.</param>
 /// <param name="address">The address of the node's health check. The Services' health check ports use the same IP address.</param>
-internal sealed class ServiceHealth(IPEndPoint address, EventLoop loop, NodeFold fold, Func<bool> isInStep, OwnNode own, TimeProvider time, AgentLog log)
+internal sealed class ServiceHealth(IPEndPoint address, EventLoop loop, NodeFold fold, Func<bool> isInStep, OwnNode own, TimeProvider time,
+    ILogger<ServiceHealth> log)
     : IAgentPart
 {
     private static readonly TimeSpan LookEvery = TimeSpan.FromSeconds(1);
@@ -74,14 +75,14 @@ internal sealed class ServiceHealth(IPEndPoint address, EventLoop loop, NodeFold
                 _open[port] = await HttpSocket.ListenAsync(new IPEndPoint(address.Address, port),
                     port == address.Port ? AnswerForNodeAsync : context => AnswerForServiceAsync(port, context), cancellationToken);
                 if (_taken.Remove(port))
-                    log.Info($"port {port} is free again: load balancers are answered there");
+                    log.LogInformation("port {Port} is free again, and serves load balancer health checks", port);
             }
             catch (HttpSocketException e)
             {
                 if (_taken.Add(port))
                 {
-                    log.Warn($"load balancers get no answer at port {port}, which is tried again{(e.IsTransient ? "; does kube-proxy still run?" : ":")} "
-                        + e.Message);
+                    log.LogWarning("load balancer health checks can't be served on port {Port}; retrying: {Reason}{Advice}",
+                        port, e.Message, e.IsTransient ? "; does kube-proxy still run?" : "");
                 }
             }
         }

@@ -5,6 +5,7 @@ using Fabric.Linux.Netlink;
 using Fabric.Linux.Nftables;
 using Fabric.Linux.Route;
 using Fabric.Messages;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.VirtualIps.Agent;
 
@@ -31,13 +32,13 @@ public sealed class LinuxVirtualIpDriver : IVirtualIpDriver, IDisposable
 
     /// <summary>Works in the namespace of the calling thread.</summary>
     /// <param name="underlay">The node's underlay addresses. Their interface gets the virtual IPs that are in no interface's subnet.</param>
-    /// <param name="failed">Receives the failures of announcements, which have no caller to report to.</param>
+    /// <param name="log">Receives the failures of announcements, which have no caller to report to.</param>
     /// <exception cref="SystemCallException">The kernel refuses a socket.</exception>
     /// <exception cref="NftablesException">nftables is missing.</exception>
-    public LinuxVirtualIpDriver(ImmutableArray<IpAddress> underlay, TimeProvider time, Action<string> failed)
+    public LinuxVirtualIpDriver(ImmutableArray<IpAddress> underlay, TimeProvider time, ILogger log)
     {
         (_underlay, _time) = (underlay, time);
-        _announcements = new VirtualIpAnnouncements(_host, _holding, time, failed);
+        _announcements = new VirtualIpAnnouncements(_host, _holding, time, log);
     }
 
     public Task HoldAsync(ImmutableArray<VirtualIp> addresses, TimeSpan atMost, CancellationToken cancellationToken) =>

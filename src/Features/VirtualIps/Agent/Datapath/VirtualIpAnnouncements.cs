@@ -3,6 +3,7 @@ using Fabric.Datapath.Drivers;
 using Fabric.Linux;
 using Fabric.Linux.Netlink;
 using Fabric.Linux.Route;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.VirtualIps.Agent;
 
@@ -12,8 +13,8 @@ namespace Fabric.VirtualIps.Agent;
 /// owns the address.
 /// </remarks>
 /// <param name="holding">Held while addresses change, so that an address that has just moved to another node is not announced.</param>
-/// <param name="failed">Receives send failures.</param>
-internal sealed class VirtualIpAnnouncements(RouteNetlink host, Lock holding, TimeProvider time, Action<string> failed) : IDisposable
+/// <param name="log">Receives send failures.</param>
+internal sealed class VirtualIpAnnouncements(RouteNetlink host, Lock holding, TimeProvider time, ILogger log) : IDisposable
 {
     /// <summary>The total number of initial announcements, as in MetalLB.</summary>
     private const int Times = 5;
@@ -107,7 +108,7 @@ internal sealed class VirtualIpAnnouncements(RouteNetlink host, Lock holding, Ti
             failure = e.Message;
         }
         if (failure is not null && failure != _reported)
-            failed($"neighbors may still have a virtual IP's previous MAC address: {failure}");
+            log.LogWarning("neighbors may still have a virtual IP's previous MAC address: {Reason}", failure);
         _reported = failure;
     }
 

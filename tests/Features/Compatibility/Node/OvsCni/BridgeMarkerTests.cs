@@ -19,7 +19,7 @@ public sealed class BridgeMarkerTests
         node.SetBridges("br-fabric");
         await node.UntilAsync($"cpu=2 {Ours}br-fabric=1000");
         Assert.True(node.Time.Elapsed < TimeSpan.FromSeconds(1), $"{node.Time.Elapsed}");
-        Assert.Contains($"Information: resources of node node-a: {Ours}br1 removed", node.Api.Lines);
+        Assert.Contains($"Information: updated the resources of node node-a: {Ours}br1 removed", node.Api.Lines);
     });
 
     [Fact]

@@ -90,9 +90,9 @@ public sealed class BridgeWatchTests
 
         public WatchedNode(string database)
         {
-            Watch = new BridgeWatch(database, TimeProvider.System, Api.Log);
+            Watch = new BridgeWatch(database, TimeProvider.System, Api.Log<BridgeWatch>());
             Marker = new BridgeMarker(Api.Api, new NodeName("node-a"), new BridgeResources(), () => _node, () => Watch.Names,
-                TimeProvider.System, Api.Log);
+                TimeProvider.System, Api.Log<BridgeMarker>());
             Watch.Changed = Marker.Wake;
         }
 

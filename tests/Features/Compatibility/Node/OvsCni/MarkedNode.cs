@@ -19,7 +19,7 @@ internal sealed class MarkedNode
     {
         Time = time;
         Api = new ObservedApi(time);
-        Marker = new BridgeMarker(Api.Api, new NodeName(Name), resources, () => Node, () => Bridges, time, Api.Log);
+        Marker = new BridgeMarker(Api.Api, new NodeName(Name), resources, () => Node, () => Bridges, time, Api.Log<BridgeMarker>());
     }
 
     public SimulatedTime Time { get; }

@@ -16,10 +16,11 @@ public sealed class RealBridgeMarkerTests
     [Trait("Tier", "all")]
     public Task A_real_server_takes_resources_and_kubectl_shows_them() => OnRealServerAsync(async (server, client) =>
     {
-        var log = new ObservedApi(TimeProvider.System).Log;
+        var observed = new ObservedApi(TimeProvider.System);
         var seen = await client.CreateAsync(NodeObject.Resource, new NodeObject(new ObjectMeta("node-a")), default);
         ImmutableSortedSet<string> bridges = ["br-fabric", "br1"];
-        var marker = new BridgeMarker(client, new NodeName("node-a"), new BridgeResources(), () => seen, () => bridges, TimeProvider.System, log);
+        var marker = new BridgeMarker(client, new NodeName("node-a"), new BridgeResources(), () => seen, () => bridges, TimeProvider.System,
+            observed.Log<BridgeMarker>());
         using var ending = new CancellationTokenSource();
         var work = marker.RunAsync(ending.Token);
         string[] capacity = ["get", "node", "node-a", "-o", "jsonpath={.status.capacity}"];

@@ -3,7 +3,6 @@ using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
 using Fabric.Actors;
-using Fabric.Datapath;
 using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
 using Fabric.Lab;
@@ -168,7 +167,7 @@ public sealed class PolicyTrafficTests(PipelineLab lab) : IClassFixture<Pipeline
         var (lines, copies) = (new List<string>(), 0);
         await using var loop = new EventLoop("drops", e => lines.Add($"{e}"));
         var drops = await loop.RunAsync(() => Task.FromResult(
-            new DropLog(() => _state, TimeProvider.System, new AgentLog(new ListLogger<AgentLog>(lines)))));
+            new DropLog(() => _state, TimeProvider.System, new ListLogger<DropLog>(lines))));
         await using var connection = await lab.Node1.ConnectAsync();
         await connection.SetMeterAsync(PolicyFlows.DropMeter);
         Assert.Equal([PolicyFlows.DropMeter], await connection.DumpMetersAsync());

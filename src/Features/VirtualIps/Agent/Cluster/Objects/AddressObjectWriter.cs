@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Fabric.Kubernetes;
 using Fabric.Messages;
+using Microsoft.Extensions.Logging;
 using static Fabric.Cluster.SingletonTerm;
 
 namespace Fabric.VirtualIps.Agent;
@@ -9,7 +10,7 @@ namespace Fabric.VirtualIps.Agent;
 /// <remarks>
 /// Each write applies only to the version that was read. After a conflict, the watch delivers the newer version, which gets a new answer. Used on one loop.
 /// </remarks>
-internal sealed class AddressObjectWriter(IKubernetesApi api, NodeName node, TimeProvider time, Action<string> report)
+internal sealed class AddressObjectWriter(IKubernetesApi api, NodeName node, TimeProvider time, ILogger log)
 {
     public const string Pending = "FabricAddressPending";
 
@@ -64,7 +65,7 @@ internal sealed class AddressObjectWriter(IKubernetesApi api, NodeName node, Tim
             (fault, next) = (e.Message, e.RetryAfter ?? _backoff.Next());
         }
         if (fault is not null && fault != _fault)
-            report($"the status of address pools and Services can't be written: {fault}");
+            log.LogWarning("the status of address pools and Services can't be written: {Reason}", fault);
         _fault = fault;
         return next;
 
@@ -121,7 +122,7 @@ internal sealed class AddressObjectWriter(IKubernetesApi api, NodeName node, Tim
         catch (KubernetesException e) when (!e.IsTransient)
         {
             // Its namespace is being deleted, or this agent may not write Events.
-            report($"the Event about the pending address of {claim.Holder} could not be written: {e.Message}");
+            log.LogWarning("the Event about the pending address of {Holder} could not be written: {Reason}", claim.Holder, e.Message);
         }
         _troubles[uid] = trouble with { IsSaid = true };
         return null;

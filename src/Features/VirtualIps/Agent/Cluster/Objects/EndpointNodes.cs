@@ -2,14 +2,15 @@ using System.Collections.Immutable;
 using Fabric.Actors;
 using Fabric.Kubernetes;
 using Fabric.Messages;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.VirtualIps.Agent;
 
 /// <summary>Tracks which nodes have endpoints of each Service. A cluster has many EndpointSlices, so the watch starts only on first use.</summary>
 /// <remarks>Used on one loop.</remarks>
-internal sealed class EndpointNodes(IKubernetesApi api, TimeProvider time, Action<string> report)
+internal sealed class EndpointNodes(IKubernetesApi api, TimeProvider time, ILogger log)
 {
-    private readonly Informer<EndpointSliceObject, Slice?> _slices = new(api, EndpointSliceObject.Resource, ObjectQuery.All, Slice.Of, time, report);
+    private readonly Informer<EndpointSliceObject, Slice?> _slices = new(api, EndpointSliceObject.Resource, ObjectQuery.All, Slice.Of, time, log);
     private readonly AsyncSignal _asked = new();
     private (object Slices, ILookup<ObjectKey, Slice> ByService)? _taken;
 

@@ -3,6 +3,7 @@ using Fabric.Actors;
 using Fabric.Cluster;
 using Fabric.Kubernetes;
 using Fabric.Messages;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.VirtualIps.Agent;
 
@@ -10,16 +11,16 @@ namespace Fabric.VirtualIps.Agent;
 /// <remarks>Used on one loop.</remarks>
 /// <param name="others">The kinds of claims other than Services.</param>
 /// <param name="node">The source of the Events on the objects.</param>
-/// <param name="report">Receives a failure message, only once while the failure lasts.</param>
+/// <param name="log">Receives a failure message, only once while the failure lasts.</param>
 public sealed class KubernetesAddressObjects(IKubernetesApi api, IEnumerable<IAddressClaimSource> others, NodeName node, TimeProvider time,
-    Action<string> report) : IAddressObjects
+    ILogger log) : IAddressObjects
 {
     // A cluster with the manifests of an earlier release lacks this CRD.
     private readonly Informer<AddressPoolObject, AddressPoolObject> _pools =
-        new(api, AddressPoolObject.Resource, ObjectQuery.All, p => p, time, report) { MayBeAbsent = true };
+        new(api, AddressPoolObject.Resource, ObjectQuery.All, p => p, time, log) { MayBeAbsent = true };
 
-    private readonly ImmutableArray<IAddressClaimSource> _sources = [new ServiceClaimSource(api, time, report), .. others];
-    private readonly AddressObjectWriter _writer = new(api, node, time, report);
+    private readonly ImmutableArray<IAddressClaimSource> _sources = [new ServiceClaimSource(api, time, log), .. others];
+    private readonly AddressObjectWriter _writer = new(api, node, time, log);
     private readonly ChangeSignal _answered = new();
     private AddressAnswers _answers = AddressAnswers.None;
     private (long Changes, AddressObservation? Objects)? _taken;

@@ -2,14 +2,15 @@ using System.Collections.Immutable;
 using Fabric.Actors;
 using Fabric.Cluster;
 using Fabric.Kubernetes;
+using Microsoft.Extensions.Logging;
 
 namespace Fabric.VirtualIps.Agent;
 
 /// <summary>The Services that request LoadBalancer IPs.</summary>
-internal sealed class ServiceClaimSource(IKubernetesApi api, TimeProvider time, Action<string> report) : IAddressClaimSource
+internal sealed class ServiceClaimSource(IKubernetesApi api, TimeProvider time, ILogger log) : IAddressClaimSource
 {
-    private readonly Informer<ServiceObject, Request?> _services = new(api, ServiceObject.Resource, ObjectQuery.All, Request.Of, time, report);
-    private readonly EndpointNodes _endpoints = new(api, time, report);
+    private readonly Informer<ServiceObject, Request?> _services = new(api, ServiceObject.Resource, ObjectQuery.All, Request.Of, time, log);
+    private readonly EndpointNodes _endpoints = new(api, time, log);
 
     public IEnumerable<ClaimObject> Objects => Requests.Select(r => r.Claim).Select(claim => new ClaimObject(claim, ServiceObject.Resource.ApiVersion,
         (answer, _) => answer.Addresses is { } given && !given.SequenceEqual(claim.Shown) ? AddressStatus.Of(claim.Ref.ResourceVersion, given) : null,
