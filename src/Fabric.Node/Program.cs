@@ -57,7 +57,7 @@ root.Subcommands.Add(checks.Check());
 root.Subcommands.Add(checks.DryRun());
 root.Subcommands.Add(FindRuntimeCommand.Create());
 root.Subcommands.Add(UninstallCommand.Create(TimeProvider.System));
-// The command line's own signal handling would end the process after two seconds, while the agent still tells the cluster that it stops.
+// System.CommandLine's signal handling would kill the process after two seconds, before the agent has announced its shutdown to the cluster.
 return await root.Parse(args).InvokeAsync(new InvocationConfiguration { ProcessTerminationTimeout = null });
 
 static void Warn(string message) => Console.Error.WriteLine($"fabric-node: {message}");

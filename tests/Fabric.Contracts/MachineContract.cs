@@ -53,7 +53,7 @@ public abstract class MachineContract
 
         var refused = await Assert.ThrowsAsync<KernelException>(() => HoldAsync(addresses, s_long, bench.Own, s_first));
 
-        Assert.Contains($"{bench.Own} can't be held", refused.Message, StringComparison.Ordinal);
+        Assert.Contains($"{bench.Own} can't be configured", refused.Message, StringComparison.Ordinal);
         Assert.False(refused.IsTransient);
         Assert.Equal([s_first], await ReadAsync(addresses));
     });

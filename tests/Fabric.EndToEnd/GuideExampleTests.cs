@@ -59,7 +59,8 @@ public sealed class GuideExampleTests(GuideLab lab) : IClassFixture<GuideLab>
         await AnswersAsync(pod, ServiceLab.Outside, "api ", 443);
         lab.Manual.Run(Guide, "See what was resolved");
         await LabWait.UntilAsync(() => Task.FromResult(lab.Manual.Shell("kubectl get nodenetworks -o yaml")
-            .Contains($"DNS answers count if they come from {ClusterDns}", StringComparison.Ordinal)), "the condition that fabric check reads is there", Long);
+            .Contains($"DNS answers are trusted if they come from {ClusterDns}", StringComparison.Ordinal)), "the condition that fabric check reads is there",
+            Long);
         lab.Manual.Shell("kubectl delete -f names.yaml && kubectl delete -n kube-system service/kube-dns");
     });
 

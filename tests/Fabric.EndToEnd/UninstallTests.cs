@@ -27,12 +27,12 @@ public sealed class UninstallTests(UninstallLab lab) : IClassFixture<UninstallLa
             Assert.Equal(0, node.Agent!.Terminate());
             var said = Uninstall(node);
             Assert.Contains("bridge br-fabric removed", said, StringComparison.Ordinal);
-            Assert.Contains("net.ipv4.ip_forward set back from 1 to 0", said, StringComparison.Ordinal);
+            Assert.Contains("net.ipv4.ip_forward restored from 1 to 0", said, StringComparison.Ordinal);
             Assert.Equal(before, Machine(node));
             Assert.False(Directory.Exists(node.Options["state-dir"]) || File.Exists(node.CniSocket));
             Assert.Empty(Directory.GetFiles(At(node, "bin")).Concat(Directory.GetFiles(At(node, "conf"))));
         }
-        Assert.Equal($"{node.Options["state-dir"]} is not there, so it is not known which files an agent has installed\n", Uninstall(node));
+        Assert.Equal($"{node.Options["state-dir"]} does not exist, so the installed files are unknown; set --state-dir as for the agent\n", Uninstall(node));
         // A node on which only the DaemonSet's init container has run.
         Directory.CreateDirectory(Path.Combine(node.Options["state-dir"], "runtime", "plugins"));
         Uninstall(node);

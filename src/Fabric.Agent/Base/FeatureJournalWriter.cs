@@ -12,7 +12,7 @@ namespace Fabric.Agent.Base;
 public sealed class FeatureJournalWriter : IAsyncDisposable
 {
     /// <summary>A snapshot is taken when the events since the last one reach its size, and at least this many bytes.</summary>
-    private const int LeastBetweenSnapshots = 1 << 20;
+    private const int MinBytesBetweenSnapshots = 1 << 20;
 
     private static readonly TimeSpan WriteTimeout = TimeSpan.FromSeconds(10);
 
@@ -105,7 +105,7 @@ public sealed class FeatureJournalWriter : IAsyncDisposable
                     return fault;
             }
 
-            if (_bytesSince >= Math.Max(LeastBetweenSnapshots, _snapshotBytes))
+            if (_bytesSince >= Math.Max(MinBytesBetweenSnapshots, _snapshotBytes))
                 await CompactAsync(cancellationToken);
 
             return null;

@@ -7,7 +7,7 @@ namespace Fabric.Agent.Base;
 /// <summary>Reports changes that other programs make to the host network. Lives on the event loop.</summary>
 public sealed class HostNetworkWatch(IKernel kernel, TimeProvider time, ILogger<HostNetworkWatch> log)
 {
-    private static readonly TimeSpan SettleFor = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan DebounceDelay = TimeSpan.FromMilliseconds(200);
 
     /// <summary>Raised when links, addresses, routes, routing rules or nftables rules of this machine may have changed.</summary>
     public event Action? Changed;
@@ -21,7 +21,7 @@ public sealed class HostNetworkWatch(IKernel kernel, TimeProvider time, ILogger<
         {
             await changed.WaitAsync(cancellationToken);
             // Handle a burst of changes once.
-            await Task.Delay(SettleFor, time, cancellationToken);
+            await Task.Delay(DebounceDelay, time, cancellationToken);
             Changed?.Invoke();
         }
 

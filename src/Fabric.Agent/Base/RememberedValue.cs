@@ -31,7 +31,7 @@ public sealed class RememberedValue<T>(string path, JsonTypeInfo<T> json, string
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            report($"{what} can't be kept for a start without the Kubernetes API: {e.Message}");
+            report($"{what} can't be saved, so the next start needs the Kubernetes API: {e.Message}");
         }
     }
 }

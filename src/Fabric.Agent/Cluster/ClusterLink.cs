@@ -22,7 +22,7 @@ public sealed class ClusterLink(
     ClusterAccess access, NodeParameters node, NodeInCluster here, long incarnation, ClusterFeatures features,
     IKubernetesPart? kubernetes, Action confirmed, TimeProvider time, ILoggerFactory loggers) : IAgentPart
 {
-    private static readonly TimeSpan OpenAgainAfter = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan ReopenDelay = TimeSpan.FromSeconds(1);
 
     private readonly StoreContact _contact = here.Contact;
     private IClusterStore? _store;
@@ -168,7 +168,7 @@ public sealed class ClusterLink(
         if (kubernetes?.Fault is { } silence)
             conditions.Add($"the Kubernetes API: {silence}");
         if (_podCidrs?.Unused is { IsEmpty: false } unused)
-            conditions.Add($"--cluster-cidr {string.Join(", ", unused)} is not of this cluster");
+            conditions.Add($"--cluster-cidr {string.Join(", ", unused)} is not among the cluster's CIDRs: correct the option, or add it with fabric cidr add");
         conditions.AddRange(_part?.Singletons?.Faults ?? []);
         return conditions.ToImmutable();
     }
@@ -187,7 +187,7 @@ public sealed class ClusterLink(
             catch (JournalException e)
             {
                 _contact.Interrupted("", e.Message);
-                await Task.Delay(OpenAgainAfter, time, cancellationToken);
+                await Task.Delay(ReopenDelay, time, cancellationToken);
             }
         }
     }

@@ -17,7 +17,7 @@ public sealed class MeshFollower(NodeParameters node, IEntityHost host, NodeFold
     /// <summary>How many tunnels change at a time. Their actors leave memory before the next ones start.</summary>
     private const int BatchSize = 256;
 
-    private static readonly TimeSpan LookAgainAfter = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan ResyncInterval = TimeSpan.FromSeconds(2);
 
     /// <summary>Each change of the tunnels makes several reconcilers pass over all peers. So the larger the mesh, the longer changes are collected.</summary>
     private static readonly TimeSpan PausePerPeer = TimeSpan.FromMilliseconds(0.1);
@@ -25,7 +25,7 @@ public sealed class MeshFollower(NodeParameters node, IEntityHost host, NodeFold
     private static readonly TimeSpan AskTimeout = TimeSpan.FromSeconds(30);
 
     private readonly AsyncSignal _wake = new();
-    private (object? Mesh, object? Tunnels) _inStep;
+    private (object? Mesh, object? Tunnels) _synced;
 
     /// <summary>The virtual network; null for the default one.</summary>
     public FollowedNetwork? Joined => joined;
@@ -39,19 +39,19 @@ public sealed class MeshFollower(NodeParameters node, IEntityHost host, NodeFold
     public bool IsCarriedOut => State is { } state && !Changes(state).Any();
 
     public override Task RunAsync(FollowContext context, CancellationToken cancellationToken) =>
-        TaskGroup.RunAsync(term => [base.RunAsync(context, term), KeepTunnelsAsync(context.Time, term)], cancellationToken);
+        TaskGroup.RunAsync(term => [base.RunAsync(context, term), ReconcileTunnelsAsync(context.Time, term)], cancellationToken);
 
-    /// <summary>It also looks now and then: the journal may have refused an event, and the next mesh event may not come for a long time.</summary>
-    private async Task KeepTunnelsAsync(TimeProvider time, CancellationToken cancellationToken)
+    /// <summary>Also reconciles periodically: a journal write may have failed, and the next mesh event may not come for a long time.</summary>
+    private async Task ReconcileTunnelsAsync(TimeProvider time, CancellationToken cancellationToken)
     {
         while (true)
         {
-            await _wake.WaitAsync(LookAgainAfter, time, cancellationToken);
+            await _wake.WaitAsync(ResyncInterval, time, cancellationToken);
             object tunnels = joined is null ? fold.State.Tunnels : fold.State.NetworkTunnels;
-            if (State is not { } state || ReferenceEquals(_inStep.Mesh, state) && ReferenceEquals(_inStep.Tunnels, tunnels))
+            if (State is not { } state || ReferenceEquals(_synced.Mesh, state) && ReferenceEquals(_synced.Tunnels, tunnels))
                 continue;
             var changes = Changes(state).ToList();
-            _inStep = changes.Count == 0 ? (state, tunnels) : default;
+            _synced = changes.Count == 0 ? (state, tunnels) : default;
             if (changes.Count == 0)
                 continue;
             await ChangeAsync(changes, cancellationToken);

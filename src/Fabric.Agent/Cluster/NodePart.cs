@@ -17,7 +17,7 @@ namespace Fabric.Agent.Cluster;
 public sealed class NodePart(IClusterStore store, NodeParameters node, EntityHost host, long incarnation, Action<long> raiseIncarnation,
     Func<Task<bool>> tryLeave, IKubernetesPart? kubernetes, SingletonPlacement? placement, StoreContact contact, TimeProvider time, ILoggerFactory loggers)
 {
-    private static readonly TimeSpan AskAgainAfter = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
 
     private readonly ILogger _log = loggers.CreateLogger<NodePart>();
     private long _incarnation = incarnation;
@@ -49,7 +49,7 @@ public sealed class NodePart(IClusterStore store, NodeParameters node, EntityHos
             _membership = membership;
             try
             {
-                await TakePartAsync(Math.Max(_incarnation - 1, _removed), membership.Token, cancellationToken);
+                await ParticipateAsync(Math.Max(_incarnation - 1, _removed), membership.Token, cancellationToken);
             }
             finally
             {
@@ -89,7 +89,7 @@ public sealed class NodePart(IClusterStore store, NodeParameters node, EntityHos
             _membership?.Cancel();
     }
 
-    private async Task TakePartAsync(long last, CancellationToken membership, CancellationToken cancellationToken)
+    private async Task ParticipateAsync(long last, CancellationToken membership, CancellationToken cancellationToken)
     {
         string? objectUid = null;
         try
@@ -141,7 +141,7 @@ public sealed class NodePart(IClusterStore store, NodeParameters node, EntityHos
         var end = await lease.RunAsync(membership);
         // Announce the shutdown before releasing the singletons, so that the next leader sees it in its first pass.
         if (end is NodeLeaseEnd.Stopped && cancellationToken.IsCancellationRequested)
-            await FarewellAsync(lease);
+            await AnnounceShutdownAsync(lease);
         // Cancel on this loop: the cancelled tasks must not continue on another thread.
         term.Cancel();
         await singletons;
@@ -160,11 +160,11 @@ public sealed class NodePart(IClusterStore store, NodeParameters node, EntityHos
         {
             if ((await kubernetes.ObjectUidAsync(cancellationToken) ?? _knownObjectUid) is { } uid)
                 return uid;
-            await Task.Delay(AskAgainAfter, time, cancellationToken);
+            await Task.Delay(RetryDelay, time, cancellationToken);
         }
     }
 
-    private async Task FarewellAsync(NodeLease lease)
+    private async Task AnnounceShutdownAsync(NodeLease lease)
     {
         var leaves = await tryLeave();
         if (await lease.RecordShutdownAsync(leaves ? NodeLeaseState.Left : NodeLeaseState.Stopped) is { } trouble)

@@ -42,7 +42,7 @@ public sealed class PodCidrFollower(NodeParameters node, PodCidrReconciler block
             if (!cluster.IsEmpty)
                 blocks.ClusterCidrs = cluster;
             await (own.IsEmpty
-                ? blocks.WithdrawAsync("the cluster has assigned this node none", cause)
+                ? blocks.WithdrawAsync("the cluster has assigned no pod CIDR to this node", cause)
                 : blocks.AdoptAsync(own, CorrelationId.None, cause));
         }
         // Confirm only after the adoption: before it, an ADD would get an address of the old block.

@@ -100,7 +100,9 @@ public sealed class PodCidrReconciler(
     }
 
     /// <summary>Repeats the part of the last adoption that the journal refused.</summary>
-    /// <remarks>The fold decides what is missing. The event of the adopted blocks goes to a record stream, which replies even if the write failed.</remarks>
+    /// <remarks>
+    /// Compare with the node's state to find what is missing. The adoption event goes to a record stream, which replies even if the write failed.
+    /// </remarks>
     public async Task FinishAdoptionAsync()
     {
         if (_adopting is not { } adopting)

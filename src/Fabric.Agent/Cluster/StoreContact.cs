@@ -11,7 +11,7 @@ namespace Fabric.Agent.Cluster;
 public sealed class StoreContact(TimeProvider time, ILogger<StoreContact> log)
 {
     private readonly SortedDictionary<string, string> _faults = new(StringComparer.Ordinal);
-    private readonly HashSet<string> _told = new(StringComparer.Ordinal);
+    private readonly HashSet<string> _loggedReasons = new(StringComparer.Ordinal);
 
     /// <summary>Raised when the store is lost or reached again, and when a user receives new data from it.</summary>
     public ChangeSignal Changes { get; } = new();
@@ -38,7 +38,7 @@ public sealed class StoreContact(TimeProvider time, ILogger<StoreContact> log)
     {
         var before = Fault;
         _faults[user] = reason;
-        if (_told.Add(reason))
+        if (_loggedReasons.Add(reason))
             log.LogWarning("the cluster store can't be used, so the last known state stays in effect: {Reason}", reason);
         if (Fault != before)
             Changes.Raise();
@@ -58,7 +58,7 @@ public sealed class StoreContact(TimeProvider time, ILogger<StoreContact> log)
     {
         if (!_faults.Remove(user) || _faults.Count > 0)
             return;
-        _told.Clear();
+        _loggedReasons.Clear();
         log.LogInformation("the cluster store is available again");
         Changes.Raise();
     }

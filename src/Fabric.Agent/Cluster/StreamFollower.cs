@@ -48,7 +48,7 @@ public class StreamFollower<TState>(
     public override async Task RunAsync(FollowContext context, CancellationToken cancellationToken)
     {
         _record = history is null ? null : new(history, context.Fold, context.Time, context.Log);
-        // Until the copy has been read, only its number is compared.
+        // Until the copied event has been read, only its sequence number is compared.
         var journalled = new StreamPosition(context.Fold.State.Observed.GetValueOrDefault(Id), StreamPosition.UnknownHlc);
         var replica = new StreamReplica<TState>(entity, Id, context.Replicas, journalled, () => ReadInUseAsync(context.Fold, cancellationToken));
         await TaskGroup.RunAsync(

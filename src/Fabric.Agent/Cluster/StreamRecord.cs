@@ -13,9 +13,9 @@ public sealed class StreamRecord<TState>(FollowedStream<TState> stream, NodeFold
     where TState : class
 {
     // A thousand members take hundreds of kB, and the journal keeps each snapshot as long as the events around it.
-    private static readonly TimeSpan StoreEvery = TimeSpan.FromDays(1);
+    private static readonly TimeSpan SnapshotInterval = TimeSpan.FromDays(1);
 
-    private static readonly TimeSpan LookEvery = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(10);
 
     private (PersistenceId Source, long SequenceNr, TState State)? _followed;
     private (long SequenceNr, long Copies, DateTimeOffset At)? _stored;
@@ -37,7 +37,7 @@ public sealed class StreamRecord<TState>(FollowedStream<TState> stream, NodeFold
     {
         while (true)
         {
-            await Task.Delay(LookEvery, time, cancellationToken);
+            await Task.Delay(PollInterval, time, cancellationToken);
             await StoreAsync(isDue: false, cancellationToken);
         }
     }
@@ -45,7 +45,7 @@ public sealed class StreamRecord<TState>(FollowedStream<TState> stream, NodeFold
     /// <summary>To be called whenever a snapshot of the node's state was stored.</summary>
     public Task KeepAsync(CancellationToken cancellationToken) => StoreAsync(
         isDue: _stored is { } stored && _followed is { } followed
-            && (time.GetUtcNow() - stored.At >= StoreEvery || followed.SequenceNr - stored.SequenceNr > stream.SizeOf(followed.State)),
+            && (time.GetUtcNow() - stored.At >= SnapshotInterval || followed.SequenceNr - stored.SequenceNr > stream.SizeOf(followed.State)),
         cancellationToken);
 
     /// <summary>Stores the state if that is due, or if it does not follow from the stored one and the copied events.</summary>

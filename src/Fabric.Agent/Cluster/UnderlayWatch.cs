@@ -16,10 +16,10 @@ namespace Fabric.Agent.Cluster;
 internal sealed class UnderlayWatch(NodeOptions options, NodeParameters node, TimeProvider time, ILogger<UnderlayWatch> log)
 {
     /// <summary>Changes come in bursts: a DHCP client removes an address before it adds the next one.</summary>
-    private static readonly TimeSpan Settle = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan DebounceDelay = TimeSpan.FromSeconds(1);
 
     /// <summary>The kernel does not report a new peer, and the path to it may have a smaller MTU.</summary>
-    private static readonly TimeSpan AtLeastEvery = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan ResyncInterval = TimeSpan.FromSeconds(10);
 
     /// <summary>A check looks up the route to each peer, so the interval grows with their number.</summary>
     private const int PeersPerInterval = 500;
@@ -50,7 +50,7 @@ internal sealed class UnderlayWatch(NodeOptions options, NodeParameters node, Ti
             var (known, named) = (peers(), Named());
             var (change, fault) = await Task.Run(() => Look(known, named), cancellationToken);
             if (fault != Fault && fault is not null)
-                log.LogWarning("the underlay network has a problem: {Reason}", fault);
+                log.LogWarning("the underlay: {Reason}", fault);
             else if (fault != Fault)
                 log.LogInformation("the underlay's addresses and MTU match the agent's configuration again");
             Fault = fault;
@@ -60,8 +60,8 @@ internal sealed class UnderlayWatch(NodeOptions options, NodeParameters node, Ti
                 Change = change;
                 return;
             }
-            await _woken.WaitAsync(AtLeastEvery * Math.Max(1, known.Length / PeersPerInterval), time, cancellationToken);
-            await Task.Delay(Settle, time, cancellationToken);
+            await _woken.WaitAsync(ResyncInterval * Math.Max(1, known.Length / PeersPerInterval), time, cancellationToken);
+            await Task.Delay(DebounceDelay, time, cancellationToken);
         }
     }
 
@@ -73,12 +73,12 @@ internal sealed class UnderlayWatch(NodeOptions options, NodeParameters node, Ti
             IpAddress[] gone = [.. node.Vteps.Where(v => !Underlay.IsOwn(v))];
             Next = options.UnderlayAddresses.IsEmpty ? Underlay.Choose(named, Underlay.IsOwn) : [];
             if (gone.Length > 0)
-                return WithoutAddress(string.Join(", ", gone));
+                return OnAddressLost(string.Join(", ", gone));
             if (!node.SetsTunnelSource && !peers.IsEmpty && Underlay.NeedsSource(node.Vteps, peers))
                 return ($"packets to other nodes would leave from another address than {string.Join(", ", node.Vteps)}", null);
             // An address stays in use as long as the Node object lists it, regardless of the order.
             return Next.All(next => node.Vteps.Any(v => v.IsV6 == next.IsV6 && named.Contains(v)))
-                ? WithMtu(Underlay.Mtu(node.Vteps, peers), !peers.IsEmpty)
+                ? CheckMtu(Underlay.Mtu(node.Vteps, peers), !peers.IsEmpty)
                 : ($"the Node object names {string.Join(", ", Next)} as this node's address, and not {string.Join(", ", node.Vteps)}", null);
         }
         catch (Exception e) when (e is NetlinkException or SystemCallException or AgentException)
@@ -88,7 +88,7 @@ internal sealed class UnderlayWatch(NodeOptions options, NodeParameters node, Ti
         }
     }
 
-    private (string? Change, string? Fault) WithoutAddress(string gone)
+    private (string? Change, string? Fault) OnAddressLost(string gone)
     {
         var what = $"{gone} is no longer an address of this machine";
         if (!options.UnderlayAddresses.IsEmpty)
@@ -98,7 +98,7 @@ internal sealed class UnderlayWatch(NodeOptions options, NodeParameters node, Ti
             : (null, $"{what}, and no default route provides another one: other nodes can't reach this node's pods");
     }
 
-    private (string? Change, string? Fault) WithMtu(UnderlayMtu mtu, bool hasPeers)
+    private (string? Change, string? Fault) CheckMtu(UnderlayMtu mtu, bool hasPeers)
     {
         // While a cable is unplugged no peer is reachable, and the remaining routes say nothing about the paths to peers.
         if (hasPeers && !mtu.IsToPeers)

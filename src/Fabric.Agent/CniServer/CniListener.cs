@@ -112,13 +112,13 @@ public sealed class CniListener(
         await connection.SendAsync(reply, cancellationToken);
         var (code, message) = CniErrorPeek.Of(reply);
         observer.Answered(call.Frame.Command, request?.Attachment, correlation, code, message, time.GetElapsedTime(started));
-        TellOfPod(call, request is null ? CniArgs.Parse(call.Frame.Args, out _)?.Pod : request.Args.Pod, correlation, code, message);
+        ReportPodOutcome(call, request is null ? CniArgs.Parse(call.Frame.Args, out _)?.Pod : request.Args.Pod, correlation, code, message);
     }
 
     private static CniError? RefusalOf(CniCall call, CniRequest request, bool hasSlot)
     {
         if (!hasSlot)
-            return CniErrors.TryAgainLater($"{MaxInFlight} calls are under way", request.Correlation);
+            return CniErrors.TryAgainLater($"{MaxInFlight} CNI calls are already in progress", request.Correlation);
         if (call.SandboxFault is { } fault && request.Command is (CniCommand.Add or CniCommand.Check))
             return CniErrors.InvalidEnvironment(fault, request.Correlation);
         return call.Sandbox is { Namespace.IsOwn: true } && request.Command != CniCommand.Del
@@ -126,7 +126,7 @@ public sealed class CniListener(
             : null;
     }
 
-    private void TellOfPod(CniCall call, PodRef? pod, CorrelationId correlation, int code, string message)
+    private void ReportPodOutcome(CniCall call, PodRef? pod, CorrelationId correlation, int code, string message)
     {
         if (Pods is not null && pod is not null && call.Frame.Command is ("ADD" or "DEL"))
             Pods.Answered(new PodCall(call.Frame.Command == "ADD", pod, call.Frame.ContainerId, code, message, correlation));

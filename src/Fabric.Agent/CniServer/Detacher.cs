@@ -10,7 +10,7 @@ namespace Fabric.Agent.CniServer;
 /// <summary>Detaches an attachment of any plugin, also while Open vSwitch or the journal is unavailable. Lives on the event loop.</summary>
 public sealed class Detacher(IEntityHost host, Reconciler reconciler, DetachWithoutJournal withoutJournal, PendingAdds pending)
 {
-    private const string SwitchAway = "Open vSwitch does not answer; the detachment continues when it answers again";
+    private const string OvsUnavailable = "Open vSwitch does not answer; the detachment continues when it answers again";
 
     /// <summary>The part of DEL that all plugins share. It does not run the IPAM plugin.</summary>
     public async Task<CniError?> DelAsync(CniRequest request, CancellationToken cancellationToken)
@@ -42,11 +42,11 @@ public sealed class Detacher(IEntityHost host, Reconciler reconciler, DetachWith
             return Named(await host.AskPortAsync(request, command, OvsOutageTimeout.MaxOutage));
         var end = new TaskCompletionSource<AskResult>(TaskCreationOptions.RunContinuationsAsynchronously);
         _ = ForwardAsync(host.AskPortAsync(request, command), end);
-        using (reconciler.OutageExpired.Register(() => end.TrySetResult(new AskResult.Unavailable(SwitchAway))))
+        using (reconciler.OutageExpired.Register(() => end.TrySetResult(new AskResult.Unavailable(OvsUnavailable))))
             return await end.Task;
 
         AskResult Named(AskResult result) =>
-            result is AskResult.Unavailable && !reconciler.IsInSync ? new AskResult.Unavailable(SwitchAway) : result;
+            result is AskResult.Unavailable && !reconciler.IsInSync ? new AskResult.Unavailable(OvsUnavailable) : result;
     }
 
     private static async Task ForwardAsync(Task<AskResult> ask, TaskCompletionSource<AskResult> end) => end.TrySetResult(await ask);

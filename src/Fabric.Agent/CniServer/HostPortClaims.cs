@@ -13,7 +13,7 @@ namespace Fabric.Agent.CniServer;
 /// </remarks>
 internal sealed class HostPortClaims(NodeFold fold, Func<CniSettings> settings)
 {
-    private readonly Dictionary<AttachmentId, CniRequest> _underWay = [];
+    private readonly Dictionary<AttachmentId, CniRequest> _pending = [];
 
     /// <summary>Claims the request's host ports until <see cref="Release"/>.</summary>
     /// <returns>Null, or why the pod can't have them.</returns>
@@ -23,29 +23,29 @@ internal sealed class HostPortClaims(NodeFold fold, Func<CniSettings> settings)
         if (ports.IsEmpty)
             return null;
         var attachment = request.Attachment!.Value;
-        if (Impossible(request, ports) is { } error)
+        if (Validate(request, ports) is { } error)
             return error;
         foreach (var (other, its, pod) in Held().Where(h => h.Attachment != attachment))
         {
             if (ports.FirstOrDefault(p => its.Any(p.Overlaps)) is { } taken)
                 return CniErrors.HostPortTaken(taken, pod is null ? $"container {other.Container}" : $"pod {pod}", request.Correlation);
         }
-        _underWay[attachment] = request;
+        _pending[attachment] = request;
         return null;
     }
 
     public void Release(CniRequest request)
     {
-        if (ReferenceEquals(_underWay.GetValueOrDefault(request.Attachment!.Value), request))
-            _underWay.Remove(request.Attachment.Value);
+        if (ReferenceEquals(_pending.GetValueOrDefault(request.Attachment!.Value), request))
+            _pending.Remove(request.Attachment.Value);
     }
 
     private IEnumerable<(AttachmentId Attachment, ImmutableArray<HostPort> Ports, PodRef? Pod)> Held() =>
         fold.State.Ports.Values.Where(p => p is { IsOrphaned: false, Stage: PortStage.Requested or PortStage.Plumbing or PortStage.Ready })
             .Select(p => (p.Request!.Attachment, p.Request.Runtime.HostPorts, p.Request.Pod))
-            .Concat(_underWay.Select(u => (u.Key, u.Value.Configuration.Runtime.HostPorts, u.Value.Args.Pod)));
+            .Concat(_pending.Select(u => (u.Key, u.Value.Configuration.Runtime.HostPorts, u.Value.Args.Pod)));
 
-    private CniError? Impossible(CniRequest request, ImmutableArray<HostPort> ports)
+    private CniError? Validate(CniRequest request, ImmutableArray<HostPort> ports)
     {
         const string Key = "runtimeConfig.portMappings";
         if (request.Configuration.VirtualNetwork is { } network)

@@ -16,26 +16,26 @@ internal sealed class PodInterfaces(
     IEnumerable<IInterfacePlugin> plugins, NodeFold fold, Sandboxes sandboxes, Detacher detacher, DetachWithoutJournal withoutJournal,
     Func<CniSettings> settings)
 {
-    private readonly PendingAdds _together = new();
+    private readonly PendingAdds _addsInProgress = new();
 
     public IInterfacePlugin PluginOf(CniRequest request) => plugins.Single(plugin => plugin.Serves(request.Configuration));
 
     /// <summary>Whether an ADD with secondary interfaces is in progress for this attachment.</summary>
-    public bool IsAdding(AttachmentId first) => _together.IsUnderWay(first);
+    public bool IsAdding(AttachmentId first) => _addsInProgress.IsUnderWay(first);
 
     /// <summary>Creates the requested interface and its secondary interfaces. If one of them fails, all are rolled back.</summary>
     public async Task<(CniResult? Result, CniError? Error)> AddAsync(
         CniRequest request, Sandbox sandbox, IpamRounds? ipam, CancellationToken cancellationToken)
     {
         var attachment = request.Attachment!.Value;
-        if (request is not { Annotations.Interfaces: { } texts, Args.Pod: { } pod } || !MakesFurther(request))
+        if (request is not { Annotations.Interfaces: { } texts, Args.Pod: { } pod } || !CreatesSecondaries(request))
             return await AddOneAsync(request, sandbox, ipam, cancellationToken);
         var (wanted, invalid) = FurtherInterfaceReader.Read(texts, pod, attachment.IfName, request.Correlation);
         if (wanted is null)
             return (null, invalid);
-        using var turn = await _together.TakeAsync(attachment, cancellationToken);
+        using var turn = await _addsInProgress.TakeAsync(attachment, cancellationToken);
         var made = new List<CniRequest>();
-        var own = WithOwn(request, wanted);
+        var own = WithPrimarySettings(request, wanted);
         // The kernel keeps the first of two default routes, so the interface that should have the default route comes first.
         var first = wanted.Others.Where(o => o.IsDefaultGateway).ToArray();
         var error = await AttachAllAsync(first);
@@ -71,7 +71,7 @@ internal sealed class PodInterfaces(
     public async Task<CniError?> CheckAsync(CniRequest request, Sandbox sandbox, IpamRounds? ipam, CancellationToken cancellationToken)
     {
         var error = await PluginOf(request).CheckAsync(request, sandbox, ipam, cancellationToken);
-        foreach (var further in MadeWith(request.Attachment!.Value))
+        foreach (var further in SecondariesOf(request.Attachment!.Value))
         {
             var its = RequestOf(further, request);
             error ??= await PluginOf(its).CheckAsync(its, sandbox, null, cancellationToken);
@@ -83,8 +83,8 @@ internal sealed class PodInterfaces(
     public async Task<CniError?> DelAsync(CniRequest request, Sandbox? sandbox, IpamRounds? ipam, CancellationToken cancellationToken)
     {
         var attachment = request.Attachment!.Value;
-        _together.Detach(attachment);
-        var others = MadeWith(attachment).Select(DelFurtherAsync).ToArray();
+        _addsInProgress.Detach(attachment);
+        var others = SecondariesOf(attachment).Select(DelFurtherAsync).ToArray();
         var error = await PluginOf(request).DelAsync(request, sandbox, ipam, cancellationToken);
         foreach (var other in others)
             error = await other is { } failure ? error ?? failure : error;
@@ -115,18 +115,18 @@ internal sealed class PodInterfaces(
         return await PluginOf(request).AddAsync(request, sandbox, ipam, cancellationToken);
     }
 
-    private ImmutableArray<AttachmentId> MadeWith(AttachmentId first) =>
+    private ImmutableArray<AttachmentId> SecondariesOf(AttachmentId first) =>
     [
         .. fold.State.Ports.Where(p => p.Key.Container == first.Container && p.Value.Request!.MadeWith == first.IfName).Select(p => p.Key),
     ];
 
     /// <summary>Whether this ADD creates the secondary interfaces: it is for the primary interface, or another plugin provides that interface.</summary>
-    private bool MakesFurther(CniRequest request) => request.Attachment!.Value.IfName.Value == PodAnnotations.Interface
+    private bool CreatesSecondaries(CniRequest request) => request.Attachment!.Value.IfName.Value == PodAnnotations.Interface
         || request.Configuration.Type == PodAnnotations.SecondaryType
             && !fold.State.Ports.ContainsKey(request.Attachment.Value with { IfName = new InterfaceName(PodAnnotations.Interface) });
 
     /// <summary>The runtime's request, completed with the annotations' settings for the primary interface.</summary>
-    private CniRequest WithOwn(CniRequest request, FurtherInterfaces wanted)
+    private CniRequest WithPrimarySettings(CniRequest request, FurtherInterfaces wanted)
     {
         var configuration = request.Configuration;
         if (wanted.Own is { } own)
@@ -148,7 +148,7 @@ internal sealed class PodInterfaces(
     private static CniRequest RequestOf(FurtherInterface further, CniRequest request) => request with
     {
         Attachment = request.Attachment!.Value with { IfName = further.Name },
-        MadeWith = request.Attachment.Value.IfName,
+        SecondariesOf = request.Attachment.Value.IfName,
         Routes = further.AllRoutes,
         Configuration = request.Configuration with
         {

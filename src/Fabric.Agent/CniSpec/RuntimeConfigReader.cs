@@ -14,7 +14,7 @@ internal static class RuntimeConfigReader
     private const long NoBurst = int.MaxValue;
 
     /// <summary>The kernel hands over packets of up to 64 KiB, and such a packet would never pass with a smaller burst.</summary>
-    private const long LeastBurstBits = 64 * 1024 * 8;
+    private const long MinBurstBits = 64 * 1024 * 8;
 
     /// <param name="shapesIngress">False: another plugin limits the traffic to the pod.</param>
     /// <exception cref="CniJsonException">A value is wrong.</exception>
@@ -71,7 +71,7 @@ internal static class RuntimeConfigReader
         if (rate == 0)
             return burst == 0 ? null : throw new CniJsonException(Place + direction + "Rate", null, $"given with {direction}Burst, in bits per second");
         // The default burst is a tenth of a second at the full rate.
-        return new RateLimit(rate, Math.Max(burst == 0 || burst >= NoBurst ? rate / 10 : burst, LeastBurstBits));
+        return new RateLimit(rate, Math.Max(burst == 0 || burst >= NoBurst ? rate / 10 : burst, MinBurstBits));
 
         long Bits(string name, int least)
         {

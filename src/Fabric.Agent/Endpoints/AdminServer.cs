@@ -102,7 +102,7 @@ public sealed class AdminServer(IEnumerable<IAdminRoutes> sources, NodeReader re
         if (NodeName.Fault(node) is { } fault)
             throw new AdminException(400, fault, "node", node);
         if (remoting is null)
-            throw new AdminException(503, "other nodes can't be asked through this agent: it runs with --remoting-address off", "node", node);
+            throw new AdminException(503, "other nodes can't be queried through this agent: it runs with --remoting-address off", "node", node);
         var response = request.Context.Response;
         try
         {

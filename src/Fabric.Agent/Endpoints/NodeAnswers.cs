@@ -104,7 +104,7 @@ public static class NodeAnswers
         conditions.AddRange(status.Conditions);
         if (status.State.Stranded is { IsEmpty: false } stranded)
         {
-            conditions.Add("other nodes can't reach these attachments, whose addresses are of a block that is no longer this node's "
+            conditions.Add("other nodes can't reach these attachments, whose addresses are in a pod CIDR that this node no longer owns "
                 + $"({stranded.Length} in all): {string.Join(", ", stranded.Take(10))}{(stranded.Length > 10 ? " …" : "")}; delete their pods");
         }
         return conditions.ToImmutable();

@@ -36,7 +36,7 @@ public sealed class RemoteQuestions(Func<HttpContext, Task> answer, Func<string,
         await answer(context);
         await context.Response.BodyWriter.FlushAsync(cancellationToken);
         if (lifetime.IsAborted)
-            throw new IOException("the answer ended in the middle");
+            throw new IOException("the response was truncated");
     }
 
     public bool IsSubscription(string request) => request.Contains('?', StringComparison.Ordinal) && find(PathOf(request)) is { IsLasting: true };

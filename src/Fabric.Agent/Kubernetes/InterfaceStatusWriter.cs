@@ -16,9 +16,9 @@ namespace Fabric.Agent.Kubernetes;
 /// <param name="state">The node's state, with each pod's interfaces.</param>
 public sealed class InterfaceStatusWriter(IKubernetesApi api, IKnownPods pods, Func<NodeState> state, TimeProvider time, ILogger<InterfaceStatusWriter> log)
 {
-    private static readonly TimeSpan LookEvery = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1);
 
-    private readonly ApiWriteLoop _writes = new(LookEvery, time, log);
+    private readonly ApiWriteLoop _writes = new(PollInterval, time, log);
 
     /// <summary>Keeps the annotations up to date until cancelled.</summary>
     public Task RunAsync(CancellationToken cancellationToken) => _writes.RunAsync(() => TryWriteAsync(cancellationToken), cancellationToken);
@@ -60,13 +60,13 @@ public sealed class InterfaceStatusWriter(IKubernetesApi api, IKnownPods pods, F
         {
             if (ports.GetValueOrDefault(further.Key) is { Stage: PortStage.Ready, Request.Pod: { } pod } first
                 && pods.Find(pod.Namespace, pod.Name) is { Annotations.Interfaces: { } asked } known && known.IsFor(pod)
-                && NotesOf(asked, first, [.. further]) is { Count: > 0 } notes)
+                && AnnotationsOf(asked, first, [.. further]) is { Count: > 0 } notes)
                 yield return (known, notes);
         }
     }
 
     /// <summary>The annotations that differ from their desired values.</summary>
-    private static JsonObject NotesOf(InterfaceAnnotations asked, PortState first, PortState[] further)
+    private static JsonObject AnnotationsOf(InterfaceAnnotations asked, PortState first, PortState[] further)
     {
         var notes = new JsonObject();
         if (Text(asked, first, further) is var text && text != asked.Note)

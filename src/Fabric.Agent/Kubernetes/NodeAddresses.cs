@@ -10,7 +10,7 @@ namespace Fabric.Agent.Kubernetes;
 /// <summary>Finds this node's VTEP addresses in its Node object.</summary>
 public static class NodeAddresses
 {
-    private static readonly TimeSpan Within = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan ApiTimeout = TimeSpan.FromSeconds(5);
 
     /// <summary>The Node object's addresses of type InternalIP, in its order.</summary>
     public static ImmutableArray<IpAddress> Of(NodeObject node) =>
@@ -27,7 +27,7 @@ public static class NodeAddresses
     public static async Task<ImmutableArray<IpAddress>> FindAsync(IKubernetesApi api, NodeName node, Func<IpAddress, bool> isOwn,
         bool hasFallback, ILogger log, TimeProvider time, CancellationToken cancellationToken)
     {
-        using var timeout = new CancellationTokenSource(Within, time);
+        using var timeout = new CancellationTokenSource(ApiTimeout, time);
         using var both = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellationToken);
         try
         {
@@ -46,7 +46,7 @@ public static class NodeAddresses
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
-            log.LogWarning("the addresses of Node {Node} can't be read: no answer within {Seconds:0} s", node, Within.TotalSeconds);
+            log.LogWarning("the addresses of Node {Node} can't be read: no answer within {Seconds:0} s", node, ApiTimeout.TotalSeconds);
             return [];
         }
     }

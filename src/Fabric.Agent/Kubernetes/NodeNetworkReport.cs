@@ -31,7 +31,7 @@ public static class NodeNetworkReport
                 .. ((ObjectCondition[])
                     [Ready(facts, before), Store(facts, before), .. Agents(facts, before),
                         .. facts.ObjectConditions.Select(c => Condition(c.Type, c.IsTrue ? "True" : "False", c.Reason, c.Message, facts.At, before)),
-                        .. Tracker(facts, before), .. Refused(facts, before)])
+                        .. ConntrackCondition(facts, before), .. Refused(facts, before)])
                     .Select(c => c with { Message = KubectlCommands.In(c.Message!, node.Options.NodeName) }),
             ],
             facts.At);
@@ -50,14 +50,14 @@ public static class NodeNetworkReport
     {
         var vtep = peer.UnderlayAddresses.IsDefaultOrEmpty ? null : peer.UnderlayAddresses[0].ToString();
         if (peer.State is MemberState.Unreachable or MemberState.Down)
-            return new FailingPeer(peer.Node.Value, vtep, $"{peer.State.ToString().ToLowerInvariant()}: {peer.Reason}", Whole(peer.Since));
+            return new FailingPeer(peer.Node.Value, vtep, $"{peer.State.ToString().ToLowerInvariant()}: {peer.Reason}", TruncateToSeconds(peer.Since));
         return facts.Paths.GetValueOrDefault(peer.Node) is { State: "down" } path
-            ? new FailingPeer(peer.Node.Value, vtep, $"the path is down: {path.Diagnostic ?? "BFD hears nothing"}", null)
+            ? new FailingPeer(peer.Node.Value, vtep, $"the path is down: {path.Diagnostic ?? "no BFD packets are received"}", null)
             : null;
     }
 
     private static ObjectCondition Ready(AgentStatus facts, NodeNetworkStatus? before) => facts.Readiness.IsReady
-        ? Condition("Ready", "True", "PodsAttach", "pods are attached", facts.At, before)
+        ? Condition("Ready", "True", "PodsAttach", "pods can be attached", facts.At, before)
         : Condition("Ready", "False", facts.Readiness.IsFull ? "AddressesExhausted" : "NotReady", facts.Readiness.Reason, facts.At, before);
 
     private static ObjectCondition Store(AgentStatus facts, NodeNetworkStatus? before) => facts.Cluster switch
@@ -82,12 +82,12 @@ public static class NodeNetworkReport
             { Fault: { } fault } => [Condition(Type, "False", "NotJoined", fault, facts.At, before)],
             { IsUp: true } => [Condition(Type, "True", "Joined", "this agent is a member of the cluster of agents", facts.At, before)],
             { IsHeard: true } => [Condition(Type, "True", "Connected", "this agent is a client of the cluster of agents", facts.At, before)],
-            _ => [Condition(Type, "Unknown", "Joining", "this agent joins the others", facts.At, before)],
+            _ => [Condition(Type, "Unknown", "Joining", "this agent is joining the cluster of agents", facts.At, before)],
         };
     }
 
     /// <summary>Named after the Node conditions for memory and disk pressure.</summary>
-    private static ObjectCondition[] Tracker(AgentStatus facts, NodeNetworkStatus? before) => facts.Tracker is { Fault: { } fault } load
+    private static ObjectCondition[] ConntrackCondition(AgentStatus facts, NodeNetworkStatus? before) => facts.Tracker is { Fault: { } fault } load
         ? [Condition("ConnectionPressure", "True", load.IsFull ? "TrackerFull" : "TrackerNearlyFull", fault, facts.At, before)] : [];
 
     private static ObjectCondition[] Refused(AgentStatus facts, NodeNetworkStatus? before) => facts.Refusals is [var first, .. var more]
@@ -98,9 +98,9 @@ public static class NodeNetworkReport
         string type, string status, string reason, string message, DateTimeOffset at, NodeNetworkStatus? before)
     {
         var last = before?.Conditions.FirstOrDefault(c => c.Type == type);
-        return new ObjectCondition(type, status, reason, message, last?.Status == status ? last.LastTransitionTime : Whole(at));
+        return new ObjectCondition(type, status, reason, message, last?.Status == status ? last.LastTransitionTime : TruncateToSeconds(at));
     }
 
     // The API returns whole seconds. Truncate the fraction, so that a time that was read compares equal.
-    private static DateTimeOffset Whole(DateTimeOffset at) => DateTimeOffset.FromUnixTimeSeconds(at.ToUnixTimeSeconds());
+    private static DateTimeOffset TruncateToSeconds(DateTimeOffset at) => DateTimeOffset.FromUnixTimeSeconds(at.ToUnixTimeSeconds());
 }

@@ -28,8 +28,8 @@ public sealed class NodeNetworkReporter(
     /// <summary>Other changes wait for this time after the last write.</summary>
     public static TimeSpan WriteEvery { get; } = TimeSpan.FromSeconds(30);
 
-    /// <summary>The shorter one is below the DaemonSet's minReadySeconds, so that a finished rollout shows ready nodes.</summary>
-    private static readonly TimeSpan LookEvery = TimeSpan.FromSeconds(2), LookEveryUntilReady = TimeSpan.FromSeconds(0.5);
+    /// <summary>The shorter interval is below the DaemonSet's minReadySeconds, so that a finished rollout shows ready nodes.</summary>
+    private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(2), LookEveryUntilReady = TimeSpan.FromSeconds(0.5);
 
     private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(2);
 
@@ -39,7 +39,7 @@ public sealed class NodeNetworkReporter(
     private readonly Backoff _backoff = new(TimeSpan.FromSeconds(30));
     private NodeNetworkStatus? _written;
     private string? _answered;
-    private string? _trouble;
+    private string? _lastError;
 
     /// <summary>Keeps the object up to date until cancelled, and then marks the agent as stopped.</summary>
     public async Task RunAsync(CancellationToken cancellationToken)
@@ -87,7 +87,7 @@ public sealed class NodeNetworkReporter(
                 || (earned >= 1 && (mark is not null || IsOutdated() || !NodeNetworkReport.SaysTheSame(status, _written)));
             if (!isDue)
             {
-                await Task.Delay(now.Readiness.IsReady ? LookEvery : LookEveryUntilReady, time, cancellationToken);
+                await Task.Delay(now.Readiness.IsReady ? PollInterval : LookEveryUntilReady, time, cancellationToken);
             }
             else if (await TryWriteAsync(status, cancellationToken))
             {
@@ -114,15 +114,15 @@ public sealed class NodeNetworkReporter(
         {
             await WriteAsync(status, cancellationToken);
             _backoff.Reset();
-            (_written, _trouble) = (status, null);
+            (_written, _lastError) = (status, null);
             return true;
         }
         catch (KubernetesException e)
         {
             var advice = e.Fault == ApiFault.NotFound ? "; is the CustomResourceDefinition nodenetworks.fabric.cni.dev installed?" : "";
-            if (_trouble != e.Message)
+            if (_lastError != e.Message)
                 log.LogWarning("this node's NodeNetwork was not written: {Reason}{Advice}", e.Message, advice);
-            _trouble = e.Message;
+            _lastError = e.Message;
             return false;
         }
     }

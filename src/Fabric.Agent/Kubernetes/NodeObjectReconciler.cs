@@ -19,7 +19,7 @@ public sealed class NodeObjectReconciler(
 {
     private const string Condition = "NetworkUnavailable", Up = "FabricIsUp", Down = "FabricIsDown";
 
-    private static readonly TimeSpan LookEvery = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1);
 
     /// <summary>A restart of Open vSwitch takes less time than this.</summary>
     private static readonly TimeSpan OutageGrace = TimeSpan.FromSeconds(15);
@@ -53,7 +53,7 @@ public sealed class NodeObjectReconciler(
             forwardedAt = cause is null ? time.GetTimestamp() : forwardedAt;
             var isOverdue = time.GetElapsedTime(forwardedAt) >= OutageGrace;
             if (own.Current is not { } current || ChangesFor(current, cause, isOverdue) is not { Count: > 0 } changes)
-                await Task.Delay(LookEvery, time, cancellationToken);
+                await Task.Delay(PollInterval, time, cancellationToken);
             else if (await TryAsync(changes, cancellationToken))
                 await Task.Delay(_backoff.Reset(), time, cancellationToken); // Two writers that disagree must not write without end.
             else

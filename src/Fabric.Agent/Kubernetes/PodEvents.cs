@@ -23,20 +23,20 @@ public sealed class PodEvents(IKubernetesApi api, NodeName node, TimeProvider ti
 
     public const string AnnotationsIgnored = "FabricAnnotationsIgnored";
 
-    private static readonly TimeSpan LongestBackoff = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan MaxBackoff = TimeSpan.FromMinutes(1);
 
     /// <summary>As long as the API server keeps an Event.</summary>
-    private static readonly TimeSpan Memory = TimeSpan.FromHours(1);
+    private static readonly TimeSpan EventLifetime = TimeSpan.FromHours(1);
 
     private readonly Channel<PodCall> _calls = Channel.CreateBounded<PodCall>(
         new BoundedChannelOptions(MaxQueued) { FullMode = BoundedChannelFullMode.DropOldest, SingleReader = true },
         dropped => Dropped(metrics, dropped));
 
-    private readonly PodFailures _troubles = new();
+    private readonly PodFailures _failures = new();
     private readonly OrderedDictionary<(PodRef Pod, string Reason), PodEventSeries> _series = [];
     private readonly PodEventWriter _writer = new(api, node, time);
     private readonly AsyncSignal _wake = new();
-    private readonly Backoff _backoff = new(LongestBackoff);
+    private readonly Backoff _backoff = new(MaxBackoff);
     private volatile bool _wantsSuccess;
     private TimeSpan _notBefore;
     private string? _fault;
@@ -77,10 +77,10 @@ public sealed class PodEvents(IKubernetesApi api, NodeName node, TimeProvider ti
             _wantsSuccess = true;
             while (_calls.Reader.TryRead(out var call))
             {
-                if (_troubles.Judge(call, Now()) is var (reason, message))
+                if (_failures.Judge(call, Now()) is var (reason, message))
                     Report(call.Pod, reason, $"{message}; fabric events --correlation {call.Correlation} shows the details");
             }
-            _wantsSuccess = _troubles.Any;
+            _wantsSuccess = _failures.Any;
         }
     }
 
@@ -101,7 +101,7 @@ public sealed class PodEvents(IKubernetesApi api, NodeName node, TimeProvider ti
     /// <summary>The next series to write, and when it is due.</summary>
     private (PodEventSeries? Series, TimeSpan Due) Next()
     {
-        foreach (var (key, series) in _series.Where(s => s.Value.IsWritten && time.GetUtcNow() - s.Value.LastAt > Memory).ToList())
+        foreach (var (key, series) in _series.Where(s => s.Value.IsWritten && time.GetUtcNow() - s.Value.LastAt > EventLifetime).ToList())
             _series.Remove(key);
         var next = _series.Values.Where(s => !s.IsWritten).MinBy(s => s.NotBefore);
         return next is null ? default : (next, next.NotBefore > _notBefore ? next.NotBefore : _notBefore);

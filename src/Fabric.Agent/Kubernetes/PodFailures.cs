@@ -20,14 +20,14 @@ internal sealed class PodFailures
     public static TimeSpan DetachPatience { get; } = TimeSpan.FromMinutes(1);
 
     /// <summary>A call that was not repeated for this long counts as abandoned. The next failure is a new one.</summary>
-    private static readonly TimeSpan Memory = TimeSpan.FromMinutes(10);
+    private static readonly TimeSpan AbandonAfter = TimeSpan.FromMinutes(10);
 
-    private const int MaxTroubles = 1024;
+    private const int MaxFailures = 1024;
 
-    private readonly OrderedDictionary<(bool IsAdd, string Key), (TimeSpan Since, TimeSpan Last)> _troubles = [];
+    private readonly OrderedDictionary<(bool IsAdd, string Key), (TimeSpan Since, TimeSpan Last)> _failures = [];
 
     /// <summary>Whether a success would clear a known failure.</summary>
-    public bool Any => _troubles.Count > 0;
+    public bool Any => _failures.Count > 0;
 
     /// <param name="now">Monotonic.</param>
     /// <returns>The event's reason and message; null if there is nothing to report.</returns>
@@ -37,16 +37,16 @@ internal sealed class PodFailures
         var key = (call.IsAdd, call.IsAdd ? $"{call.Pod.Uid}/{call.Pod}" : call.Container);
         if (call.Code == 0)
         {
-            _troubles.Remove(key);
+            _failures.Remove(key);
             return null;
         }
         if (call.IsAdd && call.Code != (int)Messages.Cni.CniErrorCode.TryAgainLater)
             return (AttachFailed, call.Message);
-        var since = _troubles.TryGetValue(key, out var known) && now - known.Last < Memory ? known.Since : now;
-        _troubles.Remove(key);
-        if (_troubles.Count == MaxTroubles)
-            _troubles.RemoveAt(0);
-        _troubles.Add(key, (since, now));
+        var since = _failures.TryGetValue(key, out var known) && now - known.Last < AbandonAfter ? known.Since : now;
+        _failures.Remove(key);
+        if (_failures.Count == MaxFailures)
+            _failures.RemoveAt(0);
+        _failures.Add(key, (since, now));
         if (now - since < (call.IsAdd ? Patience : DetachPatience))
             return null;
         var lasts = $"for {(now - since).TotalSeconds:0} s now";

@@ -136,7 +136,7 @@ public sealed class NodeOptionsCheck(RawOptions raw, ICollection<string> errors)
     {
         var targets = raw.Text("sflow")!.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
         foreach (var target in targets.Where(t => !t.Contains(':') || !IPEndPoint.TryParse(t, out var collector) || collector.Port == 0))
-            errors.Add($"{raw.Source("sflow")}: '{target}' is not ADDRESS:PORT of a collector, as a rule with port 6343");
+            errors.Add($"{raw.Source("sflow")}: '{target}' is not ADDRESS:PORT of a collector, usually with port 6343");
         return [.. targets];
     }
 

@@ -80,7 +80,7 @@ public sealed record OptionReview(NodeOptions Effective, ImmutableArray<string> 
     private OptionReview Refuse(string? refusal, NodeOptions previous) => refusal is null ? this : new(previous, Refusals.Add(refusal));
 }
 
-/// <summary>What the cluster really uses. It can show that a changed option is a correction.</summary>
+/// <summary>The settings that the cluster actually uses. They can show that a changed option is a correction.</summary>
 /// <param name="Overlay">Null while it is unknown.</param>
 /// <param name="ServiceRanges">The ranges of ClusterIPs: null while they are unknown, and empty without Kubernetes.</param>
 public sealed record ClusterFacts(OverlaySettings? Overlay = null, ImmutableArray<Cidr>? ServiceRanges = null);

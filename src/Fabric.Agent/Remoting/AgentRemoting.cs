@@ -22,33 +22,33 @@ namespace Fabric.Agent.Remoting;
 public sealed class AgentRemoting(NodeOptions options, IPEndPoint address, SingletonPlacement placement, ReachableAgents heard, ChangeSignal changes,
     TimeProvider time, ILogger<AgentRemoting> log)
 {
-    private static readonly TimeSpan OpenAgainAfter = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan ReopenDelay = TimeSpan.FromSeconds(5);
 
     /// <summary>An agent joins within seconds, unless another agent's failure has to be detected first.</summary>
-    private static readonly TimeSpan JoinsTimeout = TimeSpan.FromSeconds(45);
+    private static readonly TimeSpan JoinTimeout = TimeSpan.FromSeconds(45);
 
     /// <summary>
     /// All members must see that an agent leaves, which takes up to 8 s with 20 members. They can't while a dead member is not yet marked down. systemd and
     /// Kubernetes kill the agent after 30 s, and its shutdown has other steps too.
     /// </summary>
-    private static readonly TimeSpan LeavesTimeout = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan LeaveTimeout = TimeSpan.FromSeconds(15);
 
     /// <summary>An agent that can't continue does not wait for the others.</summary>
-    private static readonly TimeSpan EndsTimeout = TimeSpan.FromMilliseconds(700);
+    private static readonly TimeSpan AbortTimeout = TimeSpan.FromMilliseconds(700);
 
     /// <summary>After this time, an agent that has not joined since its start counts as cut off, like an agent that has lost contact.</summary>
-    private static readonly TimeSpan MeetsTimeout = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan FirstContactTimeout = TimeSpan.FromSeconds(10);
 
     /// <summary>An agent that has lost contact with the others rejoins with a new actor system, if it can.</summary>
-    private static readonly TimeSpan ReturnsTimeout = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan RejoinTimeout = TimeSpan.FromSeconds(15);
 
     private readonly Contact _contact = new(time);
     private readonly AssociationLog _associations = new(text => log.LogInformation("remoting: {Event}", text), time);
     private volatile AgentCluster? _cluster;
-    private volatile string? _trouble;
+    private volatile string? _lastError;
 
     /// <summary>Whether this agent reaches no other agent, or only a few of many, so that requests will go unanswered.</summary>
-    public bool IsCutOff => _contact.LostFor is { } lost && (_contact.WasThere || lost > MeetsTimeout);
+    public bool IsCutOff => _contact.LostFor is { } lost && (_contact.WasThere || lost > FirstContactTimeout);
 
     /// <summary>Whether this agent is a member, or about to join.</summary>
     public bool IsMember => _cluster is { Status.IsClient: false };
@@ -80,7 +80,7 @@ public sealed class AgentRemoting(NodeOptions options, IPEndPoint address, Singl
         {
             try
             {
-                await TakePartAsync(answers, asked.Token, cancellationToken);
+                await ParticipateAsync(answers, asked.Token, cancellationToken);
             }
             catch (OperationCanceledException) when (asked.IsCancellationRequested)
             {
@@ -88,12 +88,12 @@ public sealed class AgentRemoting(NodeOptions options, IPEndPoint address, Singl
             }
             catch (Exception e)
             {
-                _trouble = $"this agent can't join the others: {e.Message}";
-                Report(_trouble);
+                _lastError = $"this agent can't join the others: {e.Message}";
+                Report(_lastError);
             }
             try
             {
-                await Task.Delay(OpenAgainAfter, time, asked.Token);
+                await Task.Delay(ReopenDelay, time, asked.Token);
             }
             catch (OperationCanceledException)
             {
@@ -112,7 +112,7 @@ public sealed class AgentRemoting(NodeOptions options, IPEndPoint address, Singl
         NodeName node, IPAddress? underlay, string question, Action<int> begin, Stream answer, CancellationToken cancellationToken)
     {
         if (_cluster is not { Status: { System: { } system } status } cluster)
-            throw new IOException($"this agent is not connected to the others{((_cluster?.JoinFault ?? _trouble) is { } why ? $": {why}" : "")}");
+            throw new IOException($"this agent is not connected to the others{((_cluster?.JoinFault ?? _lastError) is { } why ? $": {why}" : "")}");
         if (UnreachableIn(cluster).Contains(node.Value))
             throw new IOException($"node {node}'s agent does not answer {options.NodeName}; 'fabric members' shows whether other nodes reach it");
         // While slots are free, each running agent has one.
@@ -193,7 +193,7 @@ public sealed class AgentRemoting(NodeOptions options, IPEndPoint address, Singl
     }
 
     /// <param name="leave">Also cancelled by <paramref name="cancellationToken"/>.</param>
-    private async Task TakePartAsync(IRemoteRequestHandler answers, CancellationToken leave, CancellationToken cancellationToken)
+    private async Task ParticipateAsync(IRemoteRequestHandler answers, CancellationToken leave, CancellationToken cancellationToken)
     {
         await using var store = options.ClusterStore.Open(options.ClusterName, time);
         using var api = options.ClusterStore is ClusterStoreUri.Kubernetes kubernetes ? KubernetesApi.Open(kubernetes.Place, time) : null;
@@ -213,7 +213,7 @@ public sealed class AgentRemoting(NodeOptions options, IPEndPoint address, Singl
             },
         }, store, certificates, time, Report);
         using var term = new CancellationTokenSource();
-        _trouble = null;
+        _lastError = null;
         _cluster = cluster;
         var work = TaskGroup.RunAsync([certificates.RunAsync(term.Token), ForwardAsync(cluster, leave, term.Token), cluster.RunAsync(leave)], term);
         try
@@ -222,8 +222,8 @@ public sealed class AgentRemoting(NodeOptions options, IPEndPoint address, Singl
         }
         catch (OperationCanceledException) when (leave.IsCancellationRequested)
         {
-            await Task.WhenAny(work, Task.Delay(LeavesTimeout, time, cancellationToken));
-            await Task.WhenAny(work, Task.Delay(EndsTimeout, time, CancellationToken.None));
+            await Task.WhenAny(work, Task.Delay(LeaveTimeout, time, cancellationToken));
+            await Task.WhenAny(work, Task.Delay(AbortTimeout, time, CancellationToken.None));
         }
         finally
         {
@@ -263,10 +263,10 @@ public sealed class AgentRemoting(NodeOptions options, IPEndPoint address, Singl
     private string? Fault(AgentCluster? cluster)
     {
         if (cluster is null)
-            return _trouble;
+            return _lastError;
         var (unreachable, status) = (UnreachableIn(cluster), cluster.Status);
-        var isOverdue = _contact.LostFor >= (_contact.WasThere ? ReturnsTimeout : JoinsTimeout);
-        // A single dead agent is its own node's fault. One that waits is running, so the path to it is broken.
+        var isOverdue = _contact.LostFor >= (_contact.WasThere ? RejoinTimeout : JoinTimeout);
+        // A single dead agent is a fault of its own node. An agent that is waiting to rejoin is running, so the path to it is broken.
         var isPartitioned = !unreachable.IsEmpty && (_contact.LostFor is not null || !status.Waiting.IsEmpty);
         return isOverdue || isPartitioned
             ? RemotingFault.Describe(unreachable.IsEmpty && status.IsUp

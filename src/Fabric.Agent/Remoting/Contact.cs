@@ -5,7 +5,7 @@ internal sealed class Contact(TimeProvider time)
 {
     private readonly Lock _gate = new();
     private long? _lostAt = time.GetTimestamp();
-    private bool _wasThere;
+    private bool _hadContact;
 
     /// <summary>The time since contact was lost, or since the agent's start; null while there is contact.</summary>
     public TimeSpan? LostFor
@@ -23,7 +23,7 @@ internal sealed class Contact(TimeProvider time)
         get
         {
             lock (_gate)
-                return _wasThere;
+                return _hadContact;
         }
     }
 
@@ -31,7 +31,7 @@ internal sealed class Contact(TimeProvider time)
     {
         lock (_gate)
         {
-            _wasThere |= isThere;
+            _hadContact |= isThere;
             _lostAt = isThere ? null : _lostAt ?? time.GetTimestamp();
         }
     }

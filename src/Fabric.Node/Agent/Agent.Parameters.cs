@@ -12,15 +12,14 @@ using Microsoft.Extensions.Logging;
 
 namespace Fabric.Node.Agent;
 
-/// <summary>What the agent must know of the machine before the control plane is made.</summary>
+/// <summary>Detects the node's addresses and MTU, which are needed to create the control plane.</summary>
 public sealed partial class Agent
 {
-    /// <summary>The addresses that the Node object named when the agent ended to begin anew.</summary>
-    private ImmutableArray<IpAddress> _named = [];
+    /// <summary>The Node object's addresses that triggered the last in-process restart.</summary>
+    private ImmutableArray<IpAddress> _nodeObjectAddresses = [];
 
     /// <summary>
-    /// This node's VTEP addresses: those of the options; else, on Kubernetes, those of the Node object; else those used last; else the source address
-    /// of the default route.
+    /// This node's VTEP addresses, from the first source that has any: the options, the Node object, the previous run, or the default route's source address.
     /// </summary>
     private async Task<ImmutableArray<IpAddress>> VtepsAsync(
         StateDirectory directory, IKubernetesApi? api, CancellationToken cancellationToken)
@@ -29,8 +28,8 @@ public sealed partial class Agent
             return options.UnderlayAddresses;
         if (api is null)
             return Underlay.DefaultAddress();
-        // Because of these the agent begins anew, so they count even if the API does not answer right now.
-        ImmutableArray<IpAddress> known = [.. _named.Where(Underlay.IsOwn)];
+        // These addresses caused the restart, so use them even if the API server is unavailable now.
+        ImmutableArray<IpAddress> known = [.. _nodeObjectAddresses.Where(Underlay.IsOwn)];
         if (known.IsEmpty)
         {
             var hasFallback = directory.LastVteps.Any(Underlay.IsOwn) || Underlay.FindDefaultAddress() is not null;
@@ -59,7 +58,7 @@ public sealed partial class Agent
         var (narrowest, widest, _) = Underlay.Mtu(vteps, peers);
         var mtu = new PodMtu(effective, vteps);
         if (mtu.Through(widest.MtuBytes) is var max && options.MtuBytes > max)
-            throw new AgentException($"--mtu {options.MtuBytes}: with {mtu.Encapsulation} at most {max} bytes fit through {widest.Name}; larger packets would vanish");
+            throw new AgentException($"--mtu {options.MtuBytes}: with {mtu.Encapsulation} at most {max} bytes fit through {widest.Name}; larger packets would be dropped");
         return new NodeParameters(withAddresses, directory.Uid, vteps, options.MtuBytes ?? mtu.InTunnel(narrowest.MtuBytes),
             BootId.Read().ToString(), version) { SetsTunnelSource = Underlay.NeedsSource(vteps, peers) };
     }

@@ -21,27 +21,27 @@ using Microsoft.Extensions.Logging;
 namespace Fabric.Node.Agent;
 
 /// <summary>The node's agent: runs the control plane with the real kernel, Open vSwitch, journal and sockets.</summary>
-/// <remarks>Stopping it touches nothing that forwards: bridge, ports, flows and pods stay as they are.</remarks>
+/// <remarks>Stopping the agent does not affect forwarding: the bridge, ports, flows and pods are unchanged.</remarks>
 public sealed partial class Agent(NodeOptions options, string version, ILoggerFactory loggers, TimeProvider time)
 {
     private readonly ILogger _log = loggers.CreateLogger<Agent>();
-    private bool _beginsAnew;
+    private bool _shouldRestart;
     private ClusterFacts? _approval;
 
     /// <summary>Runs until cancelled.</summary>
     /// <remarks>
-    /// Every part is made with the node's address and MTU, and peers learn the address from the node's lease. When either changes, the agent ends in
-    /// good order and begins anew in the same process.
+    /// Every component is created with the node's address and MTU, and peers learn the address from the node's lease. When either changes, the agent shuts down
+    /// gracefully and restarts in the same process.
     /// </remarks>
     /// <exception cref="AgentException">It can't start, or must stop; the message is for the operator.</exception>
     public async Task RunAsync(CancellationToken cancellationToken)
     {
         do
         {
-            _beginsAnew = false;
+            _shouldRestart = false;
             await RunOnceAsync(cancellationToken);
         }
-        while (_beginsAnew && !cancellationToken.IsCancellationRequested);
+        while (_shouldRestart && !cancellationToken.IsCancellationRequested);
     }
 
     private async Task RunOnceAsync(CancellationToken cancellationToken)
@@ -53,8 +53,8 @@ public sealed partial class Agent(NodeOptions options, string version, ILoggerFa
         var damage = await RunWithAsync(journal, replaced);
         if (damage is null)
             return;
-        // Begin a new journal and run again; forwarding goes on meanwhile. SQLite can open a file whose events are damaged, and a file can be damaged
-        // while it is open.
+        // Start a new journal and run again; forwarding continues meanwhile. SQLite can open a file whose events are damaged, and a file can be damaged while
+        // it is open.
         (journal, replaced) = JournalFile.Replace(directory.JournalPath, damage, time, _log);
         if (await RunWithAsync(journal, replaced) is { } again)
             throw new AgentException(again.Message, again);
@@ -67,7 +67,7 @@ public sealed partial class Agent(NodeOptions options, string version, ILoggerFa
         }
     }
 
-    /// <returns>The damage of the journal, if that ended the run; else null.</returns>
+    /// <returns>The error if a damaged journal ended the run; otherwise null.</returns>
     private async Task<JournalException?> RunOnLoopAsync(EventLoop loop, StateDirectory directory, KubernetesApi? api,
         SqliteNodeJournal journal, NodeEvent.JournalReplaced? replaced, CancellationToken cancellationToken)
     {
@@ -91,7 +91,7 @@ public sealed partial class Agent(NodeOptions options, string version, ILoggerFa
         var core = services.GetRequiredService<NodeCore>();
         await core.LoadAsync(cancellationToken);
         var (underlay, remoting) = (services.GetRequiredService<UnderlayWatch>(), services.GetService<AgentRemoting>());
-        // Leaving the other agents takes seconds. Pods are served meanwhile: all else ends after it.
+        // Leaving the Akka cluster takes seconds. The other components stop afterwards, so that pods are served meanwhile.
         using var term = remoting is null ? CancellationTokenSource.CreateLinkedTokenSource(cancellationToken) : new CancellationTokenSource();
         using var leave = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, term.Token);
         await using var endpoints = await AgentEndpoints.OpenAsync(services, term.Token);
@@ -138,7 +138,7 @@ public sealed partial class Agent(NodeOptions options, string version, ILoggerFa
         try
         {
             await TaskGroup.RunAsync(work, term);
-            (_beginsAnew, _named, _approval) = (RestartReason() is not null, underlay.Next, guard.Approval);
+            (_shouldRestart, _nodeObjectAddresses, _approval) = (RestartReason() is not null, underlay.Next, guard.Approval);
             return null;
         }
         catch (JournalException e) when (e.IsDamage && e.File == Path.GetFullPath(directory.JournalPath))
@@ -169,7 +169,7 @@ public sealed partial class Agent(NodeOptions options, string version, ILoggerFa
         await then();
     }
 
-    /// <summary>Address and MTU are part of everything, so each run has services of its own.</summary>
+    /// <summary>Creates new services for each run, because they depend on the node's address and MTU.</summary>
     private IServiceCollection Services(
         NodeOptions effective, EventLoop loop, StateDirectory directory, IKubernetesApi? api, SqliteNodeJournal journal, NodeFold fold, NodeParameters node)
     {

@@ -23,10 +23,10 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace Fabric.Node.Agent;
 
-/// <summary>What the agent is made of.</summary>
+/// <summary>The features that are compiled into the agent.</summary>
 public static class AgentFeatures
 {
-    /// <summary>A feature comes after those that it builds on, and Services after the virtual IPs that lead to them.</summary>
+    /// <summary>Each feature follows its dependencies, and Services follow the virtual IPs that are forwarded to them.</summary>
     public static void Install() => InstalledFeatures.Install(
     [
         PolicyAgentFeature.ForAgent(),
@@ -43,7 +43,7 @@ public static class AgentFeatures
         CompatibilityAgentFeature.ForAgent(),
     ]);
 
-    /// <summary>Registers what uses the machine only through registered services. The simulation runs this too.</summary>
+    /// <summary>Registers the components that access the host only through registered services. The simulation runs them too.</summary>
     internal static IServiceCollection AddFeatures(this IServiceCollection services, NodeOptions options)
     {
         services.AddControlPlane().AddCluster().AddSingletonController((s, term) => s.Make<OverlayChangeController>(term));
@@ -54,7 +54,7 @@ public static class AgentFeatures
         return services;
     }
 
-    /// <summary>Registers the real machine, and what opens its files, sockets or network namespaces itself.</summary>
+    /// <summary>Registers the real drivers, and the components that open files, sockets or network namespaces directly.</summary>
     internal static IServiceCollection AddHostFeatures(this IServiceCollection services, NodeOptions options)
     {
         services.AddMachine().AddHostWatch().AddPart<MountWatch>();

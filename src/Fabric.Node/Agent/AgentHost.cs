@@ -10,7 +10,7 @@ internal static class AgentHost
     /// <returns>The exit code.</returns>
     public static async Task<int> RunAsync(NodeOptions options, TimeProvider time, CancellationToken cancellationToken)
     {
-        // An empty builder reads no settings from files beside the program or from environment variables of its own. The options alone decide.
+        // An empty builder reads neither settings files nor environment variables, so only the agent's options apply.
         var builder = Host.CreateEmptyApplicationBuilder(new HostApplicationBuilderSettings { ApplicationName = "fabric-node" });
         builder.Logging.AddAgentConsole(options);
         // The agent logs its own start.
@@ -19,7 +19,7 @@ internal static class AgentHost
         builder.Services.AddHostedService(services => services.GetRequiredService<AgentService>()).AddHostedService<UnusedMemory>();
         var host = builder.Build();
         var agent = host.Services.GetRequiredService<AgentService>();
-        // Runs until SIGTERM, SIGINT, or the agent's own end. The bridge, its ports and flows stay as they are.
+        // Runs until SIGTERM or SIGINT, or until the agent exits. The bridge, its ports and its flows are left in place.
         await host.RunAsync(cancellationToken);
         return agent.ExitCode;
     }

@@ -9,7 +9,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Fabric.Node.Agent;
 
-/// <summary>Passes on what the agent's parts report: to the log, to the metrics and to the journal's health.</summary>
+/// <summary>Forwards the components' notifications to the log, the metrics and <see cref="JournalHealth"/>.</summary>
 /// <param name="metrics">Null: nothing is counted.</param>
 public sealed partial class AgentReports(ILoggerFactory loggers, JournalHealth journal, NodeMetrics? metrics = null)
     : IHostObserver, IReconcileObserver, IPlumberObserver, ICniObserver, IAdminObserver

@@ -7,15 +7,15 @@ using Microsoft.Extensions.Logging;
 
 namespace Fabric.Node.Agent;
 
-/// <summary>The agent as a .NET service: it ends with the host, and the host with it.</summary>
+/// <summary>Runs the agent as a hosted service. When either the agent or the host stops, so does the other.</summary>
 internal sealed class AgentService(NodeOptions options, ILoggerFactory loggers, TimeProvider time, IHostApplicationLifetime lifetime) : BackgroundService
 {
     private Exception? _failure;
 
     /// <summary>
-    /// The process's exit code, to be read after the host has ended. It is 1 if the agent could not go on; the reason then goes to standard error.
+    /// The process's exit code, valid after the host has stopped. It is 1 after a fatal error, whose message is written to standard error.
     /// </summary>
-    /// <exception cref="Exception">The agent failed by a bug, and the process ends with that exception.</exception>
+    /// <exception cref="Exception">An unexpected exception of the agent, rethrown to terminate the process.</exception>
     public int ExitCode
     {
         get
@@ -37,7 +37,7 @@ internal sealed class AgentService(NodeOptions options, ILoggerFactory loggers, 
         }
         catch (OperationCanceledException) when (stoppingToken.IsCancellationRequested)
         {
-            // The agent was asked to end while it was starting.
+            // Shutdown was requested during startup.
         }
         catch (Exception e)
         {

@@ -45,7 +45,7 @@ internal static class ClusterChange
         }
         catch (Exception e) when (e is JournalException or OperationCanceledException)
         {
-            // Without the API server the node goes by its journal. Other parts report the outage.
+            // Without the API server, the node relies on its journal. Other components report the outage.
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

@@ -11,12 +11,12 @@ namespace Fabric.Node.Agent;
 /// <param name="runDirectory">The directory of ovs-vswitchd's control socket.</param>
 internal sealed class ConntrackWatch(Func<NodeState> state, string runDirectory, Sysctl settings, TimeProvider time, ILogger<ConntrackWatch> log)
 {
-    private static readonly TimeSpan LookEvery = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(10);
 
     /// <summary>Recovery is logged only below this usage ratio, so that the messages do not flap.</summary>
-    private const double RoomAgain = 0.8;
+    private const double RecoveryThreshold = 0.8;
 
-    private string? _told;
+    private string? _loggedFault;
 
     /// <summary>The latest result; null before the first check, and while Open vSwitch does not respond.</summary>
     public ConntrackLoad? Load { get; private set; }
@@ -26,7 +26,7 @@ internal sealed class ConntrackWatch(Func<NodeState> state, string runDirectory,
         while (true)
         {
             await LookAsync(cancellationToken);
-            await Task.Delay(LookEvery, time, cancellationToken);
+            await Task.Delay(PollInterval, time, cancellationToken);
         }
     }
 
@@ -43,15 +43,15 @@ internal sealed class ConntrackWatch(Func<NodeState> state, string runDirectory,
             Load = null;
             return;
         }
-        if (Load.Fault is { } fault && fault != _told)
+        if (Load.Fault is { } fault && fault != _loggedFault)
         {
             log.LogWarning("{Problem}", fault);
-            _told = fault;
+            _loggedFault = fault;
         }
-        else if (_told is not null && Load.Usage < RoomAgain)
+        else if (_loggedFault is not null && Load.Usage < RecoveryThreshold)
         {
             log.LogInformation("the conntrack table is below 90% of its limit again");
-            _told = null;
+            _loggedFault = null;
         }
     }
 }

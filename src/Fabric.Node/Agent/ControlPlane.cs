@@ -22,7 +22,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Fabric.Node.Agent;
 
-/// <summary>The parts that every agent has, and that its features ask for.</summary>
+/// <summary>Registers the core services, on which the features depend.</summary>
 internal static class ControlPlane
 {
     private const string StoreLoop = "cluster store";
@@ -52,7 +52,7 @@ internal static class ControlPlane
         .AddSingleton<Func<double>>(Random.Shared.NextDouble)
         .AddSingleton(s => s.Make<NodeReader>(s.GetRequiredService<NodeView>(), s.GetRequiredService<StateDirectory>().JournalPath));
 
-    /// <summary>The node's entities, their reconcilers, and the answers to CNI calls.</summary>
+    /// <summary>Registers the node's entities, their reconcilers, and the CNI handlers.</summary>
     /// <remarks>
     /// It uses nothing of the real machine. It needs <see cref="NodeOptions"/>, <see cref="NodeParameters"/>, <see cref="AgentIdentity"/>,
     /// <see cref="NodeFold"/>, <see cref="IKernel"/>, <see cref="ISwitch"/>, <see cref="TimeProvider"/> and <see cref="ILoggerFactory"/>.
@@ -108,7 +108,7 @@ internal static class ControlPlane
             var (journal, health, metrics) = (s.Make<JournalMaintenance>(), s.GetRequiredService<JournalHealth>(), s.GetService<NodeMetrics>());
             s.GetRequiredService<NodeFold>().Changed += health.Written;
             s.GetRequiredService<AgentReports>().ClockWasSet += by => journal.Record(new NodeEvent.ClockStepped(by));
-            // The record stream keeps trying, and its first success shows that the disk answers again.
+            // The record stream retries the write, and its first success shows that the disk has recovered.
             health.Failed += reason => journal.Record(new NodeEvent.JournalUnwritable(reason));
             health.Failed += _ => metrics?.JournalIsWritable(false);
             health.Recovered += () => metrics?.JournalIsWritable(true);
@@ -142,11 +142,11 @@ internal static class ControlPlane
         .AddSingleton<IPlumberObserver>(s => s.GetRequiredService<AgentReports>())
         .AddSingleton<Sandboxes>().AddSingleton<PodLinkQueue>().AddSingleton<Plumbing>().AddSingleton<IPortDriver, PortPlumber>();
 
-    /// <summary>What pods' connections depend on beside Fabric.</summary>
+    /// <summary>Registers the monitoring of the host's addresses and conntrack table.</summary>
     public static IServiceCollection AddHostWatch(this IServiceCollection services) => services.AddPart<HostWatch>().AddStatus<HostWatch>()
         .AddSingleton<Func<ConntrackLoad?>>(s => () => s.GetRequiredService<HostWatch>().Conntrack);
 
-    /// <summary>This node's part in the cluster.</summary>
+    /// <summary>Registers the node's cluster membership and stream followers.</summary>
     public static IServiceCollection AddCluster(this IServiceCollection services) => services
         .AddSingleton<ClusterFeatures>()
         .AddSingleton<RebuildStatus>().AddStatus<RebuildStatus>().AddSingleton<IMetricSource>(s => s.GetRequiredService<RebuildStatus>())
@@ -201,11 +201,11 @@ internal static class ControlPlane
         catch (SystemCallException e)
         {
             throw new AgentException($"--sysctl-dir {options.SysctlDir}: {e.Message}; in a container, mount the host's /proc/sys/net at "
-                + "DIR/net and name DIR here", e);
+                + "DIR/net and set --sysctl-dir to DIR", e);
         }
         try
         {
-            return new LinuxKernel(options.DatapathType == "netdev", sysctl, log, change => Note(settings, change, log));
+            return new LinuxKernel(options.DatapathType == "netdev", sysctl, log, change => RecordSysctl(settings, change, log));
         }
         catch (NetlinkException e)
         {
@@ -213,7 +213,7 @@ internal static class ControlPlane
         }
     }
 
-    private static void Note(ChangedSettings settings, SysctlChange change, ILogger log)
+    private static void RecordSysctl(ChangedSettings settings, SysctlChange change, ILogger log)
     {
         try
         {

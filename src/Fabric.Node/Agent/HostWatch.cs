@@ -10,15 +10,15 @@ using Microsoft.Extensions.Logging;
 
 namespace Fabric.Node.Agent;
 
-/// <summary>Watches what pods' connections depend on beside Fabric: the machine's addresses and its conntrack table.</summary>
+/// <summary>Monitors the host's addresses and conntrack table, on which pod connections depend.</summary>
 internal sealed class HostWatch(NodeFold fold, IEntityHost host, HostNetworkWatch hostNetwork,
     NodeOptions options, TimeProvider time, ILoggerFactory loggers) : IAgentPart, IStatusSource
 {
     private readonly NodeAddressReconciler _addresses = new(LocalAddresses.Read, fold, host, time, loggers.CreateLogger<NodeAddressReconciler>());
-    private readonly ConntrackWatch _tracker = new(() => fold.State, options.OvsRunDir, new Sysctl(options.SysctlDir), time,
+    private readonly ConntrackWatch _conntrack = new(() => fold.State, options.OvsRunDir, new Sysctl(options.SysctlDir), time,
         loggers.CreateLogger<ConntrackWatch>());
 
-    public ConntrackLoad? Conntrack => _tracker.Load;
+    public ConntrackLoad? Conntrack => _conntrack.Load;
 
     public AgentStatus AddTo(AgentStatus facts) => facts with { Tracker = Conntrack };
 
@@ -27,7 +27,7 @@ internal sealed class HostWatch(NodeFold fold, IEntityHost host, HostNetworkWatc
         hostNetwork.Changed += _addresses.Wake;
         try
         {
-            await TaskGroup.RunAsync(term => [_addresses.RunAsync(term), _tracker.RunAsync(term)], cancellationToken);
+            await TaskGroup.RunAsync(term => [_addresses.RunAsync(term), _conntrack.RunAsync(term)], cancellationToken);
         }
         finally
         {

@@ -20,8 +20,7 @@ internal sealed class JournalMaintenance(
         host.Tell(NodeLife.Id(node.Options.NodeName), new NodeLife.Record(e), CorrelationId.None);
 
     /// <summary>
-    /// Journals the agent's start before recovery, because the start causes what recovery finds. A disk that does not answer delays this only
-    /// briefly.
+    /// Journals the agent's start before recovery, whose events name it as their cause. An unresponsive disk delays this only briefly.
     /// </summary>
     /// <returns>The start's event; null if the journal could not be written in time.</returns>
     public async Task<Causation?> RecordStartAsync(bool newBoot, CancellationToken cancellationToken)
@@ -43,7 +42,7 @@ internal sealed class JournalMaintenance(
         return fold.State.Agent?.Incarnation == identity.Incarnation ? fold.Origins.Interruption.Causation : null;
     }
 
-    /// <summary>Says in the journal that the agent stops, and stores a snapshot, so that the next start is quick.</summary>
+    /// <summary>Journals the shutdown, and stores a snapshot to speed up the next start.</summary>
     public async Task RecordStopAsync(string reason)
     {
         await host.AskAsync(NodeLife.Id(node.Options.NodeName), new NodeLife.Record(new NodeEvent.AgentStopped(reason)),
@@ -64,7 +63,7 @@ internal sealed class JournalMaintenance(
     {
         await fold.SaveSnapshotAsync(cancellationToken);
         var report = await fold.Journal.CompactAsync(retention, fold.SnapshotOrdering, LiveTexts.Of(fold.State), time.GetUtcNow(), cancellationToken);
-        // A stream that was idle since before its last event has no snapshot. Recovering its entity makes one when the actor passivates.
+        // An idle stream may lack a snapshot of its last event. Recovering its entity creates one when the actor passivates.
         if (report.HeldBy is { } held && host.IsRegistered(held))
             host.Activate(held);
         if (report.DroppedEvents > 0 || report.HeldEvents > 0)
@@ -73,10 +72,10 @@ internal sealed class JournalMaintenance(
     }
 
     /// <summary>
-    /// Tries to write while the journal's last write has failed. A node that refuses ADD has nothing else to write, so nothing else would show that
-    /// the journal can be written again.
+    /// Probes the journal after a failed write. A node that refuses ADD writes nothing else, so it would otherwise never detect that the journal is writable
+    /// again.
     /// </summary>
-    /// <exception cref="JournalException">The file is damaged: it is to be replaced, whatever else still works.</exception>
+    /// <exception cref="JournalException">The file is damaged and must be replaced, even if some operations still succeed.</exception>
     public async Task ProbeAsync(CancellationToken cancellationToken)
     {
         if (health.Damage is { } damage)

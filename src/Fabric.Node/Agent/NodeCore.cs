@@ -12,10 +12,10 @@ using Microsoft.Extensions.Logging;
 namespace Fabric.Node.Agent;
 
 /// <summary>
-/// Runs the node's control plane: recovers its state, then runs the reconcilers and the features' parts. It knows no real kernel, Open vSwitch or clock,
-/// so the simulation runs this very class.
+/// Runs the node's control plane: recovers its state, then runs the reconcilers and the features. The kernel, Open vSwitch and the clock are injected, so the
+/// simulation runs the same class.
 /// </summary>
-/// <remarks>Made and used on one event loop.</remarks>
+/// <remarks>Created and used on one event loop.</remarks>
 /// <param name="isBootConfirmed">If null, the journal alone decides; it can't tell whether an earlier agent of this boot died before the confirmation.</param>
 internal sealed class NodeCore(
     NodeParameters node, NodeFold fold, NodeReconcilers reconcilers, JournalMaintenance journal, Rebuild rebuild, Recovery recovery, PodCidrReconciler podCidrs,
@@ -29,7 +29,7 @@ internal sealed class NodeCore(
 
     private static readonly TimeSpan SyncTimeout = TimeSpan.FromSeconds(10);
 
-    /// <summary>Reads the journal, once: everything else goes by what is in it.</summary>
+    /// <summary>Replays the journal once. All other components depend on the resulting state.</summary>
     /// <exception cref="JournalException">The journal is damaged.</exception>
     /// <exception cref="AgentException">The journal holds an event that only a newer version knows.</exception>
     public static async Task<NodeFold> ReadAsync(INodeJournal journal, TimeProvider time, CancellationToken cancellationToken)
@@ -47,8 +47,8 @@ internal sealed class NodeCore(
     }
 
     /// <summary>Recovers, then reconciles and runs the parts until cancelled.</summary>
-    /// <param name="replaced">The event that tells of a replaced journal; null if the journal was not replaced.</param>
-    /// <param name="recovered">Called once recovery no longer holds ADD up.</param>
+    /// <param name="replaced">The event that records the journal's replacement; null if it was not replaced.</param>
+    /// <param name="recovered">Called once recovery no longer blocks ADD.</param>
     public async Task RunAsync(NodeEvent.JournalReplaced? replaced, Action recovered, CancellationToken cancellationToken)
     {
         using var term = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
@@ -87,7 +87,7 @@ internal sealed class NodeCore(
             ClusterChange.RefuseRename(node, fold.State);
         }
         await recovery.RunAsync(node.BootId, started, term.Token);
-        // The journal's blocks hold until the cluster says otherwise, so pods can be attached while the store is away.
+        // The journalled pod CIDRs stay valid until the cluster changes them, so pods can be attached while the store is unavailable.
         if (!fold.State.PodCidrs.IsEmpty)
             await podCidrs.AdoptAsync(fold.State.PodCidrs, CorrelationId.None, started);
         readiness.HasRecovered = true;

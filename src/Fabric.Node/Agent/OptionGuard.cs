@@ -32,7 +32,7 @@ internal sealed class OptionGuard(NodeOptions wanted, NodeFold fold, StateDirect
     /// <summary>The facts that justify a refused value after all. Set when <see cref="RunAsync"/> returns.</summary>
     public ClusterFacts? Approval { get; private set; }
 
-    /// <param name="approval">That of the previous run in this process.</param>
+    /// <param name="approval">The approval from the previous run in this process.</param>
     /// <returns>The options to run with.</returns>
     public async Task<NodeOptions> ReviewAsync(ClusterFacts? approval, CancellationToken cancellationToken)
     {

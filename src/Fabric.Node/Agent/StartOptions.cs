@@ -7,11 +7,13 @@ using Fabric.Messages;
 
 namespace Fabric.Node.Agent;
 
-/// <summary>The options with which the agent starts: those given, and those that come from the cluster.</summary>
+/// <summary>Resolves the startup options from explicit values and from values detected in the cluster.</summary>
 internal static class StartOptions
 {
-    /// <param name="errors">Gets a sentence for each mistake. The answer is null then.</param>
-    /// <exception cref="AgentException">The Kubernetes API does not answer, and without it the agent would begin with settings that are not the cluster's.</exception>
+    /// <param name="errors">Receives a message for each error. If there is any, the result is null.</param>
+    /// <exception cref="AgentException">
+    /// The Kubernetes API is unavailable, and starting without it would use settings that differ from the cluster's.
+    /// </exception>
     public static async Task<NodeOptions?> ReadAsync(
         RawOptions raw, ICollection<string> errors, string hostName, Action<string> report, TimeProvider time, CancellationToken cancellationToken)
     {
@@ -46,7 +48,7 @@ internal static class StartOptions
     }
 
     /// <summary>Reads the configuration. It does not contact the server.</summary>
-    /// <param name="isOfStore">Whether --cluster-store gave the place; for the error message.</param>
+    /// <param name="isOfStore">Whether the API's location came from --cluster-store; used in the error message.</param>
     public static KubernetesApi OpenApi(KubernetesPlace place, bool isOfStore, TimeProvider time)
     {
         try

@@ -7,24 +7,24 @@ namespace Fabric.Node.Agent;
 /// <summary>Returns free heap memory to the kernel: after the start, and after a burst of work.</summary>
 internal sealed class UnusedMemory(TimeProvider time) : BackgroundService
 {
-    /// <summary>By then, an agent has joined the others.</summary>
-    private static readonly TimeSpan Start = TimeSpan.FromSeconds(15);
+    /// <summary>The delay after which an agent has normally joined the Akka cluster.</summary>
+    private static readonly TimeSpan StartupDelay = TimeSpan.FromSeconds(15);
 
-    private static readonly TimeSpan BetweenLooks = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan CheckInterval = TimeSpan.FromMinutes(1);
 
-    /// <summary>What is worth a pause of some tens of milliseconds. A larger heap pauses for longer, so it must have grown by a quarter.</summary>
-    private const long Much = 16 << 20;
+    /// <summary>The heap growth that justifies a GC pause of tens of milliseconds. A larger heap pauses longer, so it must have grown by a quarter.</summary>
+    private const long MinGrowthBytes = 16 << 20;
 
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
     {
-        await Task.Delay(Start, time, stoppingToken);
+        await Task.Delay(StartupDelay, time, stoppingToken);
         var kept = Collect();
         await ProcessMemory.ReleaseAsync(time, stoppingToken);
-        using var looks = new PeriodicTimer(BetweenLooks, time);
+        using var looks = new PeriodicTimer(CheckInterval, time);
         while (await looks.WaitForNextTickAsync(stoppingToken))
         {
-            // An idle agent allocates so little that the collector would not run, and so give nothing back, for hours.
-            if (GC.GetGCMemoryInfo(GCKind.Any).TotalCommittedBytes > kept + Math.Max(Much, kept / 4))
+            // An idle agent allocates so little that the GC would not run, and so not release memory, for hours.
+            if (GC.GetGCMemoryInfo(GCKind.Any).TotalCommittedBytes > kept + Math.Max(MinGrowthBytes, kept / 4))
             {
                 kept = Collect();
                 await ProcessMemory.ReleaseAsync(time, stoppingToken);
@@ -32,7 +32,7 @@ internal sealed class UnusedMemory(TimeProvider time) : BackgroundService
         }
     }
 
-    /// <returns>What the collector keeps.</returns>
+    /// <returns>The heap size that the GC retains.</returns>
     private static long Collect()
     {
         GCSettings.LargeObjectHeapCompactionMode = GCLargeObjectHeapCompactionMode.CompactOnce;

@@ -65,7 +65,7 @@ public sealed class CheckCommands(string version, TimeProvider time)
                 var dryRun = new DryRun(options, found, version, time);
                 // Values that a feature reads from the cluster at the agent's start are unknown here.
                 var isComplete = !InstalledFeatures.Of<IStartStep>().Any(step => step.UsesApi(raw));
-                // Given only a state directory, it compares flows. The defaults are then no proposed options.
+                // With only a state directory, compare just the flows: the other options are defaults, not proposed values.
                 var hasOptions = NodeOptionSpecs.All.Any(spec => spec.Name != "state-dir" && !raw.IsDefault(spec.Name));
                 if (isComplete && hasOptions && await dryRun.RefusalsAsync(cancellationToken) is [_, ..] refusals)
                 {
@@ -100,7 +100,7 @@ public sealed class CheckCommands(string version, TimeProvider time)
 
     private HostTree HostOf(ParseResult parsed) => new(parsed.GetValue(_host)!.TrimEnd('/'));
 
-    /// <returns>Null after it has printed what is wrong with them.</returns>
+    /// <returns>Null if the options are invalid; the errors have then been printed.</returns>
     private NodeOptions? Read(ParseResult parsed, out RawOptions raw)
     {
         var errors = new List<string>();

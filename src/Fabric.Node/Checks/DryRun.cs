@@ -43,7 +43,7 @@ internal sealed class DryRun(NodeOptions options, string journal, string version
         var past = await FeatureStates.CompleteAsync(history, await history.StateAsync((EventBound?)null, cancellationToken), cancellationToken);
         if (past.StoppedAt is { } stop)
             throw new HistoryException($"version {version} can't replay the journal: {stop}");
-        // Other programs' changes to the bridge are not this version's doing.
+        // Ignore other programs' changes to the bridge, because this version did not cause them.
         var before = await PastNode.OfAsync(past with { State = past.State with { Drift = null } }, new FlowTexts(history), cancellationToken);
         var plan = AgentFeature.NewFlowPlan(options);
         plan.HasMeters = true;

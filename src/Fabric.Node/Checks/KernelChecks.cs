@@ -7,7 +7,7 @@ using Fabric.Node.Install;
 
 namespace Fabric.Node.Checks;
 
-/// <summary>Whether the kernel has what the agent needs.</summary>
+/// <summary>Checks that the kernel has the modules and features that the agent needs.</summary>
 internal static class KernelChecks
 {
     private const string Features = """
@@ -17,7 +17,7 @@ internal static class KernelChecks
         }
         """;
 
-    /// <param name="release">The kernel's, as <c>uname -r</c> prints it.</param>
+    /// <param name="release">The kernel release, as <c>uname -r</c> prints it.</param>
     /// <param name="hasFamily">Whether the kernel has a generic netlink family.</param>
     public static CheckResult Modules(NodeOptions options, HostTree host, string release, Func<string, bool> hasFamily)
     {

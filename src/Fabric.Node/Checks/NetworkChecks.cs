@@ -12,7 +12,7 @@ using static Fabric.Datapath.Drivers.Underlay;
 
 namespace Fabric.Node.Checks;
 
-/// <summary>Whether the node's addresses, routes and MTU fit the options.</summary>
+/// <summary>Checks the node's addresses, routes and MTU against the options.</summary>
 /// <param name="named">The addresses in its Node object.</param>
 internal sealed class NetworkChecks(NodeOptions options, IpAddress[] named, IpAddress[] peers)
 {
@@ -78,7 +78,7 @@ internal sealed class NetworkChecks(NodeOptions options, IpAddress[] named, IpAd
                where links.ContainsKey(route.LinkIndex) && use.Cidr.Contains(destination)
                select $"{destination} dev {links[route.LinkIndex]} is inside {use.Option} {use.Cidr}",
         ];
-        return hidden.Length == 0 ? CheckResult.Pass(Name, "no route of the node leads into the pod or Service CIDRs")
+        return hidden.Length == 0 ? CheckResult.Pass(Name, "no route of the node conflicts with the pod or Service CIDRs")
             : CheckResult.Warn(Name, $"the route {hidden[0]}{(hidden.Length > 1 ? $", and so are {hidden.Length - 1} more" : "")}",
                 "the node can't reach pods or Services at these addresses: remove the route, or use another CIDR");
     }

@@ -6,7 +6,7 @@ using Fabric.Ovs.Ovsdb.OpenVSwitch;
 
 namespace Fabric.Node.Checks;
 
-/// <summary>Whether the node runs an Open vSwitch that is new enough.</summary>
+/// <summary>Checks that the node runs a supported version of Open vSwitch.</summary>
 internal static class OvsCheck
 {
     private const string Name = "open-vswitch";
@@ -15,7 +15,7 @@ internal static class OvsCheck
 
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
 
-    /// <param name="installsOvs">Whether Open vSwitch is yet to come, in pods.</param>
+    /// <param name="installsOvs">Whether the chart will install Open vSwitch in pods.</param>
     public static async Task<CheckResult> RunAsync(NodeOptions options, HostTree host, bool installsOvs, TimeProvider time, CancellationToken cancellationToken)
     {
         var socket = options.OvsDb["unix:".Length..];

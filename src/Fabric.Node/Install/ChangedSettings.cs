@@ -6,37 +6,37 @@ using Fabric.Linux;
 
 namespace Fabric.Node.Install;
 
-/// <summary>Notes which kernel settings of the host the agent has changed, so that they can be set back.</summary>
-/// <remarks>A setting is noted before it is written. A boot sets all back by itself, so only notes of this boot count.</remarks>
-/// <param name="bootId">That of the running kernel.</param>
+/// <summary>Records the host's sysctls that the agent has changed, so that uninstalling can restore them.</summary>
+/// <remarks>A sysctl is recorded before it is written. A reboot resets all sysctls, so only records of the current boot apply.</remarks>
+/// <param name="bootId">The boot id of the running kernel.</param>
 public sealed class ChangedSettings(string stateDir, string bootId)
 {
-    private string NotePath => Path.Combine(stateDir, "sysctls.json");
+    private string RecordPath => Path.Combine(stateDir, "sysctls.json");
 
-    /// <summary>Notes a change that is about to be made. The first value of this boot stays noted, however often the agent sets it again.</summary>
-    /// <exception cref="IOException">The note can't be written.</exception>
+    /// <summary>Records a change before it is made. The original value of this boot is kept, however often the agent sets the sysctl.</summary>
+    /// <exception cref="IOException">The record can't be written.</exception>
     public void WillChange(SysctlChange change)
     {
         var noted = Read();
         var before = noted.TryGetValue(change.Name, out var earlier) ? earlier.Before : change.Before;
-        AtomicFile.Write(NotePath, JsonSerializer.SerializeToUtf8Bytes(
+        AtomicFile.Write(RecordPath, JsonSerializer.SerializeToUtf8Bytes(
             new SettingNotes(bootId, noted.SetItem(change.Name, new SettingNote(before, change.After))), SettingJson.Default.SettingNotes), AtomicFile.Private);
     }
 
-    /// <summary>Sets back what still has the value that the agent gave it.</summary>
+    /// <summary>Restores each sysctl that still has the value that the agent set.</summary>
     /// <param name="report">Receives one sentence for each setting.</param>
-    /// <exception cref="IOException">The notes can't be read.</exception>
+    /// <exception cref="IOException">The records can't be read.</exception>
     /// <exception cref="SystemCallException">A setting can't be written.</exception>
     public void SetBack(Sysctl sysctl, Action<string> report)
     {
-        // Those of a device that is gone went with it.
+        // The sysctls of a deleted device no longer exist.
         foreach (var (name, note) in Read().Where(n => sysctl.Exists(n.Key)))
         {
             var now = sysctl.Read(name);
             if (now == note.After)
                 sysctl.Set(name, note.Before);
             report(now == note.After
-                ? $"{name.Replace('/', '.')} set back from {note.After} to {note.Before}"
+                ? $"{name.Replace('/', '.')} restored from {note.After} to {note.Before}"
                 : $"{name.Replace('/', '.')} is left at {now}: it has been changed since");
         }
     }
@@ -45,12 +45,12 @@ public sealed class ChangedSettings(string stateDir, string bootId)
     {
         try
         {
-            return File.Exists(NotePath) && JsonSerializer.Deserialize(File.ReadAllBytes(NotePath), SettingJson.Default.SettingNotes) is { } notes
+            return File.Exists(RecordPath) && JsonSerializer.Deserialize(File.ReadAllBytes(RecordPath), SettingJson.Default.SettingNotes) is { } notes
                 && notes.BootId == bootId ? notes.Settings : ImmutableSortedDictionary<string, SettingNote>.Empty;
         }
         catch (JsonException e)
         {
-            throw new IOException($"{NotePath} is damaged: {e.Message}", e);
+            throw new IOException($"{RecordPath} is damaged: {e.Message}", e);
         }
     }
 }

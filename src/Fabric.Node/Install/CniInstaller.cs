@@ -6,12 +6,11 @@ using Microsoft.Extensions.Logging;
 namespace Fabric.Node.Install;
 
 /// <summary>
-/// Puts the CNI binary and its configuration where the runtime looks: the binary at once, the configuration when ADD can be served.
+/// Installs the CNI binary at once, and its configuration when ADD can be served.
 /// </summary>
 /// <remarks>
-/// The configuration comes last, because it makes the node ready, and kubelet then starts pods. It stays when the agent stops: pods then wait for the
-/// next agent, as <c>fabric-cni</c> does. What can't be written is reported and tried again; nothing here stops the agent. A deleted file comes back
-/// within a minute.
+/// The configuration comes last, because it makes the node Ready, and the kubelet then starts pods. It stays when the agent stops, so pods and
+/// <c>fabric-cni</c> wait for the next agent. Failed writes are reported and retried, and never stop the agent. A deleted file is restored within a minute.
 /// </remarks>
 /// <param name="readiness">Whether ADD can be served; asked on the event loop.</param>
 public sealed class CniInstaller(
@@ -19,27 +18,27 @@ public sealed class CniInstaller(
     bool hasIptables = false)
     : IAgentPart, IStatusSource
 {
-    private static readonly TimeSpan LookEvery = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1);
 
-    private static readonly TimeSpan CheckEvery = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan CheckInterval = TimeSpan.FromMinutes(1);
 
-    private static readonly TimeSpan RetryEvery = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(10);
 
     private readonly ConflistReconciler? _list =
         wanted.Configuration is { } path ? new ConflistReconciler(path, wanted.BinDir, socket, time, log) { HasIptables = hasIptables } : null;
 
     private bool _isConfigured;
     private string? _fault;
-    private string? _passedOver;
+    private string? _precedenceFault;
 
-    /// <summary>Where the files are on the host, if that is not where this process has them.</summary>
+    /// <summary>Maps paths in the agent's container to paths on the host.</summary>
     public HostPaths? Paths { get; init; }
 
-    /// <summary>The name of the network that the runtime is told to use; empty: it uses the first file's.</summary>
+    /// <summary>The network name that the runtime is configured to use; empty if it uses the first file.</summary>
     public Func<string> ChosenNetwork { get; init; } = () => "";
 
     /// <summary>Why pods don't get Fabric's network: something can't be written, or the runtime uses another configuration. Null if they do.</summary>
-    public string? Fault => _fault ?? _passedOver;
+    public string? Fault => _fault ?? _precedenceFault;
 
     /// <summary>The files that are installed, by their paths on the host; null while one is missing. Any thread.</summary>
     public string? Installed { get; private set; }
@@ -73,7 +72,7 @@ public sealed class CniInstaller(
             if (!_isConfigured && !isReady)
             {
                 _fault = null;
-                return LookEvery;
+                return PollInterval;
             }
             if (_list is not null)
                 await ConfigureAsync(_list);
@@ -81,12 +80,12 @@ public sealed class CniInstaller(
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            Tell(ref _fault, $"the CNI plugin is not installed on the host: {e.Message}");
+            WarnOnce(ref _fault, $"the CNI plugin is not installed on the host: {e.Message}");
             Installed = null;
-            return RetryEvery;
+            return RetryInterval;
         }
         Installed = string.Join(", ", wanted.Binaries.Take(1).Append(wanted.Configuration).OfType<string>().Select(NameOf));
-        return CheckEvery;
+        return CheckInterval;
     }
 
     private async Task ConfigureAsync(ConflistReconciler list)
@@ -95,11 +94,11 @@ public sealed class CniInstaller(
             Replace(list, content);
         _isConfigured = true;
         if (NetworkOrder.PassedOver(list.Path, ChosenNetwork()) is { } other)
-            Tell(ref _passedOver, other);
-        else if (_passedOver is not null)
+            WarnOnce(ref _precedenceFault, other);
+        else if (_precedenceFault is not null)
         {
             log.LogInformation("new pods get Fabric's network: no other CNI configuration takes precedence any more");
-            _passedOver = null;
+            _precedenceFault = null;
         }
     }
 
@@ -128,7 +127,7 @@ public sealed class CniInstaller(
             Install(path, binary, AtomicFile.Executable);
         foreach (var other in Directory.Exists(wanted.OthersDir) ? Directory.GetFiles(wanted.OthersDir).Where(f => !Path.HasExtension(f)) : [])
         {
-            // One that is there is somebody else's, or this one of an earlier start.
+            // Keep an existing plugin: another program or an earlier start has installed it.
             var path = Path.Combine(wanted.BinDir!, Path.GetFileName(other));
             if (!File.Exists(path))
                 Install(path, File.ReadAllBytes(other), AtomicFile.Executable);
@@ -147,7 +146,7 @@ public sealed class CniInstaller(
     }
 
     /// <summary>Warns once, however long a fault lasts.</summary>
-    private void Tell(ref string? known, string fault)
+    private void WarnOnce(ref string? known, string fault)
     {
         if (known != fault)
             log.LogWarning("{Problem}", fault);

@@ -10,18 +10,18 @@ namespace Fabric.Node.Install;
 
 /// <summary>The network configuration list that a runtime gives Fabric's plugin (CNI SPEC 1.1, section 1).</summary>
 /// <remarks>
-/// It is not Fabric's alone: service meshes (istio-cni, linkerd-cni) append their plugin to the list that the runtime uses, watch it, and append it again
-/// if it is gone. So whatever Fabric has not written stays.
+/// Other programs edit the list too: service meshes (istio-cni, linkerd-cni) append their plugin, watch the file, and append it again if it is removed. So
+/// everything that Fabric did not write is preserved.
 /// </remarks>
 public static class Conflist
 {
-    /// <summary>The plugin's name, by which a configuration leads to Fabric.</summary>
+    /// <summary>The plugin type that selects Fabric in a configuration.</summary>
     public const string Plugin = "fabric-cni";
 
-    /// <summary>The network's name, by which a runtime may be told to use it.</summary>
+    /// <summary>The network's name, by which a runtime's configuration can select it.</summary>
     public const string Network = "pods";
 
-    /// <summary>The newest version that runtimes know which do not read <c>cniVersions</c>: libcni before 1.2, in containerd 1.6 and 1.7.</summary>
+    /// <summary>The newest CNI version of runtimes that ignore <c>cniVersions</c>: libcni before 1.2, in containerd 1.6 and 1.7.</summary>
     private const string NewestWithoutList = "1.0.0";
 
     private const string Portmap = "portmap";
@@ -37,15 +37,15 @@ public static class Conflist
     private static readonly JsonSerializerOptions Indented =
         new() { WriteIndented = true, IndentSize = 2, Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
-    /// <summary>The versions of lists that Fabric's plugin can be in, ascending.</summary>
+    /// <summary>The CNI versions that Fabric's plugin supports in a list, ascending.</summary>
     public static ImmutableArray<string> Versions { get; } = [.. CniProtocol.SupportedVersions.ToArray().Where(v => !CniProtocol.IsBeforeInterfaces(v))];
 
-    /// <summary>The versions that Fabric's plugin and another one both speak, ascending.</summary>
+    /// <summary>The versions that both Fabric's plugin and another plugin support, ascending.</summary>
     public static ImmutableArray<string> Common(ImmutableArray<string> versions) =>
         [.. Versions.Where(v => versions.Contains(v))];
 
-    /// <summary>Reads a list that is there.</summary>
-    /// <exception cref="JsonException">It is none that a runtime would take.</exception>
+    /// <summary>Parses an existing list.</summary>
+    /// <exception cref="JsonException">A runtime would reject the list.</exception>
     public static JsonObject Read(ReadOnlySpan<byte> content)
     {
         if (JsonNode.Parse(content, null, new JsonDocumentOptions { AllowDuplicateProperties = false }) is not JsonObject list)
@@ -55,21 +55,21 @@ public static class Conflist
         return list;
     }
 
-    /// <summary>The types of the plugins that others have put into a list.</summary>
+    /// <summary>The types of the third-party plugins in a list.</summary>
     public static ImmutableArray<string> OthersIn(JsonObject list) => [.. PluginsOf(list).Where(p => !IsOwn(p)).Select(p => TypeOf(p)!)];
 
     /// <summary>Whether Fabric's plugin is in a list.</summary>
     public static bool IsFabrics(JsonObject list) => PluginsOf(list).Any(p => TypeOf(p) == Plugin);
 
     /// <param name="socket">The agent's socket, written only if it is not the default.</param>
-    /// <param name="portmap">The versions that the host's portmap speaks, at least one of them Fabric's; empty to leave it out.</param>
-    /// <param name="there">The list that is there, of which everything stays that Fabric has not written; null if there is none.</param>
-    /// <param name="others">The versions that each of the others' plugins speaks, as far as that is known.</param>
-    /// <param name="hasIptables">Whether the host has that program.</param>
+    /// <param name="portmap">The versions that the host's portmap supports, including at least one of Fabric's; empty to omit portmap.</param>
+    /// <param name="there">The existing list, whose third-party content is preserved; null if there is none.</param>
+    /// <param name="others">The supported versions of each third-party plugin, where known.</param>
+    /// <param name="hasIptables">Whether the host has iptables.</param>
     /// <remarks>
-    /// A runtime calls every plugin of the list with one version: with the highest of <c>cniVersions</c> that it knows itself, or, if it does not know
-    /// that key, with <c>cniVersion</c>. From 1.1.0 on it also asks for STATUS. portmap serves hostPort where it is installed, because pods that it has
-    /// served end with it; elsewhere Fabric's plugin does.
+    /// A runtime calls all plugins of a list with the same version: the highest of <c>cniVersions</c> that it supports, or <c>cniVersion</c> if it ignores that
+    /// key. From 1.1.0 on it also calls STATUS. If portmap is installed it serves hostPort, because the pods that it has set up need it for their teardown.
+    /// Otherwise Fabric's plugin does.
     /// </remarks>
     public static JsonObject Of(
         string socket, ImmutableArray<string> portmap, JsonObject? there, IEnumerable<ImmutableArray<string>> others, bool hasIptables = false)
@@ -85,7 +85,7 @@ public static class Conflist
         var versions = Versions;
         foreach (var spoken in portmap.IsEmpty ? others : others.Prepend(portmap))
             versions = [.. versions.Where(v => spoken.Contains(v))];
-        // Plugins that agree on no version can't be called anyway.
+        // Plugins without a common version can't be called anyway.
         if (versions.IsEmpty)
             versions = portmap.IsEmpty ? Versions : Common(portmap);
         var list = (JsonObject?)there?.DeepClone() ?? [];
@@ -96,10 +96,10 @@ public static class Conflist
         return list;
     }
 
-    /// <summary>A list as it is written.</summary>
+    /// <summary>Serializes a list.</summary>
     public static byte[] Encode(JsonObject list) => Encoding.UTF8.GetBytes(list.ToJsonString(Indented) + "\n");
 
-    /// <summary>What a rewrite of the list replaces or restores, one phrase each. Values that follow from other plugins are left out.</summary>
+    /// <summary>Describes each value that a rewrite replaces or restores, except values that are derived from other plugins.</summary>
     public static IEnumerable<string> Overruled(JsonObject there, JsonObject wanted)
     {
         if (!JsonNode.DeepEquals(there["name"], wanted["name"]))
@@ -153,7 +153,7 @@ public static class Conflist
     private static bool ShapesIngress(JsonNode plugin) => TypeOf(plugin) == Bandwidth
         && ((plugin[Capabilities] as JsonObject)?[Bandwidth]?.GetValueKind() == JsonValueKind.True || $"{plugin["ingressRate"]}" is not ("" or "0"));
 
-    /// <summary>Whether Fabric has written a plugin. A portmap with settings of its own is somebody else's.</summary>
+    /// <summary>Whether Fabric wrote a plugin entry. A portmap entry with custom settings counts as third-party.</summary>
     private static bool IsOwn(JsonNode plugin) => TypeOf(plugin) == Plugin
         || JsonNode.DeepEquals(plugin, OwnPortmap(hasIptables: true)) || JsonNode.DeepEquals(plugin, OwnPortmap(hasIptables: false));
 

@@ -6,12 +6,12 @@ using Microsoft.Extensions.Logging;
 
 namespace Fabric.Node.Install;
 
-/// <summary>Keeps Fabric's part of the network configuration list, and leaves the others' parts alone.</summary>
+/// <summary>Reconciles Fabric's entries in the network configuration list, and preserves third-party entries.</summary>
 /// <param name="path">The list's file.</param>
-/// <param name="binDir">Where the runtime looks for plugins; null if that is not known, and then no plugin can be asked.</param>
+/// <param name="binDir">The runtime's plugin directory; null if it is unknown, in which case no plugin can be queried.</param>
 internal sealed class ConflistReconciler(string path, string? binDir, string socket, TimeProvider time, ILogger log)
 {
-    private static readonly TimeSpan PluginPatience = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan PluginTimeout = TimeSpan.FromSeconds(10);
 
     private readonly Dictionary<string, PluginVersions> _plugins = new(StringComparer.Ordinal);
     private readonly Dictionary<string, string> _faults = new(StringComparer.Ordinal);
@@ -21,21 +21,21 @@ internal sealed class ConflistReconciler(string path, string? binDir, string soc
 
     public bool HasIptables { get; init; }
 
-    /// <summary>What the content that <see cref="ChangedAsync"/> gave last replaces or restores in the file.</summary>
+    /// <summary>The edits that the last result of <see cref="ChangedAsync"/> reverts.</summary>
     public ImmutableArray<string> Overruled { get; private set; } = [];
 
-    /// <summary>Whether that content replaces a file that is no list.</summary>
+    /// <summary>Whether that result replaces a file that is not a valid list.</summary>
     public bool ReplacesDamaged { get; private set; }
 
-    /// <summary>What is to be written; null if the file says that already, in whatever format: others write it in their own.</summary>
-    /// <exception cref="IOException">The file can't be read, or is no list. If it still has that content at the next call, it is to be replaced.</exception>
+    /// <summary>The content to write; null if the file is already equivalent. Formatting is ignored, because other programs reformat the file.</summary>
+    /// <exception cref="IOException">The file is unreadable or invalid. If its content is unchanged at the next call, it is replaced.</exception>
     public async Task<byte[]?> ChangedAsync()
     {
         var portmap = await VersionsOfAsync("portmap", "portmap is left out of the network configuration, and Fabric serves hostPort itself");
         var others = new List<ImmutableArray<string>>();
         foreach (var type in Read() is { } before ? Conflist.OthersIn(before) : [])
             others.Add(await VersionsOfAsync(type, $"{type}, which is not Fabric's, is in the network configuration, and the runtime can't call it"));
-        // Plugins take their time to answer. What others have added to the list meanwhile stays too.
+        // Querying the plugins takes time, so preserve entries that were added meanwhile.
         var there = Read();
         var list = Conflist.Of(socket, portmap, there, others.Where(v => !v.IsEmpty), HasIptables);
         Overruled = there is null ? [] : [.. Conflist.Overruled(there, list)];
@@ -56,22 +56,22 @@ internal sealed class ConflistReconciler(string path, string? binDir, string soc
         {
             if (_damaged?.AsSpan().SequenceEqual(content) == true)
                 return null;
-            // Somebody may be writing it just now.
+            // Another program may be in the middle of writing the file.
             _damaged = content;
             throw new IOException($"{path} is not a network configuration list: {CniJson.SyntaxFault(e)}", e);
         }
     }
 
-    /// <summary>The versions that a plugin speaks: with one that refuses the list's version no pod would start, or end.</summary>
-    /// <param name="without">What it means that there is no common version.</param>
-    /// <returns>Empty if it is not installed, does not say it, or speaks none of Fabric's.</returns>
+    /// <summary>The versions that a plugin supports. If it rejected the list's version, no pod could be started or deleted.</summary>
+    /// <param name="without">The consequence to log if there is no common version.</param>
+    /// <returns>Empty if the plugin is not installed, does not answer, or supports none of Fabric's versions.</returns>
     private async Task<ImmutableArray<string>> VersionsOfAsync(string type, string without)
     {
-        // A runtime takes no path for a plugin's name either.
+        // Runtimes also reject a plugin type that contains a path.
         if (binDir is null || type.Contains('/'))
             return [];
         if (!_plugins.TryGetValue(type, out var plugin))
-            _plugins[type] = plugin = new PluginVersions(System.IO.Path.Combine(binDir, type), PluginPatience, time);
+            _plugins[type] = plugin = new PluginVersions(System.IO.Path.Combine(binDir, type), PluginTimeout, time);
         try
         {
             var versions = await plugin.AskAsync();

@@ -2,14 +2,14 @@ using Tomlyn.Model;
 
 namespace Fabric.Node.Install;
 
-/// <summary>Reads from containerd's configuration where it looks for CNI plugins (containerd-config.toml(5)).</summary>
+/// <summary>Reads the CNI directories from containerd's configuration (containerd-config.toml(5)).</summary>
 public static class ContainerdConfiguration
 {
-    /// <summary>The sections that can say it: from containerd 2 on, before, and in files of version 1.</summary>
+    /// <summary>The sections with CNI settings: for containerd 2, for containerd 1, and for files of version 1.</summary>
     private static readonly string[] Sections = ["io.containerd.cri.v1.runtime", "io.containerd.grpc.v1.cri", "cri"];
 
     /// <param name="path">The main file. containerd runs on its defaults if there is none.</param>
-    /// <returns>Null if containerd serves no kubelet, as Docker installs it.</returns>
+    /// <returns>Null if containerd's CRI plugin is disabled, as in Docker's installation.</returns>
     /// <exception cref="IOException">A file can't be read.</exception>
     public static RuntimeDirectories? Read(HostTree host, string path)
     {
@@ -27,7 +27,7 @@ public static class ContainerdConfiguration
                 return null;
             foreach (var section in Sections.Select(s => toml.Table("plugins", s)).OfType<TomlTable>())
             {
-                // Before containerd 2, which brought version 3, an imported file's section took the place of the whole earlier one.
+                // Before containerd 2, which introduced version 3, an imported section replaced the earlier section entirely.
                 if (version < 3)
                     (bins, conf) = ([], "");
                 var cni = section.Table("cni");

@@ -1,14 +1,14 @@
 namespace Fabric.Node.Install;
 
-/// <summary>Reads from CRI-O's configuration where it looks for CNI plugins (crio.conf(5), crio.conf.d(5)).</summary>
+/// <summary>Reads the CNI directories from CRI-O's configuration (crio.conf(5), crio.conf.d(5)).</summary>
 public static class CrioConfiguration
 {
     private const string Folder = "/etc/crio";
 
-    /// <summary>Where CRI-O listens unless told otherwise (crio.conf(5), listen).</summary>
+    /// <summary>CRI-O's default socket (crio.conf(5), listen).</summary>
     private const string Socket = "/var/run/crio/crio.sock";
 
-    /// <summary>Whether it runs on a machine whose files are these.</summary>
+    /// <summary>Whether CRI-O runs on the host.</summary>
     public static bool Runs(HostTree host) => host.Find(Socket) is not null;
 
     /// <summary>Whether CRI-O is installed.</summary>
@@ -25,7 +25,7 @@ public static class CrioConfiguration
                 continue;
             bins = network.Texts("plugin_dirs") is { Length: > 0 } given ? given : bins;
             conf = network.Texts("network_dir").FirstOrDefault(conf);
-            // An empty text undoes that of an earlier file.
+            // An empty string resets the value from an earlier file.
             chosen = network.Value("cni_default_network") as string ?? chosen;
         }
         return RuntimeDirectories.Of("CRI-O", Folder, host, bins, conf) with { Network = chosen };

@@ -4,12 +4,12 @@ using Tomlyn.Serialization;
 
 namespace Fabric.Node.Install;
 
-/// <summary>The host's files, where its root directory is mounted: paths and symbolic links mean what they mean on the host.</summary>
+/// <summary>Accesses the host's files through a mount of its root directory. Paths and symbolic links are resolved as on the host.</summary>
 public sealed class HostTree(string root)
 {
-    private const int MostLinks = 40;
+    private const int MaxSymlinks = 40;
 
-    /// <summary>Where a path of the host is for this process; null if there is nothing.</summary>
+    /// <summary>Resolves a host path to a path in this process; null if it does not exist.</summary>
     public string? Find(string path)
     {
         var rest = new Stack<string>(Parts(path).Reverse());
@@ -27,7 +27,7 @@ public sealed class HostTree(string root)
                 found += $"/{part}";
                 continue;
             }
-            if (++links > MostLinks)
+            if (++links > MaxSymlinks)
                 return null;
             if (target.StartsWith('/'))
                 found = "";
@@ -43,7 +43,7 @@ public sealed class HostTree(string root)
         : [];
 
     /// <summary>Null if there is no such file.</summary>
-    /// <exception cref="IOException">It can't be read, or is no TOML.</exception>
+    /// <exception cref="IOException">The file can't be read, or is not valid TOML.</exception>
     public TomlTable? ReadToml(string path)
     {
         try

@@ -7,7 +7,7 @@ namespace Fabric.Node.Install;
 
 internal static class InstallationFeature
 {
-    /// <summary>The CNI binary and its configuration, where the container runtime looks for them.</summary>
+    /// <summary>Registers the installer of the CNI binary and its configuration.</summary>
     public static IServiceCollection AddInstallation(this IServiceCollection services, CniInstallation wanted)
     {
         foreach (var directory in ((string?[])[wanted.BinDir, wanted.ConfDir]).OfType<string>())

@@ -6,35 +6,35 @@ using Fabric.Agent.Base;
 
 namespace Fabric.Node.Install;
 
-/// <summary>Notes what the agent has written outside its own directories, so that exactly that can be removed again.</summary>
+/// <summary>Records the files that the agent has written outside its own directories, so that uninstalling removes exactly those.</summary>
 /// <remarks>
-/// A file is noted before it is written, so a crash in between leaves a note without a file, never a file without a note. The note has the SHA-256 of
-/// each content that the file may have.
+/// A file is recorded before it is written, so a crash can leave a record without a file, but never an unrecorded file. The record has the SHA-256 of each
+/// content that the file may have.
 /// </remarks>
 public sealed class InstalledFiles(string stateDir)
 {
     private const string FileName = "installed.json";
 
-    private string NotePath => Path.Combine(stateDir, FileName);
+    private string RecordPath => Path.Combine(stateDir, FileName);
 
-    /// <exception cref="IOException">The note can't be read.</exception>
+    /// <exception cref="IOException">The record can't be read.</exception>
     public ImmutableSortedDictionary<string, ImmutableArray<string>> Read()
     {
-        if (!File.Exists(NotePath))
+        if (!File.Exists(RecordPath))
             return ImmutableSortedDictionary<string, ImmutableArray<string>>.Empty;
         try
         {
-            return JsonSerializer.Deserialize(File.ReadAllBytes(NotePath), InstalledJson.Default.ImmutableSortedDictionaryStringImmutableArrayString)
+            return JsonSerializer.Deserialize(File.ReadAllBytes(RecordPath), InstalledJson.Default.ImmutableSortedDictionaryStringImmutableArrayString)
                 ?? ImmutableSortedDictionary<string, ImmutableArray<string>>.Empty;
         }
         catch (JsonException e)
         {
-            throw new IOException($"{NotePath} is damaged: {e.Message}", e);
+            throw new IOException($"{RecordPath} is damaged: {e.Message}", e);
         }
     }
 
-    /// <summary>Notes that a file is about to have this content.</summary>
-    /// <exception cref="IOException">The note can't be written. The file must not be written then.</exception>
+    /// <summary>Records a file's content before it is written.</summary>
+    /// <exception cref="IOException">The record can't be written, so the file must not be written either.</exception>
     public void WillBe(string path, ReadOnlySpan<byte> content)
     {
         var noted = Read();
@@ -45,13 +45,13 @@ public sealed class InstalledFiles(string stateDir)
     }
 
     /// <summary>Whether an agent has written this content.</summary>
-    /// <exception cref="IOException">The note can't be read.</exception>
+    /// <exception cref="IOException">The record can't be read.</exception>
     public bool IsNoted(string path, ReadOnlySpan<byte> content) => Read().GetValueOrDefault(path, []).Contains(Digest(content));
 
-    /// <summary>Removes the noted files that still have a noted content, and the network configuration also if others have added plugins to it.</summary>
+    /// <summary>Removes the recorded files that are unmodified. The network configuration is removed even if third-party plugins were added.</summary>
     /// <param name="report">Receives one sentence for each file.</param>
-    /// <param name="paths">Where the files are on the host, if that is not where this process has them.</param>
-    /// <returns>Whether no noted file is left.</returns>
+    /// <param name="paths">Maps paths in the container to paths on the host.</param>
+    /// <returns>Whether all recorded files are gone.</returns>
     /// <exception cref="IOException">Something can't be read or removed.</exception>
     public bool Remove(Action<string> report, HostPaths? paths = null)
     {
@@ -61,16 +61,16 @@ public sealed class InstalledFiles(string stateDir)
             var name = paths?.Of(path) ?? path;
             if (!Directory.Exists(Path.GetDirectoryName(path)))
             {
-                report($"{name} may be left: its directory is not there; run this where the agent ran, with the same mounts");
+                report($"{name} may be left: its directory does not exist; run this where the agent ran, with the same mounts");
                 isAllGone = false;
                 continue;
             }
             File.Delete(AtomicFile.BesideOf(path));
             var content = File.Exists(path) ? File.ReadAllBytes(path) : [];
-            var others = AddedBesides(path, content);
-            // With a list that calls a plugin which is gone, the runtime would call the node ready and start no pod.
+            var others = ThirdPartyPlugins(path, content);
+            // If the list named a removed plugin, the runtime would report the node as ready but fail to start pods.
             var isChanged = File.Exists(path) && others is null && !digests.Contains(Digest(content));
-            // A package or another network plugin has installed its own since.
+            // A package or another network plugin has replaced the file.
             var isAnothers = isChanged && Path.GetFileName(path) is RuntimeDirectories.Loopback or RuntimeDirectories.Portmap;
             if (isChanged && !isAnothers)
             {
@@ -81,17 +81,17 @@ public sealed class InstalledFiles(string stateDir)
             if (!isAnothers && AtomicFile.Delete(path))
             {
                 report($"{name} removed" + (others is not { IsEmpty: false } ? ""
-                    : $", and with it what others had added there: {string.Join(", ", others)}; a service mesh adds its plugin to the next network itself"));
+                    : $", including these third-party plugins: {string.Join(", ", others)}; a service mesh adds its plugin to the next network itself"));
             }
             Write(Read().Remove(path));
         }
-        if (isAllGone && File.Exists(NotePath))
-            File.Delete(NotePath);
+        if (isAllGone && File.Exists(RecordPath))
+            File.Delete(RecordPath);
         return isAllGone;
     }
 
-    /// <summary>The plugins that others have added to Fabric's list; null if the file is none that calls Fabric's plugin.</summary>
-    private static ImmutableArray<string>? AddedBesides(string path, byte[] content)
+    /// <summary>The third-party plugins in Fabric's list; null if the file does not use Fabric's plugin.</summary>
+    private static ImmutableArray<string>? ThirdPartyPlugins(string path, byte[] content)
     {
         try
         {
@@ -106,7 +106,7 @@ public sealed class InstalledFiles(string stateDir)
     }
 
     private void Write(ImmutableSortedDictionary<string, ImmutableArray<string>> noted) => AtomicFile.Write(
-        NotePath, JsonSerializer.SerializeToUtf8Bytes(noted, InstalledJson.Default.ImmutableSortedDictionaryStringImmutableArrayString),
+        RecordPath, JsonSerializer.SerializeToUtf8Bytes(noted, InstalledJson.Default.ImmutableSortedDictionaryStringImmutableArrayString),
         AtomicFile.Private);
 
     private static string Digest(ReadOnlySpan<byte> content) => Convert.ToHexStringLower(SHA256.HashData(content));

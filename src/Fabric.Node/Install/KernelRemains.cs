@@ -8,18 +8,18 @@ using Fabric.Messages;
 
 namespace Fabric.Node.Install;
 
-/// <summary>What agents have left in the kernel: host ends of pod links, nftables tables, and the features' devices, addresses and routes.</summary>
+/// <summary>Removes Fabric's kernel state: host-side veths, nftables tables, and the features' devices, addresses and routes.</summary>
 internal sealed class KernelRemains(IEnumerable<HostCleanup> features) : IDisposable
 {
     private static readonly string[] Tables = ["inet fabric", "netdev fabric"];
 
     private readonly RouteNetlink _host = RouteNetlink.Open();
 
-    /// <summary>The pods' interfaces that are there. A link goes with the namespace that its other end is in.</summary>
+    /// <summary>The existing pod interfaces. The kernel deletes a veth pair together with the pod's network namespace.</summary>
     public ImmutableArray<AttachmentId> Attached => [.. _host.ListLinks().Where(l => l.Group != LinkReaper.RemovalGroup)
         .Select(l => LinkAlias.TryParse(l.Alias, out var id) || LinkAlias.TryParseRepresentor(l.Alias, out id) ? id : null).OfType<AttachmentId>()];
 
-    /// <summary>Whether the gateway device is there. It goes with its bridge.</summary>
+    /// <summary>Whether the gateway device exists. It is deleted with its bridge.</summary>
     public bool HasGateway => _host.FindLink(GatewayLayout.Device.Value) is not null;
 
     /// <exception cref="Linux.Netlink.NetlinkException">The kernel refuses to delete a link or an address.</exception>
@@ -31,7 +31,7 @@ internal sealed class KernelRemains(IEnumerable<HostCleanup> features) : IDispos
             if (_host.DeleteLink(link.Index))
                 report($"link {link.Name} removed");
         }
-        // A network card's devices stay, without Fabric's marks. A pod's function comes back with the end of its namespace.
+        // Keep a NIC's devices, and remove only Fabric's marks. A virtual function returns to the host when its pod's namespace is deleted.
         foreach (var link in _host.ListLinks().Where(l => LinkAlias.TryParseRepresentor(l.Alias, out _) || LinkAlias.TryParseFunction(l.Alias, out _)))
             _host.ChangeLink(link.Index, new LinkChange { Alias = "" });
         foreach (var change in features.SelectMany(feature => feature.RemoveRoutes(_host)))

@@ -3,25 +3,25 @@ using System.Text.Json.Nodes;
 
 namespace Fabric.Node.Install;
 
-/// <summary>Tells which of a directory's network configurations a container runtime gives its pods.</summary>
+/// <summary>Determines which network configuration in a directory the container runtime uses for pods.</summary>
 /// <remarks>
-/// containerd (go-cni, loadFromConfDir) and CRI-O (ocicni, loadNetworks) read the files that end in .conf, .conflist or .json, in the order of the bytes of
-/// their names. The first one is the pods' network, also where containerd's <c>max_conf_num</c> adds further ones. CRI-O passes over what it can't read;
-/// containerd then has no network at all. CRI-O's <c>cni_default_network</c> takes a network by its name instead. podman always does.
+/// containerd (go-cni, loadFromConfDir) and CRI-O (ocicni, loadNetworks) read the files that end in .conf, .conflist or .json, sorted bytewise by name. The
+/// first is the pod network, even if containerd's <c>max_conf_num</c> adds more. CRI-O skips invalid files, whereas containerd then has no network at all.
+/// CRI-O's <c>cni_default_network</c> selects a network by name instead, as podman always does.
 /// </remarks>
 public static class NetworkOrder
 {
-    private static readonly string[] Endings = [".conf", ".conflist", ".json"];
+    private static readonly string[] Extensions = [".conf", ".conflist", ".json"];
 
-    /// <summary>Plugins that call others, which they find by a file or a name.</summary>
-    private static readonly string[] Callers = ["multus", "multus-shim"];
+    /// <summary>Meta plugins, which delegate to other plugins that they find by file or by name.</summary>
+    private static readonly string[] MetaPlugins = ["multus", "multus-shim"];
 
     /// <summary>Whether runtimes read a file of this name.</summary>
-    public static bool IsConfiguration(string file) => Endings.Contains(Path.GetExtension(file));
+    public static bool IsConfiguration(string file) => Extensions.Contains(Path.GetExtension(file));
 
     /// <summary>Why pods do not get the network of Fabric's configuration; null if they do.</summary>
     /// <param name="own">The path of Fabric's configuration.</param>
-    /// <param name="chosen">The name of the network that the runtime is told to use; empty: that of the first file.</param>
+    /// <param name="chosen">The network name that the runtime is configured to use; empty if it uses the first file.</param>
     /// <exception cref="IOException">A file can't be read.</exception>
     public static string? PassedOver(string own, string chosen)
     {
@@ -39,7 +39,7 @@ public static class NetworkOrder
         var hint = $"remove {first}, or give it a name that comes after {name}";
         if (PluginsIn(files[first]) is not { Length: > 0 } plugins)
             return $"{first} is not a network configuration and comes before {name}: containerd then uses none, and no pod starts; {hint}";
-        if (plugins.Any(p => CallsFabric(p) || (Callers.Contains(TypeOf(p)) && MayFindFabric(p, name, files))))
+        if (plugins.Any(p => CallsFabric(p) || (MetaPlugins.Contains(TypeOf(p)) && MayFindFabric(p, name, files))))
             return null;
         return $"pods don't get Fabric's network: the runtime uses {first}, which comes before {name} and calls {string.Join(", ", plugins.Select(TypeOf))}; {hint}";
     }
@@ -59,7 +59,7 @@ public static class NetworkOrder
         }
     }
 
-    /// <summary>Whether a configuration has Fabric's plugin: as its own, or in a copy of Fabric's list.</summary>
+    /// <summary>Whether a configuration uses Fabric's plugin, directly or in an embedded copy of Fabric's list.</summary>
     private static bool CallsFabric(JsonNode? configuration) => configuration switch
     {
         JsonObject o => TypeOf(o) == Conflist.Plugin || o.Any(p => CallsFabric(p.Value)),
@@ -68,8 +68,8 @@ public static class NetworkOrder
     };
 
     /// <summary>
-    /// Whether Multus may give pods Fabric's network without having a copy of the list: <c>clusterNetwork</c> is a file's path, its name with or without the
-    /// ending, or an object of the API. Where that leads to only Multus knows.
+    /// Whether Multus may delegate to Fabric without an embedded copy of the list. <c>clusterNetwork</c> is a path, a file name with or without its extension,
+    /// or an API object, which only Multus can resolve.
     /// </summary>
     private static bool MayFindFabric(JsonObject multus, string own, Dictionary<string, string> files)
     {

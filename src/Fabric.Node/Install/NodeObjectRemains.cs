@@ -5,7 +5,7 @@ using Fabric.Messages;
 
 namespace Fabric.Node.Install;
 
-/// <summary>What agents have written on a machine's Node object.</summary>
+/// <summary>Removes the agent's changes from the Node object.</summary>
 internal sealed class NodeObjectRemains(KubernetesPlace place, NodeName node, IEnumerable<HostCleanup> features, TimeProvider time) : IDisposable
 {
     // Kept between attempts, so that each one tries the next of the API server's endpoints.
@@ -26,7 +26,7 @@ internal sealed class NodeObjectRemains(KubernetesPlace place, NodeName node, IE
         }
         catch (KubernetesException e) when (e.Fault is ApiFault.NotFound)
         {
-            // The machine is no Node any more.
+            // The Node object has been deleted.
         }
     }
 }

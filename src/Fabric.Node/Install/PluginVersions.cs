@@ -6,16 +6,16 @@ using Fabric.Actors;
 
 namespace Fabric.Node.Install;
 
-/// <summary>Asks a CNI plugin on the host which versions of CNI it speaks (SPEC 1.1, VERSION).</summary>
+/// <summary>Queries a CNI plugin on the host for its supported CNI versions (SPEC 1.1, VERSION).</summary>
 /// <remarks>
-/// An answer counts until the plugin's file changes, so a busy node can't take a plugin out of the configuration that was in it before.
+/// The result is cached until the plugin's file changes, so a timeout on a busy node can't remove a working plugin from the configuration.
 /// </remarks>
-/// <param name="patience">How long the plugin has for its answer.</param>
+/// <param name="patience">The timeout for the plugin's response.</param>
 internal sealed class PluginVersions(string path, TimeSpan patience, TimeProvider time)
 {
-    private const int LongestAnswer = 64 * 1024;
+    private const int MaxResponseLength = 64 * 1024;
 
-    // Plugins that were built before VERSION took no variables want these as well.
+    // Old plugins require these variables even for VERSION.
     private static readonly Dictionary<string, string> Variables = new()
     {
         ["CNI_COMMAND"] = "VERSION", ["CNI_CONTAINERID"] = "none", ["CNI_NETNS"] = "none", ["CNI_IFNAME"] = "none", ["CNI_PATH"] = "none",
@@ -24,8 +24,8 @@ internal sealed class PluginVersions(string path, TimeSpan patience, TimeProvide
     private (DateTime Written, long Length) _asked;
     private ImmutableArray<string> _answer;
 
-    /// <summary>The versions that the plugin speaks; empty if it is not installed.</summary>
-    /// <exception cref="IOException">It gives no answer; the message says why.</exception>
+    /// <summary>The versions that the plugin supports; empty if it is not installed.</summary>
+    /// <exception cref="IOException">The plugin gave no valid response; the message says why.</exception>
     public async Task<ImmutableArray<string>> AskAsync()
     {
         var file = SymbolicLinks.Follow(path);
@@ -49,7 +49,7 @@ internal sealed class PluginVersions(string path, TimeSpan patience, TimeProvide
             using var plugin = Process.Start(start)!;
             try
             {
-                return await TalkAsync(plugin, deadline.Token);
+                return await ExchangeAsync(plugin, deadline.Token);
             }
             catch (OperationCanceledException e)
             {
@@ -67,7 +67,7 @@ internal sealed class PluginVersions(string path, TimeSpan patience, TimeProvide
         }
     }
 
-    private static async Task<string> TalkAsync(Process plugin, CancellationToken cancellationToken)
+    private static async Task<string> ExchangeAsync(Process plugin, CancellationToken cancellationToken)
     {
         try
         {
@@ -76,9 +76,9 @@ internal sealed class PluginVersions(string path, TimeSpan patience, TimeProvide
         }
         catch (IOException)
         {
-            // It answers without reading the question, and has closed its end.
+            // The plugin closed its standard input without reading the request.
         }
-        var text = new char[LongestAnswer];
+        var text = new char[MaxResponseLength];
         var length = await plugin.StandardOutput.ReadBlockAsync(text, cancellationToken);
         return new string(text, 0, length);
     }
@@ -93,7 +93,7 @@ internal sealed class PluginVersions(string path, TimeSpan patience, TimeProvide
         }
         catch (Exception e) when (e is JsonException or InvalidOperationException)
         {
-            // Told below, with what it said instead.
+            // Reported below, with the plugin's actual output.
         }
         var said = string.Join(' ', answer.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries));
         throw new IOException($"{path} does not answer VERSION: it says '{(said.Length > 200 ? said[..200] + "…" : said)}'");

@@ -3,10 +3,10 @@ using System.Text.RegularExpressions;
 namespace Fabric.Node.Install;
 
 /// <summary>Where the node's container runtime looks for CNI plugins and for their configuration: paths on the host.</summary>
-/// <param name="Source">The runtime, and the file or folder that says so.</param>
+/// <param name="Source">The runtime, and the file or directory from which the paths were determined.</param>
 public sealed partial record RuntimeDirectories(string Source, string BinDir, string ConfDir)
 {
-    /// <summary>The name of the network that the runtime is told to give its pods; empty: the first in the order of the files' names.</summary>
+    /// <summary>The network name that the runtime is configured to use; empty if it uses the first file by name.</summary>
     public string Network { get; init; } = "";
 
     /// <summary>Reference plugins that the agent installs where they are missing. containerd calls the first for every pod.</summary>
@@ -16,7 +16,7 @@ public sealed partial record RuntimeDirectories(string Source, string BinDir, st
 
     private const string DefaultConfDir = "/etc/cni/net.d";
 
-    /// <summary>Where k3s and RKE2 keep their data unless told otherwise.</summary>
+    /// <summary>The default data directories of k3s and RKE2.</summary>
     private static readonly string[] Bundled = ["/var/lib/rancher/k3s", "/var/lib/rancher/rke2"];
 
     /// <summary>Finds the runtime that runs this container.</summary>
@@ -30,7 +30,7 @@ public sealed partial record RuntimeDirectories(string Source, string BinDir, st
             return CrioConfiguration.Read(host);
         foreach (var data in BundledContainerd().Matches(mounts).Select(m => m.Groups["data"].Value).Concat(Bundled).Distinct())
         {
-            // Another runtime's container finds this file too if k3s was on the machine before.
+            // This file may be left over from an earlier k3s installation, although another runtime runs this container.
             var file = $"{data}/agent/etc/containerd/config.toml";
             if (mounts.Contains("/agent/containerd/", StringComparison.Ordinal) && host.Find(file) is not null
                 && ContainerdConfiguration.Read(host, file) is { } bundled)

@@ -5,13 +5,13 @@ namespace Fabric.Node.Install;
 
 /// <summary>Makes the runtime's directories reachable by paths that are the same on every node.</summary>
 /// <remarks>
-/// A pod's volumes are fixed before anybody has looked at the node. So an init container writes these symbolic links on the host, and the agent's container
-/// mounts their targets: of the host's root directory it sees nothing else.
+/// A DaemonSet's volumes are fixed before the node's runtime is known. So an init container writes these symbolic links on the host, and the agent's container
+/// mounts their targets without needing the host's root directory.
 /// </remarks>
 /// <param name="stateDir">The agent's state directory.</param>
 public sealed class RuntimeLinks(string stateDir)
 {
-    /// <summary>Where distributions put plugins; k3s' own ones are used by k3s only as long as it has its own network.</summary>
+    /// <summary>The plugin directories of distributions. k3s uses its bundled plugins only while its built-in network is enabled.</summary>
     private static readonly string[] PluginDirectories =
         ["/opt/cni/bin", "/usr/lib/cni", "/usr/libexec/cni", "/var/lib/rancher/k3s/data/cni", "/var/lib/rancher/k3s/data/current/bin"];
 
@@ -25,41 +25,41 @@ public sealed class RuntimeLinks(string stateDir)
     /// <summary>The link to the configuration directory.</summary>
     public string Conf => Path.Combine(Folder, "conf");
 
-    /// <summary>The note of <see cref="HostPaths"/>.</summary>
+    /// <summary>The file that stores the mapping of <see cref="HostPaths"/>.</summary>
     public string Places => Path.Combine(Folder, "places");
 
-    /// <summary>The note of <see cref="ChosenNetwork"/>.</summary>
+    /// <summary>The file that stores <see cref="ChosenNetwork"/>.</summary>
     private string Network => Path.Combine(Folder, "network");
 
-    /// <summary>The name of the network that the runtime is told to give its pods; empty: the first in the order of the files' names.</summary>
-    /// <exception cref="IOException">The note, or CRI-O's configuration, can't be read.</exception>
+    /// <summary>The network name that the runtime is configured to use; empty if it uses the first file by name.</summary>
+    /// <exception cref="IOException">The stored name or CRI-O's configuration can't be read.</exception>
     public string ChosenNetwork()
     {
         if (File.Exists(Network))
             return File.ReadAllText(Network);
-        // An agent outside of a container sees the runtime's configuration itself.
+        // An agent outside a container reads the runtime's configuration directly.
         var host = new HostTree("");
         return !Directory.Exists(Folder) && CrioConfiguration.Runs(host) ? CrioConfiguration.Read(host).Network : "";
     }
 
-    /// <summary>An empty file that stands for <see cref="HasIptables()"/>.</summary>
+    /// <summary>An empty marker file for <see cref="HasIptables()"/>.</summary>
     private string Iptables => Path.Combine(Folder, "iptables");
 
-    /// <summary>Whether the host has iptables for portmap to call. An agent outside of a container looks itself.</summary>
+    /// <summary>Whether the host has iptables, which portmap calls. An agent outside a container checks this directly.</summary>
     public bool HasIptables() => Directory.Exists(Folder) ? File.Exists(Iptables) : HasIptables(new HostTree(""));
 
     /// <summary>Copies of needed plugins that the runtime's own directory lacks, for the agent to install.</summary>
     public string Plugins => Path.Combine(Folder, "plugins");
 
-    /// <summary>Points the links to these directories, and copies what is missing there. What is right already is not written, and needs no room.</summary>
+    /// <summary>Points the links to these directories, and copies missing plugins. Up-to-date files are not rewritten, and so need no disk space.</summary>
     /// <param name="mounts">This process's <c>/proc/self/mountinfo</c>.</param>
     /// <param name="report">Receives one sentence for each finding.</param>
-    /// <exception cref="IOException">One of the directories is not there, or something can't be written.</exception>
+    /// <exception cref="IOException">A directory does not exist, or a write failed.</exception>
     public void Write(RuntimeDirectories found, HostTree host, string mounts, Action<string> report)
     {
         report($"{found.Source}: plugins in {found.BinDir}, their configuration in {found.ConfDir}");
         (string OnHost, string Here)[] directories = [.. new[] { found.BinDir, found.ConfDir }.Select(d => (d, host.Find(d)
-            ?? throw new IOException($"{d} is not there; is the runtime running, and are the CNI plugins installed (containernetworking-plugins)?")))];
+            ?? throw new IOException($"{d} does not exist; is the runtime running, and are the CNI plugins installed (containernetworking-plugins)?")))];
         Directory.CreateDirectory(Plugins);
         Point(Bin, found.BinDir);
         Point(Conf, found.ConfDir);
@@ -80,7 +80,7 @@ public sealed class RuntimeLinks(string stateDir)
         if (PluginDirectories.FirstOrDefault(d => host.Find($"{d}/{plugin}") is not null) is { } other)
         {
             AtomicFile.Ensure(copy, File.ReadAllBytes(host.Find($"{other}/{plugin}")!), AtomicFile.Executable);
-            report($"{plugin} is missing in {binDir}; the agent puts the one of {other} there");
+            report($"{plugin} is missing in {binDir}; the agent installs a copy from {other}");
         }
     }
 
@@ -91,7 +91,7 @@ public sealed class RuntimeLinks(string stateDir)
         var there = new FileInfo(link).LinkTarget;
         if (there == target)
             return;
-        // A runtime makes a directory of what it is to mount and does not find, and an agent may have installed its files there.
+        // A runtime creates a missing mount source as a directory, and an agent may have installed its files there.
         if (there is null && Directory.Exists(link))
             Directory.Delete(link, recursive: true);
         File.Delete(link);

@@ -9,10 +9,10 @@ using Fabric.Ovs.Ovsdb.OpenVSwitch;
 
 namespace Fabric.Node.Install;
 
-/// <summary>What agents have left in Open vSwitch's database: bridges that are marked as Fabric's. No other is touched.</summary>
+/// <summary>Removes the bridges that are marked as Fabric's from OVSDB. Other bridges are kept.</summary>
 internal sealed class SwitchRemains : IAsyncDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan OvsTimeout = TimeSpan.FromSeconds(10);
 
     private readonly OpenVSwitchDatabase _database;
     private readonly TimeProvider _time;
@@ -21,7 +21,7 @@ internal sealed class SwitchRemains : IAsyncDisposable
 
     private IEnumerable<BridgeRow> Bridges => _database.View.Bridges.Values.Where(b => b.ExternalIds.GetValueOrDefault(ExternalIds.Owner) == b.Name);
 
-    /// <summary>The pods' names that the ports have noted.</summary>
+    /// <summary>The pod names recorded on the ports.</summary>
     public ImmutableDictionary<AttachmentId, string> Pods => _database.View.Ports.Values
         .Select(p => (Id: p.ExternalIds.GetValueOrDefault(ExternalIds.Attachment), Namespace: p.ExternalIds.GetValueOrDefault(ExternalIds.PodNamespace),
             Name: p.ExternalIds.GetValueOrDefault(ExternalIds.PodName)))
@@ -31,7 +31,7 @@ internal sealed class SwitchRemains : IAsyncDisposable
     /// <exception cref="IOException">Open vSwitch does not answer.</exception>
     public static async Task<SwitchRemains> OpenAsync(string database, TimeProvider time, CancellationToken cancellationToken)
     {
-        using var deadline = new CancellationTokenSource(Patience, time);
+        using var deadline = new CancellationTokenSource(OvsTimeout, time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(deadline.Token, cancellationToken);
         try
         {
@@ -43,11 +43,11 @@ internal sealed class SwitchRemains : IAsyncDisposable
         }
     }
 
-    /// <summary>Removes the bridges with their ports and flows, and pods' ports from the bridges of others.</summary>
-    /// <exception cref="IOException">Open vSwitch refuses, or does not carry it out.</exception>
+    /// <summary>Removes Fabric's bridges with their ports and flows, and the pods' ports on user-managed bridges.</summary>
+    /// <exception cref="IOException">Open vSwitch rejects the change, or does not apply it.</exception>
     public async Task RemoveAsync(IEnumerable<HostCleanup> features, Action<string> report, CancellationToken cancellationToken)
     {
-        using var deadline = new CancellationTokenSource(Patience, _time);
+        using var deadline = new CancellationTokenSource(OvsTimeout, _time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(deadline.Token, cancellationToken);
         foreach (var bridge in Bridges.ToList())
         {

@@ -2,7 +2,7 @@ using Tomlyn.Model;
 
 namespace Fabric.Node.Install;
 
-/// <summary>Reads values that a TOML file may lack or have with another type: the runtime itself then goes on with its default.</summary>
+/// <summary>Reads TOML values that may be missing or of the wrong type, in which case the runtime uses its default.</summary>
 internal static class TomlValues
 {
     public static TomlTable? Table(this TomlTable from, params ReadOnlySpan<string> path)
@@ -13,7 +13,7 @@ internal static class TomlValues
         return table;
     }
 
-    /// <summary>The texts of a list, or the one text that stands alone; without empty ones.</summary>
+    /// <summary>The non-empty strings of a value that is either an array or a single string.</summary>
     public static string[] Texts(this TomlTable? from, string key)
     {
         var value = from?.Value(key);

@@ -21,7 +21,8 @@ internal static class UninstallCommand
         var shared = NodeOptionSpecs.All.Where(spec => spec.IsForUninstall).ToDictionary(spec => spec.Name, Like);
         var config = new Option<string?>("--config") { Description = "The agent's YAML file with options (FABRIC_CONFIG).", HelpName = "PATH" };
         var force = new Option<bool>("--force") { Description = "Continue although pods are attached. They lose their network." };
-        var stay = new Option<bool>("--stay") { Description = "Try until nothing is left, then wait for SIGTERM: for a DaemonSet, which restarts what ends." };
+        var stay = new Option<bool>(
+            "--stay") { Description = "Retry until everything is removed, then wait for SIGTERM, so that a DaemonSet does not restart it." };
         var health = new Option<string>("--health-address")
         {
             Description = "With --stay: the address that answers GET /uninstalled, with 200 once nothing is left.", HelpName = "HOST:PORT|off",
@@ -34,7 +35,7 @@ internal static class UninstallCommand
         });
         var command = new Command("uninstall", "Removes everything that the agent has put on this machine, and reports each removal.\n\n"
             + "It refuses while an agent runs or pods are attached. It leaves Open vSwitch itself, other bridges, and files that have been edited.\n\n"
-            + "Options that are the agent's too come from the same environment variables and YAML file.\n\n"
+            + "Options shared with the agent are read from the same environment variables and YAML file.\n\n"
             + "Example:\n  fabric-node uninstall --state-dir /var/lib/fabric")
         {
             config, force, stay, health,
@@ -72,7 +73,7 @@ internal static class UninstallCommand
         Func<Action<string>, Uninstallation> to, bool force, UninstallationProbe? probe, TimeProvider time, CancellationToken cancellationToken)
     {
         using var end = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        // The first process of a container gets no signal that it does not handle.
+        // PID 1 of a container ignores signals for which it has no handler.
         using var term = PosixSignalRegistration.Create(PosixSignal.SIGTERM, signal =>
         {
             signal.Cancel = true;
@@ -86,7 +87,7 @@ internal static class UninstallCommand
                 var lines = new List<string>();
                 var isAllGone = await TryAsync(to(lines.Add), force, lines.Add, end.Token);
                 var isTold = probe is null || await TryAsync(() => probe.SayAsync(isAllGone, end.Token), lines.Add);
-                lines.Add(isAllGone ? "nothing of Fabric is left on this node" : $"tried again every {RetryAfter.TotalSeconds:0} s");
+                lines.Add(isAllGone ? "nothing of Fabric is left on this node" : $"retrying every {RetryAfter.TotalSeconds:0} s");
                 var text = string.Join('\n', lines);
                 if (text != said)
                     Console.WriteLine(text);

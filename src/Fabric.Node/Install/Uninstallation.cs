@@ -9,29 +9,29 @@ using Fabric.Linux.State;
 
 namespace Fabric.Node.Install;
 
-/// <summary>Takes everything off a machine that an agent has put there.</summary>
+/// <summary>Removes everything that the agent has installed on a host.</summary>
 /// <remarks>
-/// What it finds it knows by its mark or from the agent's notes, never by name alone. The state directory, which has the notes, goes last and only if
-/// nothing else is left, so a run that was cut short or refused can be repeated.
+/// Resources are identified by Fabric's marks or the agent's records, never by name alone. The state directory holds those records, so it is removed last, and
+/// only if everything else is gone. An interrupted or refused run can therefore be repeated.
 /// </remarks>
-/// <param name="sockets">The agent's sockets; their directory goes too if nothing else is in it.</param>
+/// <param name="sockets">The agent's sockets. Their directory is removed too if it is then empty.</param>
 /// <param name="ovsDb">unix: and the absolute path of Open vSwitch's database socket.</param>
-/// <param name="report">Receives one sentence for each thing: what became of it.</param>
+/// <param name="report">Receives a message with the outcome for each resource.</param>
 public sealed class Uninstallation(
     string stateDir, ImmutableArray<string> sockets, string ovsDb, Sysctl sysctl, IEnumerable<HostCleanup> features, TimeProvider time,
     Action<string> report)
 {
     /// <summary>A file that every state directory has, and no other directory.</summary>
-    private const string Mark = "node-uid";
+    private const string MarkerFile = "node-uid";
 
-    private const int MostNames = 20;
+    private const int MaxNames = 20;
 
     private bool _isAllGone;
 
-    /// <summary>Takes off the Node object what agents have written there; null outside Kubernetes.</summary>
+    /// <summary>Removes the agent's changes from the Node object; null outside Kubernetes.</summary>
     public Func<Action<string>, CancellationToken, Task>? CleanNodeObjectAsync { get; init; }
 
-    /// <param name="force">Goes on although pods are attached, which cuts them off.</param>
+    /// <param name="force">Continue even if pods are attached. They lose their network.</param>
     /// <returns>Whether nothing is left.</returns>
     /// <exception cref="IOException">Nothing was removed: pods are attached.</exception>
     /// <exception cref="SystemCallException">Nothing was removed: an agent is running.</exception>
@@ -51,8 +51,8 @@ public sealed class Uninstallation(
         if (!pods.IsEmpty)
             report($"cut off: {Names(pods)}");
         if (!Directory.Exists(stateDir))
-            report($"{stateDir} is not there, so it is not known which files an agent has installed");
-        // First the configuration: a runtime that finds it starts pods.
+            report($"{stateDir} does not exist, so the installed files are unknown; set --state-dir as for the agent");
+        // Remove the CNI configuration first, because the runtime starts pods as long as it exists.
         await TryAsync(() => _isAllGone &= new InstalledFiles(stateDir).Remove(report, HostPaths.Read(stateDir)));
         if (ovs is not null)
             await TryAsync(() => ovs.RemoveAsync(features, report, cancellationToken));
@@ -104,8 +104,8 @@ public sealed class Uninstallation(
     {
         if (!Directory.Exists(stateDir))
             return;
-        // Without the mark no agent has run with it. At most the links for one are there, and the lock that keeps one away now.
-        var isAgents = File.Exists(Path.Combine(stateDir, Mark));
+        // Without the marker file, no agent has used the directory. It can contain only the runtime links and this uninstaller's lock.
+        var isAgents = File.Exists(Path.Combine(stateDir, MarkerFile));
         foreach (var entry in new DirectoryInfo(stateDir).EnumerateFileSystemInfos().Where(e => isAgents || e.Name is "runtime" or "lock"))
         {
             if (entry is DirectoryInfo { LinkTarget: null } folder)
@@ -135,7 +135,7 @@ public sealed class Uninstallation(
         return Task.CompletedTask;
     });
 
-    /// <summary>One thing that can't be removed keeps none of the others.</summary>
+    /// <summary>Runs one step. Its failure does not prevent the remaining steps.</summary>
     private async Task TryAsync(Func<Task> step)
     {
         try
@@ -151,5 +151,5 @@ public sealed class Uninstallation(
     }
 
     private static string Names(ImmutableArray<string> pods) =>
-        string.Join(", ", pods.Take(MostNames)) + (pods.Length > MostNames ? $" and {pods.Length - MostNames} more" : "");
+        string.Join(", ", pods.Take(MaxNames)) + (pods.Length > MaxNames ? $" and {pods.Length - MaxNames} more" : "");
 }

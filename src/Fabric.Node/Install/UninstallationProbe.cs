@@ -4,9 +4,9 @@ using Microsoft.AspNetCore.Http;
 
 namespace Fabric.Node.Install;
 
-/// <summary>Tells Kubernetes' readiness probe whether a machine is clean, so that a DaemonSet counts as rolled out when all are.</summary>
+/// <summary>Serves the uninstaller's readiness probe, so that its DaemonSet's rollout completes when all nodes are clean.</summary>
 /// <remarks>
-/// It listens where the agent did, and the agent may still be ending. So the path is one that the agent does not answer with success.
+/// It uses the agent's health address, and the agent may still be shutting down. So the probe has a path that the agent does not serve.
 /// </remarks>
 internal sealed class UninstallationProbe(IPEndPoint address) : IAsyncDisposable
 {
@@ -15,8 +15,8 @@ internal sealed class UninstallationProbe(IPEndPoint address) : IAsyncDisposable
     private volatile bool _isClean;
     private HttpSocket? _socket;
 
-    /// <summary>Answers from now on. A repeat only sets what is answered.</summary>
-    /// <exception cref="IOException">The address is taken: by an agent that has not ended, or by another program.</exception>
+    /// <summary>Starts listening. Later calls only update the result.</summary>
+    /// <exception cref="IOException">The address is in use by a running agent or another program.</exception>
     public async Task SayAsync(bool isClean, CancellationToken cancellationToken)
     {
         _isClean = isClean;
@@ -35,7 +35,7 @@ internal sealed class UninstallationProbe(IPEndPoint address) : IAsyncDisposable
     private Task AnswerAsync(HttpContext context)
     {
         var (status, text) = context.Request.Path.Value != ProbePath ? (404, ProbePath)
-            : _isClean ? (200, "nothing of Fabric is left") : (503, "something of Fabric is left");
+            : _isClean ? (200, "nothing of Fabric is left") : (503, "the uninstallation is incomplete; see this pod's log");
         context.Response.StatusCode = status;
         context.Response.ContentType = "text/plain; charset=utf-8";
         return context.Response.WriteAsync($"{text}\n", context.RequestAborted);

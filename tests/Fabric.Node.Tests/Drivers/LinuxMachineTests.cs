@@ -233,7 +233,7 @@ public sealed class LinuxMachineTests : MachineContract
 
         var refused = await Assert.ThrowsAsync<KernelException>(() => HoldAsync(bench, First, FirstV6));
 
-        Assert.Equal($"{FirstV6} can't be held here: IPv6 is switched off on {LinuxMachineBench.Nic}: set net.ipv6.conf.{LinuxMachineBench.Nic}.disable_ipv6 to 0, "
+        Assert.Equal($"{FirstV6} can't be configured on this node: IPv6 is switched off on {LinuxMachineBench.Nic}: set net.ipv6.conf.{LinuxMachineBench.Nic}.disable_ipv6 to 0, "
             + "or take IPv6 addresses out of the pool", refused.Message);
         Assert.Equal(First, Assert.Single(await bench.NewAddresses().ReadAsync(default)).ToString());
     });

@@ -25,7 +25,7 @@ public sealed class ChangedSettingsTests : IDisposable
         var said = new List<string>();
         settings.SetBack(Sysctl, said.Add);
         Assert.Equal(("0", "5"), (Sysctl.Read("forward"), Sysctl.Read("redirects")));
-        Assert.Equal(["forward set back from 1 to 0", "redirects is left at 5: it has been changed since"], said);
+        Assert.Equal(["forward restored from 1 to 0", "redirects is left at 5: it has been changed since"], said);
     }
 
     [Fact]

@@ -297,7 +297,7 @@ public sealed class CniInstallerTests : IDisposable
         var said = new List<string>();
         Assert.True(new InstalledFiles(At("state")).Remove(said.Add));
         Assert.Empty(Directory.GetFiles(At("conf")));
-        Assert.Contains(said, s => s.Contains("10-fabric.conflist removed, and with it what others had added there: istio-cni", StringComparison.Ordinal));
+        Assert.Contains(said, s => s.Contains("10-fabric.conflist removed, including these third-party plugins: istio-cni", StringComparison.Ordinal));
     }
 
     [Fact]

@@ -134,7 +134,7 @@ public sealed class RuntimeDirectoriesTests : IDisposable
             links.Write(new RuntimeDirectories("k3s", "/opt/cni/bin", "/etc/cni/net.d"), new HostTree(_root.FullName), "", said.Add);
         Assert.Equal(("/opt/cni/bin", "/etc/cni/net.d"), (new FileInfo(links.Bin).LinkTarget, new FileInfo(links.Conf).LinkTarget));
         Assert.Equal("all in one", File.ReadAllText(Assert.Single(Directory.GetFiles(links.Plugins))));
-        Assert.Contains("portmap is missing in /opt/cni/bin; the agent puts the one of /var/lib/rancher/k3s/data/current/bin there", said);
+        Assert.Contains("portmap is missing in /opt/cni/bin; the agent installs a copy from /var/lib/rancher/k3s/data/current/bin", said);
     }
 
     [Fact]

@@ -8,7 +8,7 @@ namespace Fabric.Archive.Agent;
 /// <remarks>Kubernetes deletes no namespace while any APIService is unavailable, and a server whose node has died can't withdraw its own.</remarks>
 internal sealed class ApiServiceGuard(Func<bool> isLeader, IKubernetesApi api, TimeProvider time, ILogger<ApiServiceGuard> log) : IAgentPart
 {
-    /// <summary>A new server has the time between so many checks to become ready.</summary>
+    /// <summary>The number of failed checks before the deletion. It gives a new server time to become ready.</summary>
     private const int MaxFailedChecks = 3;
 
     private static readonly TimeSpan s_interval = TimeSpan.FromSeconds(10);

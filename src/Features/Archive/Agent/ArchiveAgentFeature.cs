@@ -20,7 +20,7 @@ public sealed class ArchiveAgentFeature : AgentFeature
 
     public override void AddHostServices(IServiceCollection services, NodeOptions options)
     {
-        // Commands tell from the missing routes that there is no server.
+        // Commands infer from the missing routes that no history server is configured.
         if (options.Of<ArchiveOptions>() is not { IsOn: true } archive)
             return;
         if (archive.Service is { } service)

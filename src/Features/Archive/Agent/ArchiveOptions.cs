@@ -17,7 +17,7 @@ public sealed record ArchiveOptions(Uri? Url, ObjectKey? Service, string TlsFold
         new("history-query-address", "ADDR:PORT|off", "Where the history server reads this agent for its users, with mutual TLS. It can change nothing.", "off"),
     ];
 
-    /// <summary>Null if users can't ask through the server.</summary>
+    /// <summary>Null if queries through the history server are disabled.</summary>
     public IPEndPoint? QueryAddress { get; private init; }
 
     public bool IsOn => Url is not null || Service is not null;
@@ -34,7 +34,7 @@ public sealed record ArchiveOptions(Uri? Url, ObjectKey? Service, string TlsFold
             values.FailWithoutKubernetes(node, "history-query-address", "Kubernetes decides which users may ask");
         if (text.StartsWith(ServicePrefix, StringComparison.Ordinal) && text[ServicePrefix.Length..].Split('/') is [{ Length: > 0 } ns, { Length: > 0 } name])
         {
-            values.FailWithoutKubernetes(node, Server, "a Service is an object of Kubernetes");
+            values.FailWithoutKubernetes(node, Server, "a Service address needs the Kubernetes API");
             return options with { Service = new ObjectKey(ns, name) };
         }
         if (Uri.TryCreate(text, UriKind.Absolute, out var url) && url is { Scheme: "https", PathAndQuery: "/", UserInfo: "" })

@@ -14,10 +14,10 @@ namespace Fabric.Archive.Agent;
 internal sealed class Uploader(ArchiveOptions options, ServerConnection server, StateDirectory directory, Func<NodeState> state, TimeProvider time,
     ILogger<Uploader> log, Func<double> jitter, ITrafficFile? traffic = null) : IAgentPart, IStatusSource, IMetricSource
 {
-    /// <summary>While it catches up, it pauses so many times as long as it took to read a segment.</summary>
+    /// <summary>While catching up, the uploader pauses for this multiple of the time that it took to read a segment.</summary>
     private const int PauseFactor = 4;
 
-    /// <summary>A restart of the server is no fault.</summary>
+    /// <summary>A grace period, so that a server restart is not reported as a fault.</summary>
     private static readonly TimeSpan s_tolerance = TimeSpan.FromMinutes(1);
 
     private static readonly TimeSpan s_stopTimeout = TimeSpan.FromSeconds(2);
@@ -50,7 +50,7 @@ internal sealed class Uploader(ArchiveOptions options, ServerConnection server, 
         }
     }
 
-    /// <summary>Uploads everything up to now, unless the server is known to be away.</summary>
+    /// <summary>Uploads all pending history, unless the server is known to be unavailable.</summary>
     public Task FlushAsync(TimeSpan timeout) => _fault is null ? UploadWithinAsync(timeout) : Task.CompletedTask;
 
     public AgentStatus AddTo(AgentStatus status)
@@ -96,7 +96,7 @@ internal sealed class Uploader(ArchiveOptions options, ServerConnection server, 
         }
         catch (Exception e) when (e is not OperationCanceledException || !cancellationToken.IsCancellationRequested)
         {
-            // A part that fails stops the agent, and no answer of the server may do that.
+            // An unhandled exception would stop the agent, which no server response may cause.
             if (_fault is null)
                 log.LogWarning("the history can't be uploaded, and stays on this node until a retry succeeds: {Reason}", e.Message);
             _fault = e.Message;
@@ -111,7 +111,7 @@ internal sealed class Uploader(ArchiveOptions options, ServerConnection server, 
     {
         if (state() is not { Agent: { } agent } current)
             return;
-        // It is kept only if all its segments have arrived.
+        // The export is kept only if all its segments were uploaded.
         var export = _export ?? await ResumeAsync(agent.Node, cancellationToken);
         _export = null;
         await (traffic?.StoreAsync(cancellationToken) ?? Task.CompletedTask);

@@ -5,7 +5,7 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace Fabric.Bgp.Agent;
 
-/// <summary>An agent with BGP off needs it too, to withdraw what an earlier one advertised.</summary>
+/// <summary>Also needed with BGP off, to withdraw the routes that a previous agent advertised.</summary>
 public sealed class BgpAgentFeature : AgentFeature
 {
     public override IEnumerable<OptionSpec> Options => BgpOptions.Specs;
@@ -17,7 +17,7 @@ public sealed class BgpAgentFeature : AgentFeature
     public override void CheckOptions(NodeOptions options, OptionValues values)
     {
         if (options.Bgp.Speaker != BgpSpeakerKind.Off)
-            values.FailWithoutKubernetes(options, "bgp", "BGPAdvertisements are objects of Kubernetes");
+            values.FailWithoutKubernetes(options, "bgp", "BGPAdvertisements need the Kubernetes API");
     }
 
     public override void AddHostServices(IServiceCollection services, NodeOptions options) => services.AddBgp(options.Bgp);

@@ -5,7 +5,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Fabric.Bgp.Agent;
 
-/// <summary>Withdraws what an agent with other BGP options has left. A node that has never advertised a route costs nothing.</summary>
+/// <summary>Withdraws the routes of a previous agent with different BGP options. Does nothing on a node that has never advertised a route.</summary>
 internal sealed class BgpCleanup(BgpOptions options, BgpJournal journal, TimeProvider time, ILogger<BgpCleanup> log) : IAgentPart
 {
     public async Task RunAsync(CancellationToken cancellationToken)

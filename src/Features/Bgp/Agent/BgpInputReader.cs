@@ -13,7 +13,7 @@ using Fabric.VirtualIps.Agent;
 
 namespace Fabric.Bgp.Agent;
 
-/// <summary>Gathers what a node's BGP configuration follows from. Lives on the event loop.</summary>
+/// <summary>Collects the inputs of a node's BGP configuration. Lives on the event loop.</summary>
 internal sealed class BgpInputReader(BgpObjectSource objects, ServiceAddressSource services, OwnNode own, NodeFold fold, ClusterAssignments addresses,
     MembershipStatus standing, Reconciler reconciler, ISwitch ovs, HostNetworkWatch hostNetwork, NodeOptions options, TimeProvider time)
 {
@@ -27,10 +27,10 @@ internal sealed class BgpInputReader(BgpObjectSource objects, ServiceAddressSour
     private ImmutableArray<HostAddress> _hostAddresses = [];
     private bool _hasHostChanged;
 
-    /// <summary>Why <see cref="Read"/> may be behind; null if it is not.</summary>
+    /// <summary>Why the result of <see cref="Read"/> may be stale, or null.</summary>
     public string? Fault => objects.Fault ?? _subnetFault;
 
-    /// <returns>Null until all is known. The speaker then keeps what an earlier agent has told it.</returns>
+    /// <returns>Null until all inputs are known. Meanwhile the speaker keeps its previous configuration.</returns>
     public BgpInputs? Read()
     {
         var state = fold.State;
@@ -53,7 +53,7 @@ internal sealed class BgpInputReader(BgpObjectSource objects, ServiceAddressSour
             : time.GetElapsedTime(_ovsSeenAt) > OvsTimeout ? "Open vSwitch does not answer" : null, _hostAddresses);
     }
 
-    /// <param name="changed">Called whenever <see cref="Read"/> may give something else.</param>
+    /// <param name="changed">Called whenever the result of <see cref="Read"/> may have changed.</param>
     public async Task RunAsync(Action changed, CancellationToken cancellationToken)
     {
         fold.Changed += changed;
@@ -85,7 +85,7 @@ internal sealed class BgpInputReader(BgpObjectSource objects, ServiceAddressSour
         {
             if (_underlay.Bridge != bridge)
                 _underlay = (bridge, ConnectedSubnets.Of(bridge.Vteps));
-            // The same array needs no new plan.
+            // Reuse an unchanged array, so that it triggers no new plan.
             if (HostAddress.ReadAll() is var found && !found.SequenceEqual(_hostAddresses))
                 _hostAddresses = found;
             (_hasHostChanged, _subnetFault) = (false, null);

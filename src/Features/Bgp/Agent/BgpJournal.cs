@@ -6,7 +6,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Fabric.Bgp.Agent;
 
-/// <summary>Records what the speaker has been told and what it reports. Lives on the event loop.</summary>
+/// <summary>Journals the speaker's advertised routes and session states. Lives on the event loop.</summary>
 internal sealed class BgpJournal(IEntityHost host, NodeFold fold, NodeOptions options, ILogger<BgpJournal> log)
 {
     private const int MaxRoutesPerEvent = 500;
@@ -19,8 +19,8 @@ internal sealed class BgpJournal(IEntityHost host, NodeFold fold, NodeOptions op
 
     public BgpState State => _writer.State;
 
-    /// <param name="reason">Why routes that the plan lacks are withdrawn; null: the plan says.</param>
-    /// <returns>Null; or why something is missing.</returns>
+    /// <param name="reason">The reason for withdrawing routes that are not in the plan; null uses the plan's reasons.</param>
+    /// <returns>Null on success; otherwise why the write is incomplete.</returns>
     public Task<string?> RecordRoutesAsync(BgpPlan plan, string? reason = null) => _writer.WriteAsync(state => Logged(RouteChanges(state, plan, reason)));
 
     /// <inheritdoc cref="RecordRoutesAsync" path="/returns"/>

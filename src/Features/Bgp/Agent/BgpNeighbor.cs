@@ -5,7 +5,7 @@ namespace Fabric.Bgp.Agent;
 
 /// <summary>The settings of one BGP session.</summary>
 /// <param name="Address">Null for an unnumbered session, which has <paramref name="Interface"/>.</param>
-/// <param name="PeerAsn">Null: any other than the local one.</param>
+/// <param name="PeerAsn">Null accepts any AS other than the local one.</param>
 internal sealed record BgpNeighbor(string Name, IpAddress? Address, InterfaceName? Interface, uint? PeerAsn, uint LocalAsn)
 {
     /// <summary>RFC 4271 suggests the hold time, and RFC 4724's implementations use the restart time.</summary>

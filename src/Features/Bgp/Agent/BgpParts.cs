@@ -6,7 +6,7 @@ namespace Fabric.Bgp.Agent;
 
 internal static class BgpParts
 {
-    /// <summary>This node advertises its pod CIDRs and the cluster's virtual IPs to routers, if the options ask for it.</summary>
+    /// <summary>Advertises this node's pod CIDRs and the cluster's virtual IPs to routers, if BGP is enabled.</summary>
     public static IServiceCollection AddBgp(this IServiceCollection services, BgpOptions options)
     {
         services.AddSingleton<BgpJournal>().AddPart(s => s.Make<BgpCleanup>(options)).AddSingleton<IAdminRoutes, BgpRoutes>();

@@ -6,18 +6,18 @@ using Fabric.VirtualIps;
 
 namespace Fabric.Bgp.Agent;
 
-/// <summary>All that a node's BGP configuration follows from. Its parts are immutable, so equal inputs need no new plan.</summary>
-/// <param name="Subnets">Those of the node's underlay addresses.</param>
+/// <summary>The inputs of a node's BGP configuration. They are immutable, so equal inputs need no new plan.</summary>
+/// <param name="Subnets">The subnets of the node's underlay addresses.</param>
 /// <param name="Pools">The pools, and their addresses that are in use; null until they have been read, if no advertisement names a pool.</param>
 /// <param name="Trouble">Why the node should get no traffic for virtual IPs; null if it may.</param>
 internal sealed record BgpInputs(NodeObject Node, BridgeEvent.BridgeConfigured Bridge, ImmutableArray<Cidr> Subnets, bool HasPodCidrs, BgpObjectSet Objects,
     ServiceAddresses Services, IOutboundAddresses? Outbound, ClusterAddresses.State? Pools, string? Trouble, ImmutableArray<HostAddress> HostAddresses);
 
-/// <summary>What a node's BGP speaker is to do.</summary>
+/// <summary>The desired state of a node's BGP speaker.</summary>
 /// <param name="Neighbors">All have the same local AS.</param>
-/// <param name="NeverLearned">The node's own networks, to which no learned route may lead.</param>
+/// <param name="NeverLearned">The node's own networks, for which no route is accepted from peers.</param>
 /// <param name="Withheld">Routes that an advertisement selects, and why they are not advertised now.</param>
-/// <param name="Faults">What is ignored on this node, and why.</param>
+/// <param name="Faults">The configuration that this node ignores, with the reasons.</param>
 internal sealed record BgpPlan(IpAddress RouterId, ImmutableArray<BgpNeighbor> Neighbors, ImmutableArray<Cidr> NeverLearned,
     ImmutableSortedDictionary<Cidr, BgpRoute> Routes, ImmutableArray<BgpExport> Exports, ImmutableDictionary<Cidr, string> Withheld,
     ImmutableArray<string> Faults)

@@ -29,20 +29,20 @@ internal sealed class BgpPlanner(BgpInputs inputs, NodeOptions options)
         // Services may share an address.
         foreach (var same in OwnCandidates().Concat(ServiceCandidates()).GroupBy(candidate => candidate.Prefix))
         {
-            if (Together([.. same.Where(c => c.WhyNot is null && exports.For(c) is not null)]) is { } chosen)
+            if (MergeRoutes([.. same.Where(c => c.WhyNot is null && exports.For(c) is not null)]) is { } chosen)
                 routes[same.Key] = new BgpRoute(same.Key, chosen.Kind, chosen.Object, exports.For(chosen)!.Tag);
             else if (same.FirstOrDefault(c => c.WhyNot is not null && exports.For(c) is not null) is { WhyNot: { } reason })
                 withheld[same.Key] = reason;
         }
         var (bridge, used) = (inputs.Bridge, routes.Values.Select(route => route.Export).ToHashSet());
-        // Only direct packets use the main table's routes to other nodes' pods. In the mode tunnel these would take the host's own packets.
+        // Only direct routing needs routes to other nodes' pods in the main table. In tunnel mode they would divert the host's own packets.
         var pods = bridge.DirectMtuBytes is null || !options.RoutesDirectly ? bridge.ClusterCidrs : bridge.PodCidrs;
         return new BgpPlan(RouterId(), [.. (peers ?? []).Select(peer => peer.Neighbor)], [.. pods, .. bridge.ServiceCidrs ?? []], routes.ToImmutable(),
             [.. exports.All.Where(export => used.Contains(export.Tag))], withheld.ToImmutable(), [.. _faults]) { Unselected = [.. Unselected()] };
     }
 
-    /// <summary>One route for all objects with the same address. Each peer gets it that would get one of them.</summary>
-    private static BgpCandidate? Together(BgpCandidate[] same) => same.Length < 2 ? same.FirstOrDefault() : same[0] with
+    /// <summary>Merges the routes of all objects with the same address. A peer gets the merged route if it would get any of them.</summary>
+    private static BgpCandidate? MergeRoutes(BgpCandidate[] same) => same.Length < 2 ? same.FirstOrDefault() : same[0] with
     {
         Advertisements = [.. same.SelectMany(c => c.Advertisements).DistinctBy(a => a.Name).OrderBy(a => a.Name, StringComparer.Ordinal)],
         IsForKubeRouter = same.Any(c => c.IsForKubeRouter), IsLastResort = same.All(c => c.IsLastResort),
@@ -79,7 +79,7 @@ internal sealed class BgpPlanner(BgpInputs inputs, NodeOptions options)
     private IpAddress RouterId() => inputs.Bridge.Vteps.Where(vtep => !vtep.IsV6).Cast<IpAddress?>().FirstOrDefault()
         ?? IpAddress.V4(BinaryPrimitives.ReadUInt32BigEndian(SHA256.HashData(Encoding.UTF8.GetBytes(options.NodeName.Value))) >> 1 | 1 << 24);
 
-    /// <summary>Of two objects that conflict, the older one counts.</summary>
+    /// <summary>If two objects conflict, the older one wins.</summary>
     private List<BgpPeer> Peers(KubeRouterSettings kubeRouter)
     {
         var peers = new List<BgpPeer>();
@@ -153,7 +153,7 @@ internal sealed class BgpPlanner(BgpInputs inputs, NodeOptions options)
 }
 
 /// <summary>A prefix that this node could advertise.</summary>
-/// <param name="Advertisements">Those that select it.</param>
+/// <param name="Advertisements">The advertisements that select the prefix.</param>
 internal sealed record BgpCandidate(Cidr Prefix, BgpRouteKind Kind, string Object, BgpAdvertisement[] Advertisements)
 {
     /// <summary>Whether the peers of kube-router's annotations get it without a BGPAdvertisement.</summary>

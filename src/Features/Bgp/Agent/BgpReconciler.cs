@@ -6,8 +6,10 @@ using Microsoft.Extensions.Logging;
 
 namespace Fabric.Bgp.Agent;
 
-/// <summary>Keeps the speaker's sessions and routes as the cluster's objects ask for, and the journal as the speaker is.</summary>
-/// <remarks>The speaker comes first, so a full disk withholds no route. Lives on the event loop; planning and the speaker's calls do not.</remarks>
+/// <summary>Reconciles the speaker's sessions and routes with the cluster's BGP objects, and journals the speaker's state.</summary>
+/// <remarks>
+/// The speaker is updated before the journal, so a full disk blocks no route. Lives on the event loop; planning and speaker calls run off it.
+/// </remarks>
 internal sealed class BgpReconciler(BgpInputReader inputs, IBgpSpeaker speaker, BgpJournal journal, NodeOptions options, TimeProvider time,
     ILogger<BgpReconciler> log)
     : IAgentPart
@@ -29,16 +31,16 @@ internal sealed class BgpReconciler(BgpInputReader inputs, IBgpSpeaker speaker, 
     /// <summary>Why the speaker can't be reached; null if it can.</summary>
     public string? SpeakerFault { get; private set; }
 
-    /// <summary>What is wrong, apart from sessions that are down.</summary>
+    /// <summary>The current problems, other than sessions that are down.</summary>
     public ImmutableArray<string> Faults { get; private set; } = [];
 
-    /// <summary>Names the addresses that no router gets. That is no fault, because routers may have static routes to them.</summary>
+    /// <summary>Describes the addresses that are advertised to no router. This is not a fault, because routers may have static routes to them.</summary>
     public string? Unselected { get; private set; }
 
     public Task RunAsync(CancellationToken cancellationToken) =>
-        TaskGroup.RunAsync(term => [inputs.RunAsync(_wake.Set, term), KeepAsync(term)], cancellationToken);
+        TaskGroup.RunAsync(term => [inputs.RunAsync(_wake.Set, term), ReconcileAsync(term)], cancellationToken);
 
-    private async Task KeepAsync(CancellationToken cancellationToken)
+    private async Task ReconcileAsync(CancellationToken cancellationToken)
     {
         while (true)
         {
@@ -90,7 +92,7 @@ internal sealed class BgpReconciler(BgpInputReader inputs, IBgpSpeaker speaker, 
 
     private bool Journalled(string? fault)
     {
-        _journalFault = fault is null ? null : $"the journal does not take BGP's changes, so fabric bgp is behind: {fault}";
+        _journalFault = fault is null ? null : $"BGP changes can't be journalled, so fabric bgp shows stale data: {fault}";
         return fault is null;
     }
 

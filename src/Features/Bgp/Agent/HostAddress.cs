@@ -9,7 +9,7 @@ namespace Fabric.Bgp.Agent;
 /// <param name="IsVirtual">Whether it is a virtual IP that this node announces at present.</param>
 internal sealed record HostAddress(string Device, IpAddress Address, Cidr Subnet, bool IsVirtual)
 {
-    /// <summary>Those without a lifetime first.</summary>
+    /// <summary>Permanent addresses come first.</summary>
     public static ImmutableArray<HostAddress> ReadAll()
     {
         using var host = RouteNetlink.Open();

@@ -2,17 +2,17 @@ using System.Collections.Immutable;
 
 namespace Fabric.Bgp.Agent;
 
-/// <summary>What tells routers this node's routes. It outlives the agent.</summary>
+/// <summary>The BGP speaker that advertises this node's routes. It keeps running when the agent stops.</summary>
 /// <remarks>Called off the event loop, one call at a time. Failures are <see cref="BgpSpeakerException"/>.</remarks>
 internal interface IBgpSpeaker : IDisposable
 {
-    /// <summary>What may keep it from working, such as its version. Any thread.</summary>
+    /// <summary>A problem that may impair the speaker, such as an unsupported version. Any thread.</summary>
     string? Warning => null;
 
     /// <summary>Changes only what differs, so sessions and routes that stay are not disturbed.</summary>
     /// <param name="former">Exports that routes may still have. They stay valid, so that a route is not withdrawn while its export changes.</param>
-    /// <param name="isAudit">Whether to read the speaker's state, and not to trust the last call.</param>
-    /// <returns>What the speaker has refused; the rest is done.</returns>
+    /// <param name="isAudit">Whether to reread the speaker's state instead of relying on the last call.</param>
+    /// <returns>The changes that the speaker rejected. All others are applied.</returns>
     Task<ImmutableArray<string>> ApplyAsync(BgpPlan plan, ImmutableArray<BgpExport> former, bool isAudit, CancellationToken cancellationToken);
 
     /// <summary>The neighbors' sessions, with the present time.</summary>

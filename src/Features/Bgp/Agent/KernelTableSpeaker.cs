@@ -9,7 +9,7 @@ using Fabric.Linux.Route;
 namespace Fabric.Bgp.Agent;
 
 /// <summary>Keeps the routes in a kernel table that no rule looks up, from which the host's own routing daemon redistributes them.</summary>
-/// <remarks>They lead to the gateway device, so they go with it.</remarks>
+/// <remarks>The routes point to the gateway device, so the kernel deletes them with it.</remarks>
 internal sealed class KernelTableSpeaker(int table) : IBgpSpeaker
 {
     /// <summary>Marks Fabric's routes. linux/rtnetlink.h does not assign this number.</summary>

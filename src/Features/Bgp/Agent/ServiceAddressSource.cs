@@ -36,10 +36,10 @@ internal sealed record RoutableService(ImmutableSortedDictionary<string, string>
 }
 
 /// <param name="IsLocal">Whether its traffic policy is Local.</param>
-/// <param name="Annotated">What kube-router's annotation says; null without one.</param>
+/// <param name="Annotated">The value of kube-router's annotation; null if it is missing.</param>
 internal sealed record RoutableAddress(IpAddress Address, BgpRouteKind Kind, bool IsLocal, bool? Annotated);
 
-/// <param name="IsServing">Whether an endpoint takes connections, on any node, even if it terminates.</param>
+/// <param name="IsServing">Whether any node has a serving endpoint, including terminating ones.</param>
 /// <param name="IsReadyHere">Whether an endpoint on this node is ready.</param>
 internal sealed record SliceSummary(ObjectKey Service, bool IsV6, bool IsServing, bool IsReadyHere)
 {

@@ -30,7 +30,7 @@ public sealed record CompatibilityOptions(BridgeResources? BridgeResources, bool
         if (BridgeResources is not null)
             values.FailWithoutKubernetes(options, "bridge-marker", "resources are on Node objects");
         if (HasVSwitchPeers)
-            values.FailWithoutKubernetes(options, "k-vswitch-peers", "VSwitchConfigs are objects of Kubernetes");
+            values.FailWithoutKubernetes(options, "k-vswitch-peers", "VSwitchConfigs need the Kubernetes API");
         if (HasFlannelPeers && options.PodCidrSource != PodCidr.SourceKubernetes)
             values.Fail("flannel-peers", "flannel's nodes route by Node.spec.podCIDRs; set --pod-cidr-source kubernetes");
         // No default: the port is fixed for the cluster's lifetime, and must not change when this option is removed.

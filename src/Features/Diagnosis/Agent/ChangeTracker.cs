@@ -6,13 +6,13 @@ using Fabric.Policy.Agent;
 
 namespace Fabric.Diagnosis.Agent;
 
-/// <summary>Keeps the last version of the fields that decide connections, and reports how they change. Lives on the event loop.</summary>
+/// <summary>Tracks changes to the object fields that affect connectivity. Lives on the event loop.</summary>
 /// <param name="hasPodsIn">Whether the node has pods of a namespace. Other namespaces and their policies don't concern it.</param>
 internal sealed class ChangeTracker(Action<ObjectChange> changed, Func<string, bool> hasPodsIn, TimeProvider time) : IPolicyObjectListener
 {
     private const string Pod = "Pod", Namespace = "Namespace", Service = "Service", OwnAnnotations = "fabric.cni.dev/";
 
-    /// <summary>An older object was not created just now, but listed. This allows for the API server's clock and for a watch that reconnects.</summary>
+    /// <summary>An older object came from a list, and is not reported as created. The margin allows for clock skew and watch reconnects.</summary>
     private static readonly TimeSpan s_maxCreationAge = TimeSpan.FromMinutes(1);
 
     /// <summary>Creation times have whole seconds.</summary>

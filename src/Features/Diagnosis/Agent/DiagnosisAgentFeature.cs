@@ -15,7 +15,7 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace Fabric.Diagnosis.Agent;
 
-/// <summary>Records what <c>fabric why</c> needs beside rules and flow records, and serves it. Forwarding never depends on it.</summary>
+/// <summary>Records and serves the evidence that <c>fabric why</c> needs in addition to rules and flow records. Forwarding never depends on it.</summary>
 public sealed class DiagnosisAgentFeature : AgentFeature
 {
     public static IContribution[] ForAgent() => [.. DiagnosisFeature.ForJournals(), new DiagnosisAgentFeature()];

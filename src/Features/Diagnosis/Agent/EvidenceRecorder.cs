@@ -19,7 +19,7 @@ internal sealed class EvidenceRecorder(Func<CancellationToken, Task<FeatureJourn
 
     private readonly AsyncSignal _wake = new();
     private readonly SemaphoreSlim _turn = new(1);
-    private readonly Dictionary<string, NodeFault> _lasting = [];
+    private readonly Dictionary<string, NodeFault> _activeFaults = [];
     private readonly List<NodeFault> _faults = [];
     private readonly List<ObjectChange> _changes = [];
     private readonly List<ListenerScan> _scans = [];
@@ -32,7 +32,7 @@ internal sealed class EvidenceRecorder(Func<CancellationToken, Task<FeatureJourn
 
     public bool HasServices => _journal?.State is EvidenceState { HasServices: true };
 
-    public IReadOnlyCollection<NodeFault> Lasting => _lasting.Values;
+    public IReadOnlyCollection<NodeFault> Lasting => _activeFaults.Values;
 
     public AgentStatus AddTo(AgentStatus status) => status.WithConditions(_error is null ? null : $"evidence for fabric why can't be journalled: {_error}");
 
@@ -42,12 +42,12 @@ internal sealed class EvidenceRecorder(Func<CancellationToken, Task<FeatureJourn
 
     public void Set(string key, NodeFault? fault)
     {
-        if (_lasting.GetValueOrDefault(key)?.Kind == fault?.Kind)
+        if (_activeFaults.GetValueOrDefault(key)?.Kind == fault?.Kind)
             return;
-        if (_lasting.Remove(key, out var ended))
+        if (_activeFaults.Remove(key, out var ended))
             _faults.Add(ended with { To = fault?.From ?? time.GetUtcNow() });
         if (fault is not null && _faults.Count < MaxPending)
-            _faults.Add(_lasting[key] = fault);
+            _faults.Add(_activeFaults[key] = fault);
         Schedule();
     }
 
@@ -133,19 +133,19 @@ internal sealed class EvidenceRecorder(Func<CancellationToken, Task<FeatureJourn
         {
             return e.Message;
         }
-        // The previous agent's faults last until they are checked again.
+        // The previous agent's faults stay active until they are checked again.
         foreach (var (key, fault) in ((EvidenceState)_journal.State).Faults)
         {
             if (_faults.Find(later => later.Key == key) is { } next)
                 _faults.Insert(0, fault with { To = next.From });
             else
-                _lasting[key] = fault;
+                _activeFaults[key] = fault;
         }
         return null;
     }
 }
 
-/// <summary>The faults that last, by <see cref="NodeFault.Key"/>.</summary>
+/// <summary>The active faults, by <see cref="NodeFault.Key"/>.</summary>
 internal interface IFaultLog
 {
     IReadOnlyCollection<NodeFault> Lasting { get; }

@@ -28,7 +28,7 @@ internal sealed class EvidenceServer(
         Serve(EvidenceRoutes.Contacts, FlushAllAsync), new(EvidenceRoutes.CurrentPodsPath, ListPodsAsync, "namespace"),
     ];
 
-    /// <param name="flush">Writes what the agent has only in memory.</param>
+    /// <param name="flush">Flushes buffered evidence to disk.</param>
     private AdminRoute Serve<T>(EvidenceRoute<T> route, Func<Task>? flush) => new(route.Path, async request =>
     {
         await _queries.WaitAsync(request.Aborted);

@@ -23,7 +23,7 @@ internal static class FieldDiff
         _ => [new FieldChange(path, Shorten(before), Shorten(after))],
     };
 
-    /// <summary>The common end is skipped, so that an inserted or removed element does not change all after it.</summary>
+    /// <summary>Skips the common suffix, so that an inserted or removed element does not make all later ones look changed.</summary>
     private static IEnumerable<FieldChange> CompareLists(string path, JsonArray before, JsonArray after)
     {
         var common = before.Reverse().Zip(after.Reverse()).TakeWhile(pair => JsonNode.DeepEquals(pair.First, pair.Second)).Count();

@@ -9,7 +9,7 @@ namespace Fabric.Diagnosis.Agent;
 
 /// <summary>Decides which paths to other nodes are probed. The rate does not depend on the cluster's size. Lives on the event loop.</summary>
 /// <remarks>
-/// Each round probes a few paths with failed connections or a fault, and two that carry traffic. Now and then it also probes any other, in turn.
+/// Each round probes a few paths with failed connections or a fault, and two that carry traffic. Idle paths are probed less often, round-robin.
 /// </remarks>
 internal sealed class PathMonitor(PathProbe probe, Func<NodeState> state, IFaultLog faults, TimeProvider time) : IAgentPart, ITrafficListener
 {

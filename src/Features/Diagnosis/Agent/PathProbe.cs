@@ -16,7 +16,7 @@ internal sealed class PathProbe(Ping ping, TimeProvider time)
 
     private static readonly TimeSpan s_timeout = TimeSpan.FromSeconds(1), s_searchTimeout = TimeSpan.FromMilliseconds(300);
 
-    /// <param name="known">The path's lasting fault.</param>
+    /// <param name="known">The path's current fault.</param>
     /// <returns>Null if the path is healthy or does not exist.</returns>
     /// <exception cref="KernelException">This node can't send probes.</exception>
     public async Task<NodeFault?> RunAsync(NodeState state, NodeName peer, bool isV6, NodeFault? known, CancellationToken cancellationToken)

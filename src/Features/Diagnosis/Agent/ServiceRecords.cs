@@ -7,7 +7,7 @@ using Fabric.Services.Agent;
 
 namespace Fabric.Diagnosis.Agent;
 
-/// <summary>Reads what is recorded of Services and EndpointSlices. Pure.</summary>
+/// <summary>Extracts the recorded fields from Services and EndpointSlices. Pure.</summary>
 internal static class ServiceRecords
 {
     public static ServiceRecord Of(ServiceObject service)

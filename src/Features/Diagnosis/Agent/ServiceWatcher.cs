@@ -40,7 +40,9 @@ internal sealed class ServiceWatcher(IKubernetesApi api, Func<NodeState> state, 
         }
     }
 
-    /// <summary>Without the mesh, every new node would take itself for a recorder. And listing all Services must not delay the flows to its peers.</summary>
+    /// <summary>
+    /// Before it knows its peers, every new node would select itself as a recorder. Listing all Services must not delay the flows to peers either.
+    /// </summary>
     private async Task WaitUntilJoinedAsync(CancellationToken cancellationToken)
     {
         // A recorder that restarts has its peers in the journal, and goes on without the cluster store.

@@ -11,9 +11,9 @@ using Microsoft.Extensions.Logging;
 
 namespace Fabric.DomainNames.Agent;
 
-/// <summary>Receives the pods' DNS answers, and releases each held one after its flows. Lives on the event loop.</summary>
+/// <summary>Intercepts the pods' DNS answers, and releases each one after the flows for its addresses are installed. Lives on the event loop.</summary>
 /// <remarks>
-/// The same loop renews the lease without which the bridge holds no answer. So DNS goes on if the agent dies or hangs (docs/decisions/0040).
+/// The bridge holds answers only while this loop renews a lease flow. So DNS keeps working if the agent dies or hangs (docs/decisions/0040).
 /// </remarks>
 internal sealed class DnsInterceptor(DnsOptions options, DnsConnector connect, AnswerLearner learner, DnsRecorder recorder, TrustedResolvers resolvers,
     ConnectionScanner scanner, NodeFold fold, TimeProvider time, ILogger<DnsInterceptor> log) : IAgentPart, IAddStep
@@ -93,7 +93,7 @@ internal sealed class DnsInterceptor(DnsOptions options, DnsConnector connect, A
         fold.Changed += WakeIfNeeded;
         try
         {
-            await TaskGroup.RunAsync(term => [KeepAsync(term), recorder.RunAsync(term)], cancellationToken);
+            await TaskGroup.RunAsync(term => [ReconcileAsync(term), recorder.RunAsync(term)], cancellationToken);
         }
         finally
         {
@@ -108,7 +108,7 @@ internal sealed class DnsInterceptor(DnsOptions options, DnsConnector connect, A
             _wake.Set();
     }
 
-    private async Task KeepAsync(CancellationToken cancellationToken)
+    private async Task ReconcileAsync(CancellationToken cancellationToken)
     {
         var (backoff, wasNeeded) = (new Backoff(TimeSpan.FromMilliseconds(20), TimeSpan.FromMilliseconds(500)), IsNeeded);
         while (true)
@@ -223,7 +223,7 @@ internal sealed class DnsInterceptor(DnsOptions options, DnsConnector connect, A
         }
     }
 
-    /// <summary>Ends the lease, and releases all that is held, so that a restart loses no answer.</summary>
+    /// <summary>Removes the lease flow and releases all held packets, so that a restart loses no answer.</summary>
     private async Task StopAsync(IDnsChannel channel)
     {
         _renewedAt = null;

@@ -24,7 +24,7 @@ public sealed class DnsRecorder(Func<CancellationToken, Task<FeatureJournalWrite
     private OrderedDictionary<(AttachmentId Attachment, DnsAnswerKey Key), Change> _pending = [];
     private bool _isDue;
 
-    /// <summary>All that was reported, whether or not the journal has it yet.</summary>
+    /// <summary>The current state, including changes that are not journalled yet.</summary>
     public DnsState State { get; private set; } = DnsState.Empty;
 
     /// <summary>Null while it is not open.</summary>
@@ -112,7 +112,7 @@ public sealed class DnsRecorder(Func<CancellationToken, Task<FeatureJournalWrite
         }
     }
 
-    /// <summary>After a failed write, this replaces the changes, which would pile up.</summary>
+    /// <summary>After a failed write, the difference from the journal replaces the queued changes, which would otherwise grow without bound.</summary>
     private static IEnumerable<KeyValuePair<(AttachmentId Attachment, DnsAnswerKey Key), Change>> Difference(DnsState recorded, DnsState wanted)
     {
         var (old, @new) = (Entries(recorded), Entries(wanted));

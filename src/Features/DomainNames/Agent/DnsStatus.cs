@@ -16,7 +16,8 @@ internal sealed class DnsStatus(DnsInterceptor interceptor, AnswerLearner learne
         var faults = Faults(status.At).ToArray();
         return status.WithConditions(faults.Select(fault => fault.Message)).WithObjectCondition(faults is [var first, ..]
             ? new NodeCondition(DomainNamesFeature.Condition, false, first.Reason, string.Join("; ", faults.Select(fault => fault.Message)))
-            : new NodeCondition(DomainNamesFeature.Condition, true, "Learning", $"DNS answers count if they come from {string.Join(", ", resolvers.All)}"));
+            : new NodeCondition(DomainNamesFeature.Condition, true, "Learning",
+                $"DNS answers are trusted if they come from {string.Join(", ", resolvers.All)}"));
     }
 
     private IEnumerable<(string Reason, string Message)> Faults(DateTimeOffset now)
@@ -26,13 +27,13 @@ internal sealed class DnsStatus(DnsInterceptor interceptor, AnswerLearner learne
         if (resolvers.All.IsEmpty)
         {
             yield return ("NoResolver",
-                "no DNS answer counts, because no Service in kube-system has the label k8s-app=kube-dns: name the resolvers with --dns-resolvers");
+                "no DNS resolver is trusted, because no Service in kube-system has the label k8s-app=kube-dns: name the resolvers with --dns-resolvers");
         }
 
         if (learner.Statistics.LastUntrusted is var (at, pod, resolver) && now - at < s_recent && !resolvers.Contains(resolver))
         {
             yield return ("UntrustedResolver",
-                $"pod {pod} resolves allowed names with {resolver}, whose answers don't count: use the cluster's DNS, or add it to --dns-resolvers");
+                $"pod {pod} resolves allowed names with {resolver}, which is not a trusted resolver: use the cluster's DNS, or add it to --dns-resolvers");
         }
 
         if (learner.Statistics.LastEviction is var (evictedAt, full, limit) && now - evictedAt < s_recent)

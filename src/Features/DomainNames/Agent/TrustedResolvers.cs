@@ -9,7 +9,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Fabric.DomainNames.Agent;
 
-/// <summary>The resolvers whose answers count, by the addresses that pods ask. It watches nothing until it is needed. Lives on the event loop.</summary>
+/// <summary>The trusted resolvers, by the addresses that pods query. The watch starts on first use. Lives on the event loop.</summary>
 internal sealed class TrustedResolvers : IAgentPart
 {
     /// <summary>kubeadm, k3s, RKE2, Kubespray, Talos and the large clouds label their DNS Service like this, whatever its name.</summary>
@@ -65,7 +65,7 @@ internal sealed class TrustedResolvers : IAgentPart
     }
 
     /// <summary>Starts the watch, and waits briefly for its list. Call it once.</summary>
-    /// <param name="remembered">The resolvers of the journal's valid answers. They stand for the Service while the API does not answer.</param>
+    /// <param name="remembered">The resolvers of the journal's valid answers. They replace the Service's addresses while the API server is unavailable.</param>
     public async Task StartAsync(IEnumerable<IpAddress> remembered, CancellationToken cancellationToken)
     {
         _remembered = [.. remembered.Distinct()];

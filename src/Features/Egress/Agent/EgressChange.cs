@@ -47,7 +47,7 @@ internal static class EgressChange
         labels.Of(pod) is not { } known ? null : new PodEgress(pod, objects.Where(o => o.Pods.Matches(pod.Namespace, known.Namespace, known.Pod))
             .OrderBy(o => o.Since).ThenBy(o => o.Way.Number).Select(o => (EgressNumber?)o.Way.Number).FirstOrDefault());
 
-    /// <summary>The one entry for all pods of a name. Those that the state has keep their order, and a new one comes before them.</summary>
+    /// <summary>Merges all pods with the same name into one entry. Known pods keep their order, and a new pod comes first.</summary>
     private static PodEgress EntryOf(IGrouping<string, PodEgress> named, EgressState state)
     {
         var known = state.Pods.GetValueOrDefault(named.Key)?.Flatten().Select(p => p.Pod).ToList() ?? [];

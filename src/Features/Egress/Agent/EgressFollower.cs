@@ -12,7 +12,7 @@ namespace Fabric.Egress.Agent;
 /// The flows are derived from the journal, so the last known state stays in effect without the store, without the API and after a restart. While the cluster
 /// has no egress object, this costs nothing. Lives on the event loop.
 /// </remarks>
-/// <param name="fold">Loaded.</param>
+/// <param name="fold">Must be loaded.</param>
 public sealed class EgressFollower(
     IEgressSource cluster, PodLabels pods, NodeFold fold, IEntityHost host, NodeName node, TimeProvider time, ILogger<EgressFollower> log) : IAgentPart
 {
@@ -27,7 +27,7 @@ public sealed class EgressFollower(
     private readonly Queue<(long Ordering, ImmutableArray<IpAddress> Addresses)> _moved = [];
 
     /// <summary>Pods that have been warned that their egress object has no effect on them.</summary>
-    private readonly HashSet<PodEgress> _told = [];
+    private readonly HashSet<PodEgress> _warnedPods = [];
 
     private string? _fault;
 
@@ -51,7 +51,7 @@ public sealed class EgressFollower(
         try
         {
             await TaskGroup.RunAsync(
-                term => [pods.RunAsync(_wake.Set, term), cluster.Changes.SubscribeAsync(_wake.Set, term), KeepAsync(term)], cancellationToken);
+                term => [pods.RunAsync(_wake.Set, term), cluster.Changes.SubscribeAsync(_wake.Set, term), ReconcileAsync(term)], cancellationToken);
         }
         finally
         {
@@ -59,7 +59,7 @@ public sealed class EgressFollower(
         }
     }
 
-    private async Task KeepAsync(CancellationToken cancellationToken)
+    private async Task ReconcileAsync(CancellationToken cancellationToken)
     {
         while (true)
         {
@@ -75,7 +75,7 @@ public sealed class EgressFollower(
             }
             var (before, attached, confined) = (_journal.State, Attached(), ConfinedPods());
             pods.Need(objects.All.IsEmpty ? [] : [.. attached, .. confined]);
-            Tell(confined, objects.All);
+            WarnConfinedPods(confined, objects.All);
             // The first object would cut off pods with unknown labels. All pods have used this node's address so far, and keep it until the labels are known.
             if (_journal.State.IsEmpty && !objects.All.IsEmpty && !pods.Know(attached))
                 continue;
@@ -104,11 +104,11 @@ public sealed class EgressFollower(
             .Where(ports => ports.All(p => p.Request is { Virtual: not null, UserBridge: null })).Select(ports => ports.Key),
     ];
 
-    private void Tell(ImmutableArray<PodRef> confined, ImmutableArray<EgressObject> objects)
+    private void WarnConfinedPods(ImmutableArray<PodRef> confined, ImmutableArray<EgressObject> objects)
     {
-        _told.RemoveWhere(t => !confined.Contains(t.Pod));
+        _warnedPods.RemoveWhere(t => !confined.Contains(t.Pod));
         foreach (var pod in confined.Select(p => EgressChange.Evaluate(p, objects, pods)).OfType<PodEgress>()
-            .Where(p => p.Number is not null && _told.Add(p)))
+            .Where(p => p.Number is not null && _warnedPods.Add(p)))
         {
             Confined(pod.Pod, $"EgressAddress {objects.First(o => o.Way.Number == pod.Number).Way.Name} selects this pod, whose network has no route out of the "
                 + "cluster: attach the pod to the default network too, or change the object's selectors");

@@ -11,7 +11,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Fabric.Encryption.Agent;
 
-/// <summary>Keeps the kernel's WireGuard as the options, the cluster's keys and the handshakes ask for.</summary>
+/// <summary>Reconciles the kernel's WireGuard state with the options, the cluster's keys and the observed handshakes.</summary>
 /// <remarks>Each pass reads the kernel, plans, applies, and journals the result. Lives on the event loop.</remarks>
 internal sealed class EncryptionController(NodeParameters node, NodeFold fold, ClusterLink cluster, StreamFollower<ClusterKeys.State> published,
     IWireGuard wireGuard, KeyRing keys, SessionWatch sessions, FirewallWatch firewall, ModeSelector modes, EncryptionJournal journal,
@@ -24,12 +24,12 @@ internal sealed class EncryptionController(NodeParameters node, NodeFold fold, C
 
     private readonly AsyncSignal _wake = new();
 
-    // When the kernel last had what Applied says. After a boot it has nothing, and no packet has passed.
+    // When the kernel's state last matched Applied. After a boot the kernel has no such state, and no packet has been sent.
     private DateTimeOffset? _checkedAt = fold.State.Agent?.BootId == node.BootId ? fold.PreviousRunEnd : null;
     private long _changedAt = time.GetTimestamp();
     private (object? Tunnels, object? Keys) _inputs;
 
-    /// <summary>What the kernel had after the last pass. The journal may lag behind.</summary>
+    /// <summary>The kernel's state after the last pass. The journal may lag behind.</summary>
     public EncryptionState Applied { get; private set; } = journal.State;
 
     public WireGuardStatus Status { get; private set; } = WireGuardStatus.None;
@@ -39,7 +39,7 @@ internal sealed class EncryptionController(NodeParameters node, NodeFold fold, C
 
     public ImmutableArray<PeerSession> Sessions { get; private set; } = [];
 
-    /// <summary>The peers whose packets are dropped, because the kernel would send them past WireGuard.</summary>
+    /// <summary>The peers whose packets are dropped, because their route bypasses WireGuard.</summary>
     public ImmutableSortedSet<NodeName> Misrouted { get; private set; } = [];
 
     /// <summary>The keys that peers may send to; null before the first complete pass.</summary>
@@ -107,7 +107,7 @@ internal sealed class EncryptionController(NodeParameters node, NodeFold fold, C
         Fault = fault;
     }
 
-    /// <param name="isStarting">The journal can't be written yet, so no protection is given up.</param>
+    /// <param name="isStarting">The journal can't be written yet, so protection must not be reduced.</param>
     private async Task<string?> PassAsync(bool isStarting, CancellationToken cancellationToken)
     {
         await ReadAsync(cancellationToken);
@@ -125,13 +125,13 @@ internal sealed class EncryptionController(NodeParameters node, NodeFold fold, C
         await keys.UpdateAsync(mode, clusterKeys, cancellationToken);
         var plan = planner.Plan(Applied, mode, [.. keys.Keys.Select(key => key.Key)], clusterKeys, Status);
         if (!isStarting && await journal.WriteLossesAsync(plan) is { } refused)
-            return $"the journal does not take a change, so the previous state stays in effect: {refused}";
+            return $"an encryption change can't be journalled, so the previous state stays in effect: {refused}";
         var fault = await ApplyAsync(plan, planner, cancellationToken);
         if (isStarting)
             return fault;
         Offered = mode == EncryptionMode.Off ? [] : [.. plan.Keys.Where(key => Status.Keys.Contains(key.PublicKey))];
         var unwritten = await journal.WriteAsync(Applied);
-        return fault ?? keys.Fault ?? (unwritten is null ? null : $"the journal does not take a change: {unwritten}");
+        return fault ?? keys.Fault ?? (unwritten is null ? null : $"an encryption change can't be journalled: {unwritten}");
     }
 
     private async Task ReadAsync(CancellationToken cancellationToken)
@@ -186,7 +186,7 @@ internal sealed class EncryptionController(NodeParameters node, NodeFold fold, C
             log.LogInformation("{Change}", change);
         if (!changes.IsEmpty)
             _changedAt = time.GetTimestamp();
-        // The plan holds even if the next read fails: the kernel may have given up what the previous state had.
+        // Assume that the plan is in effect even if the next read fails: the kernel may no longer have the previous state's protection.
         var previous = Applied;
         Applied = plan.WithoutSessions(peer => previous.SessionWith(peer) is null) with { Mode = plan.Mode < previous.Mode ? plan.Mode : previous.Mode };
         if (fault is not null || !changes.IsEmpty)

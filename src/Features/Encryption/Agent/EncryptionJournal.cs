@@ -38,12 +38,12 @@ internal sealed class EncryptionJournal(NodeOptions options, IEntityHost host, N
         return since;
     }
 
-    /// <summary>Notes an interruption for the next write. The repair does not wait for the disk.</summary>
-    /// <param name="peers">Empty: all.</param>
+    /// <summary>Queues an interruption for the next write, so that the repair does not wait for the disk.</summary>
+    /// <param name="peers">The affected peers; empty for all.</param>
     public void NoteInterruption(string finding, DateTimeOffset since, NodeName[] peers)
     {
         var interruption = new EncryptionInterrupted(finding, since, peers.Length > MaxAffectedPeers ? [] : [.. peers]);
-        // While the journal can't be written, repeated findings become one, from the first time on and for all peers.
+        // While the journal can't be written, repeated interruptions are merged into one that has the earliest start and affects all peers.
         if (_unwritten.FindIndex(earlier => earlier.Finding == finding) is >= 0 and var index)
             _unwritten[index] = _unwritten[index] with { AffectedPeers = [] };
         else
@@ -52,17 +52,17 @@ internal sealed class EncryptionJournal(NodeOptions options, IEntityHost host, N
         log.LogWarning("encryption: {Problem}; the agent is repairing it", interruption.Summarize());
     }
 
-    /// <summary>Notes what the kernel has now, for the next write.</summary>
+    /// <summary>Queues the kernel's current state for the next write.</summary>
     public void NoteMode(EncryptionMode mode) => _strictSince = mode == EncryptionMode.Strict ? _strictSince ?? time.GetUtcNow() : null;
 
-    /// <summary>Writes the protection that a plan gives up. Call it before the plan is applied.</summary>
+    /// <summary>Journals any protection that a plan removes. Call it before the plan is applied.</summary>
     public Task<string?> WriteLossesAsync(EncryptionState plan) => plan.Mode == EncryptionMode.Strict ? Task.FromResult<string?>(null)
         : WriteAsync(state => state.WithoutSessions(peer => plan.SessionWith(peer) is null && fold.State.Tunnels.ContainsKey(peer)) with
         {
             Mode = state.Mode == EncryptionMode.Strict ? plan.Mode : state.Mode,
         });
 
-    /// <summary>Writes what the kernel has.</summary>
+    /// <summary>Journals the kernel's state.</summary>
     public async Task<string?> WriteAsync(EncryptionState applied)
     {
         while (_unwritten is [var interruption, ..])

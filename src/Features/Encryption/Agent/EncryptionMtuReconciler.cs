@@ -11,7 +11,9 @@ using Microsoft.Extensions.Logging;
 
 namespace Fabric.Encryption.Agent;
 
-/// <summary>Leaves room for WireGuard in the MTU of the gateway and the pods, from when the leader says so. Until then WireGuard fragments.</summary>
+/// <summary>
+/// Lowers the MTU of the gateway and the pods by WireGuard's overhead when the leader decides so. Until then, WireGuard packets are fragmented.
+/// </summary>
 /// <remarks>Lives on the event loop.</remarks>
 internal sealed class EncryptionMtuReconciler(NodeParameters node, NodeFold fold, IEntityHost host, ClusterLink cluster,
     StreamFollower<ClusterKeys.State> published, PodMtuReconciler pods, TimeProvider time, ILogger<EncryptionMtuReconciler> log) : IAgentPart
@@ -32,13 +34,13 @@ internal sealed class EncryptionMtuReconciler(NodeParameters node, NodeFold fold
             _wake.Set();
     }
 
-    /// <summary>The bridge and the bytes to reserve, if it reserves others.</summary>
+    /// <summary>The bridge and the overhead to reserve, if that differs from its current reservation.</summary>
     private (BridgeEvent.BridgeConfigured Bridge, int Bytes)? Due()
     {
         if (published.State is not { } state || fold.State.Bridge.Configured is not { } bridge)
             return null;
         var bytes = state.IsMtuReduced ? node.Mtu.ReserveFor(node.Options.Encryption, node.MtuBytes, bridge.PodCidrs.Any(cidr => cidr.IsV6)) : 0;
-        // A node that returns from direct routing changes its pods' MTU for that first.
+        // A node that is switching from direct routing to tunnels finishes that MTU change first.
         var isReturning = !node.Options.RoutesDirectly && bridge.DirectMtuBytes is not null;
         return bytes == bridge.ReservedBytes || isReturning ? null : (bridge, bytes);
     }

@@ -56,7 +56,7 @@ public sealed record EncryptionOptions(EncryptionMode Mode, int Port, TimeSpan? 
     internal void Check(NodeOptions options, OptionValues values)
     {
         if (IsOn && !DatapathTypes.IsKernel(options.DatapathType))
-            values.Fail("encryption", "the userspace datapath sends its tunnels past the kernel's WireGuard; set --datapath-type system");
+            values.Fail("encryption", "the userspace datapath bypasses the kernel's WireGuard; set --datapath-type system");
         if (IsOn && options.OverlayPort >= Port && options.OverlayPort <= LastPort)
             values.Fail("wireguard-port", $"WireGuard needs the ports {Port} to {LastPort}, and the overlay has {options.OverlayPort}");
         if (Mode == EncryptionMode.Strict && options.HasForeignPeers)

@@ -5,7 +5,7 @@ namespace Fabric.Encryption.Agent;
 
 /// <summary>Decides which peers' keys a node accepts, and with which keys it sends to each.</summary>
 /// <remarks>A node accepts every pair of keys, and sends with a newer one only after a handshake has shown that it works.</remarks>
-/// <param name="vteps">This node's.</param>
+/// <param name="vteps">This node's keys.</param>
 internal sealed class EncryptionPlanner(
     ImmutableArray<IpAddress> vteps, ImmutableSortedDictionary<NodeName, TunnelEvent.TunnelOpened> tunnels, SessionWatch sessions)
 {
@@ -33,7 +33,7 @@ internal sealed class EncryptionPlanner(
                KeepsAlive: plan.Mode != EncryptionMode.Off && (keys == peer.Session || keys == newest)),
     ];
 
-    /// <summary>Whether the kernel leads all tunnel packets to a peer into WireGuard.</summary>
+    /// <summary>Whether the kernel routes all tunnel packets for a peer through WireGuard.</summary>
     public bool IsRouted(NodeName peer, WireGuardStatus status) => VtepsOf(peer).All(status.RoutedVteps.Contains);
 
     /// <summary>Whether no tunnel packet to a peer leaves in plaintext: the kernel encrypts it, or else drops it.</summary>

@@ -32,7 +32,7 @@ internal sealed class EncryptionStatus(NodeOptions options, EncryptionController
         [
             ("NotSetUp", (controller.Fault ?? publisher.Fault) is { } fault ? $"encryption: {fault}" : null),
             ("Misrouted", NodeList.Describe(controller.Misrouted) is { } misrouted
-                ? $"pod traffic to {misrouted} is dropped, because the host routes it past WireGuard: remove the routing rule in front of Fabric's (ip rule)"
+                ? $"pod traffic to {misrouted} is dropped, because its route bypasses WireGuard: remove the routing rule in front of Fabric's (ip rule)"
                 : null),
             ("BlockedByFirewall", firewall.Fault),
             ("NoHandshake", Explain(silent)),

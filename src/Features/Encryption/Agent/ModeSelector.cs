@@ -8,11 +8,11 @@ namespace Fabric.Encryption.Agent;
 /// <remarks>Lives on the event loop.</remarks>
 internal sealed class ModeSelector(NodeParameters node, NodeFold fold, ClusterLink cluster, TimeProvider time)
 {
-    // The fold has the previous agent until this one has recorded its start.
+    // The node's state describes the previous agent until this one has journalled its start.
     private bool _isStrictDue = fold.State.Encryption.Mode == EncryptionMode.Strict || fold.State.Agent?.BootId != node.BootId;
     private long _readySince = time.GetTimestamp();
 
-    /// <summary>Why the mode is not that of the options; null if it is.</summary>
+    /// <summary>Why the effective mode differs from the configured one, or null.</summary>
     public string? Delay { get; private set; }
 
     /// <param name="keys">Null while the cluster store has not been read.</param>

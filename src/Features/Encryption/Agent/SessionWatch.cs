@@ -1,6 +1,6 @@
 namespace Fabric.Encryption.Agent;
 
-/// <summary>Notes when each session's last handshake changes. The kernel's own times are of the wall clock, which may jump.</summary>
+/// <summary>Tracks when each session's latest handshake changes. The kernel's timestamps use the wall clock, which may jump.</summary>
 /// <remarks>Lives on the event loop.</remarks>
 internal sealed class SessionWatch(TimeProvider time)
 {
@@ -9,7 +9,7 @@ internal sealed class SessionWatch(TimeProvider time)
 
     private Dictionary<SessionKeys, Seen>? _seen;
 
-    /// <summary>Of the handshakes from before this agent's start, those after this time count as recent; null: none does.</summary>
+    /// <summary>Handshakes from before this agent's start count as recent if they are after this time; if null, none do.</summary>
     /// <remarks>The next handshake may be minutes away, and the peer would begin strict mode while this node still sends plaintext.</remarks>
     public DateTimeOffset? TrustedAfter { get; set; }
 

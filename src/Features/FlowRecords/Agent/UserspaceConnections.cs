@@ -11,7 +11,7 @@ internal sealed class UserspaceConnections(ConnectionSums sums, OutcomeHints hin
     /// <summary>The timeout of UDP and ICMP entries with a reply. Without one it is 60 s, and nothing else tells them apart.</summary>
     private const int RepliedSeconds = 30;
 
-    /// <summary>The age up to which an entry without a reply has more time left than that, if listings are no further apart than this.</summary>
+    /// <summary>Up to this age, an unreplied entry's remaining timeout exceeds that of a replied one. Listings must be at most this far apart.</summary>
     private static readonly TimeSpan s_young = TimeSpan.FromSeconds(14);
 
     /// <summary>How long Open vSwitch keeps a closed connection. Listings at longer intervals miss some connections.</summary>

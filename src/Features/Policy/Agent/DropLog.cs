@@ -20,17 +20,17 @@ internal sealed class DropLog(Func<NodeState> now, TimeProvider time, ILogger<Dr
     private const int MaxKinds = 300;
     private const int MaxWaiting = 256;
 
-    private static readonly TimeSpan Together = TimeSpan.FromMinutes(1);
-    private static readonly TimeSpan NamedTimeout = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan SummaryInterval = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan NameLookupTimeout = TimeSpan.FromSeconds(2);
 
     private readonly SynchronizationContext _loop = SynchronizationContext.Current
         ?? throw new InvalidOperationException("a log of drops must be created on the event loop that it runs on");
 
     private readonly Dictionary<Kind, Seen> _seen = [];
-    private (PolicyState State, PolicyEvaluator Judge)? _evaluator;
+    private (PolicyState State, PolicyEvaluator DropReason)? _evaluator;
     private AddressMap? _addresses;
     private CancellationToken _running;
-    private int _unnamed;
+    private int _suppressed;
     private int _waiting;
 
     /// <summary>Asks a node which of its pods has an address in a network (null for the default network). Returns null if none has.</summary>
@@ -42,12 +42,12 @@ internal sealed class DropLog(Func<NodeState> now, TimeProvider time, ILogger<Dr
     public void Take(PacketIn packet)
     {
         if (Interlocked.Increment(ref _waiting) <= MaxWaiting)
-            _loop.Post(_ => Look(packet), null);
+            _loop.Post(_ => Process(packet), null);
         else
             Interlocked.Decrement(ref _waiting);
     }
 
-    private void Look(PacketIn packet)
+    private void Process(PacketIn packet)
     {
         Interlocked.Decrement(ref _waiting);
         // For flow records, the agent also gets the packets that are not to be logged.
@@ -57,8 +57,8 @@ internal sealed class DropLog(Func<NodeState> now, TimeProvider time, ILogger<Dr
         if (_seen.TryGetValue(kind, out var seen))
             seen.More++;
         else if (_seen.Count == MaxKinds)
-            _unnamed++;
-        else if (Judge(kind) is { IsAllowed: false } verdict && (verdict.Rule?.LogsDrops ?? verdict.Pod.LogsDrops))
+            _suppressed++;
+        else if (DropReason(kind) is { IsAllowed: false } verdict && (verdict.Rule?.LogsDrops ?? verdict.Pod.LogsDrops))
         {
             _seen[kind] = new Seen(verdict.Reason, time.GetTimestamp());
             _ = WriteAsync(kind, verdict.Reason, "", _running);
@@ -71,8 +71,8 @@ internal sealed class DropLog(Func<NodeState> now, TimeProvider time, ILogger<Dr
         _running = cancellationToken;
         while (true)
         {
-            await Task.Delay(Together / 6, time, cancellationToken);
-            foreach (var (kind, seen) in _seen.Where(s => time.GetElapsedTime(s.Value.Since) >= Together).ToArray())
+            await Task.Delay(SummaryInterval / 6, time, cancellationToken);
+            foreach (var (kind, seen) in _seen.Where(s => time.GetElapsedTime(s.Value.Since) >= SummaryInterval).ToArray())
             {
                 if (seen.More == 0)
                     _seen.Remove(kind);
@@ -80,9 +80,9 @@ internal sealed class DropLog(Func<NodeState> now, TimeProvider time, ILogger<Dr
                     _ = WriteAsync(kind, seen.Reason, More(seen), cancellationToken);
                 (seen.More, seen.Since) = (0, time.GetTimestamp());
             }
-            if (_unnamed > 0)
-                log.LogInformation("{Count} more dropped packets are not logged, because too many different connections were dropped", _unnamed);
-            _unnamed = 0;
+            if (_suppressed > 0)
+                log.LogInformation("{Count} more dropped packets are not logged, because too many different connections were dropped", _suppressed);
+            _suppressed = 0;
         }
     }
 
@@ -98,7 +98,7 @@ internal sealed class DropLog(Func<NodeState> now, TimeProvider time, ILogger<Dr
     }
 
     /// <summary>Why the packet was dropped; null if the pod is unknown or no longer known.</summary>
-    private PolicyVerdict? Judge(Kind kind)
+    private PolicyVerdict? DropReason(Kind kind)
     {
         var state = now();
         var own = kind.Direction == PolicyDirection.Egress ? kind.Connection.Source : kind.Connection.Target;
@@ -128,7 +128,7 @@ internal sealed class DropLog(Func<NodeState> now, TimeProvider time, ILogger<Dr
     {
         if (PodAt is null)
             return null;
-        using var late = new CancellationTokenSource(NamedTimeout, time);
+        using var late = new CancellationTokenSource(NameLookupTimeout, time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancellationToken);
         try
         {

@@ -16,7 +16,7 @@ namespace Fabric.Policy.Agent;
 internal sealed class OwnPods(TimeProvider time, Action<PodInfo> set, Action<string, string> remove)
 {
     /// <summary>The maximum time from the request for a pod's labels to the creation of its port.</summary>
-    private static readonly TimeSpan AttachesTimeout = Port.AttachTimeout + TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan AttachTimeout = Port.AttachTimeout + TimeSpan.FromMinutes(1);
 
     private readonly Dictionary<(string Namespace, string Name), Own> _pods = [];
     private ImmutableSortedDictionary<AttachmentId, PortState>? _ports;
@@ -125,7 +125,7 @@ internal sealed class OwnPods(TimeProvider time, Action<PodInfo> set, Action<str
     {
         var before = _pods.GetValueOrDefault(key);
         var now = change(before ?? new Own());
-        if (now is { IsWatched: false, IsAttached: false } && (now.AskedAt is not { } asked || time.GetElapsedTime(asked) > AttachesTimeout))
+        if (now is { IsWatched: false, IsAttached: false } && (now.AskedAt is not { } asked || time.GetElapsedTime(asked) > AttachTimeout))
         {
             if (_pods.Remove(key))
                 remove(key.Namespace, key.Name);

@@ -9,7 +9,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Fabric.Policy.Agent;
 
-/// <summary>Finds the labels of a pod that is being attached, and closes the pod while it is not known which policies select it.</summary>
+/// <summary>Finds the labels of a pod that is being attached. While its policies are unknown the pod is closed: only its own node can reach it.</summary>
 /// <remarks>Lives on the event loop.</remarks>
 /// <param name="hear">Receives a change to this node's policies, with its reason.</param>
 /// <param name="report">Receives each closed pod, with a human-readable message.</param>
@@ -18,7 +18,7 @@ internal sealed class PolicyAdmission(
     Action<PodRef, string> report, TimeProvider time, ILogger<PolicyAdmission> log)
 {
     /// <summary>How long an ADD waits to learn which policies select its pod.</summary>
-    private static readonly TimeSpan KnowTimeout = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan LookupTimeout = TimeSpan.FromSeconds(2);
 
     /// <summary>Raised when new information may be available.</summary>
     private readonly ChangeSignal _changed = new();
@@ -50,7 +50,7 @@ internal sealed class PolicyAdmission(
         if (own.IsAttached(pod) || IsKnown && own.Knows(pod))
             return;
         if (!MaySelect(pod.Namespace))
-            Guess(pod);
+            AssumeNoLabels(pod);
         else if (await UnknownAsync(pod, cancellationToken) is { } why)
             Close(pod, why);
     }
@@ -88,7 +88,7 @@ internal sealed class PolicyAdmission(
             .. _early.Where(p => state.Pods.GetValueOrDefault(p.Key) is not { IsClosed: true })
                 .Select(p => new PodPolicies(p.Value.Namespace, p.Value.Name, null, IsClosed: true, IsIngressIsolated: true, IsEgressIsolated: true, [])),
         ];
-        return new PoliciesChanged(NobodyKnows(string.Join(", ", closed.Select(p => p.Key))), [], [], [], [], closed, []);
+        return new PoliciesChanged(UnknownPoliciesReason(string.Join(", ", closed.Select(p => p.Key))), [], [], [], [], closed, []);
     }
 
     /// <summary>Whether a policy may select a pod in the namespace, regardless of the pod's labels. Uses the last known state.</summary>
@@ -98,7 +98,7 @@ internal sealed class PolicyAdmission(
         : !journal.State.AreRead || journal.State.AnyExist;
 
     /// <summary>Treats the pod as unlabelled until its labels are known, because no policy depends on them.</summary>
-    private void Guess(PodRef pod)
+    private void AssumeNoLabels(PodRef pod)
     {
         if (!own.Knows(pod))
             own.Expect(pod, PodSummary.Without(pod), isGuess: true);
@@ -107,7 +107,7 @@ internal sealed class PolicyAdmission(
     /// <returns>Null once the pod's labels and all policies are known; else why they are not.</returns>
     private async Task<string?> UnknownAsync(PodRef pod, CancellationToken cancellationToken)
     {
-        using var late = new CancellationTokenSource(KnowTimeout, time);
+        using var late = new CancellationTokenSource(LookupTimeout, time);
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancellationToken);
         try
         {
@@ -127,7 +127,7 @@ internal sealed class PolicyAdmission(
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
-            return $"the Kubernetes API has not answered within {KnowTimeout.TotalSeconds:0} s";
+            return $"the Kubernetes API has not answered within {LookupTimeout.TotalSeconds:0} s";
         }
     }
 
@@ -159,7 +159,7 @@ internal sealed class PolicyAdmission(
         var isNew = !own.Knows(pod);
         if (isNew)
             own.Expect(pod, null);
-        hear(NobodyKnows($"{pod}"), policies =>
+        hear(UnknownPoliciesReason($"{pod}"), policies =>
         {
             if (isNew)
                 policies.Close(pod.Namespace, pod.Name);
@@ -171,7 +171,7 @@ internal sealed class PolicyAdmission(
         report(pod, text);
     }
 
-    private static string NobodyKnows(string pods) => $"it is not known which policies select pod {pods}";
+    private static string UnknownPoliciesReason(string pods) => $"it is not known which policies select pod {pods}";
 
     /// <summary>
     /// Requests attached pods with unknown labels until the labels are known. The watch usually delivers them first, but it never reports a container

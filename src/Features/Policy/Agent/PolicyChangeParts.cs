@@ -12,7 +12,7 @@ internal static class PolicyChangeParts
     /// <summary>The approximate maximum size of an event's JSON.</summary>
     public const int MaxBytes = 64 * 1024;
 
-    private const int PeersTogether = 256;
+    private const int MaxPeersPerPart = 256;
 
     /// <returns>An ordered sequence of changes with the same combined effect; empty for an empty change.</returns>
     public static IEnumerable<PoliciesChanged> Of(PoliciesChanged change, int mostBytes = MaxBytes)
@@ -44,8 +44,8 @@ internal static class PolicyChangeParts
             // A new set may be empty.
             if (set.Added.IsEmpty && set.Removed.IsEmpty)
                 yield return (set.Set.Length + 40, part => part with { Sets = part.Sets.Add(set) });
-            var removed = set.Removed.Chunk(PeersTogether).Select(peers => Piece(peers, part => With(part, set.Set, [], [.. peers])));
-            var added = set.Added.Chunk(PeersTogether).Select(peers => Piece(peers, part => With(part, set.Set, [.. peers], [])));
+            var removed = set.Removed.Chunk(MaxPeersPerPart).Select(peers => Piece(peers, part => With(part, set.Set, [], [.. peers])));
+            var added = set.Added.Chunk(MaxPeersPerPart).Select(peers => Piece(peers, part => With(part, set.Set, [.. peers], [])));
             // Adding a peer to a rule allows more, but adding a Service endpoint allows less, because that endpoint must be allowed too.
             foreach (var piece in ServiceSets.Contain(set.Set) ? added.Concat(removed) : removed.Concat(added))
                 yield return piece;

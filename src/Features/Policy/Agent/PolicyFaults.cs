@@ -13,11 +13,11 @@ internal sealed class PolicyFaults(IKubernetesApi api, NodeName node, Func<bool>
 {
     public const string Reason = "FabricPolicyFault";
 
-    private static readonly TimeSpan LookEvery = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(2);
 
     private readonly SortedDictionary<PolicyRef, PolicySummary> _policies = [];
     private readonly Dictionary<PolicyRef, PolicySummary> _reported = [];
-    private readonly ApiWriteLoop _writes = new(LookEvery, time, log);
+    private readonly ApiWriteLoop _writes = new(PollInterval, time, log);
 
     /// <summary>The current errors, sorted by policy.</summary>
     public ImmutableArray<PolicyFaultEntry> All { get; private set; } = [];

@@ -85,19 +85,19 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
         _journal = WriterOf(host, fold, node);
         _faults = new PolicyFaults(api, node, () => IsSingleton(), time, loggers.CreateLogger<PolicyFaults>());
         _services = new ServiceCidrCheck(api, options.ServiceCidrs, time, loggers.CreateLogger<ServiceCidrCheck>(), jitter);
-        _objects = new PolicyObjects(api, time, loggers.CreateLogger<PolicyObjects>(), jitter, Heard, Heard, Heard);
+        _objects = new PolicyObjects(api, time, loggers.CreateLogger<PolicyObjects>(), jitter, OnChanged, OnChanged, OnChanged);
         _watched = new WatchedPeers(api, node, time, loggers.CreateLogger<WatchedPeers>(), jitter);
         _watched.SetClusterCidrs(options.ClusterCidrs);
         _peers = new SharedPeers(_watched, others, () => IsSingleton(), time, loggers.CreateLogger<SharedPeers>(), jitter)
         {
-            Changed = Heard,
+            Changed = OnChanged,
             Remembered = set => _journal.State.Sets.GetValueOrDefault(set),
             Nodes = () => fold.State.Tunnels.Count + 1,
             HasPolicies = () => _objects.Definitions.Any(),
         };
         _policies = new ReceivedPolicies(_peers.Members);
         _own = new OwnPods(time, Set, Remove);
-        _admission = new PolicyAdmission(api, _own, _objects, _journal, Hear, (pod, text) => Closed?.Invoke(pod, text), time,
+        _admission = new PolicyAdmission(api, _own, _objects, _journal, EnqueueChange, (pod, text) => Closed?.Invoke(pod, text), time,
             loggers.CreateLogger<PolicyAdmission>());
         pods.Changed += note =>
         {
@@ -196,7 +196,7 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
             await TaskGroup.RunAsync(term =>
                 [
                     _objects.RunAsync(_wake.Set, term), _peers.RunAsync(term), _faults.RunAsync(term), _services.RunAsync(term),
-                    _known.Synced.SubscribeAsync(_wake.Set, term), _admission.AskForUnknownAsync(_known, _wake.Set, term), KeepAsync(term),
+                    _known.Synced.SubscribeAsync(_wake.Set, term), _admission.AskForUnknownAsync(_known, _wake.Set, term), ReconcileAsync(term),
                 ], cancellationToken);
         }
         finally
@@ -215,14 +215,14 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
         };
     }
 
-    private async Task KeepAsync(CancellationToken cancellationToken)
+    private async Task ReconcileAsync(CancellationToken cancellationToken)
     {
         while (true)
         {
             await _wake.WaitAsync(cancellationToken);
             _admission.Recheck();
             _own.Look(_fold.State);
-            LookAtNodes();
+            UpdateNodes();
             // With unknown labels, it would look as if no policy selected the pod.
             if (!_admission.IsKnown && _objects.HaveSynced(_journal.State) && _known.All is not null && !_own.Unknown.Any())
             {
@@ -273,7 +273,7 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
         else if (_journal.State.Pods.Values.Where(p => p.IsClosed).Select(p => p.Key).ToList() is { Count: > 0 } closed)
             yield return $"{closed.Count} pods are closed until it is known which policies select them: {string.Join(", ", closed.Take(10))}";
         if (_objects.Fault is { } silence)
-            yield return $"policies are as last read: {silence}";
+            yield return $"policies can't be updated, so the last known ones stay in effect: {silence}";
         if (_fault is not null)
             yield return $"this node's policy rules can't be journalled, so the previous ones stay in effect: {_fault}";
         if (_services.Fault is { } outside)
@@ -291,7 +291,7 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
             if (!_followed.Contains(PeerSelector.OutsideServices) || isKnown && !_peers.AreServicesForbidden)
                 return null;
             return (isKnown
-                    ? "which Services have endpoints outside of the pods' addresses is as last read, "
+                    ? "the list of Services with endpoints outside the pod network may be stale, "
                     : "isolated pods reach every Service that has endpoints outside of the pods' addresses, ")
                 + (_peers.AreServicesForbidden
                     ? $"because {WatchedPeers.NoRightToServices}"
@@ -299,22 +299,22 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
         }
     }
 
-    private void Heard(PolicyRef policy, PolicySummary? note)
+    private void OnChanged(PolicyRef policy, PolicySummary? note)
     {
         _admission.SetSubject(policy, note?.Definition.Subject);
         _faults.Heard(policy, note);
         if (note is null)
         {
-            Hear($"{policy} was deleted", policies => policies.Remove(policy));
+            EnqueueChange($"{policy} was deleted", policies => policies.Remove(policy));
             return;
         }
         var definition = note.Definition with { LogsDrops = LogsDrops(note.Definition.LogsDrops) };
-        Hear($"{policy} changed", policies => policies.Set(definition));
+        EnqueueChange($"{policy} changed", policies => policies.Set(definition));
     }
 
     private bool LogsDrops(bool isAnnotated) => _logged == LoggedDrops.All || _logged == LoggedDrops.Annotated && isAnnotated;
 
-    private void Heard(string ns, NamespaceSummary? note)
+    private void OnChanged(string ns, NamespaceSummary? note)
     {
         if (note?.Problem is { } problem)
             _log.LogWarning("Namespace {Namespace}, {Problem}", ns, problem);
@@ -322,15 +322,15 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
         _peers.SetNamespace(ns, labels);
         _admission.SetNamespace(ns, labels);
         if (labels is null)
-            Hear($"Namespace {ns} was deleted", policies => policies.RemoveNamespace(ns));
+            EnqueueChange($"Namespace {ns} was deleted", policies => policies.RemoveNamespace(ns));
         else
-            Hear($"Namespace {ns} changed", policies => policies.SetNamespace(ns, labels, LogsDrops(note!.LogsDrops), note.IsAudited));
+            EnqueueChange($"Namespace {ns} changed", policies => policies.SetNamespace(ns, labels, LogsDrops(note!.LogsDrops), note.IsAudited));
     }
 
-    private void Heard(string attachment, NetworkName? network) =>
-        Hear($"NetworkAttachmentDefinition {attachment} changed", policies => policies.SetAttachmentNetwork(attachment, network));
+    private void OnChanged(string attachment, NetworkName? network) =>
+        EnqueueChange($"NetworkAttachmentDefinition {attachment} changed", policies => policies.SetAttachmentNetwork(attachment, network));
 
-    private void Heard(PeerSelector selector, string? because)
+    private void OnChanged(PeerSelector selector, string? because)
     {
         if (_peers.Members(selector) is { } members)
             _policies.Hear(because, _time.GetTimestamp(), selector, members);
@@ -340,18 +340,18 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
     private void Set(PodInfo pod)
     {
         _peers.SetOwn(pod);
-        Hear($"Pod {pod.Namespace}/{pod.Name} changed", policies => policies.SetPod(pod));
+        EnqueueChange($"Pod {pod.Namespace}/{pod.Name} changed", policies => policies.SetPod(pod));
     }
 
     private void Remove(string ns, string name)
     {
         _admission.Forget(ns, name);
         _peers.RemoveOwn(ns, name);
-        Hear($"Pod {ns}/{name} is gone", policies => policies.RemovePod(ns, name));
+        EnqueueChange($"Pod {ns}/{name} is gone", policies => policies.RemovePod(ns, name));
     }
 
     /// <summary>Reads the nodes from the tunnels, because every other node has one.</summary>
-    private void LookAtNodes()
+    private void UpdateNodes()
     {
         var (before, now) = (_seen, _fold.State);
         _seen = now;
@@ -360,11 +360,11 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
         if (PeerNodes.Difference(before, now) is not { } because)
             return;
         var nodes = PeerNodes.Of(now);
-        Hear(because, policies => policies.SetNodes(nodes));
+        EnqueueChange(because, policies => policies.SetNodes(nodes));
     }
 
     /// <summary>Queues a change that may affect the policies on this node.</summary>
-    private void Hear(string because, Action<NodePolicies> change)
+    private void EnqueueChange(string because, Action<NodePolicies> change)
     {
         _policies.Hear(because, _time.GetTimestamp(), change);
         Follow();

@@ -56,7 +56,7 @@ public sealed class PolicyRoutes(EventLoop loop, NodeReader reader, IPolicyDryRu
             var isForAll = request["for"] == "all";
             if (Follower is null || !await loop.RunAsync(() => Follower.Peers.TellAsync(
                     TakeSets(request), isForAll, lines => Task.Run(() => WriteAsync(lines)), request.Aborted)))
-                throw new AdminException(503, "this agent does not know the peers of policies; ask the one with the singletons");
+                throw new AdminException(503, "this agent does not know the peers of policies; query the leader");
         }
         catch (FormatException e)
         {

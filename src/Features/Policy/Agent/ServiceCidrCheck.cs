@@ -13,7 +13,7 @@ namespace Fabric.Policy.Agent;
 /// </remarks>
 internal sealed class ServiceCidrCheck(IKubernetesApi api, ImmutableArray<Cidr> given, TimeProvider time, ILogger<ServiceCidrCheck> log, Func<double> jitter)
 {
-    private static readonly TimeSpan LookEvery = TimeSpan.FromHours(1);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromHours(1);
 
     private static readonly TimeSpan RetryAfter = TimeSpan.FromSeconds(30);
 
@@ -25,10 +25,10 @@ internal sealed class ServiceCidrCheck(IKubernetesApi api, ImmutableArray<Cidr> 
     {
         while (true)
         {
-            var wait = LookEvery;
+            var wait = PollInterval;
             try
             {
-                Judge(await ServiceRanges.ReadAsync(api, cancellationToken));
+                Evaluate(await ServiceRanges.ReadAsync(api, cancellationToken));
             }
             catch (KubernetesException)
             {
@@ -39,7 +39,7 @@ internal sealed class ServiceCidrCheck(IKubernetesApi api, ImmutableArray<Cidr> 
         }
     }
 
-    private void Judge(ImmutableArray<Cidr> real)
+    private void Evaluate(ImmutableArray<Cidr> real)
     {
         var before = Fault;
         ImmutableArray<Cidr> outside = [.. real.Where(r => !given.Any(g => g.Contains(r)))];

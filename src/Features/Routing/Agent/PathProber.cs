@@ -5,7 +5,7 @@ using Fabric.Messages;
 
 namespace Fabric.Routing.Agent;
 
-/// <summary>Finds out for each pod CIDR of a peer whether full-size packets get there and back without encapsulation.</summary>
+/// <summary>Probes each pod CIDR of a peer to determine whether full-size packets pass in both directions without encapsulation.</summary>
 /// <remarks>The peer's kernel replies, so its agent need not run. Lives on the event loop.</remarks>
 internal sealed class PathProber(IDirectNetwork network, TimeProvider time)
 {

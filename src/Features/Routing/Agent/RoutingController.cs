@@ -11,7 +11,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Fabric.Routing.Agent;
 
-/// <summary>Takes the node to the routing mode of its options, and keeps the journal's paths equal to what the probes find.</summary>
+/// <summary>Switches the node to the configured routing mode, and journals the paths that the probes find.</summary>
 /// <remarks>
 /// A node accepts direct packets before it replies to probes, and until all peers have had time to stop sending them. So a change of the mode loses no
 /// packet. Each step is journalled, and a restarted agent continues with the next one. Lives on the event loop.
@@ -63,7 +63,7 @@ internal sealed class RoutingController(NodeParameters node, NodeFold fold, IEnt
         if (bridge.DirectMtuBytes != mtu)
             return await SetDirectMtuAsync(bridge, mtu);
         await gateway.WhenAppliedAsync(cancellationToken);
-        // Meanwhile another feature may give pods back the bytes that it had reserved.
+        // Meanwhile another feature may release the MTU overhead that it had reserved.
         if (_journal.State.Mode == RoutingMode.Tunnel && !(await pods.ChangeAsync(bridge.MtuBytes, mtu, IsOnDefaultNetwork, cancellationToken)
             && await pods.ChangeAsync(bridge.MtuBytes + bridge.ReservedBytes, mtu, IsOnDefaultNetwork, cancellationToken)))
             return null;
@@ -88,7 +88,7 @@ internal sealed class RoutingController(NodeParameters node, NodeFold fold, IEnt
 
     private async Task<string?> SetDirectMtuAsync(BridgeEvent.BridgeConfigured bridge, int? mtu) =>
         await host.AskAsync(Bridge.Id(bridge.Bridge), new Bridge.Command.SetDirectMtu(mtu), new AskContext(CorrelationId.None, WriteTimeout))
-            is not AskResult.Replied and var answer ? $"the journal does not take the bridge's configuration: {answer}" : null;
+            is not AskResult.Replied and var answer ? $"the bridge's configuration can't be journalled: {answer}" : null;
 
     private async Task<string?> WriteAsync(ImmutableArray<PeerRoute> found)
     {
@@ -98,7 +98,7 @@ internal sealed class RoutingController(NodeParameters node, NodeFold fold, IEnt
             log.LogInformation("the routing mode is {Mode} now", Names.Of(_mode));
         foreach (var path in found.Where(path => _journal.State.PathTo(path.Peer, path.PodCidr) != before.PathTo(path.Peer, path.PodCidr)))
             log.LogInformation("{Change}", path);
-        return fault is null ? null : $"the journal does not take the paths to peers, so the previous ones stay in effect: {fault}";
+        return fault is null ? null : $"the paths to peers can't be journalled, so the previous ones stay in effect: {fault}";
     }
 
     private IEnumerable<RoutingChanged> ChangesFrom(RoutingState state, ImmutableArray<PeerRoute> found)

@@ -2,7 +2,7 @@ using Fabric.Agent.Options;
 
 namespace Fabric.Routing.Agent;
 
-/// <param name="Mode">As it was asked for.</param>
+/// <param name="Mode">The configured mode.</param>
 public sealed record RoutingOptions(RoutingMode Mode)
 {
     public static OptionSpec[] Specs =>

@@ -13,7 +13,7 @@ internal sealed class ApiServerAddressCheck(ImmutableArray<Cidr> serviceCidrs, F
     ILogger<ApiServerAddressCheck> log)
     : IAgentPart, IStatusSource
 {
-    private static readonly TimeSpan CheckEvery = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan CheckInterval = TimeSpan.FromMinutes(1);
 
     public string? Fault { get; private set; }
 
@@ -26,7 +26,7 @@ internal sealed class ApiServerAddressCheck(ImmutableArray<Cidr> serviceCidrs, F
         while (true)
         {
             await Task.Run(Check, cancellationToken);
-            await Task.Delay(CheckEvery, time, cancellationToken);
+            await Task.Delay(CheckInterval, time, cancellationToken);
         }
     }
 

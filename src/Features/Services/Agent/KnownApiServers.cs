@@ -16,14 +16,14 @@ namespace Fabric.Services.Agent;
 internal sealed class KnownApiServers(string nodeJournal, TimeProvider time)
 {
     /// <summary>The endpoints are requested repeatedly while no server responds, and the journal may be large.</summary>
-    private static readonly TimeSpan ReadAgainAfter = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan CacheLifetime = TimeSpan.FromMinutes(1);
 
     private (ImmutableArray<IPEndPoint> Servers, long At)? _read;
 
     /// <returns>Empty if the journal records no endpoints.</returns>
     public async Task<ImmutableArray<IPEndPoint>> ReadAsync(CancellationToken cancellationToken)
     {
-        if (_read is not { } read || time.GetElapsedTime(read.At) >= ReadAgainAfter)
+        if (_read is not { } read || time.GetElapsedTime(read.At) >= CacheLifetime)
             _read = read = (await ReadJournalAsync(cancellationToken), time.GetTimestamp());
         return read.Servers;
     }

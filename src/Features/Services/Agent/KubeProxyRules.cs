@@ -13,12 +13,12 @@ namespace Fabric.Services.Agent;
 /// <param name="find">As <see cref="Find"/>; called on any thread.</param>
 internal sealed class KubeProxyRules(Func<string?> find, TimeProvider time, ILogger<KubeProxyRules> log)
 {
-    private static readonly TimeSpan LookEvery = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMinutes(1);
 
     private const string NatChain = "KUBE-SERVICES";
 
     // Why the last check failed.
-    private string? _obstacle;
+    private string? _checkError;
 
     /// <summary>Describes the rules found, their effect, and how to remove them; null if there are none.</summary>
     public string? Fault { get; private set; }
@@ -29,16 +29,16 @@ internal sealed class KubeProxyRules(Func<string?> find, TimeProvider time, ILog
         {
             try
             {
-                Tell(await Task.Run(find, cancellationToken));
-                _obstacle = null;
+                Report(await Task.Run(find, cancellationToken));
+                _checkError = null;
             }
             catch (Exception e) when (e is NftablesException or NetlinkException or SocketException or IOException)
             {
-                if (e.Message != _obstacle)
+                if (e.Message != _checkError)
                     log.LogWarning("this node can't be checked for kube-proxy's rules: {Reason}", e.Message);
-                _obstacle = e.Message;
+                _checkError = e.Message;
             }
-            await Task.Delay(LookEvery, time, cancellationToken);
+            await Task.Delay(PollInterval, time, cancellationToken);
         }
     }
 
@@ -88,7 +88,7 @@ internal sealed class KubeProxyRules(Func<string?> find, TimeProvider time, ILog
         return entries.AsSpan().IndexOf("KUBE-SERVICES"u8) >= 0;
     }
 
-    private void Tell(string? commands)
+    private void Report(string? commands)
     {
         var now = commands is null ? null
             : "rules of kube-proxy are on this node, and translate its own connections to ClusterIPs, also when kube-proxy does not run any more and their "

@@ -15,24 +15,24 @@ internal sealed class ServiceFaults(IKubernetesApi api, NodeName node, Func<IRea
 {
     public const string Reason = "FabricServiceFault";
 
-    private static readonly TimeSpan LookEvery = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(2);
 
-    private readonly Dictionary<string, string> _said = new(StringComparer.Ordinal);
-    private readonly ApiWriteLoop _writes = new(LookEvery, time, log);
+    private readonly Dictionary<string, string> _reported = new(StringComparer.Ordinal);
+    private readonly ApiWriteLoop _writes = new(PollInterval, time, log);
 
     /// <summary>Reports problems until cancelled.</summary>
     public Task RunAsync(CancellationToken cancellationToken) =>
-        _writes.RunAsync(async () => !isSpeaker() || await TrySayAsync(cancellationToken), cancellationToken);
+        _writes.RunAsync(async () => !isSpeaker() || await TryReportAsync(cancellationToken), cancellationToken);
 
-    private async Task<bool> TrySayAsync(CancellationToken cancellationToken)
+    private async Task<bool> TryReportAsync(CancellationToken cancellationToken)
     {
         var all = problems();
-        foreach (var mended in _said.Keys.Where(service => !all.ContainsKey(service)).ToList())
-            _said.Remove(mended);
+        foreach (var mended in _reported.Keys.Where(service => !all.ContainsKey(service)).ToList())
+            _reported.Remove(mended);
         foreach (var (service, found) in all.ToList())
         {
             var text = string.Join("; ", found);
-            if (_said.GetValueOrDefault(service) == text)
+            if (_reported.GetValueOrDefault(service) == text)
                 continue;
             try
             {
@@ -51,7 +51,7 @@ internal sealed class ServiceFaults(IKubernetesApi api, NodeName node, Func<IRea
                 _writes.Failed($"the Event about errors of Service {service} could not be written, and is tried again", e);
                 return false;
             }
-            _said[service] = text;
+            _reported[service] = text;
             _writes.Succeeded();
         }
         return true;

@@ -21,7 +21,7 @@ internal sealed class ServiceFollower : IAgentPart, IStatusSource
     private static readonly TimeSpan ZoneTimeout = TimeSpan.FromSeconds(5);
 
     /// <summary>Changes within this interval are recorded as one journal event.</summary>
-    private static readonly TimeSpan RecordEvery = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan JournalInterval = TimeSpan.FromSeconds(1);
 
     /// <summary>The number of Services processed in one turn of the event loop.</summary>
     private const int ServicesPerTurn = 200;
@@ -53,7 +53,7 @@ internal sealed class ServiceFollower : IAgentPart, IStatusSource
 
     private string? _fault;
 
-    /// <param name="fold">Loaded.</param>
+    /// <param name="fold">Must be loaded.</param>
     /// <param name="open">Opens the journal.</param>
     /// <param name="isSingleton">Whether this node is the leader, which reports on behalf of all agents.</param>
     /// <param name="jitter">Returns a new random number from 0 to 1 on each call.</param>
@@ -86,7 +86,7 @@ internal sealed class ServiceFollower : IAgentPart, IStatusSource
         {
             await TaskGroup.RunAsync(term =>
             [
-                FollowAsync(term), KeepAsync(term), RecordAsync(term), _faults.RunAsync(term),
+                FollowAsync(term), ReconcileAsync(term), RecordAsync(term), _faults.RunAsync(term),
                 .. _options.Services == ServiceScope.All ? [_kubeProxy.RunAsync(term)] : Array.Empty<Task>(),
             ], cancellationToken);
         }
@@ -109,11 +109,11 @@ internal sealed class ServiceFollower : IAgentPart, IStatusSource
             var reader = new EndpointSliceReader(_options.NodeName.Value, zone);
             _objects = new(_api, ServiceObject.Resource, Served, ServiceObjectReader.Read, _time, _log, _jitter)
             {
-                Told = (key, service) => Heard("Service", key, service is null, () => services.SetService(key.Namespace!, key.Name, service)),
+                Told = (key, service) => OnChanged("Service", key, service is null, () => services.SetService(key.Namespace!, key.Name, service)),
             };
             _slices = new(_api, EndpointSliceObject.Resource, Served, reader.Read, _time, _log, _jitter)
             {
-                Told = (key, slice) => Heard("EndpointSlice", key, slice is null, () => services.SetSlice(key.Namespace!, key.Name, slice)),
+                Told = (key, slice) => OnChanged("EndpointSlice", key, slice is null, () => services.SetSlice(key.Namespace!, key.Name, slice)),
             };
             await TaskGroup.RunAsync(term =>
             [
@@ -124,7 +124,7 @@ internal sealed class ServiceFollower : IAgentPart, IStatusSource
     }
 
     /// <param name="isNothing">Whether the object was deleted, or exists but is not served: a pod's EndpointSlice remains while the pod is not ready.</param>
-    private void Heard(string kind, ObjectKey key, bool isNothing, Action tell)
+    private void OnChanged(string kind, ObjectKey key, bool isNothing, Action tell)
     {
         tell();
         if (_fold.State.Services.AreRead && _reasons.Count < MaxReasons)
@@ -133,7 +133,7 @@ internal sealed class ServiceFollower : IAgentPart, IStatusSource
             _moreReasons++;
     }
 
-    private async Task KeepAsync(CancellationToken cancellationToken)
+    private async Task ReconcileAsync(CancellationToken cancellationToken)
     {
         while (true)
         {
@@ -152,7 +152,7 @@ internal sealed class ServiceFollower : IAgentPart, IStatusSource
     {
         while (true)
         {
-            await Task.Delay(RecordEvery, _time, cancellationToken);
+            await Task.Delay(JournalInterval, _time, cancellationToken);
             await WriteAsync(cancellationToken);
         }
     }
@@ -184,9 +184,9 @@ internal sealed class ServiceFollower : IAgentPart, IStatusSource
     {
         var fault = _objects?.Fault ?? _slices?.Fault;
         if (fault?.Fault == ApiFault.Forbidden)
-            yield return "Services are as last read, because this agent may not read them: apply the ClusterRole of this release's manifests";
+            yield return "Services may be stale, because this agent may not read them: apply the ClusterRole of this release's manifests";
         else if (fault is not null)
-            yield return $"Services are as last read: {fault.Reason}";
+            yield return $"Services may be stale: {fault.Reason}";
         else if (!_fold.State.Services.AreRead)
             yield return "the cluster's Services have not been read yet";
         if (_fault is not null)

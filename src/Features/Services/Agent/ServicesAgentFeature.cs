@@ -30,7 +30,7 @@ public sealed class ServicesAgentFeature : AgentFeature
     public override void CheckOptions(NodeOptions options, OptionValues values)
     {
         if (options.Services != ServiceScope.Off)
-            values.FailWithoutKubernetes(options, "services", "Services are objects of Kubernetes");
+            values.FailWithoutKubernetes(options, "services", "Services need the Kubernetes API");
     }
 
     public override IFlowSource NewFlowSource(NodeOptions options) => new ServiceFlowSource(options.Proxy.NodePortCidrs);

@@ -19,49 +19,49 @@ internal sealed class AddressEvents(IKubernetesApi api, NodeName node, Func<(Clu
 
     public const string Unanswered = "FabricAddressUnanswered";
 
-    private static readonly TimeSpan LookEvery = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(2);
 
     /// <summary>The pause between Events. A failed node may have announced a thousand Services, and the API server is busy then.</summary>
-    private static readonly TimeSpan Between = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan EventSpacing = TimeSpan.FromMilliseconds(100);
 
     /// <summary>Older changes were reported by an earlier leader, and their Events may have expired since.</summary>
-    private static readonly TimeSpan NewFor = TimeSpan.FromMinutes(10);
+    private static readonly TimeSpan MaxChangeAge = TimeSpan.FromMinutes(10);
 
     /// <summary>A new Service needs a moment for its endpoints.</summary>
-    private static readonly TimeSpan UnansweredFor = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan UnannouncedGrace = TimeSpan.FromSeconds(5);
 
     // By owner uid: the time of the latest change that has been reported.
-    private readonly Dictionary<string, DateTimeOffset> _said = new(StringComparer.Ordinal);
-    private readonly ApiWriteLoop _writes = new(LookEvery, time, log);
+    private readonly Dictionary<string, DateTimeOffset> _reported = new(StringComparer.Ordinal);
+    private readonly ApiWriteLoop _writes = new(PollInterval, time, log);
 
     public Task RunAsync(CancellationToken cancellationToken) =>
-        _writes.RunAsync(async () => !isSpeaker() || await TrySayAsync(cancellationToken), cancellationToken);
+        _writes.RunAsync(async () => !isSpeaker() || await TryReportAsync(cancellationToken), cancellationToken);
 
-    private async Task<bool> TrySayAsync(CancellationToken cancellationToken)
+    private async Task<bool> TryReportAsync(CancellationToken cancellationToken)
     {
         if (known() is not ({ } addresses, { } assignments))
             return true;
         // Other kinds of owners report their nodes in their own way.
         var services = addresses.Held.SelectMany(h => h.Value.Select(u => (u.Holder, Address: h.Key)))
             .Where(h => h.Holder.Kind == ServiceObject.Resource.Kind).ToLookup(h => h.Holder, h => h.Address);
-        foreach (var gone in _said.Keys.Except(services.Select(s => s.Key.Uid), StringComparer.Ordinal).ToList())
-            _said.Remove(gone);
+        foreach (var gone in _reported.Keys.Except(services.Select(s => s.Key.Uid), StringComparer.Ordinal).ToList())
+            _reported.Remove(gone);
         foreach (var service in services)
         {
-            var since = _said.GetValueOrDefault(service.Key.Uid, time.GetUtcNow() - NewFor);
+            var since = _reported.GetValueOrDefault(service.Key.Uid, time.GetUtcNow() - MaxChangeAge);
             ImmutableArray<(IpAddress Address, AddressAssignments.Assignment Place)> changed =
                 [.. service.Where(assignments.Places.ContainsKey).Select(a => (a, assignments.Places[a])).Where(p => p.Item2.Since > since)];
-            if (changed.IsEmpty || changed.Any(p => p.Place.Node is null && time.GetUtcNow() - p.Place.Since < UnansweredFor))
+            if (changed.IsEmpty || changed.Any(p => p.Place.Node is null && time.GetUtcNow() - p.Place.Since < UnannouncedGrace))
                 continue;
-            if (!await TrySayAsync(service.Key, changed, cancellationToken))
+            if (!await TryReportAsync(service.Key, changed, cancellationToken))
                 return false;
-            _said[service.Key.Uid] = changed.Max(p => p.Place.Since);
-            await Task.Delay(Between, time, cancellationToken);
+            _reported[service.Key.Uid] = changed.Max(p => p.Place.Since);
+            await Task.Delay(EventSpacing, time, cancellationToken);
         }
         return true;
     }
 
-    private async Task<bool> TrySayAsync(
+    private async Task<bool> TryReportAsync(
         AddressOwner service, ImmutableArray<(IpAddress Address, AddressAssignments.Assignment Place)> changed, CancellationToken cancellationToken)
     {
         var text = string.Join("; ", changed.GroupBy(c => (c.Place.Node, c.Place.Reason)).Select(same =>

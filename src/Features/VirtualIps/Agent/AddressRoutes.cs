@@ -22,7 +22,7 @@ public sealed class AddressRoutes(NodeReader reader, Func<(ClusterAddresses.Stat
     {
         var text = request.Query["after"].ToString();
         if (!long.TryParse(text.Length == 0 ? "0" : text, NumberStyles.None, CultureInfo.InvariantCulture, out var after))
-            throw new AdminException(400, "after is the number of an event, from 0 on", "after", text);
+            throw new AdminException(400, "after must be an event's sequence number, 0 or greater", "after", text);
         var known = await reader.OnLoopAsync(() => Task.FromResult(read().Places), request.Aborted);
         await request.Context.Response.BodyWriter.WriteAsync(known.ToJson(after), request.Aborted);
     }

@@ -11,12 +11,12 @@ namespace Fabric.VirtualIps.Agent;
 internal sealed partial class AddressWatch
 {
     /// <summary>After this long without probe replies, a node verifies that it still owns its addresses, before other nodes take them.</summary>
-    private static readonly TimeSpan InDoubtAfter = TimeSpan.FromMilliseconds(1_400);
+    private static readonly TimeSpan VerifyAfter = TimeSpan.FromMilliseconds(1_400);
 
     /// <summary>How often the node verifies this again while nothing else has changed.</summary>
-    private static readonly TimeSpan ConfirmEvery = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan VerifyInterval = TimeSpan.FromSeconds(2);
 
-    private static readonly TimeSpan StoreAnswersTimeout = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan StoreTimeout = TimeSpan.FromSeconds(1);
 
     private (ImmutableSortedSet<NodeName> Silent, long At)? _confirmed;
 
@@ -31,24 +31,24 @@ internal sealed partial class AddressWatch
             _confirmed = null;
             return false;
         }
-        // A guard may be down, or the store unavailable, for a long time.
-        if (isSure && _confirmed is { } last && last.Silent.SetEquals(silent) && time.GetElapsedTime(last.At) < ConfirmEvery)
+        // A node that probes this one may be down, or the store unavailable, for a long time.
+        if (isSure && _confirmed is { } last && last.Silent.SetEquals(silent) && time.GetElapsedTime(last.At) < VerifyInterval)
             return false;
-        if (!await MakeSureAsync([.. asked], cancellationToken) && (isLost || _isCutOff))
+        if (!await VerifyOwnershipAsync([.. asked], cancellationToken) && (isLost || _isCutOff))
             return true;
         _confirmed = (silent, time.GetTimestamp());
         return false;
     }
 
     /// <summary>After a pause no probes were sent either, so only the latest probe counts.</summary>
-    private bool IsSilent(NodeName node) => IsUpToDate ? _machines.NoWordFrom(node) >= InDoubtAfter : !_machines.Answers(node);
+    private bool IsSilent(NodeName node) => IsUpToDate ? _machines.NoWordFrom(node) >= VerifyAfter : !_machines.Answers(node);
 
     /// <summary>Reads the current assignments from the store, or from other agents that may still reach it.</summary>
-    private async Task<bool> MakeSureAsync(ImmutableArray<NodeName> others, CancellationToken cancellationToken)
+    private async Task<bool> VerifyOwnershipAsync(ImmutableArray<NodeName> others, CancellationToken cancellationToken)
     {
         using var asking = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        var agents = WithinAsync(StoreAnswersTimeout, token => assignments.AskAgentsAsync(others, token), asking.Token);
-        var hasStore = await WithinAsync(StoreAnswersTimeout, token => assignments.AskAsync(null, token), cancellationToken) is not null;
+        var agents = WithinAsync(StoreTimeout, token => assignments.AskAgentsAsync(others, token), asking.Token);
+        var hasStore = await WithinAsync(StoreTimeout, token => assignments.AskAsync(null, token), cancellationToken) is not null;
         if (hasStore)
             asking.Cancel();
         return await agents || hasStore;

@@ -18,33 +18,33 @@ namespace Fabric.VirtualIps.Agent;
 internal sealed partial class AddressWatch(
     NodeName self, IAddressAssignments assignments, IMachineProbe probe, Func<bool> hasSwitch, NodeFold fold, TimeProvider time, ILogger<AddressWatch> log)
 {
-    private static readonly TimeSpan AskEvery = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan ProbeInterval = TimeSpan.FromMilliseconds(500);
 
-    private static readonly TimeSpan AnswersTimeout = TimeSpan.FromMilliseconds(450);
+    private static readonly TimeSpan ProbeTimeout = TimeSpan.FromMilliseconds(450);
 
     /// <summary>A watched node that does not respond for this long loses its addresses.</summary>
-    private static readonly TimeSpan SilentFor = TimeSpan.FromMilliseconds(2_500);
+    private static readonly TimeSpan FailureTimeout = TimeSpan.FromMilliseconds(2_500);
 
     /// <summary>The same timeout if there are other hosts and none of them responds either. This node may be the one that is cut off.</summary>
-    private static readonly TimeSpan AllSilentFor = TimeSpan.FromSeconds(6);
+    private static readonly TimeSpan IsolatedFailureTimeout = TimeSpan.FromSeconds(6);
 
-    private static readonly TimeSpan TellsTimeout = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan ReportTimeout = TimeSpan.FromSeconds(2);
 
-    private const int LeastAsked = 3;
+    private const int MinProbedPeers = 3;
 
-    private static readonly TimeSpan SwitchAwayFor = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan OvsOutageTimeout = TimeSpan.FromSeconds(2);
 
     /// <summary>How long a failed node must be healthy before it returns, so that a flapping node does not move addresses each time.</summary>
-    private static readonly TimeSpan WellFor = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan RecoveryDelay = TimeSpan.FromSeconds(10);
 
     /// <summary>After a longer pause, the agent's state may be stale. One probe round takes less time, even if everything fails.</summary>
-    private static readonly TimeSpan UpToDateFor = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan MaxStateAge = TimeSpan.FromSeconds(5);
 
     private readonly PeerLiveness _machines = new(probe, time);
     private long _connectedAt = time.GetTimestamp();
-    private long? _lookedAt;
-    private (AddressAssignments.Failure? Failure, long At)? _well;
-    private Task _telling = Task.CompletedTask;
+    private long? _probedAt;
+    private (AddressAssignments.Failure? Failure, long At)? _healthy;
+    private Task _reporting = Task.CompletedTask;
     private bool _isCutOff;
     private bool _hasHadSwitch;
     private bool _isSwitchDown;
@@ -56,7 +56,7 @@ internal sealed partial class AddressWatch(
     /// Whether it is certain enough that the cluster has not reassigned this node's addresses. An agent that has just started, or was paused, does not know
     /// that until it has completed a probe round.
     /// </summary>
-    public bool IsUpToDate => _lookedAt is { } at && time.GetElapsedTime(at) < UpToDateFor;
+    public bool IsUpToDate => _probedAt is { } at && time.GetElapsedTime(at) < MaxStateAge;
 
     /// <summary>Raised when <see cref="Trouble"/> or <see cref="IsUpToDate"/> has changed.</summary>
     public event Action? Changed;
@@ -75,38 +75,38 @@ internal sealed partial class AddressWatch(
             {
                 // There is nothing to watch in a cluster without virtual IPs.
                 await assignments.Changes.WaitAsync(seen, cancellationToken);
-                Looked();
+                CompleteRound();
                 continue;
             }
-            await LookAsync(cancellationToken);
-            if (AskEvery - time.GetElapsedTime(began) is var pause && pause > TimeSpan.Zero)
+            await ProbeRoundAsync(cancellationToken);
+            if (ProbeInterval - time.GetElapsedTime(began) is var pause && pause > TimeSpan.Zero)
                 await Task.Delay(pause, time, cancellationToken);
         }
     }
 
-    private async Task LookAsync(CancellationToken cancellationToken)
+    private async Task ProbeRoundAsync(CancellationToken cancellationToken)
     {
         // An agent that has just started may not reach the store, and uses the peers in its journal.
         var nodes = assignments.State?.FitNodes() ?? [.. fold.State.Tunnels.Keys];
         var (guards, watched) = (AddressGuards.Of(self, nodes), AddressGuards.WatchedBy(self, nodes));
         // A node that loses one peer needs a reply from another to rule out a fault of its own.
         var asked = guards.Union(watched).ToList();
-        asked.AddRange(fold.State.Tunnels.Keys.Where(n => !asked.Contains(n)).Take(LeastAsked - asked.Count));
-        await _machines.AskAsync(AddressesOf(asked), AnswersTimeout, cancellationToken);
-        Judge(await IsCutOffAsync(guards, asked, cancellationToken));
-        Looked();
-        _well = WellSince(guards);
+        asked.AddRange(fold.State.Tunnels.Keys.Where(n => !asked.Contains(n)).Take(MinProbedPeers - asked.Count));
+        await _machines.AskAsync(AddressesOf(asked), ProbeTimeout, cancellationToken);
+        EvaluateHealth(await IsCutOffAsync(guards, asked, cancellationToken));
+        CompleteRound();
+        _healthy = HealthySince(guards);
         // Probing must continue while a report waits for the store.
-        if (!_telling.IsCompleted)
+        if (!_reporting.IsCompleted)
             return;
-        await _telling;
-        _telling = _isCutOff ? Task.CompletedTask : Task.WhenAll(News(watched).Select(news => TellAsync(news, cancellationToken)));
+        await _reporting;
+        _reporting = _isCutOff ? Task.CompletedTask : Task.WhenAll(PendingReports(watched).Select(news => ReportAsync(news, cancellationToken)));
     }
 
-    private void Looked()
+    private void CompleteRound()
     {
         var wasUpToDate = IsUpToDate;
-        _lookedAt = time.GetTimestamp();
+        _probedAt = time.GetTimestamp();
         if (!wasUpToDate)
             Changed?.Invoke();
     }
@@ -115,11 +115,11 @@ internal sealed partial class AddressWatch(
         .Select(n => (Node: n, Tunnel: fold.State.Tunnels.GetValueOrDefault(n))).Where(n => n.Tunnel is { Vteps.IsEmpty: false })
         .ToDictionary(n => n.Node, n => n.Tunnel!.Vteps[0]);
 
-    private void Judge(bool isCutOff)
+    private void EvaluateHealth(bool isCutOff)
     {
         if (hasSwitch())
             (_connectedAt, _hasHadSwitch) = (time.GetTimestamp(), true);
-        (_isCutOff, _isSwitchDown) = (isCutOff, time.GetElapsedTime(_connectedAt) >= SwitchAwayFor);
+        (_isCutOff, _isSwitchDown) = (isCutOff, time.GetElapsedTime(_connectedAt) >= OvsOutageTimeout);
         var trouble = _isSwitchDown ? "its Open vSwitch does not answer"
             : isCutOff ? "it reaches neither the cluster store nor all nodes that probe it" : null;
         if (trouble == Trouble)
@@ -134,21 +134,21 @@ internal sealed partial class AddressWatch(
     }
 
     /// <summary>Since when this node has been healthy, and which failure the cluster had recorded for it then. Null: it is not healthy.</summary>
-    private (AddressAssignments.Failure? Failure, long At)? WellSince(ImmutableArray<NodeName> guards)
+    private (AddressAssignments.Failure? Failure, long At)? HealthySince(ImmutableArray<NodeName> guards)
     {
-        // Guards that don't reach this node would report it again at once.
-        if (Trouble is not null || guards.Any(g => _machines.NoWordFrom(g) >= InDoubtAfter))
+        // Probing nodes that can't reach this node would report it as failed again at once.
+        if (Trouble is not null || guards.Any(g => _machines.NoWordFrom(g) >= VerifyAfter))
             return null;
         var failure = assignments.State?.Failed.GetValueOrDefault(self);
-        return _well is { } well && well.Failure == failure ? well : (failure, time.GetTimestamp());
+        return _healthy is { } well && well.Failure == failure ? well : (failure, time.GetTimestamp());
     }
 
     /// <summary>The reports for the cluster: that a node can no longer announce addresses, or that this node can again.</summary>
-    private IEnumerable<AddressAssignments.Command> News(ImmutableArray<NodeName> watched)
+    private IEnumerable<AddressAssignments.Command> PendingReports(ImmutableArray<NodeName> watched)
     {
         if (Trouble is { } trouble)
             return assignments.State?.IsFit(self) == true ? [new AddressAssignments.Command.Fail(self, trouble)] : [];
-        if (_well is { Failure: not null } well && time.GetElapsedTime(well.At) >= WellFor)
+        if (_healthy is { Failure: not null } well && time.GetElapsedTime(well.At) >= RecoveryDelay)
             return [new AddressAssignments.Command.Return(self)];
         return watched.Where(IsLost).Select(n => new AddressAssignments.Command.Fail(
             n, $"its machine has not answered node {self} for {_machines.SilenceOf(n)!.Value.TotalSeconds:0.0} s", self));
@@ -157,12 +157,12 @@ internal sealed partial class AddressWatch(
     private bool IsLost(NodeName node)
     {
         var isSure = _machines.AnyAnswersBut(node) || fold.State.Tunnels.Count == 1;
-        return _machines.SilenceOf(node) >= (isSure ? SilentFor : AllSilentFor);
+        return _machines.SilenceOf(node) >= (isSure ? FailureTimeout : IsolatedFailureTimeout);
     }
 
-    private async Task TellAsync(AddressAssignments.Command news, CancellationToken cancellationToken)
+    private async Task ReportAsync(AddressAssignments.Command news, CancellationToken cancellationToken)
     {
-        var newest = await WithinAsync(TellsTimeout, token => assignments.AskAsync(news, token), cancellationToken);
+        var newest = await WithinAsync(ReportTimeout, token => assignments.AskAsync(news, token), cancellationToken);
         if (news is AddressAssignments.Command.Fail { By: not null } lost && newest?.Failed.ContainsKey(lost.Node) == true)
             log.LogWarning("node {Node} loses its virtual IPs: {Reason}", lost.Node, lost.Reason);
     }

@@ -10,7 +10,7 @@ public sealed class ClusterAssignments(
     ClusterLink link, StreamFollower<ClusterAddresses.State> addresses, StreamFollower<AddressAssignments.State> assignments, OtherAgents others)
         : IAddressAssignments
 {
-    private KnownAssignments? _told;
+    private KnownAssignments? _received;
 
     public ChangeSignal Changes => link.Changes;
 
@@ -28,7 +28,7 @@ public sealed class ClusterAssignments(
             var known = new KnownAssignments(assignments.State is null ? 0 : assignments.SequenceNr, assignments.State);
             if (link.Entities?.Of(AddressAssignments.Stream) is { } asked && asked.SequenceNr > known.SequenceNr)
                 known = new KnownAssignments(asked.SequenceNr, asked.State);
-            return _told?.SequenceNr > known.SequenceNr ? _told : known;
+            return _received?.SequenceNr > known.SequenceNr ? _received : known;
         }
     }
 
@@ -53,7 +53,7 @@ public sealed class ClusterAssignments(
         var answers = await Task.WhenAll(nodes.Select(n => others.AskAsync(n, known, cancellationToken)));
         if (answers.Where(a => a?.State is not null).MaxBy(a => a!.SequenceNr) is { } newest && newest.SequenceNr > Known.SequenceNr)
         {
-            _told = newest;
+            _received = newest;
             Changes.Raise();
         }
         return answers.Any(a => a is not null);

@@ -17,7 +17,7 @@ internal sealed class InterfacePublisher(
     /// <summary>Shorter changes are not published: moving a virtual IP breaks its connections, and a link flap does not.</summary>
     private static readonly TimeSpan HoldDown = TimeSpan.FromSeconds(2);
 
-    private static readonly TimeSpan AtLeastEvery = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan ResyncInterval = TimeSpan.FromMinutes(1);
 
     private readonly AsyncSignal _woken = new();
     private ImmutableArray<NodeInterface>? _published;
@@ -39,7 +39,7 @@ internal sealed class InterfacePublisher(
     {
         while (true)
         {
-            await _woken.WaitAsync(AtLeastEvery, time, cancellationToken);
+            await _woken.WaitAsync(ResyncInterval, time, cancellationToken);
             if (Changed() is null)
                 continue;
             await Task.Delay(HoldDown, time, cancellationToken);

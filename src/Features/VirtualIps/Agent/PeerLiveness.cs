@@ -8,7 +8,7 @@ namespace Fabric.VirtualIps.Agent;
 internal sealed class PeerLiveness(IMachineProbe probe, TimeProvider time)
 {
     /// <summary>A process that was paused sees a long silence but few probes, which is not enough to declare a failure.</summary>
-    private const int LeastQuestions = 3;
+    private const int MinFailedProbes = 3;
 
     private readonly Dictionary<NodeName, Peer> _peers = [];
 
@@ -27,11 +27,11 @@ internal sealed class PeerLiveness(IMachineProbe probe, TimeProvider time)
 
     /// <returns>Null if the host responds, or has never responded, in which case a firewall may be blocking the probes.</returns>
     public TimeSpan? SilenceOf(NodeName node) =>
-        _peers.GetValueOrDefault(node) is { Unanswered: >= LeastQuestions } peer ? time.GetElapsedTime(peer.LastAnswer) : null;
+        _peers.GetValueOrDefault(node) is { Unanswered: >= MinFailedProbes } peer ? time.GetElapsedTime(peer.LastAnswer) : null;
 
     /// <summary>The same, but also counts probes that this host could not send.</summary>
     public TimeSpan? NoWordFrom(NodeName node) =>
-        _peers.GetValueOrDefault(node) is { } peer && peer.Unanswered + peer.Unasked >= LeastQuestions ? time.GetElapsedTime(peer.LastAnswer) : null;
+        _peers.GetValueOrDefault(node) is { } peer && peer.Unanswered + peer.Unasked >= MinFailedProbes ? time.GetElapsedTime(peer.LastAnswer) : null;
 
     /// <summary>Whether the host answered the last probe.</summary>
     public bool Answers(NodeName node) => _peers.GetValueOrDefault(node) is { Unanswered: 0, Unasked: 0 };

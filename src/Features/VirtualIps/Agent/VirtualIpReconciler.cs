@@ -11,7 +11,7 @@ namespace Fabric.VirtualIps.Agent;
 internal sealed class VirtualIpReconciler(
     NodeName self, IAddressAssignments assignments, IVirtualIpAnnouncer announcer, AddressWatch watch, TimeProvider time, ILogger<VirtualIpReconciler> log)
 {
-    private static readonly TimeSpan RenewEvery = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan RenewInterval = TimeSpan.FromSeconds(5);
 
     private static readonly TimeSpan RetryAfter = TimeSpan.FromSeconds(1);
 
@@ -29,7 +29,7 @@ internal sealed class VirtualIpReconciler(
         // An earlier agent may have left addresses. They are kept if the cluster is unreachable and this node may announce at all.
         Announced = await ReadAsync(cancellationToken);
         if (!Announced.IsEmpty && assignments.State is null)
-            await _woken.WaitAsync(RenewEvery, time, cancellationToken);
+            await _woken.WaitAsync(RenewInterval, time, cancellationToken);
         while (true)
         {
             var wanted = watch.Permitted(assignments.State is { } state ? announcer.Select(state, self) : Announced);
@@ -39,7 +39,7 @@ internal sealed class VirtualIpReconciler(
             else if (!wanted.IsEmpty && !watch.IsUpToDate)
                 await _woken.WaitAsync(RetryAfter, time, cancellationToken);
             else
-                await _woken.WaitAsync(await AnnounceAsync(wanted, cancellationToken) ? RenewEvery : RetryAfter, time, cancellationToken);
+                await _woken.WaitAsync(await AnnounceAsync(wanted, cancellationToken) ? RenewInterval : RetryAfter, time, cancellationToken);
         }
     }
 

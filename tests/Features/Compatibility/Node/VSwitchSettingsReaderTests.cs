@@ -30,7 +30,7 @@ public sealed class VSwitchSettingsReaderTests : IDisposable
         Reader(api).Remember([read]);
         api.Faults.Enqueue(ApiFault.Unreachable);
         Assert.Equal(data, Assert.Single((await Reader(api).ReadAsync(default))!.Value).Values);
-        Assert.Contains("those read last count", Assert.Single(_said), StringComparison.Ordinal);
+        Assert.Contains("the cached settings are used", Assert.Single(_said), StringComparison.Ordinal);
 
         await api.Api.DeleteAsync(ConfigMapObject.Resource, "kube-system", "k-vswitch", null, default);
         Assert.Equal(data, Assert.Single((await Reader(api).ReadAsync(default))!.Value).Values);

@@ -51,7 +51,7 @@ public sealed class EgressesTests
     {
         for (var i = 0; i < EgressNumber.Max; i++)
             Set($"o{i}");
-        Assert.Equal("pool-exhausted: the cluster has 4095 EgressAddress objects and 0 were deleted just now, and 4095 are the most: delete some", Set("late"));
+        Assert.Equal("pool-exhausted: the cluster has 4095 EgressAddress objects and 0 recently deleted ones, and the limit is 4095: delete some", Set("late"));
     }
 
     /// <summary>Random commands; after each event each object has a number of its own, and a repeat changes nothing.</summary>

@@ -38,7 +38,7 @@ public sealed class OtherProgramsTests(OtherProgramsLab lab) : IClassFixture<Oth
 
         // No rule can come before this one.
         lab.First.Namespace.Ip("rule", "add", "priority", "0", "table", "main");
-        await AwaitConditionAsync(lab.First, $"pod traffic to node {lab.Second.Lab.Name} is dropped, because the host routes it past WireGuard");
+        await AwaitConditionAsync(lab.First, $"pod traffic to node {lab.Second.Lab.Name} is dropped, because its route bypasses WireGuard");
         await lab.First.CrashAndRestartAsync();
         MarkedTraffic.Ping(one.Namespace, other.Address);
         await AwaitMeshAsync(lab.First, "shows the drop", mesh => mesh.Peers is [{ Encryption.Protection: PeerProtection.Dropped }]);

@@ -19,7 +19,7 @@ public sealed class EncryptionOptionsTests
     }
 
     [Theory]
-    [InlineData("datapath-type", "netdev", "the userspace datapath sends its tunnels past the kernel's WireGuard")]
+    [InlineData("datapath-type", "netdev", "the userspace datapath bypasses the kernel's WireGuard")]
     [InlineData("encryption", "off", "it would drop all pod traffic between nodes")]
     [InlineData("overlay-port", "61823", "WireGuard needs the ports 61820 to 61823")]
     [InlineData("k-vswitch-peers", "on", "can't encrypt")]

@@ -35,7 +35,7 @@ public sealed class FlowExportTests : IDisposable
     [InlineData("grpc://otel.example:4317", "is not file:///PATH")]
     [InlineData("file://flows.jsonl", "is not file:///PATH")]
     [InlineData("https://user:secret@otel.example", "must not hold credentials")]
-    [InlineData("ipfix://collector.example?ns=shop", "can't filter by 'ns'")]
+    [InlineData("ipfix://collector.example?ns=shop", "unknown or repeated filter 'ns'")]
     [InlineData("ipfix://collector.example?verdict=lost", "must be allowed, denied or audit")]
     public void A_wrong_destination_is_refused_with_the_remedy(string text, string expected)
     {

@@ -201,7 +201,8 @@ public sealed partial class PolicyAgentTests(PolicyLab lab) : IClassFixture<Poli
             await lab.First.CrashAndRestartAsync();
             lab.Way.SetDown(false);
             await LabWait.UntilAsync(
-                async () => !(await NodeAdmin.StatusAsync(lab.First)).Conditions.Any(c => c.StartsWith("policies are as last read", StringComparison.Ordinal)),
+                async () => !(await NodeAdmin.StatusAsync(lab.First)).Conditions.Any(c => c.StartsWith(
+                    "policies can't be updated, so the last known ones stay in effect", StringComparison.Ordinal)),
                 "the policies are followed again", Long);
             // A lost journal takes with it what policies mean.
             lab.First.Agent!.Kill();

@@ -119,7 +119,8 @@ public sealed class PolicyFaultsTests
         await node.RestartAsync();
         await node.SettleAsync();
         Assert.Single(node.State.Rules);
-        Assert.Contains(node.Follower.Read().Conditions, c => c.StartsWith("policies are as last read", StringComparison.Ordinal));
+        Assert.Contains(node.Follower.Read().Conditions,
+            c => c.StartsWith("policies can't be updated, so the last known ones stay in effect", StringComparison.Ordinal));
     });
 
     [Fact]

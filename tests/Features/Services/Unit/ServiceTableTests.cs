@@ -130,7 +130,7 @@ public sealed class ServiceTableTests
             """);
         Settle();
         Assert.Equal(["10.96.0.10, external 192.0.2.7", "10.96.0.11"], _state.Frontends.Select(f => string.Join(", ", f.Addresses)));
-        Assert.Equal("its address 192.0.2.7, port is 80: Service shop/old has it too and is served there; give one of them another",
+        Assert.Equal("its address 192.0.2.7, port is 80: Service shop/old already uses it; change the address or port of one of them",
             $"{_services.Problems["shop/new"][0]}");
         _services.SetService("shop", "old", null);
         Settle();
@@ -153,7 +153,7 @@ public sealed class ServiceTableTests
         var endpoints = Assert.Single(_state.Frontends).Endpoints;
         Assert.Equal(ServiceFrontend.MaxEndpoints, endpoints.Length);
         Assert.Equal("10.244.1.5:8080 local", $"{endpoints[^1]}");
-        Assert.Equal("its number of endpoints is 10001: only 10000 serve; divide the Service", $"{_services.Problems["shop/web"].Single()}");
+        Assert.Equal("its number of endpoints is 10001: only 10000 are used; split the Service", $"{_services.Problems["shop/web"].Single()}");
     }
 
     [Fact]

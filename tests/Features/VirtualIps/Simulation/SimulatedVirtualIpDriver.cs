@@ -23,7 +23,8 @@ internal sealed class SimulatedVirtualIpDriver(SimulationRun run, SimulatedProce
         // The kernel may be up to two seconds early.
         machine.Kernel.Hold(addresses.Remove(own), latest - run.Random.UpTo(TimeSpan.FromSeconds(2)));
         if (addresses.Contains(own))
-            throw new KernelException(RejectionCode.Kernel, "add virtual IPs", $"{own} can't be held here: the machine has it already", isTransient: false);
+            throw new KernelException(RejectionCode.Kernel, "add virtual IPs", $"{own} can't be configured on this node: the machine has it already",
+                isTransient: false);
     }
 
     public async Task<ImmutableArray<IpAddress>> ReadAsync(CancellationToken cancellationToken)

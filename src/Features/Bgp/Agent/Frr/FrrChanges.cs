@@ -1,6 +1,6 @@
 namespace Fabric.Bgp.Agent;
 
-/// <summary>The commands that take bgpd from its state to a configuration. Only a neighbor whose own settings change loses its session.</summary>
+/// <summary>Computes the commands that change bgpd's running configuration to the desired one. Only neighbors whose settings change are reset.</summary>
 internal static class FrrChanges
 {
     /// <summary>

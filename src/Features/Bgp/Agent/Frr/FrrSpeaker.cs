@@ -59,7 +59,7 @@ internal sealed class FrrSpeaker(string directory, TimeProvider time) : IBgpSpea
     {
         try
         {
-            // fabric-frr creates the directory, or closes the one that the kubelet has created. Until then it would show the passwords.
+            // fabric-frr creates the directory, or restricts the one that the kubelet created. Writing earlier would expose the passwords.
             if (Directory.Exists(directory) && (File.GetUnixFileMode(directory) & (UnixFileMode.GroupExecute | UnixFileMode.OtherExecute)) == 0)
                 AtomicFile.Ensure(Path.Combine(directory, name), Encoding.ASCII.GetBytes(text), FileMode);
         }

@@ -2,10 +2,10 @@ using System.Globalization;
 
 namespace Fabric.Bgp.Agent;
 
-/// <summary>What bgpd is configured with, as far as <see cref="FrrChanges"/> compares it.</summary>
+/// <summary>The parts of bgpd's configuration that <see cref="FrrChanges"/> compares.</summary>
 internal sealed class FrrState
 {
-    /// <summary>Null for a file, and for a version that is no number.</summary>
+    /// <summary>Null for a configuration file, or if the version can't be parsed.</summary>
     public Version? Version { get; private set; }
 
     public uint? Asn { get; private set; }

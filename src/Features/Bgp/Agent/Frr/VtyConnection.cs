@@ -23,7 +23,7 @@ internal sealed class VtyConnection(string path, TimeProvider time) : IDisposabl
     };
 
     /// <summary>Runs configuration commands. One that is refused does not stop the others.</summary>
-    /// <returns>A sentence for each refused one.</returns>
+    /// <returns>A message for each rejected command.</returns>
     /// <exception cref="BgpSpeakerException">The daemon does not answer.</exception>
     public async Task<List<string>> ConfigureAsync(IReadOnlyList<string> commands, CancellationToken cancellationToken)
     {

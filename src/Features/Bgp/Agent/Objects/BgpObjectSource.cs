@@ -40,7 +40,7 @@ internal sealed class BgpObjectSource(IKubernetesApi api, NodeOptions options, T
 
     private IEnumerable<string> SecretNames => Peers.Select(peer => peer.Spec?.PasswordSecret?.Name).OfType<string>().Distinct(StringComparer.Ordinal);
 
-    /// <returns>The same object until something changes. Null until all has been read: what is missing would look like what was deleted.</returns>
+    /// <returns>Returns the same instance until an object changes. Null until all watches have synced, because unread objects would look deleted.</returns>
     public BgpObjectSet? Read()
     {
         if (!_peers.HasSynced || !_advertisements.HasSynced

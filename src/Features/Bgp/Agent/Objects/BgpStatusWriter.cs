@@ -7,7 +7,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Fabric.Bgp.Agent;
 
-/// <summary>On the leader, says in each BGP object's status whether it is valid. Lives on the event loop.</summary>
+/// <summary>On the leader, writes each BGP object's validation result to its status. Lives on the event loop.</summary>
 internal sealed class BgpStatusWriter(BgpObjectSource source, ClusterLink cluster, IKubernetesApi api, TimeProvider time, ILogger<BgpStatusWriter> log)
     : IAgentPart
 {

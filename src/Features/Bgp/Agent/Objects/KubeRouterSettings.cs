@@ -6,11 +6,11 @@ using static Fabric.Bgp.Agent.BgpFields;
 
 namespace Fabric.Bgp.Agent;
 
-/// <summary>What kube-router's annotations say on a Node.</summary>
+/// <summary>The BGP settings from kube-router's annotations on a Node.</summary>
 /// <param name="Asn">Replaces the local AS of every peer.</param>
 internal sealed record KubeRouterSettings(uint? Asn, ImmutableArray<BgpNeighbor> Neighbors, ImmutableArray<string> Communities, ImmutableArray<uint> Prepend)
 {
-    /// <summary>Stands for the annotations where the name of a BGPAdvertisement is shown.</summary>
+    /// <summary>The name shown for these annotations in place of a BGPAdvertisement's name.</summary>
     public const string Name = "kube-router";
 
     private const string Prefix = "kube-router.io/";

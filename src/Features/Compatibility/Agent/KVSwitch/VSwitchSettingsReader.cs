@@ -30,7 +30,7 @@ public sealed class VSwitchSettingsReader(IKubernetesApi api, string stateDir, A
         catch (KubernetesException e)
         {
             var last = Last();
-            report($"k-vswitch's settings can't be read{(last is null ? "" : ", those read last count")}: {e.Message}");
+            report($"k-vswitch's settings can't be read{(last is null ? "" : ", so the cached settings are used")}: {e.Message}");
             return last;
         }
     }
@@ -54,7 +54,7 @@ public sealed class VSwitchSettingsReader(IKubernetesApi api, string stateDir, A
         catch (KubernetesException e) when (e.Fault is ApiFault.Forbidden)
         {
             // The agent's ClusterRole may be older than the agent.
-            report($"the ConfigMap {Namespace}/{Name} may not be read, the VSwitchConfig objects count: {e.Message}");
+            report($"the ConfigMap {Namespace}/{Name} may not be read, so the VSwitchConfig objects are used: {e.Message}");
             return null;
         }
     }

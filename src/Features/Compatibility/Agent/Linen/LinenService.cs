@@ -21,7 +21,7 @@ public sealed class LinenService(LinenBridges bridges, NodeFold fold, string own
     : IAgentPart, IChainedPlugin
 {
     /// <summary>Open vSwitch answers within milliseconds unless it is not running.</summary>
-    private static readonly TimeSpan Within = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan OvsTimeout = TimeSpan.FromSeconds(10);
 
     /// <summary>How soon the bridges are reconnected after an external change has disconnected them.</summary>
     private static readonly TimeSpan RepairInterval = TimeSpan.FromSeconds(5);
@@ -32,7 +32,7 @@ public sealed class LinenService(LinenBridges bridges, NodeFold fold, string own
 
     public async Task<CniResultFrame> HandleAsync(CniRequest request, CancellationToken cancellationToken)
     {
-        using var late = new CancellationTokenSource(Within, time);
+        using var late = new CancellationTokenSource(OvsTimeout, time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancellationToken);
         CniError error;
         try
@@ -50,7 +50,7 @@ public sealed class LinenService(LinenBridges bridges, NodeFold fold, string own
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
-            error = CniErrors.TryAgainLater($"Open vSwitch did not answer within {Within.TotalSeconds:0} s", request.Correlation);
+            error = CniErrors.TryAgainLater($"Open vSwitch did not answer within {OvsTimeout.TotalSeconds:0} s", request.Correlation);
         }
         return CniReply.Failed(error, request.Configuration.CniVersion);
     }

@@ -16,7 +16,7 @@ namespace Fabric.Compatibility.Agent;
 public sealed class ChainFollower(IKubernetesApi api, TimeProvider time)
 {
     /// <summary>The annotations that list a pod's secondary interfaces (docs/reference/compatibility.md).</summary>
-    private static readonly string[] s_notes = ["k8s.plugin.opnfv.org/ovnInterfaces", "ovnIfaceList"];
+    private static readonly string[] s_annotations = ["k8s.plugin.opnfv.org/ovnInterfaces", "ovnIfaceList"];
 
     private readonly Informer<Ovn4nfvObject, Ovn4nfvObject> _chains = Objects(api, "NetworkChaining", time);
     private readonly Informer<Ovn4nfvObject, Ovn4nfvObject>[] _networks = [Objects(api, "Network", time), Objects(api, "ProviderNetwork", time)];
@@ -152,7 +152,7 @@ public sealed class ChainFollower(IKubernetesApi api, TimeProvider time)
         public static PodSeen Of(PodObject pod)
         {
             var (metadata, node) = (pod.Metadata, pod.Spec?.NodeName);
-            var note = s_notes.Select(n => metadata.Annotations?.GetValueOrDefault(n)).FirstOrDefault(n => n is not null);
+            var note = s_annotations.Select(n => metadata.Annotations?.GetValueOrDefault(n)).FirstOrDefault(n => n is not null);
             var isRunning = pod.Status?.Phase == "Running" && metadata.DeletionTimestamp is null && NodeName.Fault(node ?? "") is null;
             return new PodSeen(metadata.CreationTimestamp,
                 isRunning ? new ChainPod(metadata.Namespace!, metadata.Name!, metadata.Uid!, new NodeName(node!), Interfaces(note)) : null);

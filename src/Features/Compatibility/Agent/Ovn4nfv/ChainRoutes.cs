@@ -26,7 +26,7 @@ public sealed class ChainRoutes(Sysctl sysctl)
     {
         using var pod = LinuxSandbox.Find(sandbox);
         if (pod is null)
-            return $"the pod's network namespace {sandbox.Path} can't be opened: the agent needs the directory as its runtime has it";
+            return $"the pod's network namespace {sandbox.Path} can't be opened: mount that directory in the agent's container at the same path";
         try
         {
             using var inside = RouteNetlink.OpenIn(pod);

@@ -22,7 +22,7 @@ public sealed class NetworkChains(IKubernetesApi api, KnownPods pods, NodeName n
     Func<CniSettings> settings, TimeProvider time, ILogger<NetworkChains> log) : IAgentPart
 {
     /// <summary>How soon a deleted route is restored.</summary>
-    private static readonly TimeSpan LookEvery = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(5);
 
     private static readonly TimeSpan AskTimeout = TimeSpan.FromSeconds(10);
 
@@ -30,9 +30,9 @@ public sealed class NetworkChains(IKubernetesApi api, KnownPods pods, NodeName n
     private readonly Informer<NamespaceObject, NamespaceObject> _namespaces = new(
         api, NamespaceObject.Resource, ObjectQuery.All, o => o, time, NullLogger.Instance) { TakesCached = true };
 
-    private readonly Ovn4nfvWarnings _notes = new(api, Ovn4nfvKind.All.Single(k => !k.IsNetwork), node, time);
+    private readonly Ovn4nfvWarnings _warnings = new(api, Ovn4nfvKind.All.Single(k => !k.IsNetwork), node, time);
     private readonly AsyncSignal _wake = new();
-    private readonly Dictionary<AttachmentId, string> _troubles = [];
+    private readonly Dictionary<AttachmentId, string> _routeErrors = [];
     private string? _fault;
 
     /// <summary>Watches the objects until cancelled.</summary>
@@ -62,11 +62,11 @@ public sealed class NetworkChains(IKubernetesApi api, KnownPods pods, NodeName n
         {
             while (true)
             {
-                await _wake.WaitAsync(LookEvery, time, ended);
+                await _wake.WaitAsync(PollInterval, time, ended);
                 (networks, ports) = (fold.State.Networks, fold.State.Ports);
                 // Keep the current state while the API server is unavailable.
                 if (_chains.Look() is { } chains && (_namespaces.HasSynced || !chains.Any(HasUsers)))
-                    await TellAsync(chains, ended);
+                    await JournalAsync(chains, ended);
                 await SetRoutesAsync(ended);
             }
         }
@@ -82,7 +82,7 @@ public sealed class NetworkChains(IKubernetesApi api, KnownPods pods, NodeName n
     private static bool HasUsers((Ovn4nfvObject Object, NetworkChain? Chain, ChainPlan? Plan, string? Fault) chain) =>
         chain.Chain is { } known && known.Left.Concat(known.Right).Any(e => e.Pods is not null);
 
-    private async Task TellAsync(
+    private async Task JournalAsync(
         ImmutableArray<(Ovn4nfvObject Object, NetworkChain? Chain, ChainPlan? Plan, string? Fault)> chains, CancellationToken cancellationToken)
     {
         var transits = new List<(NetworkName Network, NetworkTransit Transit, ObjectRef Object)>();
@@ -107,7 +107,7 @@ public sealed class NetworkChains(IKubernetesApi api, KnownPods pods, NodeName n
                 .. UseEnd(plan, chain!.Left, isLeft: true, cause), .. UseEnd(plan, chain.Right, isLeft: false, cause),
             ];
             if (missing.Length > 0)
-                await NoteAsync(stored, "PodNotOnNetwork", $"node {node}: {string.Join("; ", missing)}", cancellationToken);
+                await WarnAsync(stored, "PodNotOnNetwork", $"node {node}: {string.Join("; ", missing)}", cancellationToken);
         }
         foreach (var joined in fold.State.Networks.Values.ToArray())
         {
@@ -173,25 +173,25 @@ public sealed class NetworkChains(IKubernetesApi api, KnownPods pods, NodeName n
     {
         var used = fold.State.Ports.Where(p => p.Value is { Stage: PortStage.Ready, IsOrphaned: false, Request.Chains: not null })
             .GroupBy(p => p.Key.Container).ToArray();
-        foreach (var gone in _troubles.Keys.Where(a => !fold.State.Ports.ContainsKey(a)).ToArray())
-            _troubles.Remove(gone);
+        foreach (var gone in _routeErrors.Keys.Where(a => !fold.State.Ports.ContainsKey(a)).ToArray())
+            _routeErrors.Remove(gone);
         foreach (var pod in used)
         {
             var (first, request) = (pod.First().Key, pod.First().Value.Request!);
             var (interfaces, reached) = (pod.ToImmutableSortedDictionary(p => p.Key.IfName, p => p.Value.Request!.Chains!), settings().AlwaysReached);
             var trouble = await Task.Run(() => routes.Set(request.Sandbox, interfaces, reached), cancellationToken);
             if (trouble is null)
-                _troubles.Remove(first);
-            else if (_troubles.GetValueOrDefault(first) != trouble)
-                log.LogWarning("the chain routes of pod {Pod} can't be configured; retrying: {Reason}", request.Pod, _troubles[first] = trouble);
+                _routeErrors.Remove(first);
+            else if (_routeErrors.GetValueOrDefault(first) != trouble)
+                log.LogWarning("the chain routes of pod {Pod} can't be configured; retrying: {Reason}", request.Pod, _routeErrors[first] = trouble);
         }
     }
 
-    private async Task NoteAsync(Ovn4nfvObject stored, string reason, string message, CancellationToken cancellationToken)
+    private async Task WarnAsync(Ovn4nfvObject stored, string reason, string message, CancellationToken cancellationToken)
     {
         try
         {
-            await _notes.WriteAsync(stored, reason, message, cancellationToken);
+            await _warnings.WriteAsync(stored, reason, message, cancellationToken);
         }
         catch (KubernetesException e)
         {

@@ -15,8 +15,8 @@ internal sealed class Ovn4nfvObjectWriter(IKubernetesApi api, Ovn4nfvKind kind, 
     /// <summary>The annotation that identifies the object's network. The status of these kinds has no field for it.</summary>
     public const string VniKey = "fabric.cni.dev/vni";
 
-    private readonly Ovn4nfvWarnings _notes = new(api, kind, node, time);
-    private string? _trouble;
+    private readonly Ovn4nfvWarnings _warnings = new(api, kind, node, time);
+    private string? _lastError;
 
     /// <returns>False if the write must be retried even if the object does not change.</returns>
     public async Task<bool> TryWriteAsync(Ovn4nfvObject stored, NetworkResult answer, CancellationToken cancellationToken)
@@ -24,7 +24,7 @@ internal sealed class Ovn4nfvObjectWriter(IKubernetesApi api, Ovn4nfvKind kind, 
         try
         {
             await WriteAsync(stored, answer, cancellationToken);
-            _trouble = null;
+            _lastError = null;
             return true;
         }
         catch (KubernetesException e) when (e.Fault is ApiFault.Conflict or ApiFault.NotFound)
@@ -35,9 +35,9 @@ internal sealed class Ovn4nfvObjectWriter(IKubernetesApi api, Ovn4nfvKind kind, 
         catch (KubernetesException e)
         {
             var trouble = $"{ObjectKey.Of(stored)}: {e.Message}";
-            if (trouble != _trouble)
+            if (trouble != _lastError)
                 log.LogWarning("the status of {Resource} {Object} can't be written: {Reason}", kind.Resource, ObjectKey.Of(stored), e.Message);
-            _trouble = trouble;
+            _lastError = trouble;
             return false;
         }
     }
@@ -53,7 +53,7 @@ internal sealed class Ovn4nfvObjectWriter(IKubernetesApi api, Ovn4nfvKind kind, 
                 await api.PatchAsync(kind.Resource, ns, name, new ApiPatch.Merge(status), "status", cancellationToken);
             }
             if (NoteOf(told, stored) is var (reason, message) && !(isDeleted && !answer.NeedsFinalizer))
-                await _notes.WriteAsync(stored, reason, message, cancellationToken);
+                await _warnings.WriteAsync(stored, reason, message, cancellationToken);
         }
         ImmutableArray<string> finalizers = stored.Metadata.Finalizers ?? [];
         var vni = answer.Report?.Vni is { } own ? own.Value.ToString(CultureInfo.InvariantCulture) : null;

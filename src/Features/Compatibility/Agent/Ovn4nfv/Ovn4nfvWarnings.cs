@@ -15,7 +15,7 @@ public sealed class Ovn4nfvWarnings(IKubernetesApi api, Ovn4nfvKind kind, NodeNa
     private const int MaxCharacters = 1024;
 
     // The last reason and message by uid.
-    private readonly Dictionary<string, string> _told = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, string> _reported = new(StringComparer.Ordinal);
 
     /// <summary>Creates the Event, unless it repeats the object's last warning.</summary>
     /// <exception cref="KubernetesException">The Event could not be created.</exception>
@@ -25,7 +25,7 @@ public sealed class Ovn4nfvWarnings(IKubernetesApi api, Ovn4nfvKind kind, NodeNa
         ArgumentNullException.ThrowIfNull(message);
         var uid = stored.Metadata.Uid!;
         var text = $"{reason}: {message}";
-        if (_told.GetValueOrDefault(uid) == text)
+        if (_reported.GetValueOrDefault(uid) == text)
             return;
         // The name is deterministic, so another writer does not create a duplicate Event.
         var hash = Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes($"{uid}/{text}")).AsSpan(0, 8));
@@ -43,9 +43,9 @@ public sealed class Ovn4nfvWarnings(IKubernetesApi api, Ovn4nfvKind kind, NodeNa
         {
             // An earlier writer has already created the Event.
         }
-        _told[uid] = text;
+        _reported[uid] = text;
     }
 
     /// <summary>Called when the object is healthy again, so that a recurrence of the problem counts as new.</summary>
-    public void Forget(Ovn4nfvObject stored) => _told.Remove(stored.Metadata.Uid!);
+    public void Forget(Ovn4nfvObject stored) => _reported.Remove(stored.Metadata.Uid!);
 }

@@ -21,7 +21,7 @@ namespace Fabric.Compatibility.Agent;
 public sealed class ProviderNetworks : IAgentPart
 {
     /// <summary>How soon a deleted port is restored.</summary>
-    private static readonly TimeSpan LookEvery = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(5);
 
     private static readonly TimeSpan AskTimeout = TimeSpan.FromSeconds(10);
 
@@ -36,14 +36,14 @@ public sealed class ProviderNetworks : IAgentPart
     private readonly TimeProvider _time;
     private readonly ILogger _log;
     private readonly Informer<Ovn4nfvObject, Ovn4nfvObject> _objects;
-    private readonly Ovn4nfvWarnings _notes;
+    private readonly Ovn4nfvWarnings _warnings;
     private readonly AsyncSignal _wake = new();
     private readonly Dictionary<InterfaceName, long> _unusedSince = [];
 
     /// <summary>The VLAN interfaces that the agent created, including those from before a restart.</summary>
-    private readonly HashSet<InterfaceName> _made = [.. VlanInterfaces.List()];
+    private readonly HashSet<InterfaceName> _createdVlans = [.. VlanInterfaces.List()];
     private ImmutableSortedDictionary<Vni, NetworkUplink> _uplinks = ImmutableSortedDictionary<Vni, NetworkUplink>.Empty;
-    private string? _trouble;
+    private string? _lastError;
 
     public ProviderNetworks(IKubernetesApi api, OwnNode own, NodeName node, NodeFold fold, IEntityHost host, Reconciler reconciler, UplinkPorts ports,
         TimeProvider time, ILogger<ProviderNetworks> log)
@@ -51,7 +51,7 @@ public sealed class ProviderNetworks : IAgentPart
         (_own, _node, _fold, _host, _reconciler, _ports, _time, _log) = (own, node, fold, host, reconciler, ports, time, log);
         // The node that runs the singletons reports failures for all nodes, and a cluster that never had the plugin lacks the CRD.
         _objects = new Informer<Ovn4nfvObject, Ovn4nfvObject>(api, s_kind.Resource, ObjectQuery.All, o => o, time, NullLogger.Instance) { TakesCached = true };
-        _notes = new Ovn4nfvWarnings(api, s_kind, node, time);
+        _warnings = new Ovn4nfvWarnings(api, s_kind, node, time);
     }
 
     /// <summary>The network's uplink on this node; null if it has none.</summary>
@@ -83,29 +83,29 @@ public sealed class ProviderNetworks : IAgentPart
         {
             while (true)
             {
-                await _wake.WaitAsync(LookEvery, _time, ended);
+                await _wake.WaitAsync(PollInterval, _time, ended);
                 networks = _fold.State.Networks;
                 // Keep the current state while the API server is unavailable.
                 if (_objects.HasSynced && _own.Current is { } own)
-                    await TryLookAsync(own, ended);
+                    await TryReconcileAsync(own, ended);
             }
         }
     }
 
-    private async Task TryLookAsync(NodeObject own, CancellationToken cancellationToken)
+    private async Task TryReconcileAsync(NodeObject own, CancellationToken cancellationToken)
     {
         try
         {
             await JoinAsync(own, cancellationToken);
-            await TellNetworksAsync();
-            await GiveBackAsync(cancellationToken);
+            await JournalUplinksAsync();
+            await ReleaseAsync(cancellationToken);
         }
         catch (Exception e) when (e is SwitchException or NetlinkException)
         {
             // The next pass retries. An Open vSwitch outage is reported elsewhere.
-            if (e is not SwitchException { IsTransient: true } && _trouble != e.Message)
+            if (e is not SwitchException { IsTransient: true } && _lastError != e.Message)
                 _log.LogWarning("the interfaces of provider networks can't be reconciled: {Reason}", e.Message);
-            _trouble = e.Message;
+            _lastError = e.Message;
         }
     }
 
@@ -130,12 +130,12 @@ public sealed class ProviderNetworks : IAgentPart
                 : await AddAsync(name, cancellationToken);
             if (fault is null)
             {
-                _notes.Forget(stored);
+                _warnings.Forget(stored);
                 uplinks[vni] = new NetworkUplink(name, _ports.Read()[name], vlan);
             }
             else
             {
-                await NoteAsync(stored, $"node {_node}: {fault}", cancellationToken);
+                await WarnAsync(stored, $"node {_node}: {fault}", cancellationToken);
             }
         }
         _uplinks = uplinks.ToImmutable();
@@ -147,7 +147,7 @@ public sealed class ProviderNetworks : IAgentPart
     {
         if (VlanInterfaces.Make(name, lower, vlan) is { } refusal)
             return $"{lower} has the node's own address {own}, so these pods need the VLAN interface {name} on it, and the kernel can't create it: {refusal}";
-        _made.Add(name);
+        _createdVlans.Add(name);
         _log.LogInformation("VLAN interface {Interface} created on {Parent}, which has the node's own address {Address}", name, lower, own);
         return null;
     }
@@ -172,18 +172,18 @@ public sealed class ProviderNetworks : IAgentPart
         }
     }
 
-    private async Task NoteAsync(Ovn4nfvObject stored, string message, CancellationToken cancellationToken)
+    private async Task WarnAsync(Ovn4nfvObject stored, string message, CancellationToken cancellationToken)
     {
         try
         {
-            await _notes.WriteAsync(stored, "InterfaceNotJoined", message, cancellationToken);
+            await _warnings.WriteAsync(stored, "InterfaceNotJoined", message, cancellationToken);
         }
         catch (KubernetesException e)
         {
             // Do not let this failure block the other networks.
-            if (_trouble != e.Message)
+            if (_lastError != e.Message)
                 _log.LogWarning("{Problem}; the Event on ProviderNetwork {Network} can't be written: {Reason}",
-                    message, ObjectKey.Of(stored), _trouble = e.Message);
+                    message, ObjectKey.Of(stored), _lastError = e.Message);
         }
     }
 
@@ -200,7 +200,7 @@ public sealed class ProviderNetworks : IAgentPart
         }
     }
 
-    private async Task TellNetworksAsync()
+    private async Task JournalUplinksAsync()
     {
         foreach (var joined in _fold.State.Networks.Values)
         {
@@ -212,13 +212,13 @@ public sealed class ProviderNetworks : IAgentPart
         }
     }
 
-    private async Task GiveBackAsync(CancellationToken cancellationToken)
+    private async Task ReleaseAsync(CancellationToken cancellationToken)
     {
         var used = _uplinks.Values.Select(u => u.Interface)
             .Concat(_fold.State.Networks.Values.Select(n => n.Uplink?.Interface).OfType<InterfaceName>()).ToHashSet();
         foreach (var name in _unusedSince.Keys.Where(used.Contains).ToArray())
             _unusedSince.Remove(name);
-        foreach (var name in _ports.Read().Keys.Union(_made).Where(n => !used.Contains(n)).ToArray())
+        foreach (var name in _ports.Read().Keys.Union(_createdVlans).Where(n => !used.Contains(n)).ToArray())
         {
             if (!_unusedSince.TryGetValue(name, out var since))
                 _unusedSince[name] = since = _fold.State.Ordering;
@@ -228,7 +228,7 @@ public sealed class ProviderNetworks : IAgentPart
             VlanInterfaces.Delete(name);
             _unusedSince.Remove(name);
             _log.LogInformation("interface {Interface} is no longer used by provider networks, and was {Outcome}",
-                name, _made.Remove(name) ? "deleted" : "returned to the host");
+                name, _createdVlans.Remove(name) ? "deleted" : "returned to the host");
         }
     }
 }

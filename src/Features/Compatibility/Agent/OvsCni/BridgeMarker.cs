@@ -20,14 +20,14 @@ public sealed class BridgeMarker(
     /// <summary>The number of external changes that are reverted immediately.</summary>
     private const int PromptRepairs = 3;
 
-    private static readonly TimeSpan LongestWait = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan MaxBackoff = TimeSpan.FromMinutes(1);
 
     /// <summary>After this time without external changes, repairs are immediate again.</summary>
-    private static readonly TimeSpan Peace = TimeSpan.FromMinutes(5);
+    private static readonly TimeSpan QuietPeriod = TimeSpan.FromMinutes(5);
 
     private readonly AsyncSignal _wake = new();
-    private readonly Backoff _backoff = new(LongestWait);
-    private readonly HashSet<string> _unnameable = new(StringComparer.Ordinal);
+    private readonly Backoff _backoff = new(MaxBackoff);
+    private readonly HashSet<string> _invalidNames = new(StringComparer.Ordinal);
     private ImmutableSortedSet<string>? _markedFor;
     private (NodeObject Before, NodeObject After)? _written;
     private TimeSpan _notBefore;
@@ -67,7 +67,7 @@ public sealed class BridgeMarker(
             return null;
         foreach (var name in names.Where(n => !BridgeCapacity.CanBeNamed(n)))
         {
-            if (_unnameable.Add(name))
+            if (_invalidNames.Add(name))
                 log.LogWarning("bridge {Bridge} is not published as a node resource: its name is not a valid resource name; rename it if pods need it", name);
         }
         // The watch may not have delivered the last write yet.
@@ -79,7 +79,7 @@ public sealed class BridgeMarker(
     {
         var now = Now();
         var due = _notBefore;
-        if (IsRepair() && now - _lastRepair < Peace && _repairs >= PromptRepairs)
+        if (IsRepair() && now - _lastRepair < QuietPeriod && _repairs >= PromptRepairs)
             due = TimeSpan.FromTicks(Math.Max(due.Ticks, (_lastRepair + _backoff.Delay(_repairs - PromptRepairs + 1)).Ticks));
         return due > now ? due - now : null;
     }
@@ -93,7 +93,7 @@ public sealed class BridgeMarker(
         var names = bridges()!;
         if (IsRepair())
         {
-            _repairs = Now() - _lastRepair < Peace ? _repairs + 1 : 1;
+            _repairs = Now() - _lastRepair < QuietPeriod ? _repairs + 1 : 1;
             _lastRepair = Now();
         }
         try

@@ -26,7 +26,7 @@ internal sealed class OvsPlugin(
 
     private static readonly TimeSpan CheckTimeout = TimeSpan.FromSeconds(5);
 
-    private readonly OvsPortLocator _places = new(fold, bridges, kernel, settings);
+    private readonly OvsPortLocator _locator = new(fold, bridges, kernel, settings);
 
     public bool Serves(CniConfiguration configuration) => configuration.Ovs is not null;
 
@@ -44,7 +44,7 @@ internal sealed class OvsPlugin(
                 "let the device plugin offer the virtual function itself", request.Correlation));
         }
         await FinishDetachingAsync(request);
-        var (place, refusal) = await _places.FindAsync(request, cancellationToken);
+        var (place, refusal) = await _locator.FindAsync(request, cancellationToken);
         if (place is null)
             return (null, refusal);
         await RemoveBrokenAsync(place.Port.Database, cancellationToken);
@@ -151,7 +151,7 @@ internal sealed class OvsPlugin(
     {
         if (readiness() is { IsReady: false } now)
             return CniErrors.NotAvailable(now.Reason, request.Correlation);
-        if ((await _places.FindAsync(request, cancellationToken)).Error is { } error)
+        if ((await _locator.FindAsync(request, cancellationToken)).Error is { } error)
             return CniErrors.NotAvailable(error.Message, request.Correlation);
         return ipam is null ? null : await ipam.ForwardPlainAsync(cancellationToken);
     }
@@ -165,7 +165,7 @@ internal sealed class OvsPlugin(
                 return refusal;
             ipam = null;
         }
-        CarryOnDetaching(request);
+        ResumeDetaching(request);
         return await detacher.DelAsync(request, cancellationToken) ?? await DeleteForeignAsync(request, sandbox, cancellationToken)
             ?? (ipam is null ? null : await ipam.ForwardPlainAsync(cancellationToken));
     }
@@ -174,7 +174,7 @@ internal sealed class OvsPlugin(
     /// Resumes a detachment that needs the pod's namespace, using the namespace of this request. If the agent dies, a virtual function stays in the
     /// namespace, and the next agent can't enter it.
     /// </summary>
-    private void CarryOnDetaching(CniRequest request)
+    private void ResumeDetaching(CniRequest request)
     {
         if (Detaching(request) is { Retries: > 0 } port)
             host.Tell(Port.Id(request.Attachment!.Value), new Port.Command.Retry(port.Attempt), request.Correlation);
@@ -242,7 +242,7 @@ internal sealed class OvsPlugin(
 
     private async Task FinishDetachingAsync(CniRequest request)
     {
-        CarryOnDetaching(request);
+        ResumeDetaching(request);
         if (Detaching(request) is not null)
             await host.AskPortAsync(request, new Port.Command.Detach(request.Attachment!.Value, "ADD came again"));
     }

@@ -22,7 +22,7 @@ public sealed class UserBridgeReconciler : IAgentPart
     private static readonly TimeSpan RetryAfter = TimeSpan.FromSeconds(1);
 
     /// <summary>A plugin that tears down a pod's network, such as ovs-cni, deletes the port first and the device a moment later.</summary>
-    private static readonly TimeSpan SettleFor = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan DebounceDelay = TimeSpan.FromMilliseconds(200);
 
     private readonly IUserBridges _bridges;
     private readonly NodeFold _fold;
@@ -33,7 +33,7 @@ public sealed class UserBridgeReconciler : IAgentPart
     private readonly SortedDictionary<string, string> _faults = new(StringComparer.Ordinal);
 
     /// <summary>The attachments whose ports were deleted externally and then recreated.</summary>
-    private readonly HashSet<AttachmentId> _madeAgain = [];
+    private readonly HashSet<AttachmentId> _recreated = [];
 
     public UserBridgeReconciler(IUserBridges bridges, NodeFold fold, IEntityHost host, TimeProvider time, ILogger<UserBridgeReconciler> log)
     {
@@ -61,10 +61,10 @@ public sealed class UserBridgeReconciler : IAgentPart
         while (true)
         {
             foreach (var database in _bridges.Databases.Union(Wanted().Select(p => p.Request!.UserBridge!.Database)))
-                isKept &= await KeepAsync(database, cancellationToken);
+                isKept &= await ReconcileAsync(database, cancellationToken);
             await _wake.WaitAsync(isKept ? RepeatAfter : RetryAfter, _time, cancellationToken);
-            await Task.Delay(SettleFor, _time, cancellationToken);
-            _madeAgain.IntersectWith(_fold.State.Ports.Keys);
+            await Task.Delay(DebounceDelay, _time, cancellationToken);
+            _recreated.IntersectWith(_fold.State.Ports.Keys);
             isKept = true;
         }
     }
@@ -93,7 +93,7 @@ public sealed class UserBridgeReconciler : IAgentPart
             return;
         var left = (await _bridges.ReadAsync(database, cancellationToken)).Values.SelectMany(b => b.Devices).ToHashSet(StringComparer.Ordinal);
         foreach (var request in Wanted(database).Select(p => p.Request!)
-            .Where(r => gone.Contains(r.HostInterface) && (!left.Contains(r.HostInterface.Value) || _madeAgain.Contains(r.Attachment))))
+            .Where(r => gone.Contains(r.HostInterface) && (!left.Contains(r.HostInterface.Value) || _recreated.Contains(r.Attachment))))
         {
             _host.Tell(Port.Id(request.Attachment),
                 new Port.Command.Detach(request.Attachment, "its device is gone, and its port was deleted"), CorrelationId.None);
@@ -101,7 +101,7 @@ public sealed class UserBridgeReconciler : IAgentPart
     }
 
     /// <returns>False if something is left to repair.</returns>
-    private async Task<bool> KeepAsync(string database, CancellationToken cancellationToken)
+    private async Task<bool> ReconcileAsync(string database, CancellationToken cancellationToken)
     {
         try
         {
@@ -126,7 +126,7 @@ public sealed class UserBridgeReconciler : IAgentPart
         foreach (var repair in repairs.Where(r => r.Fault is null))
         {
             if (repair.IsMade)
-                _madeAgain.Add(repair.Attachment);
+                _recreated.Add(repair.Attachment);
             _log.LogWarning("the port of {Attachment} was repaired: {Findings}", repair.Attachment, string.Join(", ", repair.Findings));
             _host.Tell(Port.Id(repair.Attachment), new Port.Command.LinkRepaired(repair.Findings), CorrelationId.None);
         }

@@ -66,14 +66,14 @@ public sealed class UserPortPolicies : IAgentPart
                 // The port may have been detached while other ports were processed.
                 if (_fold.State.Ports.GetValueOrDefault(attachment) is not { Stage: PortStage.Ready, IsOrphaned: false, Request.UserBridge: not null } port)
                     continue;
-                _keeping = (attachment, KeepAsync(port, isLate, cancellationToken));
+                _keeping = (attachment, ReconcileAsync(port, isLate, cancellationToken));
                 await _keeping.Work;
             }
             await _wake.WaitAsync(RenewAfter, _time, cancellationToken);
         }
     }
 
-    private async Task KeepAsync(PortState port, bool renew, CancellationToken cancellationToken)
+    private async Task ReconcileAsync(PortState port, bool renew, CancellationToken cancellationToken)
     {
         var request = port.Request!;
         var state = _fold.State.Policies;

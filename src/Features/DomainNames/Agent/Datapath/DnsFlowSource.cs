@@ -24,7 +24,7 @@ internal sealed class DnsFlowSource(bool recordsAll) : IFlowSource
     private bool _hasMeters;
     private bool _hasDomains;
 
-    /// <summary>Raised with the number of the addresses' flows whenever the reconciler has read the bridge.</summary>
+    /// <summary>Raised with the number of flows for resolved addresses whenever the reconciler has read the bridge.</summary>
     public event Action<int>? Dumped;
 
     public void Start(NodeState state, NetworkParameters network, bool hasMeters)

@@ -5,7 +5,7 @@ namespace Fabric.DomainNames.Agent;
 /// <summary>A connection to the bridge for DNS answers and the flows of their addresses. Failures are <see cref="OpenFlowException"/>.</summary>
 internal interface IDnsChannel : IAsyncDisposable
 {
-    /// <summary>The flows of addresses.</summary>
+    /// <summary>Reads the flows for resolved addresses.</summary>
     Task<IReadOnlyList<Flow>> DumpAsync(CancellationToken cancellationToken);
 
     /// <summary>Empty if the datapath has no meters.</summary>

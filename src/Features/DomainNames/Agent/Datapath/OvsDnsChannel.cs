@@ -2,7 +2,9 @@ using Fabric.Ovs.OpenFlow;
 
 namespace Fabric.DomainNames.Agent;
 
-/// <summary>OpenFlow connections of its own, so that an answer never waits behind the reconciler's bundles and dumps. Only the first one sends.</summary>
+/// <summary>
+/// Uses dedicated OpenFlow connections, so that a DNS answer never waits behind the reconciler's bundles and dumps. Only the first one sends.
+/// </summary>
 internal sealed class OvsDnsChannel(Action changed) : IDnsChannel
 {
     private readonly List<OpenFlowConnection> _connections = [];
@@ -19,7 +21,7 @@ internal sealed class OvsDnsChannel(Action changed) : IDnsChannel
                 var connection = await OpenFlowConnection.ConnectAsync($"unix:{runDirectory}/{bridge}.mgmt", time, null, cancellationToken);
                 channel._connections.Add(connection);
                 await connection.SetControllerIdAsync((ushort)id, cancellationToken);
-                // Asking for packets also sets the whole bridge's fragment handling, which must stay as the reconciler has it.
+                // Subscribing to packet-ins also sets the bridge's fragment handling, which must match the reconciler's setting.
                 await connection.SetFragmentHandlingAsync(FragmentHandling.NxMatch, cancellationToken);
                 await connection.ReceivePacketsAsync(received, cancellationToken);
             }

@@ -1,7 +1,7 @@
 namespace Fabric.DomainNames.Agent;
 
 /// <summary>The CNAME, SRV, SVCB and HTTPS records that one pod may have cached. It may then ask only for their targets.</summary>
-/// <param name="isAllowed">Whether a rule has the name. At a limit, such a record goes last.</param>
+/// <param name="isAllowed">Whether a rule matches the name. Such records are evicted last.</param>
 internal sealed class AliasCache(int maxTargets, Func<string, bool> isAllowed)
 {
     /// <summary>Limits the names of one target, and the answers that are derived from one.</summary>
@@ -78,7 +78,7 @@ internal sealed class AliasCache(int maxTargets, Func<string, bool> isAllowed)
         }
     }
 
-    /// <summary>A quarter goes at once, so that sorting them is rare.</summary>
+    /// <summary>Evicts a quarter of the entries at once, so that they are rarely sorted.</summary>
     private void Evict(DateTimeOffset now)
     {
         var leastNeeded = _byTarget.OrderBy(target => target.Value.Any(link => link.Expires > now && isAllowed(link.Name)))

@@ -71,7 +71,7 @@ internal sealed class AnswerLearner(DnsOptions options, DnsRecorder recorder, Fu
         _isRestoring = false;
     }
 
-    /// <param name="programmed">The policies that the bridge is known to have. Their clauses stay until it has the latest ones.</param>
+    /// <param name="programmed">The policies whose flows are confirmed on the bridge. Their clauses are kept until the latest policies are confirmed.</param>
     public void Follow(NodeState latest, PolicyState programmed, DateTimeOffset now)
     {
         if (!ReferenceEquals(latest.Policies, _evaluator.State))
@@ -281,7 +281,7 @@ internal sealed class AnswerLearner(DnsOptions options, DnsRecorder recorder, Fu
         return [.. answers.Concat(pod.Answers.Find(targets)).SelectMany(answer => pod.Aliases.Derive(answer, now)).Take(MaxDerived)];
     }
 
-    /// <summary>Gives the pod a held packet. It already has a copied one.</summary>
+    /// <summary>Delivers a held packet to the pod. A packet that was only copied to the agent has already been delivered.</summary>
     private void Release(ReceivedPacket received, PodLearner? pod)
     {
         if (!IsSet(received.Packet, DnsLayout.IsHeld))

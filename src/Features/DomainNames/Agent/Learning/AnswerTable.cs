@@ -4,12 +4,12 @@ namespace Fabric.DomainNames.Agent;
 
 /// <summary>One pod's DNS answers, within its limits.</summary>
 /// <remarks>
-/// At a limit, the least recently answered entry of the lowest rank goes. So lookups that no rule matches never displace an allowed address.
+/// At a limit, the least recently answered entry of the lowest rank is evicted. So lookups that no rule matches never evict an allowed address.
 /// </remarks>
 /// <param name="changed">Gets each change that the journal and the flows need. Most renewals are reported only when the reported answer expires.</param>
 internal sealed class AnswerTable(int maxNames, int maxAddresses, Action<DnsAnswer, AnswerChange> changed)
 {
-    /// <summary>So many expired answers keep their flows without a known connection, because conntrack may have lost an idle one.</summary>
+    /// <summary>The number of expired answers that keep their flows without a known connection, because conntrack may have lost an idle one.</summary>
     public const int MaxUnconfirmed = 256;
 
     /// <summary>An answer is kept for this long after its expiry and its last connection. It explains denials.</summary>
@@ -59,7 +59,7 @@ internal sealed class AnswerTable(int maxNames, int maxAddresses, Action<DnsAnsw
 
     public bool HasManyExpired => _ranks[(int)Rank.Unconfirmed].Count > 2 * MaxUnconfirmed;
 
-    /// <summary>No answer is forgotten for its age before this.</summary>
+    /// <summary>No answer is removed because of its age before this time.</summary>
     public DateTimeOffset KeptUntil { get; set; }
 
     public IEnumerable<DnsAnswer> All => _ranks.SelectMany(rank => rank).Select(entry => entry.Answer);

@@ -2,7 +2,7 @@ using Fabric.Ovs.OpenFlow;
 
 namespace Fabric.DomainNames.Agent;
 
-/// <summary>What to send to the bridge: first the changes, then the packets.</summary>
+/// <summary>A batch for the bridge: flow changes, followed by packet-outs.</summary>
 internal sealed class DnsBatch
 {
     public List<FlowMod> Changes { get; } = [];

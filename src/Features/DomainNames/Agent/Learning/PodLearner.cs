@@ -69,7 +69,7 @@ internal sealed class PodLearner
     /// <inheritdoc cref="AnswerTable.SetConnected" path="/summary"/>
     public void SetConnected(IReadOnlySet<IpAddress>? connected, DateTimeOffset listedAt) => _changed.UnionWith(Answers.SetConnected(connected, listedAt));
 
-    /// <summary>Adds the changes that bring the pod's flows up to date, and takes them as sent.</summary>
+    /// <summary>Adds the changes that bring the pod's flows up to date, and marks them as sent.</summary>
     public void TakeChanges(LoadBalancerIndex balancers, PolicyEvaluator policies, List<FlowMod> changes)
     {
         var isOutdated = balancers != _balancers || _evaluated is not null && !ReferenceEquals(_evaluated, policies.State);

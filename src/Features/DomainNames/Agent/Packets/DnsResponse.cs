@@ -7,7 +7,7 @@ using Fabric.Messages;
 
 namespace Fabric.DomainNames.Agent;
 
-/// <summary>The addresses that a DNS message gives for its question. Records that the question does not lead to are ignored.</summary>
+/// <summary>The addresses with which a DNS message answers its question. Records that are unrelated to the question are ignored.</summary>
 /// <param name="Name">The question. If the resolver has removed a search domain from it by a CNAME, as CoreDNS's autopath does, the shorter name.</param>
 /// <param name="Aliases">The other names of the chain.</param>
 internal sealed record DnsResponse(string Name, ImmutableArray<string> Aliases, ImmutableArray<(IpAddress Address, int TtlSeconds)> Addresses)
@@ -31,7 +31,7 @@ internal sealed record DnsResponse(string Name, ImmutableArray<string> Aliases, 
     /// <summary>As <see cref="FailedLookup.Error"/>; null if the response has none.</summary>
     public string? Error { get; init; }
 
-    /// <returns>Null if the message is malformed. A message that is no successful answer has no addresses.</returns>
+    /// <returns>Null if the message is malformed. Only a successful response has addresses.</returns>
     public static DnsResponse? Read(ReadOnlyMemory<byte> bytes)
     {
         DnsMessage message;

@@ -22,7 +22,7 @@ internal sealed class Reassembly(uint next)
     /// <summary>The memory that it holds.</summary>
     public int Bytes => _buffer.Length + _early.Sum(part => part.Bytes.Length);
 
-    /// <returns>False if there is no room for the part.</returns>
+    /// <returns>False if the part exceeds the buffer's limits.</returns>
     public bool Add(uint position, ReadOnlyMemory<byte> bytes)
     {
         if (bytes.IsEmpty)

@@ -16,7 +16,7 @@ public sealed class EgressClaimSource(SingletonTerm term, IKubernetesApi api, IL
         new(api, EgressAddressObject.Resource, ObjectQuery.All, e => e, term.Time, log) { MayBeAbsent = true };
 
     private readonly ClusterEntity<Egresses.State> _egresses = term.Entities.Of(Egresses.Stream);
-    private readonly QuarantineTimer<EgressNumber, Egresses.NumberQuarantine> _resting = new(term.Time);
+    private readonly QuarantineTimer<EgressNumber, Egresses.NumberQuarantine> _quarantine = new(term.Time);
 
     public IEnumerable<ClaimObject> Objects => _objects.Objects.Values.Select(e => new ClaimObject(Read(e), EgressAddressObject.Resource.ApiVersion,
         (answer, all) => EgressStatus.Of(e, answer, all, term.Time.GetUtcNow()),
@@ -39,7 +39,7 @@ public sealed class EgressClaimSource(SingletonTerm term, IKubernetesApi api, IL
             if (term.RetryIfFailed(await _egresses.AskAsync(new Egresses.Command.Remove(gone.Uid, "it was deleted"), cancellationToken)) is { } retry)
                 return retry;
         }
-        var (rested, next) = _resting.Update(_egresses.State.Resting, term.Settings.Quarantine);
+        var (rested, next) = _quarantine.Update(_egresses.State.Resting, term.Settings.Quarantine);
         if (!rested.IsEmpty && term.RetryIfFailed(await _egresses.AskAsync(new Egresses.Command.EndQuarantine(rested), cancellationToken)) is { } restless)
             return restless;
         var networks = term.Entities.Of(VirtualNetworks.Stream).State.Networks.Values;

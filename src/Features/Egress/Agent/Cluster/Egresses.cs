@@ -113,7 +113,7 @@ public sealed class Egresses : IReplicatedEntity<Egresses.State>
                 return Done([new EgressEvent.EgressSet(number, set.Name, set.Uid, set.Pods, at)]);
         }
         return Decision.Reject(RejectionCode.PoolExhausted, string.Create(CultureInfo.InvariantCulture,
-            $"the cluster has {state.Objects.Count} EgressAddress objects and {state.Resting.Count} were deleted just now, and {EgressNumber.Max} are the most: delete some"));
+            $"the cluster has {state.Objects.Count} EgressAddress objects and {state.Resting.Count} recently deleted ones, and the limit is {EgressNumber.Max}: delete some"));
 
         static Decision Refuse(Vni vni) => Decision.Reject(RejectionCode.VniInUse,
             $"a network has VNI {vni}, which is reserved for egress IPs: give that network one below {EgressLayout.ReplyKey}");

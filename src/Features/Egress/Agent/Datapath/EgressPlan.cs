@@ -51,7 +51,7 @@ public sealed class EgressPlan(ImmutableArray<Cidr> notMasqueraded) : IFlowSourc
         else
         {
             if (!isSame || !ReferenceEquals(state.Tunnels, _tunnels))
-                PlanWays(builder, state, agent.Node);
+                PlanPaths(builder, state, agent.Node);
             PlanPods(builder, state, agent.Node);
         }
         (_egress, _ports, _tunnels) = (egress, state.Ports, state.Tunnels);
@@ -64,7 +64,7 @@ public sealed class EgressPlan(ImmutableArray<Cidr> notMasqueraded) : IFlowSourc
         return [];
     }
 
-    private void PlanWays(Plan.Builder plan, NodeState state, NodeName own)
+    private void PlanPaths(Plan.Builder plan, NodeState state, NodeName own)
     {
         var (bridge, network) = (state.Bridge.Configured!, _network!);
         var peers = state.Tunnels.Values.Where(t => t.Key is null).ToDictionary(t => t.Peer, t => new Peer

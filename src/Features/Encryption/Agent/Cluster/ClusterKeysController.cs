@@ -26,7 +26,9 @@ public sealed class ClusterKeysController(SingletonTerm term) : ISingletonContro
             : null;
     }
 
-    /// <summary>A node with pod CIDRs that the membership does not know was lost by the store, not removed. Its peers must keep encrypting.</summary>
+    /// <summary>
+    /// If a node has pod CIDRs but no membership entry, the store has lost that entry. The node was not removed, so its peers must keep encrypting.
+    /// </summary>
     private bool IsGone(ClusterKeyEvent.KeysPublished keys) => term.Members.Members.TryGetValue(keys.Node, out var member)
         ? member.Uid != keys.NodeUid
         : term.Members.Former.ContainsKey(keys.NodeUid) || !term.Entities.PodCidr.State.Assigned.ContainsKey(keys.NodeUid);

@@ -18,8 +18,8 @@ internal sealed class EncryptionTable(WireGuardSettings settings) : IDisposable
     /// <summary>The addresses that <see cref="Write"/> was last given; null before that.</summary>
     public ImmutableHashSet<IpAddress>? Guarded { get; private set; }
 
-    /// <param name="guarded">The addresses to which no tunnel packet may leave past WireGuard.</param>
-    /// <returns>False if the table was like this already.</returns>
+    /// <param name="guarded">The addresses whose tunnel packets must not bypass WireGuard.</param>
+    /// <returns>False if the table was already up to date.</returns>
     public bool Write(WireGuardSetup setup, ImmutableHashSet<IpAddress> guarded)
     {
         _isDeleted = false;

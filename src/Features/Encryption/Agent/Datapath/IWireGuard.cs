@@ -4,7 +4,7 @@ using Fabric.Messages;
 
 namespace Fabric.Encryption.Agent;
 
-/// <summary>The kernel's WireGuard devices, the routes that lead tunnel packets into them, and the rules of strict mode.</summary>
+/// <summary>Manages the kernel's WireGuard devices, the routes that send tunnel packets through them, and the rules of strict mode.</summary>
 /// <remarks>Used from the event loop, one call at a time; calls complete on it. Failures are <see cref="KernelException"/>.</remarks>
 public interface IWireGuard
 {
@@ -13,12 +13,12 @@ public interface IWireGuard
 
     Task<WireGuardStatus> ReadAsync(CancellationToken cancellationToken);
 
-    /// <summary>Changes only what differs. A device that fails holds up neither the others nor strict mode.</summary>
+    /// <summary>Applies only the differences. A failed device blocks neither the other devices nor strict mode.</summary>
     /// <returns>A sentence for each change.</returns>
     Task<ImmutableArray<string>> ApplyAsync(WireGuardSetup setup, CancellationToken cancellationToken);
 }
 
-/// <summary>What does not change while an agent runs.</summary>
+/// <summary>The settings that are fixed while the agent runs.</summary>
 /// <param name="OverlayPort">0 for GRE.</param>
 /// <param name="Port">The first of this node's UDP ports.</param>
 /// <param name="MtuBytes">The largest tunnel packet. WireGuard fragments its own packet if that exceeds the underlay's MTU.</param>
@@ -33,7 +33,7 @@ public sealed record WireGuardSettings(int OverlayPort, ImmutableArray<IpAddress
     internal string TunnelMatch => OverlayPort == 0 ? "meta l4proto gre" : $"udp dport {OverlayPort}";
 }
 
-/// <summary>A key with its private half. It is a class so that no <c>ToString</c> or serializer prints that.</summary>
+/// <summary>A key pair. It is a class, so that no generated <c>ToString</c> or serializer prints the private key.</summary>
 public sealed class OwnKey(WireGuardKey key, ImmutableArray<byte> privateKey, DateTimeOffset created)
 {
     public WireGuardKey Key { get; } = key;
@@ -47,12 +47,12 @@ public sealed class OwnKey(WireGuardKey key, ImmutableArray<byte> privateKey, Da
 /// <param name="ClusterCidrs">Strict mode drops unencapsulated packets between these addresses too.</param>
 public sealed record WireGuardSetup(ImmutableArray<OwnKey> Keys, ImmutableArray<PeerSession> Sessions, bool IsStrict, ImmutableArray<Cidr> ClusterCidrs)
 {
-    /// <summary>Whether the kernel is to have nothing of encryption.</summary>
+    /// <summary>Whether all encryption state should be removed from the kernel.</summary>
     public bool IsEmpty => Keys.IsEmpty && !IsStrict;
 }
 
 /// <summary>A peer of a WireGuard device: one key of this node with one key of another node.</summary>
-/// <param name="Vteps">The peer's that this node can reach. WireGuard's packets go to the first.</param>
+/// <param name="Vteps">The peer's VTEP addresses that this node can reach. The first is the WireGuard endpoint.</param>
 /// <param name="PeerPort">The first of the peer's UDP ports.</param>
 /// <param name="Sends">Whether tunnel packets to the peer take this session. Packets from it are accepted on all.</param>
 public sealed record PeerSession(
@@ -68,7 +68,7 @@ public sealed record PeerSession(
 /// <param name="Keys">The keys whose devices are all up.</param>
 /// <param name="RoutedVteps">The addresses whose tunnel packets the kernel sends into WireGuard.</param>
 /// <param name="HasStrictRules">Whether the nftables rules of strict mode are in place.</param>
-/// <param name="HasStrictRoutes">Whether its routing rules and blackhole routes are.</param>
+/// <param name="HasStrictRoutes">Whether the routing rules and blackhole routes of strict mode are in place.</param>
 public sealed record WireGuardStatus(ImmutableHashSet<PublicKey> Keys, ImmutableDictionary<SessionKeys, SessionStatistics> Sessions,
     ImmutableHashSet<IpAddress> RoutedVteps, bool HasStrictRules, bool HasStrictRoutes)
 {
@@ -77,7 +77,7 @@ public sealed record WireGuardStatus(ImmutableHashSet<PublicKey> Keys, Immutable
 
     public bool IsStrict => HasStrictRules && HasStrictRoutes;
 
-    /// <summary>The addresses whose tunnel packets are dropped if the routing sends them past WireGuard.</summary>
+    /// <summary>The addresses whose tunnel packets are dropped if their route bypasses WireGuard.</summary>
     public ImmutableHashSet<IpAddress> GuardedVteps { get; init; } = [];
 
     /// <summary>The plaintext packets that were dropped since the rules were written.</summary>

@@ -41,13 +41,13 @@ public sealed class LinuxWireGuard(WireGuardSettings settings, Sysctl sysctl, Ti
 
     public void Dispose() => _table.Dispose();
 
-    /// <summary>Adds the new before it moves the routes, and removes the old afterwards, so that no packet is lost.</summary>
+    /// <summary>Adds new devices and peers, then moves the routes, and then removes the old ones, so that no packet is lost.</summary>
     private ImmutableArray<string> Apply(WireGuardSetup setup)
     {
         using var host = RouteNetlink.Open();
         using var devices = new WireGuardDevices(host, settings, sysctl);
         var changes = new List<string>();
-        // A peer is guarded only once it has its route, and no longer before it loses that.
+        // A peer's plaintext filter is added after its route, and removed before its route.
         ImmutableHashSet<IpAddress> encrypted = [.. setup.Sessions.Where(session => session.Sends).SelectMany(session => session.Vteps)];
         var kept = encrypted.Intersect(_table.Guarded ?? PlaintextFilter.ParseGuarded(_table.Read()));
         var isTableChanged = setup.IsEmpty ? _table.Delete() : _table.Write(setup, kept);

@@ -8,8 +8,8 @@ namespace Fabric.Encryption.Agent;
 
 /// <summary>The nftables chains that keep pods' plaintext off the underlay.</summary>
 /// <remarks>
-/// They drop and count tunnel packets that would leave past WireGuard for an encrypted peer. In strict mode they do so with all tunnel packets outside
-/// WireGuard, and with pod packets outside a tunnel. The parsers do not compare with what this agent wrote, because the table may be the previous agent's.
+/// They drop and count tunnel packets to an encrypted peer that would bypass WireGuard. In strict mode they drop all tunnel packets outside WireGuard, and all
+/// pod packets outside a tunnel. The parsers do not compare with this agent's rules, because the previous agent may have written the table.
 /// </remarks>
 internal sealed partial class PlaintextFilter(WireGuardSettings settings)
 {
@@ -21,7 +21,7 @@ internal sealed partial class PlaintextFilter(WireGuardSettings settings)
     /// <param name="listing">The table as nft prints it.</param>
     public static bool IsStrict(string listing) => DroppingChains(listing).IsSupersetOf(s_chainsOfStrictMode);
 
-    /// <summary>The addresses to which no tunnel packet can leave past WireGuard.</summary>
+    /// <summary>The addresses whose tunnel packets can't bypass WireGuard.</summary>
     public static ImmutableHashSet<IpAddress> ParseGuarded(string listing) => !DroppingChains(listing).Contains(Misrouted) ? [] :
     [
         .. from set in PeerSet().Matches(listing)

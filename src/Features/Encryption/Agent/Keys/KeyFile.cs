@@ -16,7 +16,7 @@ internal interface IKeyStore
     void Save(ImmutableArray<OwnKey> keys);
 }
 
-/// <summary>The one place that has the private keys beside the kernel: a file in the state directory that only root reads.</summary>
+/// <summary>Stores the private keys in a file in the state directory that only root can read. The only other copy is in the kernel.</summary>
 /// <param name="nodeUid">A file that another node wrote is ignored.</param>
 internal sealed class KeyFile(string directory, string nodeUid, ILogger log) : IKeyStore
 {

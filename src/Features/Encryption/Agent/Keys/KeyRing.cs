@@ -9,7 +9,7 @@ namespace Fabric.Encryption.Agent;
 
 /// <summary>Creates this node's keys, and deletes each when no peer uses it any more.</summary>
 /// <remarks>
-/// The kernels tell that: a session in use has regular handshakes, also while the peer's agent is down. So such a peer is not cut off, and a dead one delays
+/// Handshakes show whether a key is in use: the kernel repeats them even while the peer's agent is down. So such a peer is not cut off, and a dead peer delays
 /// nothing. Lives on the event loop.
 /// </remarks>
 internal sealed class KeyRing(
@@ -26,7 +26,7 @@ internal sealed class KeyRing(
     /// <summary>Why a key could not be created or deleted; null if nothing failed.</summary>
     public string? Fault { get; private set; }
 
-    /// <summary>For how long the cluster has known that the oldest key is to go.</summary>
+    /// <summary>How long the cluster has known that the oldest key is obsolete.</summary>
     public TimeSpan ObsoleteFor => _obsoleteSince is { } since ? time.GetElapsedTime(since) : TimeSpan.Zero;
 
     /// <exception cref="AgentException">The keys can't be read.</exception>

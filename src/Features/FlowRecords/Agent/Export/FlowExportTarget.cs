@@ -28,7 +28,7 @@ public sealed record FlowExportTarget(FlowExportFormat Format, Uri Url, TrafficF
             throw new FormatException($"the URL of {url.Host} must not hold credentials: set OTEL_EXPORTER_OTLP_HEADERS");
         var query = QueryHelpers.ParseQuery(url.Query);
         if (query.FirstOrDefault(q => !TrafficFilter.Parameters.Contains(q.Key) || q.Value.Count > 1).Key is { } unknown)
-            throw new FormatException($"'{text}' can't filter by '{unknown}' so: give each of {string.Join(", ", TrafficFilter.Parameters)} at most once");
+            throw new FormatException($"'{text}' has the unknown or repeated filter '{unknown}': give each of {string.Join(", ", TrafficFilter.Parameters)} at most once");
         var plain = new UriBuilder(url) { Query = "" };
         if (format == FlowExportFormat.Ipfix && url.Port < 0)
             plain.Port = IpfixPort;

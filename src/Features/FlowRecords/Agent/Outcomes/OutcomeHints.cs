@@ -6,7 +6,7 @@ using Fabric.Policy.Agent;
 
 namespace Fabric.FlowRecords.Agent;
 
-/// <summary>What a conntrack entry does not tell about its attempt: an ICMP error, and a translation by the host.</summary>
+/// <summary>Collects the facts about a connection attempt that its conntrack entry lacks: ICMP errors, and NAT by the host.</summary>
 /// <remarks><see cref="Take"/> may be called on any thread, the rest on one at a time.</remarks>
 internal sealed class OutcomeHints
 {

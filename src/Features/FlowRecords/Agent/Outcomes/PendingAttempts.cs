@@ -6,7 +6,7 @@ namespace Fabric.FlowRecords.Agent;
 /// <summary>Follows new conntrack entries until their outcomes are known, and counts each at the time when it began. One thread at a time.</summary>
 internal sealed class PendingAttempts(ConnectionSums sums, OutcomeHints hints)
 {
-    /// <summary>Beyond this, successes are not counted. As many further places are kept for attempts that are found without an answer.</summary>
+    /// <summary>Beyond this limit, successes are not counted. The same capacity again is reserved for unanswered attempts.</summary>
     public const int MaxNew = 16_384;
 
     /// <summary>Linux has sent a SYN at least twice by then.</summary>
@@ -46,7 +46,7 @@ internal sealed class PendingAttempts(ConnectionSums sums, OutcomeHints hints)
         RememberServer(key, now);
     }
 
-    /// <summary>Takes a listed entry that has no answer, or only a reset.</summary>
+    /// <summary>Handles a listed entry that has no reply, or only a reset.</summary>
     public void Waiting(ulong id, in ConnectionKey key, ushort sourcePort, bool isReset, DateTimeOffset now)
     {
         if (!_attempts.TryGetValue(id, out var attempt))
@@ -59,7 +59,7 @@ internal sealed class PendingAttempts(ConnectionSums sums, OutcomeHints hints)
         _attempts[id] = attempt with { Listing = _listing, HasFailed = hasFailed };
     }
 
-    /// <summary>Takes an entry that was destroyed without an answer, or with only a reset.</summary>
+    /// <summary>Handles an entry that was destroyed without a reply, or with only a reset.</summary>
     public void Ended(ulong id, in ConnectionKey key, ushort sourcePort, bool isReset, uint weight, DateTimeOffset now)
     {
         var isKnown = _attempts.Remove(id, out var attempt);
@@ -67,7 +67,7 @@ internal sealed class PendingAttempts(ConnectionSums sums, OutcomeHints hints)
             TryFail(new Attempt(isKnown ? attempt.Began : now, weight, _listing, HasFailed: false), key, sourcePort, isReset, now);
     }
 
-    /// <summary>Forgets the entries that two listings in a row have not had.</summary>
+    /// <summary>Removes the entries that were missing from two consecutive listings.</summary>
     public void EndListing()
     {
         foreach (var (id, attempt) in _attempts)

@@ -19,14 +19,14 @@ public sealed class ListeningPortScanner(
     NodeFold fold, FlowPlan plan, Reconciler reconciler, Func<byte, CancellationToken, Task<IReadOnlyList<FlowStatistics>>> count,
     Func<SandboxRef, PodServers> read, TimeProvider time)
 {
-    private static readonly TimeSpan LookEvery = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(2);
 
     /// <summary>The scan interval after an Open vSwitch outage, when connections are most likely to be stalled.</summary>
-    private static readonly TimeSpan LookSoon = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan FastPollInterval = TimeSpan.FromMilliseconds(200);
 
-    private static readonly TimeSpan SoonFor = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan FastPollDuration = TimeSpan.FromSeconds(10);
 
-    private static readonly TimeSpan KnownFor = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan ScanLifetime = TimeSpan.FromMinutes(1);
 
     private readonly PolicyFlowSource _policies = plan.Sources.OfType<PolicyFlowSource>().Single();
     private readonly Dictionary<AttachmentId, long> _askedAt = [];
@@ -34,7 +34,7 @@ public sealed class ListeningPortScanner(
     /// <summary>The drop counters at the last poll, for the flows of pods that are not being scanned.</summary>
     private Dictionary<FlowKey, ulong> _dropped = [];
 
-    private long? _backAt;
+    private long? _reconnectedAt;
 
     public async Task RunAsync(CancellationToken cancellationToken)
     {
@@ -43,8 +43,9 @@ public sealed class ListeningPortScanner(
         {
             while (true)
             {
-                await Task.Delay(_backAt is { } at && time.GetElapsedTime(at) < SoonFor ? LookSoon : LookEvery, time, cancellationToken);
-                await LookAsync(cancellationToken);
+                await Task.Delay(_reconnectedAt is { } at && time.GetElapsedTime(at) < FastPollDuration ? FastPollInterval : PollInterval, time,
+                    cancellationToken);
+                await ScanAsync(cancellationToken);
             }
         }
         finally
@@ -52,10 +53,10 @@ public sealed class ListeningPortScanner(
             reconciler.Resynchronised -= Back;
         }
 
-        void Back() => (_backAt, _dropped) = (time.GetTimestamp(), []);
+        void Back() => (_reconnectedAt, _dropped) = (time.GetTimestamp(), []);
     }
 
-    private async Task LookAsync(CancellationToken cancellationToken)
+    private async Task ScanAsync(CancellationToken cancellationToken)
     {
         var waiting = _policies.Waiting.ToDictionary(w => w.Flow, w => w.Attachment);
         if (waiting.Count > 0)
@@ -75,7 +76,7 @@ public sealed class ListeningPortScanner(
             }
         }
         var ports = fold.State.Ports;
-        foreach (var done in _askedAt.Where(a => !ports.ContainsKey(a.Key) || time.GetElapsedTime(a.Value) >= KnownFor).Select(a => a.Key).ToArray())
+        foreach (var done in _askedAt.Where(a => !ports.ContainsKey(a.Key) || time.GetElapsedTime(a.Value) >= ScanLifetime).Select(a => a.Key).ToArray())
             _askedAt.Remove(done);
         if (_askedAt.Count == 0 && _policies.Servers.IsEmpty)
             return;

@@ -7,7 +7,7 @@ namespace Fabric.Policy.Agent;
 /// <remarks>The members' ports are ignored, so two disjoint sets may be reported as overlapping.</remarks>
 internal sealed class SetOverlaps
 {
-    private readonly Dictionary<(string, string), Meeting> _known = [];
+    private readonly Dictionary<(string, string), Overlap> _known = [];
     private PolicyState _now = PolicyState.Empty;
     private PolicyState _before = PolicyState.Empty;
 
@@ -26,12 +26,12 @@ internal sealed class SetOverlaps
             return !a.IsEmpty && !b.IsEmpty;
         var known = _known.GetValueOrDefault((one, other));
         if (known is null || !ReferenceEquals(known.One, a) || !ReferenceEquals(known.Other, b))
-            _known[(one, other)] = known = new Meeting(a, b, Find(known, one, a, other, b));
+            _known[(one, other)] = known = new Overlap(a, b, Find(known, one, a, other, b));
         return known.At is not null;
     }
 
     private (PolicyPeer, PolicyPeer)? Find(
-        Meeting? known, string one, ImmutableSortedSet<PolicyPeer> a, string other, ImmutableSortedSet<PolicyPeer> b)
+        Overlap? known, string one, ImmutableSortedSet<PolicyPeer> a, string other, ImmutableSortedSet<PolicyPeer> b)
     {
         if (known?.At is var (x, y) && a.Contains(x) && b.Contains(y))
             return (x, y);
@@ -81,5 +81,5 @@ internal sealed class SetOverlaps
     }
 
     /// <param name="At">An overlapping pair with one member from each set; null if there is none.</param>
-    private sealed record Meeting(ImmutableSortedSet<PolicyPeer> One, ImmutableSortedSet<PolicyPeer> Other, (PolicyPeer, PolicyPeer)? At);
+    private sealed record Overlap(ImmutableSortedSet<PolicyPeer> One, ImmutableSortedSet<PolicyPeer> Other, (PolicyPeer, PolicyPeer)? At);
 }

@@ -28,7 +28,7 @@ internal sealed class ClusterConnections(
     /// <summary>A request must fit into one message. With more selectors it is simpler to request everything.</summary>
     private const int MaxSelectors = 200;
 
-    private static readonly TimeSpan Within = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(30);
 
     /// <param name="of">The pods whose connections are requested; empty for all pods.</param>
     public Task<ConnectionsAnswer> ReadOwnAsync(ImmutableArray<PodScope> of, int most, CancellationToken cancellationToken) => loop.RunAsync(async () =>
@@ -79,7 +79,7 @@ internal sealed class ClusterConnections(
         async Task<(ConnectionsAnswer? Answer, FailedAgent? Fault)> AskAsync(MemberView other)
         {
             await places.WaitAsync(cancellationToken);
-            using var timeout = new CancellationTokenSource(Within);
+            using var timeout = new CancellationTokenSource(RequestTimeout);
             using var ended = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellationToken);
             try
             {
@@ -91,7 +91,7 @@ internal sealed class ClusterConnections(
             }
             catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
             {
-                return (null, new FailedAgent(other.Node, $"its agent did not answer within {Within.TotalSeconds:0} s"));
+                return (null, new FailedAgent(other.Node, $"its agent did not answer within {RequestTimeout.TotalSeconds:0} s"));
             }
             finally
             {
@@ -111,7 +111,7 @@ internal sealed class ClusterConnections(
     private async Task<ConnectionsAnswer> AskOneAsync(MemberView other, string question, CancellationToken cancellationToken)
     {
         if (remoting is null)
-            throw new IOException("other nodes can't be asked through this agent: it runs with --remoting-address off");
+            throw new IOException("other nodes can't be queried through this agent: it runs with --remoting-address off");
         var status = 0;
         using var body = new MemoryStream();
         IpAddress? underlay = other.UnderlayAddresses.IsEmpty ? null : other.UnderlayAddresses[0];

@@ -11,12 +11,12 @@ internal sealed class PeerPublisher(
     Func<PeerSelector, ImmutableSortedSet<PolicyPeer>?> membersOf, Action<IEnumerable<PeerSelector>> needed, TimeProvider time)
 {
     /// <summary>Changes within this interval are sent together.</summary>
-    private static readonly TimeSpan SettleFor = TimeSpan.FromMilliseconds(30);
+    private static readonly TimeSpan DebounceDelay = TimeSpan.FromMilliseconds(30);
 
     /// <summary>The maximum number of members compared in order to send several changes separately. Above it, only the combined change is sent.</summary>
     private const int MaxCompared = 100_000;
 
-    /// <summary>Work on this many sets waits for its turn.</summary>
+    /// <summary>Work on at least this many sets is queued, so that it does not block the event loop.</summary>
     private const int ManySets = 100;
 
     private readonly Dictionary<string, ServedSet> _sets = new(StringComparer.Ordinal);
@@ -39,7 +39,7 @@ internal sealed class PeerPublisher(
 
     /// <summary>Streams the members of the sets until cancelled.</summary>
     /// <param name="sets">Each set's name, and the digest of the members that the subscriber has; null: it has none.</param>
-    /// <exception cref="FormatException">A name is no selector.</exception>
+    /// <exception cref="FormatException">A name is not a valid selector.</exception>
     public Task ServeAsync(
         ImmutableSortedDictionary<string, string?> sets, Func<IReadOnlyList<PolicyPeersLine>, Task> write, CancellationToken cancellationToken)
     {
@@ -61,7 +61,7 @@ internal sealed class PeerPublisher(
     }
 
     /// <summary>Lets the event loop's other work run between two large subscribers.</summary>
-    /// <remarks>All members turn to a new leader at once. Served in one go, they would delay the renewal of its lease until that is lost.</remarks>
+    /// <remarks>All members subscribe to a new leader at once. Serving them without yielding would delay its lease renewal until the lease expires.</remarks>
     private Task WaitForTurnAsync(int sets)
     {
         return sets < ManySets ? Task.CompletedTask : _lastTurn = AfterAsync(_lastTurn);
@@ -102,7 +102,7 @@ internal sealed class PeerPublisher(
         while (true)
         {
             await _changed.WaitAsync(cancellationToken);
-            await Task.Delay(SettleFor, time, cancellationToken);
+            await Task.Delay(DebounceDelay, time, cancellationToken);
             foreach (var (set, changes) in _changes)
                 Publish(set, changes);
             _changes.Clear();

@@ -16,7 +16,7 @@ internal sealed class PeerSubscription(
     IPeerSource? source, Func<PeerSelector, ImmutableSortedSet<PolicyPeer>?> known, Action<PeerSelector, string?> received, TimeProvider time)
 {
     /// <summary>Sets that become wanted within this interval are requested together.</summary>
-    private static readonly TimeSpan SettleFor = TimeSpan.FromMilliseconds(30);
+    private static readonly TimeSpan DebounceDelay = TimeSpan.FromMilliseconds(30);
 
     /// <summary>The requests are merged when the additional or the unwanted sets exceed this share of the main request.</summary>
     private const double MergeShare = 0.125;
@@ -89,7 +89,7 @@ internal sealed class PeerSubscription(
                 // Replacing a request that is not yet accepted could postpone every answer for as long as sets keep coming.
                 else if (_main is null || _isOutdated && (_additional ?? _main).IsAccepted)
                 {
-                    await Task.Delay(SettleFor, time, cancellationToken);
+                    await Task.Delay(DebounceDelay, time, cancellationToken);
                     await UpdateAsync(cancellationToken);
                 }
                 else

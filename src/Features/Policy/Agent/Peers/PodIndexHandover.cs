@@ -5,7 +5,7 @@ namespace Fabric.Policy.Agent;
 
 /// <summary>Lets the leader's successor copy the leader's pods, so that a rolling update of a large cluster makes no agent list them.</summary>
 /// <remarks>Lives on the event loop.</remarks>
-/// <param name="isSuccessor">Whether this agent still waits behind a leader. Once it does not, it needs the pods at once.</param>
+/// <param name="isSuccessor">Whether this agent is still the leader's standby. Otherwise it needs the pods at once.</param>
 internal sealed class PodIndexHandover(IPeerSource leader, Func<bool> isSuccessor, TimeProvider time, ILogger log)
 {
     /// <summary>Enough for a leader that is listing the pods itself.</summary>

@@ -12,7 +12,7 @@ namespace Fabric.Policy.Agent;
 internal sealed class RemotePeers(AgentRemoting remoting, Func<NodeName?> holder) : IPeerSource
 {
     /// <summary>A request must fit into one message, whose size is limited.</summary>
-    private const int SetsTogether = 1000;
+    private const int MaxSetsPerRequest = 1000;
 
     public bool IsCutOff => remoting.IsCutOff;
 
@@ -25,7 +25,7 @@ internal sealed class RemotePeers(AgentRemoting remoting, Func<NodeName?> holder
     {
         var (loop, node) = (SynchronizationContext.Current!, holder());
         using var together = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        var questions = sets.Chunk(SetsTogether).Select(part => Task.Run(() => AskAsync(part, together.Token), CancellationToken.None)).ToArray();
+        var questions = sets.Chunk(MaxSetsPerRequest).Select(part => Task.Run(() => AskAsync(part, together.Token), CancellationToken.None)).ToArray();
         // When one request ends, all are restarted.
         await Task.WhenAny(questions);
         await together.CancelAsync();

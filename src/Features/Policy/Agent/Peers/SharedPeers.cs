@@ -20,21 +20,21 @@ internal sealed class SharedPeers : IPeerSets
     /// <summary>From this many nodes on, listing all pods takes seconds. The leader's successor then copies them in advance, and watches them.</summary>
     public const int StandbyFromNodes = 500;
 
-    /// <summary>While the lease changes hands, the successor is briefly neither that nor the leader.</summary>
-    private static readonly TimeSpan KeepsPodsFor = TimeSpan.FromMinutes(1);
+    /// <summary>During a lease handover, the successor is briefly neither standby nor leader.</summary>
+    private static readonly TimeSpan PodRetention = TimeSpan.FromMinutes(1);
 
     /// <summary>The average interval between two agents listing the pods if no agent is served.</summary>
-    private static readonly TimeSpan BetweenLists = TimeSpan.FromMilliseconds(40);
+    private static readonly TimeSpan ListSpacing = TimeSpan.FromMilliseconds(40);
 
-    /// <summary>Before the first of them, this much time passes for each node, up to <see cref="LongestGrace"/>. A failover or a restart takes less.</summary>
+    /// <summary>The delay per node before the first agent lists the pods, up to <see cref="MaxGrace"/>. A failover or a restart takes less.</summary>
     private static readonly TimeSpan GracePerNode = TimeSpan.FromMilliseconds(100);
 
-    private static readonly TimeSpan LongestGrace = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan MaxGrace = TimeSpan.FromMinutes(1);
 
     /// <summary>How long a member keeps its clients while the leader does not serve it. Then they try other members.</summary>
-    private static readonly TimeSpan RelaysFor = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan RelayTimeout = TimeSpan.FromSeconds(30);
 
-    private static readonly TimeSpan LookEvery = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1);
 
     private readonly WatchedPeers _watched;
     private readonly IPeerSource? _others;
@@ -137,11 +137,11 @@ internal sealed class SharedPeers : IPeerSets
         if (!CanServe(isForAll))
             return Task.FromResult(false);
         var stream = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        return KeepAsync(stream, isForAll, _publisher.ServeAsync(sets, write, stream.Token), cancellationToken);
+        return ReconcileAsync(stream, isForAll, _publisher.ServeAsync(sets, write, stream.Token), cancellationToken);
     }
 
     /// <summary>A method of its own, so that the request's sets are not held while it runs.</summary>
-    private async Task<bool> KeepAsync(CancellationTokenSource stream, bool isForAll, Task serving, CancellationToken cancellationToken)
+    private async Task<bool> ReconcileAsync(CancellationTokenSource stream, bool isForAll, Task serving, CancellationToken cancellationToken)
     {
         _streams.Add(stream, isForAll);
         try
@@ -150,7 +150,7 @@ internal sealed class SharedPeers : IPeerSets
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
-            // The subscriber turns to another agent.
+            // The subscriber retries with another agent.
         }
         finally
         {
@@ -161,7 +161,7 @@ internal sealed class SharedPeers : IPeerSets
     }
 
     /// <summary>Members ask only the leader, and only members relay. Two agents that relayed each other's data would keep trusting it forever.</summary>
-    private bool CanServe(bool isForAll) => _isLeader() || !isForAll && _others is { IsMember: true } && (IsWatching || AloneFor < RelaysFor);
+    private bool CanServe(bool isForAll) => _isLeader() || !isForAll && _others is { IsMember: true } && (IsWatching || AloneFor < RelayTimeout);
 
     private ImmutableSortedSet<PolicyPeer>? Watched(PeerSelector selector) => IsWatching ? _watched.Members(selector) : null;
 
@@ -194,7 +194,7 @@ internal sealed class SharedPeers : IPeerSets
             _aloneSince = isServed || _wanted.Count == 0 ? null : _aloneSince ?? _time.GetTimestamp();
             if ((IsStandby || isLeader && IsLarge) && HasPolicies())
                 _leadingAt = _time.GetTimestamp();
-            _watched.KeepsPods = _leadingAt is { } at && _time.GetElapsedTime(at) < KeepsPodsFor;
+            _watched.KeepsPods = _leadingAt is { } at && _time.GetElapsedTime(at) < PodRetention;
             _watched.IsWatching = _watched.KeepsPods || _wanted.Count > 0 && (isLeader || _others is null || !isServed && (wasWatching || IsAloneTooLong()));
             if (wasWatching && !IsWatching)
             {
@@ -203,13 +203,13 @@ internal sealed class SharedPeers : IPeerSets
             }
             foreach (var (stream, _) in _streams.Where(s => !CanServe(isForAll: s.Value)).ToArray())
                 stream.Cancel();
-            await _wake.WaitAsync(LookEvery, _time, cancellationToken);
+            await _wake.WaitAsync(PollInterval, _time, cancellationToken);
         }
     }
 
     private bool IsAloneTooLong()
     {
-        var turn = Shorter(Nodes() * GracePerNode, LongestGrace) + Nodes() * _turn * BetweenLists;
+        var turn = Shorter(Nodes() * GracePerNode, MaxGrace) + Nodes() * _turn * ListSpacing;
         // The serving agent may lack permission to read Services, and then the other agents would lack it too.
         var knowsAll = _wanted.All(s => _subscription.Members.ContainsKey(s) || s.IsOfServices && _subscription.WasServed);
         var holds = HoldsFor * (1 + _turn);

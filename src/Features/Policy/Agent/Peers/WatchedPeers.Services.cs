@@ -22,7 +22,7 @@ internal sealed partial class WatchedPeers
     public void SetClusterCidrs(ImmutableArray<Cidr> cidrs)
     {
         _index.SetClusterCidrs(cidrs);
-        Tell("the cluster's", null, "CIDRs");
+        NotifyChange("the cluster's", null, "CIDRs");
     }
 
     private static bool IsForbidden(KubernetesException? fault) => fault?.Fault == ApiFault.Forbidden;
@@ -49,18 +49,18 @@ internal sealed partial class WatchedPeers
     private void Take(ObjectKey service, ServicePorts? ports)
     {
         _index.SetService(service.Namespace!, service.Name, ports);
-        Tell("Service", service.Namespace, service.Name);
+        NotifyChange("Service", service.Namespace, service.Name);
     }
 
     private void Take(ObjectKey slice, SliceEndpoints? endpoints)
     {
         _index.SetEndpoints(slice.Namespace!, slice.Name, endpoints);
-        Tell("EndpointSlice", slice.Namespace, slice.Name);
+        NotifyChange("EndpointSlice", slice.Namespace, slice.Name);
     }
 
     private void Take(ObjectKey range, ImmutableArray<Cidr> blocks)
     {
         _index.SetServiceAddresses(range.Name, blocks);
-        Tell("ServiceCIDR", null, range.Name);
+        NotifyChange("ServiceCIDR", null, range.Name);
     }
 }

@@ -74,7 +74,7 @@ internal sealed partial class WatchedPeers(IKubernetesApi api, NodeName node, Ti
     {
         _own[(pod.Namespace, pod.Name)] = pod;
         _index.SetPod(Newer(pod, Elsewhere(pod.Namespace, pod.Name)));
-        Tell("Pod", pod.Namespace, pod.Name);
+        NotifyChange("Pod", pod.Namespace, pod.Name);
     }
 
     public void RemoveOwn(string ns, string name)
@@ -85,7 +85,7 @@ internal sealed partial class WatchedPeers(IKubernetesApi api, NodeName node, Ti
             _index.SetPod(successor.Info);
         else
             _index.RemovePod(ns, name);
-        Tell("Pod", ns, name, "is gone");
+        NotifyChange("Pod", ns, name, "is gone");
     }
 
     public void SetNamespace(string name, ImmutableSortedDictionary<string, string>? labels)
@@ -94,7 +94,7 @@ internal sealed partial class WatchedPeers(IKubernetesApi api, NodeName node, Ti
             _index.RemoveNamespace(name);
         else
             _index.SetNamespace(name, labels);
-        Tell("Namespace", null, name, labels is null ? "was deleted" : "changed");
+        NotifyChange("Namespace", null, name, labels is null ? "was deleted" : "changed");
     }
 
     public async Task RunAsync(CancellationToken cancellationToken)
@@ -190,13 +190,13 @@ internal sealed partial class WatchedPeers(IKubernetesApi api, NodeName node, Ti
             _index.SetPod(own);
         else
             _index.RemovePod(pod.Namespace!, pod.Name);
-        Tell("Pod", pod.Namespace, pod.Name, "is gone");
+        NotifyChange("Pod", pod.Namespace, pod.Name, "is gone");
     }
 
     private void ForgetNode(ObjectKey gone)
     {
         _index.RemoveNode(gone.Name);
-        Tell("Node", null, gone.Name, "is gone");
+        NotifyChange("Node", null, gone.Name, "is gone");
     }
 
     private WatchedPod Take(WatchedPod seen)
@@ -211,7 +211,7 @@ internal sealed partial class WatchedPeers(IKubernetesApi api, NodeName node, Ti
             return pod;
         }
         _index.SetPod(_own.TryGetValue((key.Namespace!, key.Name), out var own) ? Newer(own, pod) : pod.Info);
-        Tell("Pod", key.Namespace, key.Name);
+        NotifyChange("Pod", key.Namespace, key.Name);
         return pod;
     }
 
@@ -239,11 +239,11 @@ internal sealed partial class WatchedPeers(IKubernetesApi api, NodeName node, Ti
     private bool Take(NodeObject seen)
     {
         Put(_index, seen);
-        Tell("Node", null, seen.Metadata.Name ?? "");
+        NotifyChange("Node", null, seen.Metadata.Name ?? "");
         return true;
     }
 
-    private void Tell(string kind, string? ns, string name, string what = "changed")
+    private void NotifyChange(string kind, string? ns, string name, string what = "changed")
     {
         foreach (var selector in _index.TakeChanged())
         {

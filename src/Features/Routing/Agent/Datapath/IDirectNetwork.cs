@@ -4,7 +4,7 @@ using Fabric.Messages;
 
 namespace Fabric.Routing.Agent;
 
-/// <summary>What direct routing needs of the machine, beside flows and the host's setup.</summary>
+/// <summary>The host operations that direct routing needs in addition to flows and host setup.</summary>
 /// <remarks>Used from the event loop; calls complete on it. Failures are <see cref="KernelException"/>.</remarks>
 public interface IDirectNetwork
 {

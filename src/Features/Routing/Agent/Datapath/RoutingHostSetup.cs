@@ -6,7 +6,7 @@ using Fabric.Messages;
 
 namespace Fabric.Routing.Agent;
 
-/// <summary>Has the host carry direct packets between the gateway device and the underlay.</summary>
+/// <summary>Configures the host to forward unencapsulated packets between the gateway device and the underlay.</summary>
 /// <param name="Bridge">Null on a node that only tunnels.</param>
 /// <param name="HostMtuBytes">The limit for packets that the host sends into the bridge, while some of them may take a tunnel; else null.</param>
 /// <param name="ServesHost">Whether the host sends its connections to Services into the bridge.</param>
@@ -19,7 +19,7 @@ internal sealed record RoutingHostSetup(
 
     public static HostFeature Feature()
     {
-        // Every change of the state asks, and a cluster may have thousands of peers.
+        // Cached, because it is needed on every state change, and a cluster may have thousands of peers.
         (object? Routing, object? Tunnels, bool AreAllDirect) seen = default;
         return state =>
         {

@@ -24,18 +24,18 @@ internal sealed class ServiceHealth(IPEndPoint address, EventLoop loop, NodeFold
     ILogger<ServiceHealth> log)
     : IAgentPart
 {
-    private static readonly TimeSpan LookEvery = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1);
 
     /// <summary>How long changes may take to reach Open vSwitch; kube-proxy has the same limit.</summary>
-    private static readonly TimeSpan StepTimeout = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan SyncTimeout = TimeSpan.FromSeconds(60);
 
     private readonly LoopProbe _probe = new(loop, time);
     private readonly Dictionary<int, HttpSocket> _open = [];
     private readonly HashSet<int> _taken = [];
 
     // Written on the loop, read by requests.
-    private DateTimeOffset _inStepAt = time.GetUtcNow();
-    private bool _isGoing;
+    private DateTimeOffset _inSyncAt = time.GetUtcNow();
+    private bool _isNodeDeleting;
 
     public async Task RunAsync(CancellationToken cancellationToken)
     {
@@ -44,11 +44,11 @@ internal sealed class ServiceHealth(IPEndPoint address, EventLoop loop, NodeFold
             while (true)
             {
                 if (isInStep())
-                    _inStepAt = time.GetUtcNow();
-                _isGoing = own.Current is { } node
+                    _inSyncAt = time.GetUtcNow();
+                _isNodeDeleting = own.Current is { } node
                     && (node.Metadata.DeletionTimestamp is not null || node.Spec?.Taints?.Any(taint => taint.Key == NodeObject.DeletionTaint) == true);
                 await ListenAsync(cancellationToken);
-                await Task.Delay(LookEvery, time, cancellationToken);
+                await Task.Delay(PollInterval, time, cancellationToken);
             }
         }
         finally
@@ -96,10 +96,10 @@ internal sealed class ServiceHealth(IPEndPoint address, EventLoop loop, NodeFold
             context.Response.StatusCode = 404;
             return;
         }
-        var (isHealthy, now, isGoing) = (await IsHealthyAsync(context.RequestAborted), time.GetUtcNow(), _isGoing);
+        var (isHealthy, now, isGoing) = (await IsHealthyAsync(context.RequestAborted), time.GetUtcNow(), _isNodeDeleting);
         // A node that is being deleted should get no new connections. It keeps working until it is gone, so liveness is reported separately.
         var isLiveness = path == "/livez";
-        var family = new FamilyHealth(isHealthy ? now : _inStepAt, isHealthy);
+        var family = new FamilyHealth(isHealthy ? now : _inSyncAt, isHealthy);
         await WriteAsync(context, isHealthy && (isLiveness || !isGoing), new NodeHealth(family.LastUpdated, now)
         {
             NodeEligible = isLiveness ? null : !isGoing,
@@ -127,7 +127,7 @@ internal sealed class ServiceHealth(IPEndPoint address, EventLoop loop, NodeFold
     }
 
     private async Task<bool> IsHealthyAsync(CancellationToken cancellationToken) =>
-        await _probe.TurnsAsync(cancellationToken) && time.GetUtcNow() - _inStepAt < StepTimeout;
+        await _probe.TurnsAsync(cancellationToken) && time.GetUtcNow() - _inSyncAt < SyncTimeout;
 
     private static async Task WriteAsync<T>(HttpContext context, bool isGood, T answer, JsonTypeInfo<T> json)
     {

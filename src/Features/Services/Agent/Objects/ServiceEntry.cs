@@ -51,14 +51,14 @@ internal sealed class ServiceEntry(string ns, string name)
         foreach (var place in Places.Where(place => !places.IsHeldBy(place, this)))
         {
             yield return new ServiceProblem(place.IsOfNode ? "its node port" : $"its address {place.Address}, port", $"{place.Port}",
-                $"Service {places.HolderOf(place)} has it too and is served there; give one of them another");
+                $"Service {places.HolderOf(place)} already uses it; change the address or port of one of them");
         }
         foreach (var port in Definition?.Ports ?? [])
         {
             var count = Slices.Values.Where(s => s.Ports.Any(p => (p.Name, p.Protocol) == (port.Name, port.Protocol))).GroupBy(s => s.IsV6)
                 .Select(family => family.Sum(s => s.Endpoints.Length)).DefaultIfEmpty().Max();
             if (count > ServiceFrontend.MaxEndpoints)
-                yield return new ServiceProblem("its number of endpoints", $"{count}", $"only {ServiceFrontend.MaxEndpoints} serve; divide the Service");
+                yield return new ServiceProblem("its number of endpoints", $"{count}", $"only {ServiceFrontend.MaxEndpoints} are used; split the Service");
         }
     }
 

@@ -106,7 +106,7 @@ public static class ServiceObjectReader
                 return (ushort)number;
             problems.Add(new ServiceProblem(field, Text(number), isTwice
                 ? "an earlier port of the Service has the same number and protocol, and that one is served"
-                : "no port, so the Service has none at the nodes' addresses here"));
+                : "not a valid port, so this node port is not opened"));
             return 0;
         }
     }

@@ -11,7 +11,7 @@ public sealed class ServiceTable
 {
     private readonly Dictionary<(string Namespace, string Name), ServiceEntry> _services = [];
     private readonly Dictionary<(string Namespace, string Slice), string> _serviceOf = [];
-    private readonly ServiceClaims _places = new();
+    private readonly ServiceClaims _claims = new();
     private readonly HashSet<uint> _ids = [];
 
     /// <summary>The Services that may differ from the state, in the order in which they changed.</summary>
@@ -42,10 +42,10 @@ public sealed class ServiceTable
     {
         var service = Entry(ns, name);
         foreach (var place in service.Places)
-            _places.Release(place, service, Changed);
+            _claims.Release(place, service, Changed);
         service.Definition = definition;
         foreach (var place in service.Places)
-            _places.Claim(place, service, Changed);
+            _claims.Claim(place, service, Changed);
         Changed(service);
     }
 
@@ -79,7 +79,7 @@ public sealed class ServiceTable
         while (most-- > 0 && _changed.TryDequeue(out var service))
         {
             _isChanged.Remove(service);
-            var wanted = service.Frontends(_places).ToDictionary(FrontendKey.Of);
+            var wanted = service.Frontends(_claims).ToDictionary(FrontendKey.Of);
             foreach (var gone in service.Ids.Where(known => !wanted.ContainsKey(known.Key)).ToList())
             {
                 service.Ids.Remove(gone);
@@ -102,7 +102,7 @@ public sealed class ServiceTable
 
     private void Settle(ServiceEntry service)
     {
-        ImmutableArray<ServiceProblem> problems = [.. service.Problems(_places).Take(ServiceObjectReader.MaxProblems)];
+        ImmutableArray<ServiceProblem> problems = [.. service.Problems(_claims).Take(ServiceObjectReader.MaxProblems)];
         if (problems.IsEmpty)
             _problems.Remove(service.ToString());
         else

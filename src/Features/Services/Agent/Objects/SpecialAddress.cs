@@ -7,7 +7,7 @@ internal static class SpecialAddress
 {
     private static readonly (Cidr Block, string Name)[] Blocks =
     [
-        (Cidr.Parse("0.0.0.0/8"), "an address of no host"), (Cidr.Parse("::/128"), "an address of no host"),
+        (Cidr.Parse("0.0.0.0/8"), "an unspecified address"), (Cidr.Parse("::/128"), "an unspecified address"),
         (Cidr.Parse("127.0.0.0/8"), "a loopback address"), (Cidr.Parse("::1/128"), "a loopback address"),
         (Cidr.Parse("169.254.0.0/16"), "a link-local address"), (Cidr.Parse("fe80::/10"), "a link-local address"),
         (Cidr.Parse("224.0.0.0/4"), "a multicast address"), (Cidr.Parse("ff00::/8"), "a multicast address"),

@@ -12,9 +12,9 @@ internal sealed class AddressAssigner(SingletonTerm term, bool ignoresExcludeLab
     /// How long an agent may be down before its node loses its addresses. A restart takes less. Without an agent, the node stops announcing by itself after
     /// <see cref="AddressAssignments.HeldAtMost"/>.
     /// </summary>
-    private static readonly TimeSpan AgentAwayFor = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan AgentOutageTimeout = TimeSpan.FromSeconds(20);
 
-    private static readonly AddressAssignments s_places = new();
+    private static readonly AddressAssignments s_assignments = new();
 
     private readonly ClusterEntity<ClusterAddresses.State> _addresses = term.Entities.Of(ClusterAddresses.Stream);
     private readonly ClusterEntity<AddressAssignments.State> _assignments = term.Entities.Of(AddressAssignments.Stream);
@@ -31,9 +31,9 @@ internal sealed class AddressAssigner(SingletonTerm term, bool ignoresExcludeLab
         if (await term.LoadAsync(_addresses, cancellationToken) is { } unread)
             return unread;
         term.Silent.Update(term.Members);
-        var (away, next) = term.Silent.DueAfter(AgentAwayFor);
-        var sync = SyncOf(seen, NodesThatMay([.. away.Select(a => a.Node.Node)]));
-        while (s_places.Decide(_assignments.State, sync, term.Time.GetUtcNow()) is not Decision.Accepted { Events.IsEmpty: true })
+        var (away, next) = term.Silent.DueAfter(AgentOutageTimeout);
+        var sync = SyncOf(seen, EligibleNodes([.. away.Select(a => a.Node.Node)]));
+        while (s_assignments.Decide(_assignments.State, sync, term.Time.GetUtcNow()) is not Decision.Accepted { Events.IsEmpty: true })
         {
             if (term.RetryIfFailed(await _assignments.AskAsync(sync, cancellationToken)) is { } retry)
                 return retry;
@@ -54,7 +54,7 @@ internal sealed class AddressAssigner(SingletonTerm term, bool ignoresExcludeLab
         };
     }
 
-    private ImmutableSortedDictionary<NodeName, string?> NodesThatMay(ImmutableHashSet<NodeName> away)
+    private ImmutableSortedDictionary<NodeName, string?> EligibleNodes(ImmutableHashSet<NodeName> away)
     {
         var (objects, leftOut) = (term.Nodes?.Snapshot(), AddressCandidates.Excluded);
         // The label concerns LoadBalancer IPs only, so it bars a node altogether only while there are no other addresses.

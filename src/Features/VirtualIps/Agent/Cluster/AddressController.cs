@@ -17,7 +17,7 @@ public sealed class AddressController(SingletonTerm term, IAddressObjects? sourc
     private static readonly ClusterAddresses s_addresses = new();
 
     private readonly ClusterEntity<ClusterAddresses.State> _addresses = term.Entities.Of(ClusterAddresses.Stream);
-    private readonly QuarantineTimer<IpAddress, ClusterAddresses.AddressQuarantine> _resting = new(term.Time);
+    private readonly QuarantineTimer<IpAddress, ClusterAddresses.AddressQuarantine> _quarantine = new(term.Time);
     private readonly AddressAssigner _assigner = new(term, ignoresExcludeLabel);
 
     public Task WatchAsync(CancellationToken cancellationToken) => source is null
@@ -42,13 +42,13 @@ public sealed class AddressController(SingletonTerm term, IAddressObjects? sourc
             return (null, noPools);
         var refused = new Dictionary<string, string>(StringComparer.Ordinal);
         var prepared = await source!.PrepareAsync(objects.Claims, refused, cancellationToken);
-        if (await TakeBackAsync(objects.Claims, cancellationToken) is { } notBack)
+        if (await ReleaseAsync(objects.Claims, cancellationToken) is { } notBack)
             return (null, notBack);
-        var (rested, next) = _resting.Update(_addresses.State.Resting, term.Settings.Quarantine);
+        var (rested, next) = _quarantine.Update(_addresses.State.Resting, term.Settings.Quarantine);
         if (!rested.IsEmpty
             && term.RetryIfFailed(await _addresses.AskAsync(new ClusterAddresses.Command.EndQuarantine(rested), cancellationToken)) is { } restless)
             return (null, restless);
-        var (refusals, retry) = await GiveAsync(objects.Claims, cancellationToken);
+        var (refusals, retry) = await AllocateClaimsAsync(objects.Claims, cancellationToken);
         var held = HeldByUid();
         var answers = new AddressAnswers(
             verdicts.ToImmutableSortedDictionary(v => v.Pool.Ref.Uid, v => v.Report(_addresses.State), StringComparer.Ordinal),
@@ -83,13 +83,13 @@ public sealed class AddressController(SingletonTerm term, IAddressObjects? sourc
         foreach (var (pool, _, _) in verdicts.Where(v => v.Fault is null))
         {
             var set = new ClusterAddresses.Command.SetPool(pool.Ref.Name, pool.Ranges);
-            if (IsNews(set) && term.RetryIfFailed(await _addresses.AskAsync(set, cancellationToken, pool.Ref)) is { } retry)
+            if (WouldChange(set) && term.RetryIfFailed(await _addresses.AskAsync(set, cancellationToken, pool.Ref)) is { } retry)
                 return retry;
         }
         return null;
     }
 
-    private async Task<TimeSpan?> TakeBackAsync(ImmutableArray<AddressClaim> claims, CancellationToken cancellationToken)
+    private async Task<TimeSpan?> ReleaseAsync(ImmutableArray<AddressClaim> claims, CancellationToken cancellationToken)
     {
         var (present, held) = (claims.ToDictionary(s => s.Ref.Uid, StringComparer.Ordinal), HeldByUid());
         foreach (var (address, use) in held.SelectMany(h => h).ToList())
@@ -105,7 +105,7 @@ public sealed class AddressController(SingletonTerm term, IAddressObjects? sourc
     }
 
     /// <returns>The rejections of each processed claim by uid, plus a null entry for each; and when to continue with the other claims.</returns>
-    private async Task<(ILookup<string, string?> Refusals, TimeSpan? Retry)> GiveAsync(
+    private async Task<(ILookup<string, string?> Refusals, TimeSpan? Retry)> AllocateClaimsAsync(
         ImmutableArray<AddressClaim> claims, CancellationToken cancellationToken)
     {
         var (held, refusals, asked) = (HeldByUid(), new List<(string Uid, string? Refusal)>(), 0);
@@ -137,7 +137,7 @@ public sealed class AddressController(SingletonTerm term, IAddressObjects? sourc
         }
         return (Refusals(requests.Length), retry);
 
-        // An object with an open request gets no answer: that would remove the address that it is about to keep from its status.
+        // Don't update the status of an object with a pending request: that would remove an address that the object is about to keep.
         ILookup<string, string?> Refusals(int handled)
         {
             var open = requests.Skip(handled).Select(r => r.Claim.Ref.Uid).ToHashSet(StringComparer.Ordinal);
@@ -146,7 +146,7 @@ public sealed class AddressController(SingletonTerm term, IAddressObjects? sourc
         }
     }
 
-    private bool IsNews(ClusterAddresses.Command command) =>
+    private bool WouldChange(ClusterAddresses.Command command) =>
         s_addresses.Decide(_addresses.State, command, term.Time.GetUtcNow()) is not Decision.Accepted { Events.IsEmpty: true };
 
     private ILookup<string, (IpAddress Address, ClusterAddresses.Use Use)> HeldByUid() => _addresses.State.Held

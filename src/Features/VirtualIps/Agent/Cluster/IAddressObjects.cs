@@ -20,8 +20,7 @@ public interface IAddressObjects
         Task.FromResult<TimeSpan?>(null);
 
     /// <summary>
-    /// Sets the answer for each object, by its uid. Objects without an answer stay as they are. Returns at once; <see cref="RunAsync"/> writes what
-    /// differs.
+    /// Sets the desired status of each object, by its uid. Other objects are left unchanged. Returns at once; <see cref="RunAsync"/> writes the differences.
     /// </summary>
     void Answer(AddressAnswers answers);
 

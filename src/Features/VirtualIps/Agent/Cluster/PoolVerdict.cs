@@ -18,7 +18,7 @@ internal sealed record PoolVerdict(PoolObservation Pool, string Reason, string? 
     {
         var verdicts = ImmutableArray.CreateBuilder<PoolVerdict>(pools.Length);
         foreach (var pool in pools.OrderBy(p => p.CreatedAt).ThenBy(p => p.Ref.Name, StringComparer.Ordinal))
-            verdicts.Add(Judge(pool, verdicts, taken));
+            verdicts.Add(Validate(pool, verdicts, taken));
         return [.. verdicts.Select(v => v.Fault is null ? v.Without(reserved) : v)];
     }
 
@@ -27,7 +27,7 @@ internal sealed record PoolVerdict(PoolObservation Pool, string Reason, string? 
             ? this with { Pool = Pool with { Ranges = ranges } }
             : new PoolVerdict(Pool, Invalid, "spec.addresses has only network or broadcast addresses of the nodes' subnets: add host addresses");
 
-    private static PoolVerdict Judge(PoolObservation pool, IEnumerable<PoolVerdict> older, IReadOnlyCollection<(Cidr Cidr, string What)> taken)
+    private static PoolVerdict Validate(PoolObservation pool, IEnumerable<PoolVerdict> older, IReadOnlyCollection<(Cidr Cidr, string What)> taken)
     {
         if (pool.Fault is { } fault)
             return new PoolVerdict(pool, Invalid, fault);

@@ -130,7 +130,7 @@ public sealed class LinuxVirtualIpDriver : IVirtualIpDriver, IDisposable
 
     private static string TextOf(List<(IpAddress Address, string Fault, bool)> faults) => string.Join("; ", faults.GroupBy(f => f.Fault).Select(same =>
         $"{string.Join(", ", same.Take(MaxNames).Select(f => f.Address))}{(same.Count() > MaxNames ? $" and {same.Count() - MaxNames} more" : "")} "
-            + $"can't be held here: {same.Key}"));
+            + $"can't be configured on this node: {same.Key}"));
 
     /// <summary>Releases its resources. The addresses remain until they expire.</summary>
     public void Dispose()

@@ -17,16 +17,16 @@ namespace Fabric.VirtualIps.Agent;
 internal sealed class VirtualIpAnnouncements(RouteNetlink host, Lock holding, TimeProvider time, ILogger log) : IDisposable
 {
     /// <summary>The total number of initial announcements, as in MetalLB.</summary>
-    private const int Times = 5;
+    private const int InitialAnnouncements = 5;
 
     /// <summary>Unsolicited advertisements must be at least a second apart (RFC 4861, 7.2.6).</summary>
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(1100);
 
     /// <summary>The kernel of a previous owner without a running agent answers for up to 45 s. Each renewal within this time announces.</summary>
-    private static readonly TimeSpan ContestedFor = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan ConflictWindow = TimeSpan.FromSeconds(60);
 
     /// <summary>The interval after that, for conflicts that this node can't detect, such as a partition of the link.</summary>
-    private static readonly TimeSpan RefreshEvery = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan RefreshInterval = TimeSpan.FromSeconds(30);
 
     private readonly Dictionary<IPAddress, (long First, long Last)> _announced = [];
     private readonly AddressAnnouncer _announcer = AddressAnnouncer.Open();
@@ -51,8 +51,8 @@ internal sealed class VirtualIpAnnouncements(RouteNetlink host, Lock holding, Ti
         foreach (var address in held)
         {
             if (!_announced.TryGetValue(address, out var sent))
-                (sent, _left[address]) = ((now, now), Times - 1);
-            else if (time.GetElapsedTime(sent.Last, now) < (time.GetElapsedTime(sent.First, now) < ContestedFor ? Pause : RefreshEvery))
+                (sent, _left[address]) = ((now, now), InitialAnnouncements - 1);
+            else if (time.GetElapsedTime(sent.Last, now) < (time.GetElapsedTime(sent.First, now) < ConflictWindow ? Pause : RefreshInterval))
                 continue;
             _announced[address] = (sent.First, now);
             due.Add(address);

@@ -23,7 +23,7 @@ internal sealed class VirtualIpInterfaces(IEnumerable<Link> links, IEnumerable<I
         if (_own[address].FirstOrDefault(a => LinkOf(a) is { } holder && !LocalAddresses.IsServiceDevice(holder)) is { } taken)
         {
             var name = LinkOf(taken)!.Name;
-            fault = $"the machine has it already, on {name}, and not from the cluster: take it out of the pool, or off the machine "
+            fault = $"another program has already configured it on {name}: remove it from the pool, or from the host "
                 + $"(ip address delete {taken.Address}/{taken.PrefixLength} dev {name})";
             return null;
         }

@@ -6,16 +6,16 @@ using static Fabric.Cluster.SingletonTerm;
 
 namespace Fabric.VirtualIps.Agent;
 
-/// <summary>Writes to AddressPools and the objects with claims until they match their answers, and leaves matching ones alone.</summary>
+/// <summary>Patches AddressPools and the objects that claim addresses until they have their desired status.</summary>
 /// <remarks>
-/// Each write applies only to the version that was read. After a conflict, the watch delivers the newer version, which gets a new answer. Used on one loop.
+/// Each patch applies only to the version that was read. After a conflict, the watch delivers the newer version for re-evaluation. Used on one loop.
 /// </remarks>
 internal sealed class AddressObjectWriter(IKubernetesApi api, NodeName node, TimeProvider time, ILogger log)
 {
     public const string Pending = "FabricAddressPending";
 
     /// <summary>Another load balancer may serve a Service without a load balancer class, and needs a moment to do so.</summary>
-    private static readonly TimeSpan PendingFor = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan PendingGrace = TimeSpan.FromSeconds(5);
 
     private static readonly TimeSpan MaxRetryAfter = TimeSpan.FromSeconds(30);
 
@@ -55,7 +55,7 @@ internal sealed class AddressObjectWriter(IKubernetesApi api, NodeName node, Tim
                     continue;
                 if (statusFor(answer, answers) is { } status)
                     await TryAsync(claim.Ref.Uid, claim.Ref.ResourceVersion, status, status, patch => patchAsync(patch, cancellationToken));
-                next = Sooner(next, await SayAsync(claim, apiVersion, answer.Trouble, cancellationToken));
+                next = Sooner(next, await ReportPendingAsync(claim, apiVersion, answer.Trouble, cancellationToken));
             }
             _backoff.Reset();
         }
@@ -100,7 +100,7 @@ internal sealed class AddressObjectWriter(IKubernetesApi api, NodeName node, Tim
     }
 
     /// <summary>Writes an Event that explains why an object has no address, once it has been pending for a while.</summary>
-    private async Task<TimeSpan?> SayAsync(AddressClaim claim, string apiVersion, string? text, CancellationToken cancellationToken)
+    private async Task<TimeSpan?> ReportPendingAsync(AddressClaim claim, string apiVersion, string? text, CancellationToken cancellationToken)
     {
         var uid = claim.Ref.Uid;
         if (text is null)
@@ -112,7 +112,7 @@ internal sealed class AddressObjectWriter(IKubernetesApi api, NodeName node, Tim
             _troubles[uid] = trouble = new Trouble(text, time.GetTimestamp(), false);
         if (trouble.IsSaid)
             return null;
-        if (PendingFor - time.GetElapsedTime(trouble.Since) is var left && left > TimeSpan.Zero)
+        if (PendingGrace - time.GetElapsedTime(trouble.Since) is var left && left > TimeSpan.Zero)
             return left;
         var about = new InvolvedObject(apiVersion, claim.Ref.Kind, claim.Ref.Name, claim.Ref.Namespace is "" ? null : claim.Ref.Namespace, uid);
         try

@@ -46,10 +46,10 @@ internal static class ServiceRequestReader
             Backends = spec?.Selector is { Count: > 0 } selector ? $"{meta.Namespace}/{string.Join(',', selector.Select(l => $"{l.Key}={l.Value}"))}" : null,
             RequestedPool = First(meta, s_pools)?.Value,
         };
-        return asks ? Wish(claim, meta, spec!) : claim;
+        return asks ? RequestedAddresses(claim, meta, spec!) : claim;
     }
 
-    private static AddressClaim Wish(AddressClaim claim, ObjectMeta meta, ServiceSpec spec)
+    private static AddressClaim RequestedAddresses(AddressClaim claim, ObjectMeta meta, ServiceSpec spec)
     {
         var annotation = First(meta, s_addresses);
         var (field, text) = annotation is var (name, value) ? ($"the annotation {name}", value) : ("spec.loadBalancerIP", spec.LoadBalancerIP ?? "");
