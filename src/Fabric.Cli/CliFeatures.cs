@@ -17,7 +17,7 @@ namespace Fabric.Cli;
 /// <summary>The features of the command line and the web UI.</summary>
 public static class CliFeatures
 {
-    /// <summary>A feature comes after those that it builds on, and Services after the virtual IPs that lead to them.</summary>
+    /// <summary>A feature is listed after its dependencies. Services come after virtual IPs, which forward to them.</summary>
     public static void Install() => InstalledFeatures.Install(
     [
         PolicyFeature.ForCommandLine(),

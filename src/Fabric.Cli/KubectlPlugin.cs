@@ -5,7 +5,7 @@ using Fabric.Messages;
 namespace Fabric.Cli;
 
 /// <summary>
-/// The command as <c>kubectl fabric</c>. It uses <c>kubectl exec</c> to run the command beside a node's agent, so it works wherever kubectl does
+/// The <c>kubectl fabric</c> plugin. It runs the command in an agent's container through <c>kubectl exec</c>, so it works wherever kubectl does
 /// (kubernetes.io, "Extend kubectl with plugins").
 /// </summary>
 internal static class KubectlPlugin
@@ -22,7 +22,7 @@ internal static class KubectlPlugin
         return Path.GetFileName(name) == Name;
     }
 
-    /// <param name="page">Serves the page of <c>fabric ui</c>; null: another program does.</param>
+    /// <param name="page">Serves the web UI; null to delegate to a separate program (<see cref="UiCommand"/>).</param>
     /// <exception cref="CommandException">There is no kubectl, or no agent runs on the node.</exception>
     public static async Task<int> RunAsync(string[] args, Func<UiRequest, CancellationToken, Task<int>>? page)
     {
@@ -48,7 +48,7 @@ internal static class KubectlPlugin
             return ExitCode.Unreachable;
         if (isPage)
         {
-            // The browser is here, and the agent there.
+            // The web UI runs locally for the browser, and reaches the agent through a relay.
             await using var relay = new AdminRelay(() =>
                 kubectl.Start(["exec", "-n", Namespace, "-i", pod, "-c", "fabric-node", "--", "fabric", RelayCommand.Name], redirected: true, hasInput: true));
             return await FabricCommand.InvokeAsync(["--admin-socket", relay.Path, .. args], page);
@@ -63,7 +63,7 @@ internal static class KubectlPlugin
         return command.ExitCode;
     }
 
-    /// <summary>kubectl takes the namespace before a command too, and here it is an option of the command.</summary>
+    /// <summary>Moves a leading namespace option behind the command. kubectl accepts it in either position, but this parser does not.</summary>
     private static string[] WithNamespaceLast(string[] args) => args switch
     {
         ["-n" or "--namespace", _, _, ..] => [.. args[2..], .. args[..2]],
@@ -74,7 +74,7 @@ internal static class KubectlPlugin
     private static bool NeedsNoCluster(string[] args) =>
         args is [] or ["version"] || args.Any(a => a is "--help" or "-h" or "--version" || a.StartsWith("--journal", StringComparison.Ordinal));
 
-    /// <returns>Null if exec is to be tried all the same.</returns>
+    /// <returns>The exit code; null to fall back to kubectl exec.</returns>
     private static async Task<int?> RunWithoutExecAsync(PluginCommand call)
     {
         if (NeedsNoCluster(call.Arguments))

@@ -39,7 +39,7 @@ internal static unsafe class AgentCall
             return call.Fail(CniErrorCode.Undecodable,
                 "the network configuration on stdin is not a JSON object: error at " + TopLevelJson.FaultPosition(call.Stdin));
         if (agent is null)
-            return Unserved(call,
+            return FailWithoutAgent(call,
                 "the fabric agent can't be reached at " + socketPath + ": " + Libc.Describe(errno) + "; try again later",
                 "waited " + Number(waitMs) + " ms; is the fabric-node pod of this node running?");
         var deadlineMs = Call.Milliseconds("FABRIC_CNI_DEADLINE_MS"u8, DefaultDeadlineMs);
@@ -85,21 +85,21 @@ internal static unsafe class AgentCall
             "fabric-cni speaks protocol version " + Number(CniProtocol.Version) + " and the fabric agent version "
                 + Number(agent.Header.Version) + ": install the binary that came with the running agent",
             "agent socket " + agent.Path),
-        AgentOutcome.TimedOut => Unserved(call,
+        AgentOutcome.TimedOut => FailWithoutAgent(call,
             "the fabric agent at " + agent.Path + " did not answer in " + Number(deadlineMs) + " ms; try again later", ""),
         AgentOutcome.Garbled => call.Fail(
             CniErrorCode.InputOutput, "the process that listens at " + agent.Path + " is not a working fabric agent",
             "its answer is not a frame of protocol version " + Number(CniProtocol.Version)),
-        _ => Unserved(call,
+        _ => FailWithoutAgent(call,
             "the fabric agent at " + agent.Path + " closed the connection before it answered; try again later",
             "it may be restarting"),
     };
 
-    /// <summary>Fails a call that no agent has served. A DEL returns its lease first, which needs no agent.</summary>
-    private static int Unserved(Call call, string message, string details)
+    /// <summary>Fails a call that the agent did not handle. A DEL first releases its IPAM lease, which needs no agent.</summary>
+    private static int FailWithoutAgent(Call call, string message, string details)
     {
         var lease = LeaseReturn.Try(call);
-        return call.FailForNow(message, details.Length > 0 && lease.Length > 0 ? details + "; " + lease : details + lease);
+        return call.FailTransient(message, details.Length > 0 && lease.Length > 0 ? details + "; " + lease : details + lease);
     }
 
     /// <summary>Finds the agent's socket. Returns an exit code if the configured path is unusable.</summary>

@@ -4,7 +4,7 @@ using Fabric.Messages.Cni;
 
 namespace Fabric.Cni;
 
-/// <summary>A connection to the agent's unix socket: frames out, frames in, each by a deadline.</summary>
+/// <summary>A connection to the agent's Unix socket that sends and receives frames with deadlines.</summary>
 internal sealed unsafe class AgentConnection : IDisposable
 {
     /// <summary>sun_path holds 108 bytes with its NUL (unix(7)).</summary>
@@ -28,10 +28,10 @@ internal sealed unsafe class AgentConnection : IDisposable
     public ReadOnlySpan<byte> Payload => _payload;
 
     /// <summary>
-    /// Connects, trying again while the agent is starting (no socket, nobody listening, backlog full) until the
-    /// deadline. Pauses grow from 1 ms to 100 ms: an agent that is restarting is back within tens of milliseconds.
+    /// Connects, and retries until the deadline while the agent is starting (missing socket, connection refused, full backlog). The delay grows from 1
+    /// ms to 100 ms, because a restarting agent is back within tens of milliseconds.
     /// </summary>
-    /// <param name="errno">Why the last try failed; the answer is null then.</param>
+    /// <param name="errno">The last attempt's error, if the result is null.</param>
     public static AgentConnection? Open(string path, Deadline deadline, out int errno)
     {
         var address = new byte[2 + MaxPathBytes + 1];
@@ -55,11 +55,11 @@ internal sealed unsafe class AgentConnection : IDisposable
             _ = Libc.Close(socket);
             if (deadline.Passed)
                 return null;
-            Descriptors.Rest(Math.Min((int)backoff.Next().TotalMilliseconds, Math.Max(1, deadline.Milliseconds)));
+            Descriptors.Sleep(Math.Min((int)backoff.Next().TotalMilliseconds, Math.Max(1, deadline.Milliseconds)));
         }
     }
 
-    /// <summary>Sends a whole frame; <paramref name="descriptor"/>, unless -1, travels with its first byte.</summary>
+    /// <summary>Sends a complete frame. Unless it is -1, <paramref name="descriptor"/> is passed with the first byte (SCM_RIGHTS).</summary>
     public AgentOutcome Send(ReadOnlySpan<byte> frame, int descriptor, Deadline deadline)
     {
         while (frame.Length > 0)

@@ -5,7 +5,7 @@ internal enum AgentOutcome
 {
     Done,
 
-    /// <summary>The agent went away.</summary>
+    /// <summary>The agent closed the connection.</summary>
     Closed,
 
     /// <summary>The deadline has passed.</summary>
@@ -14,6 +14,6 @@ internal enum AgentOutcome
     /// <summary>A frame of another protocol version arrived; the header says which.</summary>
     OtherVersion,
 
-    /// <summary>What arrived is no frame.</summary>
+    /// <summary>The received data is not a valid frame.</summary>
     Garbled,
 }

@@ -17,7 +17,7 @@ internal sealed unsafe class Call
     /// <summary>The configuration's bytes; empty until read.</summary>
     public byte[] Stdin { get; set; } = [];
 
-    /// <summary>The configuration's cniVersion, for errors; null if it can't be told.</summary>
+    /// <summary>The configuration's cniVersion, for error results; null if unknown.</summary>
     public string? CniVersion { get; set; }
 
     public static Call FromEnvironment() => new()
@@ -41,14 +41,13 @@ internal sealed unsafe class Call
         }
     }
 
-    /// <summary>A variable in milliseconds, or <paramref name="otherwise"/> if it is unset, no number, or above ten
-    /// minutes.</summary>
+    /// <summary>Reads a variable in milliseconds. Returns <paramref name="otherwise"/> if it is unset, not a number, or above ten minutes.</summary>
     public static int Milliseconds(ReadOnlySpan<byte> name, int otherwise) =>
         int.TryParse(Variable(name), NumberStyles.None, CultureInfo.InvariantCulture, out var value) && value <= 600_000
             ? value
             : otherwise;
 
-    /// <summary>Prints a CNI error and answers with the exit code of every CNI error.</summary>
+    /// <summary>Prints a CNI error, and returns the exit code for failures.</summary>
     public int Fail(CniErrorCode code, string message, string details = "")
     {
         // If stdout is closed, nobody reads the error, but the exit code still reports the failure.
@@ -57,6 +56,6 @@ internal sealed unsafe class Call
     }
 
     /// <summary>Fails because the agent can't serve the call now: with code 50 for STATUS, otherwise with 11.</summary>
-    public int FailForNow(string message, string details = "") =>
+    public int FailTransient(string message, string details = "") =>
         Fail(Command == "STATUS" ? CniErrorCode.NotAvailable : CniErrorCode.TryAgainLater, message, details);
 }

@@ -27,10 +27,10 @@ internal static unsafe class DelegatedPlugin
         int* log = stackalloc int[2];
         var stdin = MemoryFile(exec.Stdin.Span);
         if (stdin < 0)
-            return Failed(exec, CniExecOutcome.NotStarted, Libc.Error, "a memory file for the plugin's stdin can't be made: " + Libc.Describe(Libc.Error));
+            return Failed(exec, CniExecOutcome.NotStarted, Libc.Error, "a memory file for the plugin's stdin can't be created: " + Libc.Describe(Libc.Error));
         // The failures below leak descriptors. The process then only reports the failure and exits, which closes them.
         if (Libc.Pipe(output, Libc.CloseOnExec) < 0 || Libc.Pipe(log, Libc.CloseOnExec) < 0)
-            return Failed(exec, CniExecOutcome.NotStarted, Libc.Error, "a pipe for the plugin's output can't be made: " + Libc.Describe(Libc.Error));
+            return Failed(exec, CniExecOutcome.NotStarted, Libc.Error, "a pipe for the plugin's output can't be created: " + Libc.Describe(Libc.Error));
         // With SIGCHLD ignored, as some parents leave it, the kernel would discard the exit status.
         _ = Libc.Signal(Libc.SigChild, 0);
         var status = Spawn(path, environment, stdin, output[1], log[1], out var pid);
@@ -205,7 +205,7 @@ internal static unsafe class DelegatedPlugin
             if (deadline.Passed)
                 outcome = CniExecOutcome.TimedOut;
             else
-                Descriptors.Rest(1);
+                Descriptors.Sleep(1);
         }
         _ = Libc.Kill(pid, Libc.SigKill);
         while (Libc.WaitPid(pid, &status, 0) < 0 && Libc.Error == Libc.EINTR)

@@ -1,11 +1,10 @@
 namespace Fabric.Cni;
 
-/// <summary>Whole reads and writes on descriptors; interrupted calls are repeated.</summary>
+/// <summary>Reads and writes complete buffers on file descriptors, and retries after EINTR.</summary>
 internal static unsafe class Descriptors
 {
-    /// <summary>Everything up to the end; null if more than <paramref name="limit"/> bytes come. Throws
-    /// nothing.</summary>
-    /// <param name="errno">0, or what read(2) failed with; the answer is null then.</param>
+    /// <summary>Reads until end of file. Returns null if there are more than <paramref name="limit"/> bytes. Never throws.</summary>
+    /// <param name="errno">The error of read(2), in which case the result is null; otherwise 0.</param>
     public static byte[]? ReadAll(int descriptor, int limit, out int errno)
     {
         var bytes = new byte[8192];
@@ -69,6 +68,5 @@ internal static unsafe class Descriptors
         }
     }
 
-    /// <summary>Lets this thread rest.</summary>
-    public static void Rest(int milliseconds) => _ = Libc.Poll(null, 0, milliseconds);
+    public static void Sleep(int milliseconds) => _ = Libc.Poll(null, 0, milliseconds);
 }

@@ -12,7 +12,7 @@ internal static class LeaseReturn
 {
     private const int DeadlineMs = 60_000;
 
-    /// <summary>What became of the lease, for the error's details; empty if the call is no DEL or has no IPAM plugin.</summary>
+    /// <summary>Returns the outcome for the error's details; empty if the call is not a DEL or has no IPAM plugin.</summary>
     public static string Try(Call call)
     {
         if (call.Command != "DEL" || TopLevelJson.String(TopLevelJson.Object(call.Stdin, "ipam"), "type") is not { Length: > 0 } plugin)

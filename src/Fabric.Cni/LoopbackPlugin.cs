@@ -4,14 +4,14 @@ using Fabric.Messages.Cni;
 namespace Fabric.Cni;
 
 /// <summary>Stands in for the reference plugin <c>loopback</c>, which containerd calls for every pod, and which some distributions lack.</summary>
-/// <remarks>It needs no agent. Debian's build of the reference plugin is no option: it needs a recent glibc on the host.</remarks>
+/// <remarks>It needs no agent. Debian's build of the reference plugin can't be shipped instead, because it needs a recent glibc on the host.</remarks>
 internal static unsafe class LoopbackPlugin
 {
     public static int Run(Call call)
     {
         if (!CniProtocol.IsSupported(call.CniVersion))
             return call.Fail(CniErrorCode.IncompatibleVersion, "cniVersion '" + call.CniVersion + "' is not supported");
-        // The device goes with its namespace.
+        // The device is deleted with its namespace, so there is nothing to clean up.
         if (call.Command is not ("ADD" or "CHECK"))
             return 0;
         int network;

@@ -5,8 +5,8 @@ using Fabric.Messages.Cni;
 namespace Fabric.Cni;
 
 /// <summary>
-/// The CNI binary: carries a runtime's call to the node's agent and the agent's answer back. It decides nothing that
-/// the agent can decide, and must start, ask and exit in about two milliseconds.
+/// The CNI binary, which forwards a runtime's call to the node's agent and prints the result. It leaves all possible decisions to the agent, and must
+/// finish in about two milliseconds.
 /// </summary>
 internal static class Program
 {
@@ -35,7 +35,7 @@ internal static class Program
         return TopLevelJson.String(stdin, "type") == "loopback" ? LoopbackPlugin.Run(call) : AgentCall.Run(call);
     }
 
-    /// <summary>Answers VERSION alone, so that a runtime can probe the binary while no agent runs.</summary>
+    /// <summary>Handles VERSION locally, so that a runtime can probe the binary while no agent is running.</summary>
     private static int Version(Call call)
     {
         if (call.Stdin.Length > 0 && !TopLevelJson.IsObject(call.Stdin))

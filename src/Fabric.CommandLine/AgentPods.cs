@@ -17,7 +17,7 @@ public sealed class AgentPods(Kubectl kubectl)
     /// <summary>The delay before the next pod is also probed. A slow pod may still respond first.</summary>
     private static readonly TimeSpan NextProbeAfter = TimeSpan.FromSeconds(2);
 
-    /// <summary>Tells a user who has named no node which one answers.</summary>
+    /// <summary>The notice that names the chosen node, if the user did not specify one.</summary>
     public static string Chosen(string node) => $"fabric: {node} answers; kubectl fabric --node NAME … asks another node";
 
     /// <summary>Whether the API server says that the user may not exec. If it does not answer, the next call of kubectl reports that.</summary>

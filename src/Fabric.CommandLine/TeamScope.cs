@@ -10,7 +10,7 @@ public sealed record TeamScope(string Namespace, DateTimeOffset Since, TimeSpan 
 {
     public const string Variable = "FABRIC_TEAM";
 
-    /// <summary>The file in the command's temporary folder that gets the errors which the team must not read.</summary>
+    /// <summary>The file in the command's temporary folder that receives errors which are hidden from the team.</summary>
     public const string ErrorFile = "errors.log";
 
     /// <summary>Stands for an error whose text may quote another namespace's data.</summary>
@@ -44,7 +44,7 @@ public sealed record TeamScope(string Namespace, DateTimeOffset Since, TimeSpan 
     public DateTimeOffset StartOf(DateTimeOffset since, DateTimeOffset until)
     {
         if (until - since > MaxRange + s_tolerance)
-            throw new CommandException(ExitCode.Usage, $"a question may cover at most {MaxRange.TotalHours:0} hours: choose a later --since, or add --until");
+            throw new CommandException(ExitCode.Usage, $"a query may cover at most {MaxRange.TotalHours:0} hours: choose a later --since, or add --until");
         if (until < Since)
             throw new CommandException(ExitCode.Usage, $"namespace {Namespace} was created at {Rfc3339TimeConverter.Text(Since)}: ask about a later time");
         return since > Since ? since : Since;

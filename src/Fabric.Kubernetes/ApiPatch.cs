@@ -2,7 +2,7 @@ using System.Text.Json;
 
 namespace Fabric.Kubernetes;
 
-/// <summary>A change of a part of an object.</summary>
+/// <summary>A partial update of an object.</summary>
 /// <param name="Body">UTF-8 JSON in the form that the patch's type prescribes.</param>
 public abstract record ApiPatch(ReadOnlyMemory<byte> Body, string ContentType)
 {
@@ -18,8 +18,8 @@ public abstract record ApiPatch(ReadOnlyMemory<byte> Body, string ContentType)
     }
 
     /// <summary>
-    /// The API's own merge (built-in kinds only). It merges lists that have a merge key in the API's types, for example conditions and addresses by
-    /// their type. A node's taints have no merge key, so they are replaced as in a merge patch.
+    /// A strategic merge patch (built-in kinds only). Lists with a merge key, such as conditions and addresses, are merged. A Node's taints have no
+    /// merge key, so they are replaced.
     /// </summary>
     public sealed record Strategic(ReadOnlyMemory<byte> Body) : ApiPatch(Body, "application/strategic-merge-patch+json");
 

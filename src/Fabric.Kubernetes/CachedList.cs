@@ -13,7 +13,7 @@ internal sealed class CachedList<T>(IKubernetesReader api, ResourceKind<T> kind,
     /// <summary>Kept while attempts fail. With a newer version each time, the cache might never catch up.</summary>
     private string? _version;
 
-    /// <summary>Learned once, because etcd counts all keys of the kind for it.</summary>
+    /// <summary>Determined only once, because it makes etcd count all keys of the kind.</summary>
     private bool _hasManyObjects;
 
     /// <returns>Null if an ordinary list is cheap, or the cache stays behind.</returns>

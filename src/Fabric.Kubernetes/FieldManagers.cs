@@ -5,11 +5,11 @@ namespace Fabric.Kubernetes;
 
 /// <summary>The newest entries of an object's <c>managedFields</c>, without those for its status.</summary>
 /// <param name="Time">In whole seconds.</param>
-/// <param name="Names">The programs that wrote in that second, one on a line.</param>
+/// <param name="Names">The field managers that wrote in that second, one per line.</param>
 [JsonConverter(typeof(FieldManagersConverter))]
 public sealed record FieldManagers(DateTimeOffset Time, string Names)
 {
-    /// <summary>The program that has changed the object since an earlier version; null if the entries don't tell.</summary>
+    /// <summary>The field manager that has changed the object since an earlier version; null if that can't be determined.</summary>
     /// <remarks>A write that only removes fields leaves no entry. The API server writes "unknown" for a client without a name.</remarks>
     public string? WriterSince(FieldManagers? before)
     {

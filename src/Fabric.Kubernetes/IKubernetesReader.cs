@@ -1,6 +1,6 @@
 namespace Fabric.Kubernetes;
 
-/// <summary>The reading part of <see cref="IKubernetesApi"/>, which the command line has through kubectl.</summary>
+/// <summary>The read-only part of <see cref="IKubernetesApi"/>. The CLI implements it with kubectl.</summary>
 public interface IKubernetesReader
 {
     /// <exception cref="KubernetesException">With <see cref="ApiFault.NotFound"/>: there is no such object.</exception>
@@ -8,7 +8,7 @@ public interface IKubernetesReader
         where T : class, IApiObject;
 
     /// <summary>One page of the objects, in the order of namespace and name.</summary>
-    /// <param name="limit">The most objects on a page; 0: all.</param>
+    /// <param name="limit">The page size; 0 for no limit.</param>
     /// <param name="continueFrom">Null: the first page.</param>
     /// <param name="resourceVersion">
     /// Null: a consistent read. "0": whatever the server has cached, which may be stale. Another version, without a limit: the cache, at least that new.

@@ -5,38 +5,32 @@ using Microsoft.Extensions.Logging;
 
 namespace Fabric.Kubernetes;
 
-/// <summary>The present objects of one kind. One list and one watch keep them up to date, for any number of followers.</summary>
+/// <summary>A cache of the objects of one kind. One list and one watch keep it up to date for any number of subscribers.</summary>
 /// <remarks>
-/// <para>
-/// The informer keeps only what <c>keep</c> makes of each object, so large objects cost no memory. Followers learn that something changed, not what.
-/// They look at the present objects, so a slow one misses nothing.
-/// </para>
-/// <para>
-/// When a watch ends, the next one continues from its last version. If that has expired, the informer lists again. Every list is consistent, because
-/// followers take a missing object for a deleted one. After a failure it keeps the known objects and backs off. Used on one loop.
-/// </para>
+/// The informer stores only the projection that <c>keep</c> returns, so large objects cost no memory. Notifications are level-triggered: subscribers
+/// read the current objects, so a slow one misses nothing. When a watch ends, the next one resumes from its last version. If that has expired, the
+/// informer relists. Every list is a consistent read, because subscribers treat a missing object as deleted. After a failure, the informer keeps its
+/// cache and backs off. Use it from one event loop only.
 /// </remarks>
-/// <param name="keep">Called once for each object that comes.</param>
-/// <param name="log">The owner's logger. It gets one line when the API stops answering, and when it answers again.</param>
-/// <param name="jitter">
-/// From 0 to 1, drawn for each pause, so that a thousand followers do not return to a new server at the same moment.
-/// </param>
+/// <param name="keep">Projects each received object to the value that is cached.</param>
+/// <param name="log">Gets a line when the API server stops responding, and when it recovers.</param>
+/// <param name="jitter">Returns a random number from 0 to 1 for each retry delay, so that a thousand informers don't reconnect at once.</param>
 public sealed class Informer<T, TKept>(IKubernetesApi api, ResourceKind<T> kind, ObjectQuery query, Func<T, TKept> keep, TimeProvider time,
     ILogger log, Func<double>? jitter = null)
     where T : class, IApiObject
 {
-    /// <summary>The most objects that are in memory in full at a time.</summary>
+    /// <summary>Limits the number of complete objects in memory.</summary>
     public const int PageSize = 500;
 
-    /// <summary>A healthy API server answers 429 for a moment, while it fills its cache of a new kind. Only more than so many in a row are a fault.</summary>
+    /// <summary>A healthy API server briefly returns 429 while it fills its cache of a new kind, so this many in a row are tolerated.</summary>
     private const int ToleratedThrottles = 2;
 
-    private static readonly TimeSpan LeastPause = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan MinRetryDelay = TimeSpan.FromSeconds(1);
 
-    /// <summary>The pause after a failure that only an operator can end, such as a missing permission. Jitter may double it.</summary>
-    private static readonly Backoff LastingFaults = new(LeastPause, TimeSpan.FromSeconds(30));
+    /// <summary>The backoff for failures that an operator must fix, such as a missing permission. Jitter may double the delay.</summary>
+    private static readonly Backoff PermanentFaultBackoff = new(MinRetryDelay, TimeSpan.FromSeconds(30));
 
-    private static readonly Backoff TransientFaults = new(LeastPause, TimeSpan.FromSeconds(10));
+    private static readonly Backoff TransientFaults = new(MinRetryDelay, TimeSpan.FromSeconds(10));
 
     /// <summary>API servers send a bookmark about every minute.</summary>
     private static readonly TimeSpan MaxSnapshotAge = TimeSpan.FromMinutes(3);
@@ -58,23 +52,23 @@ public sealed class Informer<T, TKept>(IKubernetesApi api, ResourceKind<T> kind,
     public bool TakesCached { get; init; }
 
     /// <summary>
-    /// Called for each object that has come, with what is kept of it, and with nothing once it is gone. A new list tells of all objects again.
+    /// Called with the cached value of each added or updated object, and with the default value for a deleted one. A relist reports all objects again.
     /// </summary>
     public Action<ObjectKey, TKept?>? Told { get; init; }
 
     /// <summary>
-    /// Whether a cluster may lack the kind. That is no fault then: nothing is reported, there are no objects, and the informer waits for its definition.
-    /// If the kind disappears while it has objects, they stay in effect, and that is a fault.
+    /// Whether the kind is optional. While its CRD is missing, the informer is empty, reports no fault, and waits for the CRD. If the kind disappears
+    /// while it has objects, they stay in effect, and a fault is reported.
     /// </summary>
     public bool MayBeAbsent { get; init; }
 
     /// <summary>Whether to log that the kind's definition is missing. It is a <see cref="Fault"/> either way.</summary>
     public bool LogsMissingKind { get; init; } = true;
 
-    /// <summary>Tried before each list. If the API server refuses the copy's version, a list follows.</summary>
+    /// <summary>A snapshot source that is tried before each list. If the API server rejects the snapshot's version, the informer lists.</summary>
     public SnapshotSource<TKept>? Copy { get; init; }
 
-    /// <summary>What another informer of the same query can start from. Null unless the API server has recently confirmed it.</summary>
+    /// <summary>A starting point for another informer with the same query. Null unless the API server has recently confirmed its version.</summary>
     public InformerSnapshot<TKept>? Snapshot =>
         _heardAt is { } heard && time.GetElapsedTime(heard) < MaxSnapshotAge && _version is { } version ? new(Objects, version) : null;
 
@@ -87,24 +81,24 @@ public sealed class Informer<T, TKept>(IKubernetesApi api, ResourceKind<T> kind,
     /// <summary>The objects as last read.</summary>
     public ImmutableSortedDictionary<ObjectKey, TKept> Objects { get; private set; } = ImmutableSortedDictionary<ObjectKey, TKept>.Empty;
 
-    /// <summary>Why the objects can't be followed at present, or null.</summary>
+    /// <summary>The current list or watch error, or null.</summary>
     public KubernetesException? Fault { get; private set; }
 
-    /// <summary>An agent may follow one kind twice: its own Node and all of them, for example.</summary>
+    /// <summary>The name in messages. It includes the selector, because an agent may watch one kind twice, such as its own Node and all Nodes.</summary>
     private string Subject => (query.FieldSelector ?? query.LabelSelector) is { } selector ? $"{kind} ({selector})" : $"{kind}";
 
-    /// <summary>Follows the objects until cancelled.</summary>
+    /// <summary>Lists and watches until cancelled.</summary>
     /// <exception cref="OperationCanceledException">Cancelled.</exception>
     public async Task RunAsync(CancellationToken cancellationToken)
     {
         while (true)
         {
-            var isAnew = _version is null;
+            var isFreshList = _version is null;
             KubernetesException? failure = null;
             _attempts++;
             try
             {
-                if (isAnew)
+                if (isFreshList)
                     await LoadAsync(cancellationToken);
                 await WatchAsync(cancellationToken);
                 if (_attempts == 0)
@@ -121,13 +115,13 @@ public sealed class Informer<T, TKept>(IKubernetesApi api, ResourceKind<T> kind,
                 if (e.Fault == ApiFault.Expired)
                     _version = null;
                 // An expired version is a fault only if it comes from a list that was just read.
-                if (e.Fault == ApiFault.Expired && (!isAnew || _isCopyUnconfirmed || _attempts == 0))
+                if (e.Fault == ApiFault.Expired && (!isFreshList || _isCopyUnconfirmed || _attempts == 0))
                     continue;
                 Failed(e);
             }
             if (failure is { IsHeldBack: true })
                 _attempts = 0;
-            var pause = (failure is { IsTransient: false } ? LastingFaults : TransientFaults).Delay(Math.Max(1, _attempts));
+            var pause = (failure is { IsTransient: false } ? PermanentFaultBackoff : TransientFaults).Delay(Math.Max(1, _attempts));
             await Task.Delay(pause * (1 + (jitter?.Invoke() ?? 0)), time, cancellationToken);
         }
     }
@@ -152,7 +146,7 @@ public sealed class Informer<T, TKept>(IKubernetesApi api, ResourceKind<T> kind,
         }
         finally
         {
-            // Followers may have indexed these objects already, and no later list would report their deletion.
+            // Subscribers may have indexed these objects already, and no later list would report their deletion.
             if (version is null)
             {
                 foreach (var key in all.Keys.Where(key => !Objects.ContainsKey(key)))
@@ -206,13 +200,13 @@ public sealed class Informer<T, TKept>(IKubernetesApi api, ResourceKind<T> kind,
         finally
         {
             // A server that ends each watch at once gets a backoff too.
-            if (acceptedAt is { } at && time.GetElapsedTime(at) >= LeastPause)
+            if (acceptedAt is { } at && time.GetElapsedTime(at) >= MinRetryDelay)
                 _attempts = 0;
             else
                 _attempts = Math.Max(1, _attempts);
         }
 
-        // Quiet objects send no event, and bookmarks are optional, so an accepted watch must be enough to end a fault.
+        // Unchanged objects cause no events, and bookmarks are optional, so an accepted watch must be enough to clear a fault.
         void Accepted()
         {
             acceptedAt = time.GetTimestamp();

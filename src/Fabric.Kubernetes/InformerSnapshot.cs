@@ -7,5 +7,5 @@ public sealed record InformerSnapshot<TKept>(ImmutableSortedDictionary<ObjectKey
 
 /// <summary>Reads all objects of a query.</summary>
 /// <param name="add">Receives each object, on the informer's loop.</param>
-/// <returns>The objects' version. Null if the source has none, or broke off.</returns>
+/// <returns>The objects' resource version. Null if the source has no snapshot, or the transfer was interrupted.</returns>
 public delegate Task<string?> SnapshotSource<TKept>(Action<ObjectKey, TKept> add, CancellationToken cancellationToken);

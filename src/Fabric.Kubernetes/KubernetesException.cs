@@ -22,7 +22,7 @@ public sealed class KubernetesException(
     /// <summary>Whether the client did not send the request, because it is backing off. The caller then needs no backoff of its own.</summary>
     public bool IsHeldBack { get; init; }
 
-    /// <summary>Whether the same request may succeed later without anybody's help.</summary>
+    /// <summary>Whether a retry may succeed without operator action.</summary>
     public bool IsTransient => Fault is ApiFault.Unreachable or ApiFault.Timeout or ApiFault.TooManyRequests or ApiFault.Unavailable
         or ApiFault.Internal;
 }
@@ -51,28 +51,28 @@ public enum ApiFault
     /// <summary>401: no valid credentials.</summary>
     Unauthorized,
 
-    /// <summary>403: RBAC or admission declines.</summary>
+    /// <summary>403: denied by RBAC or admission control.</summary>
     Forbidden,
 
     /// <summary>404: no such object, or no such kind: its CRD is not installed.</summary>
     NotFound,
 
-    /// <summary>409 of a creation: there is an object of that name. Only the reason says so, never the code alone.</summary>
+    /// <summary>409 on create: an object with that name exists. Only the Status reason identifies this case, not the HTTP code.</summary>
     AlreadyExists,
 
     /// <summary>
-    /// 409 of a change: the object does not have the version, uid or field owner that the request names. Also 409 of any write, even a creation, that
-    /// a quota or a webhook did not let through. Reading the object tells which.
+    /// 409 on update: the version, uid or field manager does not match. A quota or a webhook can also fail any write with 409, even a create. Read the
+    /// object to distinguish the cases.
     /// </summary>
     Conflict,
 
     /// <summary>410: a watch's or a page's version is too old. List again.</summary>
     Expired,
 
-    /// <summary>422: the object breaks its kind's rules.</summary>
+    /// <summary>422: the object failed validation.</summary>
     Invalid,
 
-    /// <summary>413: larger than the server takes.</summary>
+    /// <summary>413: the request exceeds the server's size limit.</summary>
     TooLarge,
 
     /// <summary>400, 405, 406, 415 and other codes for a request that is itself wrong.</summary>

@@ -2,7 +2,7 @@ using System.Text.Json.Serialization;
 
 namespace Fabric.Kubernetes;
 
-/// <summary>How objects of the API are read and written: camelCase, nothing for null, times in whole seconds.</summary>
+/// <summary>The JSON format of API objects: camelCase, nulls omitted, times in whole seconds.</summary>
 [JsonSourceGenerationOptions(
     PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase,
     DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,

@@ -3,22 +3,20 @@ using System.Net;
 
 namespace Fabric.Kubernetes;
 
-/// <summary>Which cluster's API, and which namespace in it: what follows <c>kubernetes:</c> in <c>--cluster-store</c>.</summary>
-/// <param name="Kubeconfig">Absolute path. Null: the service account of the pod that this runs in.</param>
-/// <param name="Context">Of the kubeconfig. Null: its current one.</param>
+/// <summary>The Kubernetes cluster and namespace to connect to, as given after <c>kubernetes:</c> in <c>--cluster-store</c>.</summary>
+/// <param name="Kubeconfig">An absolute path; null to use the pod's service account.</param>
+/// <param name="Context">The kubeconfig's context; null for its current context.</param>
 public sealed record KubernetesPlace(string Namespace = KubernetesPlace.DefaultNamespace, string? Kubeconfig = null, string? Context = null)
 {
     public const string DefaultNamespace = "fabric-system";
 
-    /// <summary>
-    /// Gives further addresses of the API's servers, which are tried in turn while the configured one does not answer. Null: there are none.
-    /// </summary>
+    /// <summary>Returns the API server addresses to fail over to when the configured one does not respond; null if there are none.</summary>
     public Func<CancellationToken, Task<ImmutableArray<IPEndPoint>>>? Servers { get; init; }
 
     /// <summary>Null: each client has a connection of its own.</summary>
     public SharedApiConnections? Connections { get; init; }
 
-    /// <summary>As <c>--cluster-store</c> takes it.</summary>
+    /// <summary>Formats the value for <c>--cluster-store</c>.</summary>
     public override string ToString()
     {
         var values = new List<string>();

@@ -5,15 +5,13 @@ namespace Fabric.Kubernetes;
 
 /// <summary>What Fabric reads and keeps of an object's metadata (Kubernetes API conventions, "Metadata").</summary>
 /// <remarks>
-/// These fields survive a read and a PUT of Fabric's own objects. Objects of others are only patched, so that their other fields are not lost.
+/// These fields survive a read and a PUT of Fabric's own objects. All other objects are only patched, which preserves their remaining fields.
 /// </remarks>
 /// <param name="Namespace">Null: the kind is cluster-scoped.</param>
-/// <param name="Uid">Given by the API server; another object of the same name has another one.</param>
-/// <param name="ResourceVersion">
-/// Changes with every write. In a PUT: the version that must still be there; in a creation: must be missing.
-/// </param>
+/// <param name="Uid">Assigned by the API server. A recreated object gets a new uid.</param>
+/// <param name="ResourceVersion">Changes with every write. It is the precondition of a PUT, and must be null on create.</param>
 /// <param name="DeletionTimestamp">Set: the object is being deleted, and waits for its finalizers.</param>
-/// <param name="DeletionGracePeriodSeconds">With <paramref name="DeletionTimestamp"/>: how long it may still work; of a Pod that has ended, 0.</param>
+/// <param name="DeletionGracePeriodSeconds">The grace period of an object that is being deleted; 0 for a terminated Pod.</param>
 public sealed record ObjectMeta(
     string? Name = null,
     string? Namespace = null,
@@ -32,7 +30,7 @@ public sealed record ObjectMeta(
     [JsonIgnore]
     public bool ClearsManagedFields { get; init; }
 
-    /// <summary>The programs that wrote the object last.</summary>
+    /// <summary>The field managers that wrote the object last.</summary>
     [JsonIgnore]
     public FieldManagers? Writers { get; private init; }
 

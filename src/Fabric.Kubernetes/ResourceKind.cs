@@ -2,7 +2,7 @@ using System.Text.Json.Serialization.Metadata;
 
 namespace Fabric.Kubernetes;
 
-/// <summary>Where a kind's objects are in the API, without their type.</summary>
+/// <summary>Describes a kind's API endpoint, independently of its C# type.</summary>
 /// <param name="Group">Empty: the core group.</param>
 /// <param name="Plural">Lower case, as in the path.</param>
 public abstract record ResourceKind(string Group, string Version, string Kind, string Plural, bool IsNamespaced)

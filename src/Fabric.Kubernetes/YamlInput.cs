@@ -5,12 +5,12 @@ using YamlDotNet.RepresentationModel;
 
 namespace Fabric.Kubernetes;
 
-/// <summary>The one way to read YAML. The library recurses, is slow on deep nesting, and lets a few aliases stand for any number of nodes.</summary>
+/// <summary>Parses all YAML input, with limits. YamlDotNet recurses, is slow on deep nesting, and lets a few aliases expand to any number of nodes.</summary>
 public static class YamlInput
 {
     public const int MaxLength = 32 * 1024 * 1024, MaxDepth = 60;
 
-    /// <summary>With each alias counted as what it stands for.</summary>
+    /// <summary>Counted after expanding aliases.</summary>
     private const long MaxNodes = 4_000_000;
 
     /// <exception cref="FormatException">The text is not YAML, or exceeds a limit. The message has the line.</exception>
@@ -30,7 +30,7 @@ public static class YamlInput
             throw new FormatException(
                 string.Create(CultureInfo.InvariantCulture, $"line {e.Start.Line}, column {e.Start.Column}: {e.InnerException?.Message ?? e.Message}"), e);
         }
-        // YamlDotNet reports some syntax errors and duplicate keys by these.
+        // YamlDotNet throws these exceptions for some syntax errors and for duplicate keys.
         catch (Exception e) when (e is InvalidOperationException or ArgumentException)
         {
             throw new FormatException($"it is not valid YAML: {e.Message}", e);
@@ -96,7 +96,7 @@ public static class YamlInput
                     break;
             }
             return _deepest > MaxDepth ? throw new YamlException(Current!.Start, Current.End, $"it is nested more than {MaxDepth} levels deep")
-                : _nodes > MaxNodes ? throw new YamlException(Current!.Start, Current.End, "it is too large when its aliases are written out")
+                : _nodes > MaxNodes ? throw new YamlException(Current!.Start, Current.End, "it is too large when its aliases are expanded")
                 : true;
         }
     }

@@ -48,7 +48,7 @@ public static class YamlJson
     private static void Write(Utf8JsonWriter writer, YamlNode node)
     {
         if (writer.BytesCommitted + writer.BytesPending > YamlInput.MaxLength)
-            throw At(node, "the document is too large when its aliases are written out");
+            throw At(node, "the document is too large when its aliases are expanded");
         switch (node)
         {
             case YamlMappingNode mapping:

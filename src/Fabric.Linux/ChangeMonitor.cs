@@ -8,8 +8,8 @@ namespace Fabric.Linux;
 /// Reports at once that something in a namespace's network has changed: links, rate limits, addresses, routes, routing rules, settings or nft rules.
 /// </summary>
 /// <remarks>
-/// It does not say what has changed: its users compare everything anyway, so a lost message does no harm. Of nft tables, chains and rules it reports
-/// only the deletion, and of an address not that its lifetime was renewed. One reader at a time.
+/// Notifications carry no details: callers reconcile everything, so a lost message is harmless. For nftables tables, chains and rules, only deletions
+/// are reported. Renewals of address lifetimes are ignored. One reader at a time.
 /// </remarks>
 public sealed class ChangeMonitor : IDisposable
 {
@@ -80,7 +80,7 @@ public sealed class ChangeMonitor : IDisposable
             }
             catch (SocketException exception)
             {
-                throw new NetlinkException("read what changes in the network", exception.ErrorCode);
+                throw new NetlinkException("read network change notifications", exception.ErrorCode);
             }
         }
     }

@@ -4,23 +4,23 @@ using System.Net;
 
 namespace Fabric.Linux;
 
-/// <summary>Finds the TCP ports at which programs of a namespace wait for connections.</summary>
+/// <summary>Lists the listening TCP ports of a network namespace.</summary>
 public static class ListeningPorts
 {
     // tcp_states.h; proc_pid_net(5).
     private const string Listening = "0A";
 
-    /// <param name="target">Whose sockets count, whichever process has them.</param>
+    /// <param name="target">The namespace. The sockets of all its processes are included.</param>
     /// <exception cref="SystemCallException">The namespace can't be entered.</exception>
     /// <exception cref="IOException">The kernel's list can't be read.</exception>
     public static ImmutableSortedSet<ushort> Read(NetworkNamespace target) => [.. ReadSockets(target).Select(socket => (ushort)socket.Port)];
 
-    /// <summary>The same with the addresses that the sockets are bound to.</summary>
+    /// <summary>Lists the listening sockets with their bound addresses.</summary>
     /// <inheritdoc cref="Read"/>
     public static ImmutableArray<IPEndPoint> ReadSockets(NetworkNamespace target)
     {
         ArgumentNullException.ThrowIfNull(target);
-        // An open file keeps to the namespace of the thread that opened it, so it can be read elsewhere.
+        // An open file stays bound to the namespace that it was opened in, so it can be read from outside.
         StreamReader[] lists = target.Run(() => new[] { "tcp", "tcp6" }.Select(name => $"/proc/thread-self/net/{name}").Where(File.Exists)
             .Select(path => new StreamReader(path)).ToArray());
         var ports = ImmutableArray.CreateBuilder<IPEndPoint>();

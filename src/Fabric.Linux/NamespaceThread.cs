@@ -3,7 +3,7 @@ using Fabric.Linux.Interop;
 
 namespace Fabric.Linux;
 
-/// <summary>The one thread that enters foreign network namespaces, and always leaves them again.</summary>
+/// <summary>The dedicated thread that runs work inside other network namespaces.</summary>
 /// <remarks>
 /// A namespace belongs to a kernel thread (setns(2)). The thread below is used for nothing else, so no other code can find itself in a pod's
 /// namespace. If the thread can't return, which happens only without memory or privilege, it ends. The next call starts a new thread, which inherits
@@ -14,7 +14,7 @@ internal static class NamespaceThread
     private static readonly Lock Gate = new();
     private static Worker? s_worker;
 
-    /// <summary>Runs the work inside the namespace; callers take turns.</summary>
+    /// <summary>Runs the work inside the namespace. Calls are serialized.</summary>
     public static void Run(NetworkNamespace target, Action work)
     {
         if (Worker.IsCurrent)

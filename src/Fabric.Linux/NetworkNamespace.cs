@@ -4,7 +4,7 @@ using Microsoft.Win32.SafeHandles;
 
 namespace Fabric.Linux;
 
-/// <summary>An open network namespace; it can't vanish while this is open.</summary>
+/// <summary>An open handle to a network namespace, which keeps the namespace alive.</summary>
 /// <remarks>
 /// Thread-safe. All work inside a namespace happens on one dedicated thread, never on the caller's: if a pool thread stayed in a foreign namespace,
 /// the next work on it would run there too.
@@ -42,7 +42,7 @@ public sealed class NetworkNamespace : IDisposable
             Libc.Open(path, Libc.OpenReadOnly | Libc.OpenCloexec, 0), $"open network namespace {path}"), path);
 
     /// <summary>Opens the namespace a path names, if it is still the given one. The path can be unmounted afterwards (<see cref="LeaveMount"/>).</summary>
-    /// <returns>Null if the path leads nowhere or to something else. Paths of other mount namespaces do too.</returns>
+    /// <returns>Null if the path is missing or refers to something else, as a path from another mount namespace does.</returns>
     public static NetworkNamespace? TryOpen(string path, NetworkNamespaceId id)
     {
         ArgumentNullException.ThrowIfNull(path);
@@ -86,10 +86,10 @@ public sealed class NetworkNamespace : IDisposable
         }
     }
 
-    /// <summary>Opens the namespace once more by itself, and closes this.</summary>
+    /// <summary>Reopens the namespace independently of its bind mount, and closes this handle.</summary>
     /// <remarks>
-    /// A namespace with a path is a mount (ip-netns(8)), and a file that was opened by the path keeps it busy: nobody can unmount it. The result keeps
-    /// only the namespace.
+    /// A named namespace is a bind mount (ip-netns(8)), which can't be unmounted while a descriptor opened through it exists. The new handle holds only
+    /// the namespace.
     /// </remarks>
     /// <exception cref="SystemCallException">The namespace can't be entered. This is closed nevertheless.</exception>
     public NetworkNamespace LeaveMount()
@@ -152,7 +152,7 @@ public sealed class NetworkNamespace : IDisposable
 }
 
 /// <summary>Identifies a network namespace while it lives (namespaces(7): device and inode of its nsfs file).</summary>
-/// <remarks>A path can later lead to another namespace. This pair can do so only after the namespace is gone.</remarks>
+/// <remarks>A path may later refer to another namespace. This id is reused only after the namespace is destroyed.</remarks>
 public readonly record struct NetworkNamespaceId(ulong Device, ulong Inode)
 {
     /// <summary>The form <c>device:inode</c>.</summary>

@@ -8,7 +8,7 @@ public static class ProcessImage
 {
     /// <summary>Runs another program in the place of this one, with its process id, terminal and environment (execve(2)).</summary>
     /// <param name="arguments">The first one is the name that the program is called by.</param>
-    /// <returns>Why it could not be started. If it was, nothing returns.</returns>
+    /// <returns>The error. On success, the method does not return.</returns>
     public static string Replace(string program, params IEnumerable<string> arguments)
     {
         _ = Libc.Execute(program, [.. arguments, null]);

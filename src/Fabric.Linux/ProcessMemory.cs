@@ -17,7 +17,7 @@ public static class ProcessMemory
         }
         catch (EntryPointNotFoundException)
         {
-            // Another C library than glibc; musl keeps nothing of note.
+            // Only glibc has malloc_trim. musl retains little freed memory anyway.
         }
     }
 }

@@ -5,7 +5,7 @@ namespace Fabric.Ovs;
 /// <summary>Connects to one of Open vSwitch's sockets by its path.</summary>
 internal static class UnixSocket
 {
-    /// <exception cref="SocketException">Nobody listens there; the message is fit for an operator.</exception>
+    /// <exception cref="SocketException">The connection failed. The message is suitable for operators.</exception>
     public static async Task ConnectAsync(Socket socket, string path, CancellationToken cancellationToken)
     {
         try

@@ -51,7 +51,7 @@ public sealed class PodDiagnosisTests
 
         var results = await diagnosis.ExplainAsync(_ => Task.FromResult<ProbeTrace?>(null));
 
-        Assert.Equal((CheckStatus.Skipped, "it needs across-nodes"), (results[1].Status, results[1].Message));
+        Assert.Equal((CheckStatus.Skipped, "this check needs across-nodes"), (results[1].Status, results[1].Message));
     }
 
     private static PodProbe Sent(string check) => new(check, "node-a", s_pod, check == PodProbes.SameNode ? "node-a" : "node-b",

@@ -16,7 +16,7 @@ public sealed class ShellCompletionTests : IDisposable
     {
         Assert.Equal("events\tShows this node's events\n", await FishAsync("fabric ev"));
         Assert.Equal("drain\tStops a node from taking new pods\n", await FishAsync("fabric node dr"));
-        Assert.Equal("--node\tAsk about this node, through the agent of the admin socket\n", await FishAsync("fabric ports --no"));
+        Assert.Equal("--node\tQuery this node, through the agent at the admin socket\n", await FishAsync("fabric ports --no"));
         Assert.Equal("tcp\n", await FishAsync("fabric trace a b --proto t"));
         Assert.Contains("actors\t", await FishAsync("fabric "), StringComparison.Ordinal);
         Assert.DoesNotContain("--", await FishAsync("fabric "), StringComparison.Ordinal);

@@ -18,7 +18,7 @@ public sealed class ErrorTests
     [InlineData("FROB", "CNI_PATH", "",
         "invalid environment: CNI_COMMAND 'FROB' is not one of ADD, DEL, CHECK, GC, STATUS, VERSION")]
     [InlineData("ADD", "CNI_IFNAME", "a/b",
-        "invalid environment: CNI_IFNAME: interface name 'a/b' may not hold '/', ':', blanks or non-ASCII characters")]
+        "invalid environment: CNI_IFNAME: interface name 'a/b' may not contain '/', ':', blanks or non-ASCII characters")]
     [InlineData("ADD", "CNI_CONTAINERID", "-x",
         "invalid environment: CNI_CONTAINERID: container id '-x' must start with a letter or digit")]
     [InlineData("ADD", "CNI_NETNS", "/nonexistent/ns",

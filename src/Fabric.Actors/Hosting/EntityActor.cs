@@ -193,7 +193,7 @@ internal sealed partial class EntityActor<TState>(EntitySlot slot, IEntity<TStat
             return;
         }
         if (shared?.MayRetry() is false)
-            Answer(new AskResult.Unavailable($"{slot.Id}: another member decides on it now"));
+            Answer(new AskResult.Unavailable($"{slot.Id}: this node is no longer the leader"));
         else
             RetryCommand((Request)_current!.Value.Message);
         HandOver(new AskResult.Unavailable(cause.Message));

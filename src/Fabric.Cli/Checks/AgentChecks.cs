@@ -10,7 +10,7 @@ using Fabric.Messages;
 
 namespace Fabric.Cli;
 
-/// <summary>Whether the agents work. Each is also asked directly, because one that can't reach the API server leaves a stale NodeNetwork.</summary>
+/// <summary>Checks the agents' health. Each agent is also queried directly, because one that can't reach the API server leaves a stale NodeNetwork.</summary>
 internal sealed class AgentChecks(Kubectl kubectl, KubectlReader api)
 {
     private const string Name = "agents";
@@ -24,10 +24,10 @@ internal sealed class AgentChecks(Kubectl kubectl, KubectlReader api)
 
     public bool IsReady(string node) => _ready.Contains(node);
 
-    /// <summary>Where a node's agent listens for the others; null if it doesn't, or has not said.</summary>
+    /// <summary>The remoting address of a node's agent; null if remoting is off or the agent has not reported it.</summary>
     public IPEndPoint? AddressOf(string node) => IPEndPoint.TryParse(_answers.GetValueOrDefault(node)?.Remoting?.Address ?? "", out var address) ? address : null;
 
-    /// <param name="checksOptions">Whether the running options count. Those of an upgrade may be their correction.</param>
+    /// <param name="checksOptions">Whether to check the running agents' options. An upgrade may be about to correct them.</param>
     public async Task<List<CheckResult>> RunAsync(IReadOnlyCollection<ClusterNode> all, bool checksOptions, CancellationToken cancellationToken)
     {
         ClusterNode[] nodes = [.. all.Where(node => node is { Agent: not null, IsSilent: false })];
@@ -73,7 +73,7 @@ internal sealed class AgentChecks(Kubectl kubectl, KubectlReader api)
         var (logs, ready) = ($"kubectl logs -n {AgentPods.Namespace} {node.Agent}", ConditionOf(reported, "Ready"));
         var result = answer switch
         {
-            null => CheckResult.Fail(Name, $"it does not answer: {error}", logs),
+            null => CheckResult.Fail(Name, $"the agent does not answer: {error}", logs),
             { Cluster: { Reachable: false } cluster } => CheckResult.Fail(Name,
                 $"its requests to {(cluster.Store.StartsWith("kubernetes", StringComparison.Ordinal) ? "the API server" : "the cluster store")} fail"
                 + string.Concat(answer.Conditions.Take(1).Select(cause => $": {cause}")), $"kubectl fabric --node {node.Name} status"),

@@ -13,7 +13,7 @@ internal sealed class CheckCommand(CommonOptions common, Kubectl kubectl)
 {
     public const string Name = "check";
 
-    /// <summary>So many nodes are checked at once, and by default no more.</summary>
+    /// <summary>The number of nodes checked concurrently, which is also the default sample size.</summary>
     private const int GroupSize = 20;
 
     private readonly Option<string[]> _values = new("--values", "-f")

@@ -3,8 +3,8 @@ using Fabric.Messages;
 
 namespace Fabric.Cli;
 
-/// <summary>What <c>fabric check</c> answers.</summary>
-/// <param name="Changes">Of <c>fabric check upgrade</c>: what the image would change, by node.</param>
+/// <summary>The result of <c>fabric check</c>.</summary>
+/// <param name="Changes">For <c>fabric check upgrade</c>: the changes that the new image would make, by node.</param>
 internal sealed record CheckReport(
     bool IsInstalled, string Image, ImmutableArray<string> Nodes, ImmutableArray<CheckResult> Results, IReadOnlyDictionary<string, DryRunReport>? Changes)
 {

@@ -3,7 +3,7 @@ using Fabric.Messages;
 
 namespace Fabric.Cli;
 
-/// <summary>A report for people: one row for each check, and then the details of what is wrong.</summary>
+/// <summary>Prints a report as text: one row for each check, then the details of the problems.</summary>
 internal static class CheckView
 {
     private const int MaxLinesPerList = 10;

@@ -10,7 +10,7 @@ namespace Fabric.Cli;
 /// <summary>The checks that need only the cluster's objects.</summary>
 internal sealed class ClusterChecks(Kubectl kubectl, KubectlReader api)
 {
-    /// <summary>The value of an option that should have been detected.</summary>
+    /// <summary>The placeholder for an option whose automatic detection failed.</summary>
     public const string Undetected = "?";
 
     private static readonly string[] s_otherPlugins =
@@ -34,7 +34,7 @@ internal sealed class ClusterChecks(Kubectl kubectl, KubectlReader api)
             if (string.Equals(given, ClusterCidrDetector.Auto, StringComparison.OrdinalIgnoreCase))
             {
                 installation = installation with { Options = installation.Options.SetItem(name, found?.Value ?? Undetected) };
-                results.Add(found is null ? CheckResult.Fail(name, "it is auto, but the cluster does not publish it", RemedyFor(name))
+                results.Add(found is null ? CheckResult.Fail(name, "the option is auto, but its value can't be detected in this cluster", RemedyFor(name))
                     : CheckResult.Pass(name, $"{found.Value}, from {found.Source}"));
             }
             else if (name == "service-cidr" && given is not null && found is not null)

@@ -59,6 +59,6 @@ internal sealed class ControlPathChecks(CheckRun run)
             return [];
         await using var session = new ProbeSession(run.Kubectl, from.Pod, run.Token);
         return probes.Zip(await session.SendAsync(probes.Select(sent => sent.Probe), run.Interrupted), (sent, result) =>
-            (result.IsConnectOnly ? sent.Result(result.Error) : CheckResult.Skip(sent.Check, "it needs a newer image")) with { Node = from.Node });
+            (result.IsConnectOnly ? sent.Result(result.Error) : CheckResult.Skip(sent.Check, "this check needs a newer image")) with { Node = from.Node });
     }
 }

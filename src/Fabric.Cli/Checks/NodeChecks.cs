@@ -16,7 +16,7 @@ internal sealed class NodeChecks(CheckRun run, AgentChecks agents, SizingChecks 
             [.. nodes.SelectMany((node, i) => reports[i].Results.Concat(sizing.Neighbors(reports[i])).Select(result => result with { Node = node.Name }))];
         results.AddRange(await new ControlPathChecks(run).RunAsync(
             [.. nodes.Zip(pods, (node, pod) => new ControlHost(node.Name, pod, agents.AddressOf(node.Name))).Where(host => host.Pod.Fault is null)]));
-        // An agent, or the plugin that it is to join, has the ports already.
+        // The ports are already in use by an agent, or by the plugin that is being migrated from.
         if (run.Installation.Options.Any(o => o is { Key: "flannel-peers" or "k-vswitch-peers" } && o.Value.Equals("on", StringComparison.OrdinalIgnoreCase)))
             return results;
         var unused = nodes.Index().Where(n => n.Item.Agent is null && reports[n.Index].Underlay is not null);

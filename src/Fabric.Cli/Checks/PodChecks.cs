@@ -44,7 +44,7 @@ internal sealed class PodChecks(CheckRun run)
                 isRouted: !"tunnel".Equals(run.Installation.Options.GetValueOrDefault("routing-mode", "tunnel"), StringComparison.OrdinalIgnoreCase));
             var sent = await Task.WhenAll(plan.All().GroupBy(probe => probe.Source).Select(async own =>
                 own.Zip(await sessions[own.Key].SendAsync(own.Select(probe => probe.Probe), run.Interrupted))));
-            // Afterwards, so that the journals have the policy and the endpoints that the packets met.
+            // Fetch the journals after probing, so that they include the policy and endpoints that applied to the probes.
             await using var traces = await PodTraces.FetchAsync(run, [.. running.Select(pair => pair.Node)]);
             var diagnosis = new PodDiagnosis(run.Installation.Options, [.. sent.SelectMany(own => own)]) { DnsServers = await ReadyEndpointsAsync(await dns) };
             return [.. results, .. await diagnosis.ExplainAsync(traces.TraceAsync), .. plan.Skipped, .. traces.Results];
@@ -60,7 +60,7 @@ internal sealed class PodChecks(CheckRun run)
         (await _api.ListAsync(ServiceObject.Resource, new ObjectQuery("kube-system", "k8s-app=kube-dns"), 0, null, null, run.Interrupted))
             .Items.FirstOrDefault()?.Metadata.Name;
 
-    /// <returns>Each one's node, or else its address.</returns>
+    /// <returns>Each endpoint's node name, or its address if it has none.</returns>
     private async Task<string[]> ReadyEndpointsAsync(string? service) => service is null ? [] :
     [
         .. (await _api.ListAsync(EndpointSliceObject.Resource, new ObjectQuery("kube-system", $"{EndpointSliceObject.ServiceName}={service}"), 0, null, null,
@@ -75,7 +75,9 @@ internal sealed class PodChecks(CheckRun run)
         }
         """)!;
 
-    /// <summary>By name. The last two lift a default deny of the tier Baseline, or one that a controller puts into each new namespace.</summary>
+    /// <summary>
+    /// The test policies, by name. The last two override a default deny in the Baseline tier, or one that a controller adds to each new namespace.
+    /// </summary>
     private static JsonObject PolicySpecs() => JsonNode.Parse($$$"""
         {
           "isolated": {

@@ -4,7 +4,7 @@ using Fabric.Messages;
 namespace Fabric.Cli;
 
 /// <summary>Compares what happened to each probe with its trace. If the flows deliver a packet that was lost, the fault is outside of Fabric.</summary>
-/// <param name="options">The agent's.</param>
+/// <param name="options">The agent's options.</param>
 internal sealed class PodDiagnosis(IReadOnlyDictionary<string, string> options, IReadOnlyList<(PodProbe Sent, ProbeResult Result)> probes)
 {
     private const string DnsPods = "-n kube-system -l k8s-app=kube-dns";
@@ -47,7 +47,7 @@ internal sealed class PodDiagnosis(IReadOnlyDictionary<string, string> options, 
         if (probe.Kind == ProbeKind.Dns && DnsServers.Count == 0)
             return CheckResult.Fail(check, "the cluster's DNS Service has no ready endpoint", $"start CoreDNS: kubectl get pods {DnsPods}");
         if (CauseOf(sent) is { } cause)
-            return CheckResult.Skip(check, $"it needs {cause}");
+            return CheckResult.Skip(check, $"this check needs {cause}");
         var lost = $"{packet}: {result.Error}";
         if (probe.Kind == ProbeKind.Dns)
         {

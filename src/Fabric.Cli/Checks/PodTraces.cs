@@ -6,9 +6,9 @@ using Fabric.Messages;
 
 namespace Fabric.Cli;
 
-/// <summary>What the flows do to a probe.</summary>
+/// <summary>The result of tracing a probe through the flows.</summary>
 /// <param name="EndsAtHost">Whether the bridge hands it to the host, as it does for a Service that kube-proxy serves.</param>
-/// <param name="Overruling">The cluster-wide object that decides, whatever the check's own policies say; null if none does.</param>
+/// <param name="Overruling">The cluster-wide policy that overrides the check's own policies, or null.</param>
 internal sealed record ProbeTrace(bool IsAnswered, bool EndsAtHost, string Verdict, string? Overruling = null);
 
 /// <summary>
@@ -17,7 +17,7 @@ internal sealed record ProbeTrace(bool IsAnswered, bool EndsAtHost, string Verdi
 internal sealed class PodTraces : IAsyncDisposable
 {
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("fabric-check-");
-    private readonly PacketEvaluator _judge = PacketEvaluator.OfRecordedFlows();
+    private readonly PacketEvaluator _evaluator = PacketEvaluator.OfRecordedFlows();
     private readonly CheckRun _run;
     private JournalSet? _journals;
 
@@ -56,7 +56,7 @@ internal sealed class PodTraces : IAsyncDisposable
             return null;
         var question = new PacketQuery(new PacketEnd($"{sent.Source.Namespace}/{sent.Source.Name}", null), new PacketEnd(null, probe.Address),
             probe.Kind is ProbeKind.Udp or ProbeKind.UdpWhole ? PacketProtocol.Udp : PacketProtocol.Tcp, (ushort)probe.Port, IsEstablished: false);
-        var exchange = await _judge.AskAsync(_journals!.Nodes, question, _run.Interrupted);
+        var exchange = await _evaluator.AskAsync(_journals!.Nodes, question, _run.Interrupted);
         return new ProbeTrace(exchange.IsAnswered, exchange.Packet?.End is PacketOutcome.ToHost, exchange.ToString(),
             ITraceStep.All.Select(step => step.FindOverride(exchange)).OfType<string>().FirstOrDefault());
     }
@@ -65,14 +65,14 @@ internal sealed class PodTraces : IAsyncDisposable
     {
         if (_journals is not null)
             await _journals.DisposeAsync();
-        await _judge.DisposeAsync();
+        await _evaluator.DisposeAsync();
         _folder.Delete(recursive: true);
     }
 
     private async Task<string> FetchAsync(ClusterNode node)
     {
         var bundle = Path.Combine(_folder.FullName, node.Name + JournalBundle.Extension);
-        // The range must have an event, and the test pods' attachments are in it.
+        // An export needs at least one event, and this range includes the test pods' attachments.
         await _run.Kubectl.SaveAsync(node.InAgent("fabric", "journal", "export", "-", $"--since={_run.PodTimeout.TotalSeconds + 300:0}s"), bundle,
             _run.Interrupted);
         return await JournalBundle.UnpackAsync(bundle, Path.Combine(_folder.FullName, node.Name), _run.Interrupted);

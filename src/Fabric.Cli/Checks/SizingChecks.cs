@@ -5,20 +5,20 @@ using Fabric.Messages;
 namespace Fabric.Cli;
 
 /// <summary>Whether the agents' resources and the nodes' settings fit the cluster's size (docs/reference/large-clusters.md).</summary>
-/// <remarks>What fits is not reported.</remarks>
+/// <remarks>Passing checks are not reported.</remarks>
 /// <param name="all">All nodes of the cluster, also those that are not checked.</param>
 internal sealed class SizingChecks(ImmutableArray<ClusterNode> all)
 {
     private const string Page = "docs/reference/large-clusters.md";
     private const long Mebi = 1 << 20;
 
-    /// <summary>For a node's pods and its other neighbors.</summary>
+    /// <summary>Neighbor table entries reserved for a node's pods and other neighbors.</summary>
     private const int FurtherNeighbors = 512;
 
     /// <summary>The first row is the chart's default.</summary>
     public static ImmutableArray<AgentSize> Sizes { get; } = [new(300, 100, 250), new(2000, 200, 400), new(5000, 300, 600)];
 
-    /// <summary>The leader's peak, as a multiple of its request.</summary>
+    /// <summary>The leader's peak memory use, as a multiple of its memory request.</summary>
     public static int LimitFactor => 2;
 
     public IEnumerable<CheckResult> Resources(AgentResources resources)
@@ -29,7 +29,7 @@ internal sealed class SizingChecks(ImmutableArray<ClusterNode> all)
             yield return CheckResult.Warn(Name, $"the cluster has {all.Length} nodes, and Fabric is measured with up to {size.Nodes}", $"see {Page}");
         if (resources.Cpu * 1000 < size.Millicores || resources.MemoryBytes < size.MemoryMiB * Mebi)
         {
-            yield return CheckResult.Warn(Name, $"the agents request less than {all.Length} nodes need",
+            yield return CheckResult.Warn(Name, $"the agents request less CPU or memory than {all.Length} nodes need",
                 $"set agent.resources.requests to cpu: {size.Millicores}m and memory: {size.MemoryMiB}Mi ({Page})");
         }
         if (resources.MemoryLimitBytes < LimitFactor * size.MemoryMiB * Mebi)
@@ -48,5 +48,5 @@ internal sealed class SizingChecks(ImmutableArray<ClusterNode> all)
             $"set the sysctl net.{(table.Subnet.IsV6 ? "ipv6" : "ipv4")}.neigh.default.gc_thresh3 to {needed} ({Page})");
 }
 
-/// <summary>The agent's requests in a cluster of up to so many nodes.</summary>
+/// <summary>The recommended resource requests for an agent in a cluster of up to <paramref name="Nodes"/> nodes.</summary>
 internal sealed record AgentSize(int Nodes, int Millicores, int MemoryMiB);

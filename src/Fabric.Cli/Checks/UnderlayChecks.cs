@@ -50,7 +50,7 @@ internal sealed class UnderlayChecks(CheckRun run)
         var (own, peer) = (from.Underlay, to.Underlay);
         // The agent tunnels over the first family that both nodes have.
         if (peer.Addresses.Where(a => own.Addresses.Any(o => o.IsV6 == a.IsV6)).ToList() is not [var address, ..])
-            return [new(OverlayPort, from.Node, CheckStatus.Failed, $"it has no IP family in common with {to.Node}",
+            return [new(OverlayPort, from.Node, CheckStatus.Failed, $"the node has no IP family in common with {to.Node}",
                 "give all nodes an address of one family")];
         var size = Math.Min(own.PacketBytes, peer.PacketBytes);
         Probe[] probes = [new(ProbeKind.Tcp, address, peer.AgentPort), new(ProbeKind.UdpWhole, address, peer.OverlayPort, size)];
@@ -69,7 +69,7 @@ internal sealed class UnderlayChecks(CheckRun run)
                 ? CheckResult.Fail(PathMtu, $"packets to {target} are lost above {largest} bytes, and tunnels send {size}",
                     $"raise the underlay's MTU, or set options.mtu={largest - own.OverheadBytes}")
                 : udp is { Error: null } ? CheckResult.Pass(PathMtu, $"{size} bytes pass between nodes")
-                : CheckResult.Skip(PathMtu, "it needs the overlay port"),
+                : CheckResult.Skip(PathMtu, "this check needs the overlay port"),
             tcp is null ? CheckResult.Skip(ControlPathChecks.AgentPort, "remoting-address is off")
                 : ControlPathChecks.AgentPortResult(tcp.Error, peer.AgentPort, target),
         ];

@@ -44,12 +44,12 @@ internal sealed class UpgradeChecks(CheckRun run)
         return
         [
             CheckResult.Pass(Replay, $"{report.To} reads the journal of {report.From}"),
-            CheckResult.Pass("flows", isSame ? $"none of {report.Flows} changes"
+            CheckResult.Pass("flows", isSame ? $"all {report.Flows} unchanged"
                 : $"{report.Removed.Length} removed and {report.Added.Length} added, making {report.Flows}"),
             cut > 0 ? CheckResult.Fail("verdicts", $"{cut} of {report.Connections} connections would be cut", "read the changelog before you upgrade")
             : !report.Verdicts.IsEmpty
                 ? CheckResult.Warn("verdicts", $"{report.Verdicts.Length} of {report.Connections} connections would be allowed or take another path", null)
-            : CheckResult.Pass("verdicts", isSame ? "none changes" : $"none of {report.Connections} changes"),
+            : CheckResult.Pass("verdicts", isSame ? "unchanged" : $"all {report.Connections} unchanged"),
         ];
     }
 }

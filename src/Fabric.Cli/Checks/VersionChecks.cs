@@ -7,7 +7,7 @@ using Fabric.Messages;
 
 namespace Fabric.Cli;
 
-/// <summary>Whether Kubernetes, the container runtimes and Helm are as new as docs/install/requirements.md asks.</summary>
+/// <summary>Checks Kubernetes, the container runtimes and Helm against the minimum versions in docs/install/requirements.md.</summary>
 internal static partial class VersionChecks
 {
     private static readonly Version s_minKubernetes = new(1, 25), s_admissionPolicies = new(1, 30), s_minContainerd = new(1, 6), s_minHelm = new(3, 17);
@@ -55,7 +55,7 @@ internal static partial class VersionChecks
 
     private static Version? Parse(string text) => Version.TryParse(Number().Match(text).Value, out var version) ? version : null;
 
-    /// <returns>Null if this machine has no Helm that answers.</returns>
+    /// <returns>Null if Helm is not installed or does not respond.</returns>
     private static async Task<string?> ReadHelmAsync(CancellationToken cancellationToken)
     {
         Process helm;

@@ -7,11 +7,11 @@ namespace Fabric.Cli;
 internal sealed record AgentResources(decimal Cpu, decimal MemoryBytes, decimal? MemoryLimitBytes)
 {
     /// <summary>Applies a container's or the chart's <c>resources</c>.</summary>
-    /// <exception cref="FormatException">A value is no quantity.</exception>
+    /// <exception cref="FormatException">A value is not a valid quantity.</exception>
     public AgentResources With(JsonNode? resources) => new(
         Quantity(resources?["requests"]?["cpu"]) ?? Cpu, Quantity(resources?["requests"]?["memory"]) ?? MemoryBytes,
         Quantity(resources?["limits"]?["memory"]) ?? MemoryLimitBytes);
 
     private static decimal? Quantity(JsonNode? value) => value is null ? null
-        : ResourceQuantity.Parse(value.ToString()) ?? throw new FormatException($"'{value}' in the agent's resources is no quantity such as 100m or 250Mi");
+        : ResourceQuantity.Parse(value.ToString()) ?? throw new FormatException($"'{value}' in the agent's resources is not a quantity such as 100m or 250Mi");
 }

@@ -16,14 +16,14 @@ internal sealed record ClusterNode(NodeObject Object, string? Agent)
         Status = new NodeStatus([.. (Object.Status?.Addresses ?? []).Where(a => a.Type == "InternalIP")]),
     }).AddressesOfNode();
 
-    /// <summary>A node without a network plugin is NotReady too, but its kubelet reports that.</summary>
+    /// <summary>Whether the kubelet has stopped posting status. A node without a network plugin is NotReady too, but its kubelet still reports.</summary>
     public bool IsSilent => !(Object.Status?.Conditions ?? []).Any(c => c is { Type: "Ready", Status: not "Unknown" });
 
-    /// <summary>The command that shows why it starts no pods.</summary>
+    /// <summary>The command that shows why pods don't start on the node.</summary>
     public string Describe => $"kubectl describe node {Name}";
 
     /// <param name="names">Empty: all.</param>
-    /// <exception cref="CommandException">One of the names is no Linux node's.</exception>
+    /// <exception cref="CommandException">A name does not match any Linux node.</exception>
     public static async Task<ImmutableArray<ClusterNode>> ListAsync(
         IKubernetesReader api, IReadOnlyCollection<string> names, CancellationToken cancellationToken)
     {

@@ -10,8 +10,8 @@ using Fabric.Messages;
 namespace Fabric.Cli;
 
 /// <summary>Fabric's image and options in a cluster: as it is installed, or as Helm values would install it.</summary>
-/// <param name="Image">Null until something names it.</param>
-/// <param name="Options">The agent's, by name.</param>
+/// <param name="Image">Null if no installation, values file or option specifies it.</param>
+/// <param name="Options">The agent's options, by name.</param>
 internal sealed record Installation(string? Image, ImmutableArray<string> PullSecrets, ImmutableSortedDictionary<string, string> Options)
 {
     /// <summary>The chart's defaults, as far as checks depend on them.</summary>
@@ -31,7 +31,7 @@ internal sealed record Installation(string? Image, ImmutableArray<string> PullSe
     /// <summary>The API server's own address; null if the agents use its ClusterIP.</summary>
     public ApiServerAddress? ApiServer { get; private init; }
 
-    /// <summary>For each DaemonSet that leaves the update to the operator, how many pods wait for it.</summary>
+    /// <summary>The number of outdated pods in each DaemonSet with the OnDelete update strategy.</summary>
     public ImmutableArray<KeyValuePair<string, int>> OutdatedPods { get; private init; } = [];
 
     /// <summary>The chart's defaults if Fabric is not installed.</summary>

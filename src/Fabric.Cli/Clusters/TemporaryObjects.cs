@@ -26,7 +26,7 @@ internal sealed class TemporaryObjects : IAsyncDisposable
 
     private static readonly TimeSpan s_pollInterval = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>The kubelet retries these, but they rarely heal by themselves.</summary>
+    /// <summary>The kubelet retries after these errors, but they rarely resolve without intervention.</summary>
     private static readonly string[] s_finalReasons =
         ["ErrImagePull", "ImagePullBackOff", "InvalidImageName", "CreateContainerConfigError", "CreateContainerError"];
 
@@ -37,7 +37,7 @@ internal sealed class TemporaryObjects : IAsyncDisposable
     private readonly CancellationToken _interrupted;
     private bool _isUsed;
 
-    /// <param name="podSecurity">The level of a new namespace; null: Fabric's own namespace is used.</param>
+    /// <param name="podSecurity">The Pod Security level for a new namespace; null to use Fabric's own namespace.</param>
     private TemporaryObjects(Kubectl kubectl, Installation installation, string? podSecurity, CancellationToken interrupted) =>
         (_kubectl, _installation, _podSecurity, _interrupted) = (kubectl, installation, podSecurity, interrupted);
 
@@ -98,7 +98,7 @@ internal sealed class TemporaryObjects : IAsyncDisposable
         string[] objects = _podSecurity is null ? ["pods,serviceaccounts", "-n", Namespace, "-l", $"{RunLabel}={_run}"] : ["namespace", Namespace];
         // The cluster finishes the deletion by itself, and a node that is down would keep this command waiting.
         if (await _kubectl.TryAsync(["delete", .. objects, "--ignore-not-found", "--wait=false"], CancellationToken.None) is (not 0, _, var error))
-            ProgressLine.Interrupt($"fabric: the temporary objects are left: {error}\nRun: kubectl delete {string.Join(' ', objects)}");
+            ProgressLine.Interrupt($"fabric: the temporary objects could not be deleted: {error}\nRun: kubectl delete {string.Join(' ', objects)}");
     }
 
     /// <summary>A new namespace, with copies of the Secrets that the image needs.</summary>

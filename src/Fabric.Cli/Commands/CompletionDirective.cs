@@ -7,8 +7,8 @@ using Fabric.CommandLine;
 namespace Fabric.Cli;
 
 /// <summary>
-/// <c>[complete:POSITION] LINE</c>: what may stand at a position of a command line, one a line, after a tab with the start of what --help says
-/// about it. Shells show both, and kubectl asks its plugins for this form.
+/// <c>[complete:POSITION] LINE</c>: prints the completions at a position of a command line. Each line has a candidate, a tab and a short description.
+/// Shells show both, and kubectl expects this format from plugins.
 /// </summary>
 internal sealed class CompletionDirective : Directive
 {
@@ -17,7 +17,7 @@ internal sealed class CompletionDirective : Directive
 
     private sealed class Completion(CompletionDirective directive) : SynchronousCommandLineAction
     {
-        // The line to complete is no argument that a command expects.
+        // The line to complete would otherwise be reported as an unexpected argument.
         public override bool ClearsParseErrors => true;
 
         public override int Invoke(ParseResult parseResult)
@@ -28,7 +28,7 @@ internal sealed class CompletionDirective : Directive
             var word = line[..position].Split(' ')[^1];
             var items = parseResult.RootCommandResult.Command.Parse(line).GetCompletions(position)
                 .Where(i => i.Label.StartsWith(word, StringComparison.Ordinal) && i.Label is not ("/h" or "/?" or "-?")).ToArray();
-            // Options wait for their dash where there is anything else to choose.
+            // If there are other candidates, offer options only after a dash has been typed.
             if (word.Length == 0 && items.Any(i => !IsOption(i.Label)))
                 items = [.. items.Where(i => !IsOption(i.Label))];
             var output = parseResult.InvocationConfiguration.Output;

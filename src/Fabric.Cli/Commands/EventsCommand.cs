@@ -63,14 +63,14 @@ internal sealed class EventsCommand(CommonOptions common)
     {
         var now = DateTimeOffset.UtcNow;
         var query = Query(parsed, now);
-        // New events may take any time, so a waiting line would mislead.
+        // New events may take arbitrarily long, so a progress line would be misleading.
         if (query.Follow)
             ProgressLine.End();
         await using var output = AnswerStream.Buffered();
         if (parsed.GetValue(_history.Journals) is { Length: > 0 } journals)
         {
             if (query.Follow)
-                throw new CommandException(ExitCode.Usage, "--follow needs the agent: a journal file is read up to its end");
+                throw new CommandException(ExitCode.Usage, "--follow needs the agent: it can't follow a journal file");
             await ReadAsync(journals, query, parsed, output, now, cancellationToken);
             return ExitCode.Ok;
         }
@@ -109,7 +109,7 @@ internal sealed class EventsCommand(CommonOptions common)
         return ExitCode.Ok;
     }
 
-    /// <summary>The other node that has the pod, container or request; null if this one answers.</summary>
+    /// <summary>Finds the remote node that has the pod, container or request; null to query the local node.</summary>
     private static async Task<NodeName?> FindNodeAsync(AgentClient agent, EventQuery query, CancellationToken cancellationToken)
     {
         var subject = query.Correlation is { } request ? Subject.Of(request)
@@ -126,7 +126,7 @@ internal sealed class EventsCommand(CommonOptions common)
         return restored.Periods.ToAsyncEnumerable().SelectMany(period => JournalFile.ReadAsync(period.Journal, query, cancellationToken));
     }
 
-    /// <returns>False if the node's agent is to be asked.</returns>
+    /// <returns>False if the caller should query the node's agent instead.</returns>
     private async Task<bool> TryReadArchiveAsync(
         AgentClient agent, NodeName node, EventQuery query, ParseResult parsed, StreamWriter output, DateTimeOffset now, CancellationToken cancellationToken)
     {
@@ -137,7 +137,7 @@ internal sealed class EventsCommand(CommonOptions common)
         return true;
     }
 
-    /// <summary>Merges what the agents of all nodes tell. One that does not answer is named, and the others' events are shown.</summary>
+    /// <summary>Merges the events of all nodes. Agents that don't respond are reported and skipped.</summary>
     private async Task<int> AskAllAsync(EventQuery query, ParseResult parsed, StreamWriter output, DateTimeOffset now, CancellationToken cancellationToken)
     {
         if (query.Follow)
@@ -153,7 +153,7 @@ internal sealed class EventsCommand(CommonOptions common)
         await WriteAsync([.. events], query, parsed, output, now, cancellationToken);
         await output.FlushAsync(cancellationToken);
         foreach (var (node, fault) in silent)
-            await NodeQuery.ShowSilenceAsync(common, parsed, node, fault, cancellationToken);
+            await NodeQuery.ReportNoResponseAsync(common, parsed, node, fault, cancellationToken);
         return silent.Count == 0 ? ExitCode.Ok : ExitCode.Unreachable;
 
         async IAsyncEnumerable<EventEntry> EventsOfAsync(NodeName node)
@@ -186,7 +186,7 @@ internal sealed class EventsCommand(CommonOptions common)
         CancellationToken cancellationToken)
     {
         if (nodes.Length > 1 && (query.Since?.Ordering ?? query.Until?.Ordering) is not null)
-            throw new CommandException(ExitCode.Usage, "an event's number counts in one journal only: with several journals, give --since and --until as times");
+            throw new CommandException(ExitCode.Usage, "event numbers differ between journals: with several journals, give --since and --until as times");
         var lines = Lines(parsed, output, now, nodes.Length > 1);
         var events = MergedEvents.MergeAsync(nodes, query.Limit, cancellationToken);
         await foreach (var entry in events)

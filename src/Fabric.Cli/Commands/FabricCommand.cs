@@ -16,10 +16,10 @@ namespace Fabric.Cli;
 /// <summary>The command line.</summary>
 internal static class FabricCommand
 {
-    /// <summary>A command that was ended may take so long to remove its temporary files, on a busy machine too.</summary>
-    private static readonly TimeSpan s_end = TimeSpan.FromSeconds(10);
+    /// <summary>The time that an interrupted command gets to delete its temporary files. It allows for a busy machine.</summary>
+    private static readonly TimeSpan s_exitTimeout = TimeSpan.FromSeconds(10);
 
-    /// <param name="page">Serves the page of <c>fabric ui</c>; null: another program does (<see cref="UiCommand"/>).</param>
+    /// <param name="page">Serves the web UI; null to delegate to a separate program (<see cref="UiCommand"/>).</param>
     public static async Task<int> RunAsync(string[] args, Func<UiRequest, CancellationToken, Task<int>>? page = null)
     {
         try
@@ -77,7 +77,7 @@ internal static class FabricCommand
         ProgressLine.Begin();
         try
         {
-            return await parsed.InvokeAsync(new InvocationConfiguration { EnableDefaultExceptionHandler = false, ProcessTerminationTimeout = s_end });
+            return await parsed.InvokeAsync(new InvocationConfiguration { EnableDefaultExceptionHandler = false, ProcessTerminationTimeout = s_exitTimeout });
         }
         finally
         {

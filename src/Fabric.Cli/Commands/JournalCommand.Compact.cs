@@ -14,7 +14,7 @@ namespace Fabric.Cli;
 internal sealed partial class JournalCommand
 {
     /// <summary>A busy agent needs a minute or two to drop a million events.</summary>
-    private static readonly TimeSpan CompactWithin = TimeSpan.FromMinutes(10);
+    private static readonly TimeSpan CompactTimeout = TimeSpan.FromMinutes(10);
 
     private Command Compact()
     {
@@ -39,7 +39,7 @@ internal sealed partial class JournalCommand
                 throw new CommandException(ExitCode.Usage, $"--keep '{age}' must be {Retention.AgeRule}");
             if (bytes is not null && !Retention.TryParseSize(bytes, out largest))
                 throw new CommandException(ExitCode.Usage, $"--max-size '{bytes}' must be {Retention.SizeRule}");
-            HistoryOptions.DemandThisNode(parsed);
+            HistoryOptions.RequireLocalNode(parsed);
             var path = Path.GetFullPath(await _history.FindOneAsync(parsed, cancellationToken));
             using var owner = TryLock(path, out var held);
             var answer = owner is null
@@ -65,7 +65,7 @@ internal sealed partial class JournalCommand
                 $"{held}, and the agent at {parsed.GetValue(common.AdminSocket)} writes {status.Journal.Path}: name its --admin-socket");
         }
         return (await agent.PostAsync(
-            AdminPaths.CompactJournal + query, AdminJson.Default.OperationAnswer, cancellationToken, CompactWithin)).Answer;
+            AdminPaths.CompactJournal + query, AdminJson.Default.OperationAnswer, cancellationToken, CompactTimeout)).Answer;
     }
 
     private static async Task<OperationAnswer> CompactAsync(string path, Retention retention, CancellationToken cancellationToken)
@@ -86,7 +86,7 @@ internal sealed partial class JournalCommand
         return new OperationAnswer(now, new NodeName(node), report.Describe());
     }
 
-    /// <returns>Null if a running process has the lock; <paramref name="held"/> says which.</returns>
+    /// <returns>Null if a running process holds the lock; <paramref name="held"/> then identifies it.</returns>
     private static FileLock? TryLock(string path, out string held)
     {
         held = "";

@@ -45,14 +45,14 @@ internal sealed partial class JournalCommand(CommonOptions common, Action<Comman
 
     private Command Check()
     {
-        var command = new Command("check", "Checks every record's checksum, and names what is damaged. Exit code 1: something is.")
+        var command = new Command("check", "Checks every record's checksum, and lists damaged records. Exit code 1: damage was found.")
         {
             _history.Journals,
         };
         command.SetAction(async (parsed, cancellationToken) =>
         {
-            // A copy would say nothing of the file itself.
-            HistoryOptions.DemandThisNode(parsed);
+            // Checking a downloaded copy would not detect damage in the original file.
+            HistoryOptions.RequireLocalNode(parsed);
             var path = await _history.FindOneAsync(parsed, cancellationToken);
             if (!File.Exists(path))
                 throw new HistoryException($"there is no journal at {path}; name one with --journal");
@@ -76,7 +76,7 @@ internal sealed partial class JournalCommand(CommonOptions common, Action<Comman
         var until = new Option<string?>("--until") { Description = "Export events up to this time", HelpName = "WHEN" };
         var redact = new Option<bool>("--redact")
         {
-            Description = "Replace the names of pods, Services, namespaces and nodes, container ids and addresses, each by the same one everywhere",
+            Description = "Replace the names of pods, Services, namespaces and nodes, container ids and addresses with consistent pseudonyms",
         };
         var secret = new Option<string?>("--redact-key")
         {

@@ -25,7 +25,7 @@ internal sealed partial class OperationCommands
     {
         var subnet = new Option<string>("--subnet")
         {
-            Description = "The subnet of its pods, one for each address family. Only those of routed networks may not overlap",
+            Description = "The subnet of its pods, one for each address family. Subnets of routed networks must not overlap",
             HelpName = "CIDR[,CIDR6]",
             Required = true,
         };

@@ -6,7 +6,7 @@ namespace Fabric.Cli;
 
 /// <summary>The commands that change the cluster: <c>fabric node drain|undrain|remove</c>, <c>fabric upgrade finalize</c>,
 /// <c>fabric cidr add</c>, <c>fabric network create|list|delete</c>.</summary>
-/// <remarks>The commands ask for no confirmation. The agent refuses what must not happen by mistake, and says why.</remarks>
+/// <remarks>The commands don't prompt for confirmation. The agent rejects unsafe operations, and gives the reason.</remarks>
 internal sealed partial class OperationCommands(CommandTree tree)
 {
     private readonly Argument<string> _node = new("NAME") { Description = "The node's name, as in fabric members" };

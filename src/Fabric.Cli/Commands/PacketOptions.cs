@@ -11,7 +11,7 @@ internal sealed class PacketOptions
     private readonly Argument<string> _source = new("SRC") { Description = "The source: a pod (NAMESPACE/NAME) or an address" };
     private readonly Argument<string> _target = new("DST")
     {
-        Description = "The destination: a pod, a Service (of the source's namespace by its name alone), or an address, also outside the cluster",
+        Description = "The destination: a pod, a Service (NAME alone in the source's namespace), or any IP address",
     };
     private readonly Option<string?> _protocol = new("--proto")
     {
@@ -31,7 +31,7 @@ internal sealed class PacketOptions
             command.Add(option);
     }
 
-    /// <exception cref="CommandException">The arguments describe no packet.</exception>
+    /// <exception cref="CommandException">The arguments don't describe a valid packet.</exception>
     public PacketQuery Question(ParseResult parsed)
     {
         if (parsed.GetValue(_new) && parsed.GetValue(_established))

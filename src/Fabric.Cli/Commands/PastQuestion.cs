@@ -8,9 +8,9 @@ using Fabric.Messages;
 
 namespace Fabric.Cli;
 
-/// <summary>A question that one node's journal answers, whether or not its agent runs.</summary>
-/// <param name="history">The options of a command that asks other questions too; null: the question's own.</param>
-/// <param name="moment">Names the moment there; null: --at does.</param>
+/// <summary>A query that is answered from one node's journal, whether or not its agent is running.</summary>
+/// <param name="history">Options shared with the command's other queries; null to create new ones.</param>
+/// <param name="moment">The option that selects the time; null for --at.</param>
 internal sealed class PastQuestion(CommonOptions common, HistoryOptions? history = null, Option<string?>? moment = null)
 {
     private readonly HistoryOptions _history = history ?? new();
@@ -22,9 +22,9 @@ internal sealed class PastQuestion(CommonOptions common, HistoryOptions? history
         command.Add(_history.Journals);
     }
 
-    /// <param name="answer">Gets the moment in question: the newest, unless --at names another one.</param>
-    /// <param name="about">Finds the node; without it this one answers.</param>
-    /// <param name="write">Shows the answer to people. Its moment and the journal's range are printed after it.</param>
+    /// <param name="answer">Computes the answer for the selected time, which defaults to the newest event.</param>
+    /// <param name="about">Determines which node to query; null for the local node.</param>
+    /// <param name="write">Prints the answer as text. Its time and the journal's range are printed afterwards.</param>
     public async Task AnswerAsync<T>(ParseResult parsed, Func<NodeHistory, Moment, Task<T>> answer, Func<JsonTypeInfo<T>> json,
         Action<T, TextWriter, DateTimeOffset> write, CancellationToken cancellationToken, params Subject[] about)
         where T : IMomentAnswer

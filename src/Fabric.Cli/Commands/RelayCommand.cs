@@ -5,14 +5,14 @@ using Fabric.CommandLine.Commands;
 
 namespace Fabric.Cli;
 
-/// <summary><c>fabric relay</c>: the admin socket as standard input and output. <c>kubectl fabric ui</c> runs it beside the agent.</summary>
+/// <summary><c>fabric relay</c>: connects standard input and output to the admin socket. <c>kubectl fabric ui</c> runs it in the agent's container.</summary>
 internal static class RelayCommand
 {
     public const string Name = "relay";
 
     public static Command Make(CommonOptions common)
     {
-        var command = new Command(Name, "Joins standard input and output with the agent's admin socket.") { Hidden = true };
+        var command = new Command(Name, "Connects standard input and output to the agent's admin socket.") { Hidden = true };
         command.SetAction(async (parsed, cancellationToken) =>
         {
             var socket = parsed.GetValue(common.AdminSocket)!;

@@ -2,7 +2,7 @@ using System.CommandLine;
 
 namespace Fabric.Cli;
 
-/// <summary>Where this machine's Open vSwitch is. Options and variables have the same names as the agent's.</summary>
+/// <summary>The options that locate the local Open vSwitch. They and their environment variables have the same names as the agent's.</summary>
 internal sealed class SwitchOptions
 {
     public Option<string> Database { get; } = FromAgent("--ovs-db", "FABRIC_OVS_DB", "unix:PATH", "unix:/var/run/openvswitch/db.sock",

@@ -5,7 +5,9 @@ using Fabric.CommandLine.Commands;
 
 namespace Fabric.Cli;
 
-/// <summary>Runs a team's command line on a server. The arguments are untrusted, and the team reads all output.</summary>
+/// <summary>
+/// Runs a command on a server for a team, whose access is limited to one namespace. The arguments are untrusted, and the team sees all output.
+/// </summary>
 internal static class TeamCommand
 {
     /// <exception cref="CommandException">The command is not permitted, or has failed.</exception>
@@ -15,21 +17,21 @@ internal static class TeamCommand
         {
             var tree = FabricCommand.Tree(new CommonOptions { Team = team }, null, new Kubectl([]));
             tree.Root.Directives.Clear();
-            // The parser would replace @FILE by the server's file.
+            // Disable response files: the parser would expand @FILE from the server's file system.
             var parsed = tree.Root.Parse(args, new ParserConfiguration { ResponseFileTokenReplacer = null });
-            DemandPermitted(tree, parsed.CommandResult, team);
+            RequirePermitted(tree, parsed.CommandResult, team);
             return await FabricCommand.InvokeAsync(parsed);
         }
         catch (Exception e) when (e is not (CommandException or OperationCanceledException))
         {
             await File.AppendAllTextAsync(Path.Combine(Path.GetTempPath(), TeamScope.ErrorFile), $"{e}\n");
             throw new CommandException(ExitCode.Wrong, e is OutOfMemoryException
-                ? "the question needs too much memory: choose a shorter time range"
-                : "the question can't be answered; the cluster's administrators find the reason in the server's log", e);
+                ? "the query needs too much memory: choose a shorter time range"
+                : "the query can't be answered; the cluster's administrators find the reason in the server's log", e);
         }
     }
 
-    private static void DemandPermitted(CommandTree tree, CommandResult command, TeamScope team)
+    private static void RequirePermitted(CommandTree tree, CommandResult command, TeamScope team)
     {
         var rights = $"with rights in namespace {team.Namespace} only";
         if (!tree.TeamOptions.TryGetValue(command.Command, out var permitted))
@@ -41,7 +43,7 @@ internal static class TeamCommand
                 if (!permitted.Contains(given.Option.Name))
                     throw new CommandException(ExitCode.Usage, $"{given.Option.Name} is not available {rights}: leave it out");
                 if (given.Option.Name == "--namespace" && given.Tokens.Any(token => token.Value != team.Namespace))
-                    throw new CommandException(ExitCode.Usage, $"this question is about namespace {team.Namespace}: name no other with -n");
+                    throw new CommandException(ExitCode.Usage, $"this query is limited to namespace {team.Namespace}: -n can't select another");
             }
         }
     }

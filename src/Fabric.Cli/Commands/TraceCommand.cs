@@ -8,7 +8,7 @@ using Fabric.Messages;
 
 namespace Fabric.Cli;
 
-/// <summary><c>fabric trace SRC DST</c>, and <c>fabric explain drop SRC DST</c>, which shows only how it ends.</summary>
+/// <summary><c>fabric trace SRC DST</c>, and <c>fabric explain drop SRC DST</c>, which shows only the trace's outcome.</summary>
 internal sealed class TraceCommand
 {
     private readonly HistoryOptions _history = new();
@@ -52,8 +52,8 @@ internal sealed class TraceCommand
         return command;
     }
 
-    /// <summary>Also goes to the moment, because the Open vSwitch for a past one starts while the journals are read.</summary>
-    private async Task<PacketEvaluator> JudgeAsync(ParseResult parsed, JournalSet journals, EventBound? at, CancellationToken cancellationToken)
+    /// <summary>Also replays the journals to the requested time, so that the private Open vSwitch for a past trace can start concurrently.</summary>
+    private async Task<PacketEvaluator> CreateEvaluatorAsync(ParseResult parsed, JournalSet journals, EventBound? at, CancellationToken cancellationToken)
     {
         if (!_history.AreIn(parsed) && !FetchedJournals.Exist)
         {
@@ -78,7 +78,7 @@ internal sealed class TraceCommand
         var question = _packet.Question(parsed);
         var at = HistoryOptions.Bound(parsed.GetValue(_history.At), _history.At.Name, DateTimeOffset.UtcNow);
         await using var journals = await JournalSet.OpenAsync(await _history.FindAsync(parsed, cancellationToken, Subject.Of(question)), cancellationToken);
-        await using var judge = await JudgeAsync(parsed, journals, at, cancellationToken);
-        return await TraceQuestion.AskAsync(journals, question, judge, cancellationToken);
+        await using var evaluator = await CreateEvaluatorAsync(parsed, journals, at, cancellationToken);
+        return await TraceQuestion.AskAsync(journals, question, evaluator, cancellationToken);
     }
 }

@@ -8,12 +8,12 @@ namespace Fabric.Cli;
 
 /// <summary><c>fabric ui</c></summary>
 /// <remarks>
-/// The page is a program of its own, fabric-ui beside this one, because it needs ASP.NET Core, which would make every other command start later. It has the
-/// same command line, and takes this process over.
+/// The web UI is a separate program, fabric-ui, in the same directory. It needs ASP.NET Core, which would slow the startup of every other command. It
+/// replaces this process through exec, with the same arguments.
 /// </remarks>
 internal sealed class UiCommand(CommonOptions common, Func<UiRequest, CancellationToken, Task<int>>? page)
 {
-    /// <summary>The port if none is given; a free one if this one is taken.</summary>
+    /// <summary>If this port is in use, a free one is chosen.</summary>
     public const int DefaultPort = 9444;
 
     public const string Name = "ui";
@@ -53,25 +53,25 @@ internal sealed class UiCommand(CommonOptions common, Func<UiRequest, Cancellati
         var since = HistoryOptions.Bound(parsed.GetValue(_since), _since.Name, DateTimeOffset.UtcNow)!.Time
             ?? throw new CommandException(ExitCode.Usage, $"--since {parsed.GetValue(_since)} is the number of an event in one journal: give a time");
         return page is null
-            ? throw TakeOver()
+            ? throw ExecUiProgram()
             : page(new UiRequest(parsed.GetValue(common.AdminSocket)!, parsed.GetValue(_history.Journals) is { Length: > 0 } given ? given : null,
                 _history.NamedIn(parsed) is [var named] ? named : null, since, parsed.GetValue(_port)), cancellationToken);
     }
 
-    /// <returns>Why it did not happen.</returns>
-    public static CommandException TakeOver()
+    /// <returns>The error. On success, the method does not return.</returns>
+    public static CommandException ExecUiProgram()
     {
         var program = Path.Combine(Path.GetDirectoryName(Environment.ProcessPath)!, Program);
-        // With the name under which this process was started: kubectl-fabric works otherwise than fabric.
+        // Preserve argv[0], because kubectl-fabric behaves differently from fabric.
         var arguments = File.ReadAllText("/proc/self/cmdline").Split('\0')[..^1];
         ProgressLine.End();
         return new CommandException(ExitCode.Wrong, $"{program} can't be started: {ProcessImage.Replace(program, arguments)}");
     }
 }
 
-/// <summary>What <c>fabric ui</c> was asked for.</summary>
-/// <param name="Journals">Null: those of the agent's cluster.</param>
+/// <summary>The parsed options of <c>fabric ui</c>.</summary>
+/// <param name="Journals">Null to fetch the journals from the agent's cluster.</param>
 /// <param name="LocalJournal">This node's journal, if the environment names one.</param>
-/// <param name="Since">Of other nodes, what was before is not fetched.</param>
-/// <param name="Port">Null: the usual one, or else whichever is free.</param>
+/// <param name="Since">The start of the history that is fetched from other nodes.</param>
+/// <param name="Port">Null for the default port, or any free port if that is in use.</param>
 internal sealed record UiRequest(string AdminSocket, string[]? Journals, string? LocalJournal, DateTimeOffset Since, int? Port);

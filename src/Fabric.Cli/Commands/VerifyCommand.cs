@@ -10,7 +10,7 @@ using Fabric.Messages;
 namespace Fabric.Cli;
 
 /// <summary><c>fabric verify</c></summary>
-/// <remarks>It looks for itself, so that it works without an agent. Another node's agent looks there.</remarks>
+/// <remarks>The command inspects the local node directly, so it works without an agent. A remote node is inspected by its agent.</remarks>
 internal sealed class VerifyCommand(CommonOptions common)
 {
     private readonly HistoryOptions _history = new();
@@ -22,7 +22,7 @@ internal sealed class VerifyCommand(CommonOptions common)
     private Command Make()
     {
         var command = new Command("verify",
-            "Compares Open vSwitch and the kernel with the journal, and lists every difference. Exit code 1: there is one.")
+            "Compares Open vSwitch and the kernel with the journal, and lists every difference. Exit code 1: they differ.")
         {
             _switch.Database, _switch.RunDirectory, _history.Journals,
         };
@@ -30,7 +30,7 @@ internal sealed class VerifyCommand(CommonOptions common)
         {
             if (FetchedJournals.AreIn(parsed) || HistoryOptions.IsAgentRemote(parsed))
             {
-                DemandNoPlace(parsed);
+                RejectLocalOptions(parsed);
                 return await NodeQuery.AskAsync(common, parsed, AdminPaths.Verification, AdminJson.Default.Verification,
                     VerificationView.Write, Code, cancellationToken);
             }
@@ -49,13 +49,13 @@ internal sealed class VerifyCommand(CommonOptions common)
 
     private static int Code(Verification found) => found.Differences.IsEmpty ? ExitCode.Ok : ExitCode.Wrong;
 
-    /// <exception cref="CommandException">An option says where something of this machine is.</exception>
-    private void DemandNoPlace(ParseResult parsed)
+    /// <exception cref="CommandException">An option was given that applies only to the local machine.</exception>
+    private void RejectLocalOptions(ParseResult parsed)
     {
         foreach (var option in new Option[] { _switch.Database, _switch.RunDirectory, _history.Journals })
         {
             if (parsed.GetResult(option) is { Implicit: false })
-                throw new CommandException(ExitCode.Usage, $"{option.Name} is about this machine: leave it out with --node and --all-nodes");
+                throw new CommandException(ExitCode.Usage, $"{option.Name} applies only to this machine: leave it out with --node and --all-nodes");
         }
     }
 }

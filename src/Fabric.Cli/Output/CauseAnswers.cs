@@ -14,7 +14,7 @@ internal sealed record PortsExplained(string Asked, ImmutableArray<PortFinding> 
 /// <summary>What <c>fabric explain ip</c> found.</summary>
 internal sealed record AddressExplained(IpAddress Address, ImmutableArray<AddressFinding> Findings, AsOfAnswer? AsOf) : IMomentAnswer;
 
-/// <summary>Who held an address.</summary>
+/// <summary>The owners of an address over time.</summary>
 internal sealed record AddressHeld(IpAddress Address, ImmutableArray<AddressHolding> Holders, AsOfAnswer? AsOf) : IMomentAnswer;
 
 /// <summary>The attempts to attach and detach a pod's interfaces.</summary>

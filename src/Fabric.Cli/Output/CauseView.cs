@@ -2,19 +2,19 @@ using Fabric.CommandLine.Output;
 
 namespace Fabric.Cli;
 
-/// <summary>Why something is as it is, for people.</summary>
+/// <summary>Prints the results of <c>fabric explain</c> and of address history queries as text.</summary>
 internal sealed class CauseView(TextWriter output, DateTimeOffset now)
 {
-    private const int MostFlows = 10;
+    private const int MaxFlows = 10;
 
     public void Write(FlowsExplained a)
     {
         foreach (var finding in a.Flows)
         {
-            foreach (var flow in finding.Flows.Take(MostFlows))
+            foreach (var flow in finding.Flows.Take(MaxFlows))
                 output.Write($"{flow}\n");
-            if (finding.Flows.Length > MostFlows)
-                output.Write($"… and {finding.Flows.Length - MostFlows} more flows\n");
+            if (finding.Flows.Length > MaxFlows)
+                output.Write($"… and {finding.Flows.Length - MaxFlows} more flows\n");
             if (a.Remark is null)
                 output.Write($"for {Words.ShortIds(finding.Words)}:\n");
             else
@@ -54,7 +54,7 @@ internal sealed class CauseView(TextWriter output, DateTimeOffset now)
         var table = new Table(["FROM", "TO", "POD", .. hasNodes ? ["NODE"] : Array.Empty<string>(), "OWNER", "POOL", "RELEASED BECAUSE"]);
         foreach (var h in a.Holders)
         {
-            table.Add([h.From is null ? "before the horizon" : Words.Time(h.From, now), h.To is null ? "still" : Words.Time(h.To, now),
+            table.Add([h.From is null ? "before the oldest event" : Words.Time(h.From, now), h.To is null ? "still" : Words.Time(h.To, now),
                 h.Pod is { } pod ? $"{pod.Namespace}/{pod.Name}" : null, .. hasNodes ? [$"{h.Node}"] : Array.Empty<string>(),
                 Words.ShortIds(h.Attachment.ToString()), h.Pool.Key, h.Why is { } why ? Words.ShortIds(why) : null]);
         }

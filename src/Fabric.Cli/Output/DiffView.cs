@@ -19,7 +19,7 @@ internal static class DiffView
             }
         }
         if (answer.Groups.IsEmpty)
-            output.Write("nothing is different\n");
+            output.Write("no differences\n");
         if (answer.PodsBetween > 0)
             output.Write($"{answer.PodsBetween} {(answer.PodsBetween == 1 ? "pod" : "pods")} came and went in between\n");
         if (!answer.MembersBetween.IsEmpty)

@@ -5,13 +5,13 @@ using Fabric.Messages;
 namespace Fabric.Cli;
 
 /// <summary>One line for each event: its time, the time since the same request's previous event, the entity, and what happened.</summary>
-/// <param name="hasNodes">Whether the events are of several nodes, so that each line names its own.</param>
+/// <param name="hasNodes">Whether the events come from several nodes, so that each line needs the node's name.</param>
 internal sealed class EventLines(TextWriter output, bool verbose, bool hasNodes, DateTimeOffset now)
 {
     private const int NodeColumns = 12;
 
     // Bounds the memory for requests. A request's events come close together, so older requests can be forgotten.
-    private const int MostCorrelations = 4096;
+    private const int MaxCorrelations = 4096;
 
     private readonly Dictionary<CorrelationId, DateTimeOffset> _last = [];
 
@@ -35,7 +35,7 @@ internal sealed class EventLines(TextWriter output, bool verbose, bool hasNodes,
     {
         if (e.Correlation == CorrelationId.None)
             return "";
-        if (_last.Count >= MostCorrelations)
+        if (_last.Count >= MaxCorrelations)
             _last.Clear();
         var text = _last.TryGetValue(e.Correlation, out var before)
             ? $"+{(e.Time - before).TotalMilliseconds.ToString("0", CultureInfo.InvariantCulture)} ms"

@@ -5,7 +5,7 @@ using Fabric.CommandLine.Output;
 
 namespace Fabric.Cli;
 
-/// <summary>What <c>fabric journal</c> shows to people.</summary>
+/// <summary>Prints the results of <c>fabric journal</c> as text.</summary>
 internal static class JournalView
 {
     public static void Info(JournalInfo info, DateTimeOffset now, TextWriter output)

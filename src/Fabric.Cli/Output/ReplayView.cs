@@ -19,7 +19,7 @@ internal sealed record ReplaySummary(
 }
 
 /// <summary>A past flow table in a private Open vSwitch.</summary>
-/// <param name="Commands">Commands to copy: they show the flows, the ports and a packet's way.</param>
+/// <param name="Commands">Example commands that dump the flows, list the ports and trace a packet.</param>
 internal sealed record ScratchMade(
     string Folder, string Bridge, long Ordering, DateTimeOffset Time, int Ports, int Flows, ImmutableArray<int> Pids,
     ImmutableArray<string> Commands);
@@ -44,6 +44,6 @@ internal static class ReplayView
             + $"{s.Flows} flows, {s.Ports} ports, in {s.Folder}\n\n");
         foreach (var command in s.Commands)
             output.Write($"{command}\n");
-        output.Write($"\nend it: fabric replay --end {s.Folder}   (or kill {string.Join(' ', s.Pids)})\n");
+        output.Write($"\nto stop it: fabric replay --end {s.Folder}   (or kill {string.Join(' ', s.Pids)})\n");
     }
 }

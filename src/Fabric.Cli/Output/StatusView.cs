@@ -3,7 +3,7 @@ using Fabric.Messages;
 
 namespace Fabric.Cli;
 
-/// <summary>The node in one page.</summary>
+/// <summary>Prints the node summary of <c>fabric status</c>.</summary>
 internal static class StatusView
 {
     public static void Write(StatusAnswer s, TextWriter output)
@@ -39,7 +39,7 @@ internal static class StatusView
         Line("cluster", Words.Cluster(s.Cluster, s.At));
         if (s.Upgrade is { IsNewCluster: false } u)
             Line("upgrade", Upgrade(u, s.At));
-        Line("agents", s.Remoting is not { } r ? "this one runs with --remoting-address off"
+        Line("agents", s.Remoting is not { } r ? "this agent runs with --remoting-address off"
             : !r.IsMember ? $"not a member, {r.Address}"
             : $"{r.Members} members, this one at {r.Address}{(r.Unreachable.IsEmpty ? "" : $", UNREACHABLE {string.Join(", ", r.Unreachable)}")}");
     }
@@ -48,7 +48,7 @@ internal static class StatusView
         ? "final: agents of earlier releases can no longer join"
         : "not final: agents can roll back to the previous release until fabric upgrade finalize"
             + (u.FinalAt is { } final ? $", or for {Words.Duration(final > at ? final - at : TimeSpan.Zero)}"
-                : u.FinalAfterSeconds is { } after ? $", or until all have run this one for {Words.Duration(TimeSpan.FromSeconds(after))}" : "")
+                : u.FinalAfterSeconds is { } after ? $", or until all have run this release for {Words.Duration(TimeSpan.FromSeconds(after))}" : "")
             + (u.Lagging.IsEmpty ? "" : $"; it waits for {string.Join(", ", u.Lagging)}");
 
     private static string Version(SwitchAnswer s) => s.Version is { } version ? $", version {version}" : "";

@@ -4,13 +4,13 @@ using Fabric.Messages;
 
 namespace Fabric.Cli;
 
-/// <summary>The answers as tables; 100 columns are enough unless names are very long.</summary>
+/// <summary>Prints answers as tables. They fit in 100 columns unless names are very long.</summary>
 internal static class Tables
 {
-    /// <param name="all">Also show former members that hold nothing.</param>
+    /// <param name="all">Whether to include removed members that no longer have a pod CIDR.</param>
     public static void Members(MembersAnswer a, bool verbose, bool all, TextWriter output)
     {
-        // Only of the present, and not where agents run with --remoting-address off.
+        // Akka membership is available only for the current state, and not with --remoting-address off.
         var hasAgents = a.Members.Any(m => m.Agent is not null);
         string[] agents = hasAgents ? ["AGENT"] : [];
         var table = verbose
@@ -32,11 +32,11 @@ internal static class Tables
         }
         table.Write(output);
         output.Write(a.AsOf is null
-            ? $"as {a.Node} knows it; * runs the cluster's singletons\nstore: {Words.Cluster(a.Cluster, a.At)}\n"
-            : $"as {a.Node} knew it; * ran the cluster's singletons\n");
+            ? $"as seen by {a.Node}; * runs the cluster's singletons\nstore: {Words.Cluster(a.Cluster, a.At)}\n"
+            : $"as seen by {a.Node}; * ran the cluster's singletons\n");
     }
 
-    /// <summary>What the agents themselves see of a node's agent, often before its lease runs out.</summary>
+    /// <summary>Describes an agent's Akka membership, which often shows a failure before the lease expires.</summary>
     private static string Agent(AgentEntry? agent, DateTimeOffset at, bool verbose) => agent is null ? "-"
         : (agent.UnreachableFrom.IsEmpty
             ? agent.Status
@@ -56,7 +56,7 @@ internal static class Tables
             }
         }
         table.Write(output);
-        output.Write($"as {a.Node} knows them; store: {Words.Cluster(a.Cluster, a.At)}\n");
+        output.Write($"as seen by {a.Node}; store: {Words.Cluster(a.Cluster, a.At)}\n");
     }
 
     public static void Mesh(MeshAnswer a, TextWriter output)

@@ -4,7 +4,7 @@ using Fabric.Messages;
 
 namespace Fabric.Cli;
 
-/// <summary>A packet's way for people.</summary>
+/// <summary>Prints a packet trace as text.</summary>
 internal static class TraceView
 {
     /// <summary>A node's journal knows only the address blocks of other nodes' pods, not the pods themselves.</summary>
@@ -14,7 +14,7 @@ internal static class TraceView
     public static void Write(TraceAnswer a, bool verbose, bool hasAllNodes, TextWriter output)
     {
         var now = DateTimeOffset.UtcNow;
-        output.Write($"{a.Question}\nevaluated by {a.Judge}; "
+        output.Write($"{a.Question}\nevaluated by {a.Evaluator}; "
             + $"{string.Join(", ", a.Nodes.Select(n => $"{n.Node} at {Words.Time(n.Time, now)}, #{n.Ordering}"))}\n");
         foreach (var node in a.Nodes.Where(n => n.Gap is not null))
             output.Write($"{node.Node} recorded nothing from {Words.Time(node.Gap!.From, now)} to {Words.Time(node.Gap.To, now)}: {node.Gap.Reason}\n");
@@ -24,7 +24,7 @@ internal static class TraceView
         WriteEnd(a, hasAllNodes, output);
     }
 
-    /// <summary>The verdict and, if the packet or its answer was dropped, the flow that did it and why the flow is there.</summary>
+    /// <summary>Prints the verdict. If the packet or its reply was dropped, also prints the responsible flow and its cause.</summary>
     public static void WriteEnd(TraceAnswer a, bool hasAllNodes, TextWriter output)
     {
         if (a is { Address: { } address, Packet: not null })
@@ -69,7 +69,7 @@ internal static class TraceView
         }
     }
 
-    /// <summary>What a person looks for: the match, and whether it drops.</summary>
+    /// <summary>Shortens a flow to its match, and whether it drops.</summary>
     private static string MatchIn(string? flow)
     {
         if (flow is null)

@@ -4,7 +4,7 @@ using System.Text;
 
 namespace Fabric.Cli;
 
-/// <summary>Answers probes until it is disposed: a TCP connection with the token, a datagram with itself.</summary>
+/// <summary>Answers probes until it is disposed. It sends the token on each TCP connection, and echoes datagrams.</summary>
 internal sealed class EchoServer : IDisposable
 {
     private readonly List<Socket> _sockets = [];

@@ -7,7 +7,7 @@ using Fabric.Messages;
 namespace Fabric.Cli;
 
 /// <summary>Sends probes to an <see cref="EchoServer"/>.</summary>
-/// <param name="timeout">How long a probe is repeated while its outcome is wrong. New endpoints and policies take a moment to reach every node.</param>
+/// <param name="timeout">How long to retry a probe with an unexpected outcome. New endpoints and policies take a moment to reach every node.</param>
 internal sealed class ProbeClient(string token, TimeSpan timeout)
 {
     private const string NoReply = "no reply";
@@ -67,7 +67,7 @@ internal sealed class ProbeClient(string token, TimeSpan timeout)
                 _ => EchoAsync(probe, deadline.Token),
             });
         }
-        // The C library's words for these don't mention DNS.
+        // libc's messages for these errors don't mention DNS.
         catch (SocketException e) when (e.SocketErrorCode is SocketError.TryAgain or SocketError.HostNotFound or SocketError.NoData)
         {
             return e.SocketErrorCode == SocketError.TryAgain ? "the DNS server does not answer" : "the DNS server does not know the name";
@@ -107,7 +107,7 @@ internal sealed class ProbeClient(string token, TimeSpan timeout)
             socket.SetRawSocketOption((int)level, option, BitConverter.GetBytes(MtuDiscoverProbe));
         }
         await socket.ConnectAsync(probe.Address.ToNet(), probe.Port, cancellationToken);
-        // An earlier attempt has brought the ICMP error.
+        // The kernel has learned the path MTU from the ICMP error of an earlier attempt.
         if (probe.FollowsPathMtu)
             probe = probe with { PacketBytes = Math.Min(probe.PacketBytes, PathMtuOf(socket)) };
         var message = new byte[Math.Max(_token.Length, probe.PacketBytes - HeaderBytes(probe))];

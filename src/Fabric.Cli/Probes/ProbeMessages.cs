@@ -5,10 +5,10 @@ using Fabric.Messages;
 namespace Fabric.Cli;
 
 /// <summary>One line of input of <c>fabric probe</c>: ports to open, and then packets to send.</summary>
-/// <param name="Token">Begins every message of this run, so that no other server's reply counts, and no stranger's datagram is echoed.</param>
+/// <param name="Token">Prefixes every message of this run, so that unrelated replies and datagrams are ignored.</param>
 internal sealed record ProbeRequest(string Token, ImmutableArray<Listener> Listeners, ImmutableArray<Probe> Probes);
 
-/// <param name="Mtu">Of <c>eth0</c>; 0 without one.</param>
+/// <param name="Mtu">The MTU of <c>eth0</c>; 0 if there is no such interface.</param>
 /// <param name="ListenerErrors">For each listener, why its port can't be opened, or null.</param>
 internal sealed record ProbeResponse(int Mtu, ImmutableArray<string?> ListenerErrors, ImmutableArray<ProbeResult> Results);
 
@@ -34,18 +34,21 @@ internal enum ProbeKind
 }
 
 /// <param name="PacketBytes">A datagram's size with its IP and UDP headers; 0: small.</param>
-/// <param name="FollowsPathMtu">Whether a whole datagram may shrink to the size that an ICMP error names.</param>
+/// <param name="FollowsPathMtu">Whether an unfragmented datagram may shrink to the MTU reported by an ICMP error.</param>
 /// <param name="IsConnectOnly">Whether the server is another program at <paramref name="Name"/>, so that a TCP handshake is enough.</param>
 internal sealed record Probe(
     ProbeKind Kind, IpAddress Address, int Port, int PacketBytes = 0, string? Name = null, bool FollowsPathMtu = false, bool IsConnectOnly = false)
 {
-    /// <summary>It is no kind of its own, because an earlier release's <c>fabric probe</c> would end at that.</summary>
+    /// <summary>
+    /// A probe that only completes a TCP handshake. It has no separate <see cref="ProbeKind"/>, because an earlier release's <c>fabric probe</c> would
+    /// exit on an unknown kind.
+    /// </summary>
     public static Probe Connect(string host, int port) => new(ProbeKind.Tcp, IpAddress.Parse("127.0.0.1"), port, Name: host, IsConnectOnly: true);
 }
 
 /// <param name="Error">Why there was no reply; null if there was one.</param>
-/// <param name="LargestBytes">The largest whole packet that got a reply, if the requested size got none.</param>
-/// <param name="IsConnectOnly">That of the probe. An earlier release leaves it false.</param>
+/// <param name="LargestBytes">The largest unfragmented packet that got a reply, if the requested size got none.</param>
+/// <param name="IsConnectOnly">Echoes the probe's flag. Earlier releases leave it false.</param>
 internal sealed record ProbeResult(string? Error, int? LargestBytes = null, bool IsConnectOnly = false);
 
 [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase)]

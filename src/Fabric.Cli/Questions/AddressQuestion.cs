@@ -15,7 +15,7 @@ internal static class AddressQuestion
         Merge(address, await Task.WhenAll(journals.Select(journal => ReadAsync(address, journal, null, cancellationToken))));
 
     /// <summary>Reads the nodes that the archive names, and the one whose pod CIDR has the address now.</summary>
-    /// <returns>Null if the archive knows no such node, or there is none.</returns>
+    /// <returns>Null if there is no archive, or it has no such node.</returns>
     public static async Task<AddressHeld?> OfClusterAsync(IpAddress address, AgentClient agent, ClusterHistory history, CancellationToken cancellationToken)
     {
         if (await history.SearchAsync(archive => archive.FindAddressAsync(address, cancellationToken)) is not [_, ..] archived)
@@ -40,7 +40,7 @@ internal static class AddressQuestion
     private static AddressHeld Merge(IpAddress address, AddressHeld[] parts) =>
         new(address, [.. parts.SelectMany(part => part.Holders).OrderBy(holder => holder.From ?? holder.To)], parts[^1].AsOf);
 
-    /// <param name="end">When the journal was given up, with the pods that it still had; null if it is the node's current one.</param>
+    /// <param name="end">When the journal ended, which also ends the allocations of its remaining pods; null for the node's current journal.</param>
     private static async Task<AddressHeld> ReadAsync(IpAddress address, string path, DateTimeOffset? end, CancellationToken cancellationToken)
     {
         await using var journal = await NodeHistory.OpenAsync(path, cancellationToken);

@@ -4,7 +4,7 @@ using Fabric.Messages;
 
 namespace Fabric.Cli;
 
-/// <summary>Why something was as it was at a moment of a node.</summary>
+/// <summary>The queries of <c>fabric explain</c>, which find the events that caused a node's state at a given time.</summary>
 internal static class ExplainQuestion
 {
     /// <param name="asked">The query as the user wrote it.</param>

@@ -5,8 +5,8 @@ using Fabric.CommandLine.Output;
 
 namespace Fabric.Cli;
 
-/// <summary>An admin socket on this machine that leads to another one's: each connection goes through a process of its own.</summary>
-/// <remarks>So nothing listens on any node, and whoever may start that process there may ask.</remarks>
+/// <summary>A local socket that forwards to a remote agent's admin socket. Each connection uses its own relay process.</summary>
+/// <remarks>No node needs a listening port, and access is controlled by the permission to start that process.</remarks>
 internal sealed class AdminRelay : IAsyncDisposable
 {
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("fabric-relay-");
@@ -19,7 +19,7 @@ internal sealed class AdminRelay : IAsyncDisposable
     public AdminRelay(Func<Process> start)
     {
         _start = start;
-        // The folder is its owner's alone, and so the socket is too.
+        // Only the owner can access the directory, which protects the socket.
         _listener.Bind(new UnixDomainSocketEndPoint(Path));
         _listener.Listen();
         _work = AcceptAsync();
@@ -27,7 +27,7 @@ internal sealed class AdminRelay : IAsyncDisposable
 
     public string Path => System.IO.Path.Combine(_folder.FullName, "admin.sock");
 
-    /// <summary>Joins standard input and output with a socket, until the socket's other end closes it.</summary>
+    /// <summary>Copies between the streams and a socket, until the peer closes the socket.</summary>
     public static async Task JoinAsync(string socketPath, Stream input, Stream output, CancellationToken cancellationToken)
     {
         using var socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
@@ -93,7 +93,7 @@ internal sealed class AdminRelay : IAsyncDisposable
     {
         await using var stream = new NetworkStream(socket);
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        // HTTP's answers say where they end, so whichever direction ends first ends both.
+        // HTTP responses are self-delimiting, so both directions can close as soon as one does.
         var either = await Task.WhenAny(CopyAsync(input, stream, ended.Token), CopyAsync(stream, output, ended.Token));
         await either;
         await ended.CancelAsync();
@@ -112,7 +112,7 @@ internal sealed class AdminRelay : IAsyncDisposable
         }
         catch (Exception e) when (e is IOException or OperationCanceledException)
         {
-            // The other end is gone; whoever asked finds the answer incomplete.
+            // The peer has disconnected. The client will detect the truncated response.
         }
     }
 }

@@ -9,7 +9,7 @@ namespace Fabric.Cli;
 internal static class JournalFile
 {
     /// <exception cref="HistoryException">The journal is missing or empty.</exception>
-    /// <exception cref="JournalException">It is no journal, or damaged.</exception>
+    /// <exception cref="JournalException">The file is not a journal, or is corrupt.</exception>
     public static async IAsyncEnumerable<EventEntry> ReadAsync(
         string path, EventQuery query, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
@@ -22,7 +22,7 @@ internal static class JournalFile
         var filter = new EventFilter(query, catalog);
         if (filter.FiltersByPod)
         {
-            // If retention has dropped a pod's request, only the state still knows whose attachment it was.
+            // If retention has dropped a pod's ADD event, only the state still maps the attachment to the pod.
             foreach (var (attachment, port) in (await history.StateAsync((EventBound?)null, cancellationToken)).State.Ports)
                 filter.AddAttachment(attachment, port.Request?.Pod);
         }

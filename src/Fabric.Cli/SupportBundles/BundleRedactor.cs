@@ -68,7 +68,7 @@ internal sealed class BundleRedactor(SupportBundle bundle, Redaction redaction)
         }
         catch (Exception e) when (e is HistoryException or JournalException)
         {
-            bundle.Miss(Path.GetFileName(Path.GetDirectoryName(journal))!, $"its journal can't be redacted, and is left out: {e.Message}");
+            bundle.ReportMissing(Path.GetFileName(Path.GetDirectoryName(journal))!, $"its journal can't be redacted, and is left out: {e.Message}");
             bundle.WriteMissing();
         }
         Directory.Delete(folder, recursive: true);
@@ -84,7 +84,7 @@ internal sealed class BundleRedactor(SupportBundle bundle, Redaction redaction)
         }
         catch (JournalException e)
         {
-            bundle.Miss(Path.GetFileName(Path.GetDirectoryName(records))!, $"its {own.Contents} can't be redacted, and are left out: {e.Message}");
+            bundle.ReportMissing(Path.GetFileName(Path.GetDirectoryName(records))!, $"its {own.Contents} can't be redacted, and are left out: {e.Message}");
             bundle.WriteMissing();
         }
         own.Delete(plain);
@@ -121,7 +121,7 @@ internal sealed class BundleRedactor(SupportBundle bundle, Redaction redaction)
     }
 
     /// <summary>Replaces within strings, so that a pod named like a field leaves the JSON intact.</summary>
-    /// <param name="field">The field that has the node, or the list that it is in.</param>
+    /// <param name="field">The name of the field that contains the JSON node or its list.</param>
     private JsonNode? Redact(JsonNode? node, string field = "") => node switch
     {
         JsonObject members => new JsonObject(members.Where(m => !s_dropped.Contains(m.Key)).Select(m => KeyValuePair.Create(RedactKey(m.Key, field),

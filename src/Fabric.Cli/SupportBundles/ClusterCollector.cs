@@ -71,7 +71,7 @@ internal sealed partial class ClusterCollector(Kubectl kubectl, SupportBundle bu
             if (exitCode == 0)
                 await File.WriteAllTextAsync(Path.Combine(bundle.ClusterFolder, $"{objects.File}.json"), WithoutSecrets(json), cancellationToken);
             else if (!error.Contains("doesn't have a resource type", StringComparison.Ordinal))
-                bundle.Miss(objects.Kind, error);
+                bundle.ReportMissing(objects.Kind, error);
         });
     }
 
@@ -92,7 +92,7 @@ internal sealed partial class ClusterCollector(Kubectl kubectl, SupportBundle bu
         string[] logs = ["logs", "-n", AgentPods.Namespace, pod, "-c", container, $"--since-time={since.UtcDateTime:yyyy-MM-dd'T'HH:mm:ss'Z'}"];
         var file = Path.Combine(bundle.FolderOf(node), container);
         await TryAsync($"{node}: the log of {container}", () => kubectl.SaveAsync(logs, $"{file}.log", cancellationToken));
-        // Only a container that has restarted has one.
+        // Only a restarted container has a previous log.
         if (await kubectl.TryAsync([.. logs, "--previous"], cancellationToken) is (0, var previous, _))
             await File.WriteAllTextAsync($"{file}.previous.log", previous, cancellationToken);
     }
@@ -109,7 +109,7 @@ internal sealed partial class ClusterCollector(Kubectl kubectl, SupportBundle bu
         }
         catch (CommandException)
         {
-            // An agent that keeps crashing has no container to run in, and its journal is the one that matters.
+            // A crash-looping agent has no container to exec into, but its journal matters most, so use a temporary pod.
             await using var objects = TemporaryObjects.Privileged(kubectl, installation, cancellationToken);
             var pod = (await objects.StartAsync([], [("host", PodSpecs.OnHost(installation, node.Name))], TimeSpan.FromMinutes(1)))[0];
             if (pod.Fault is not null)
@@ -123,7 +123,7 @@ internal sealed partial class ClusterCollector(Kubectl kubectl, SupportBundle bu
         if (Path.Combine(bundle.FolderOf(node.Name), SupportBundle.MissingFile) is var missing && File.Exists(missing))
         {
             foreach (var line in File.ReadLines(missing))
-                bundle.Miss(node.Name, line);
+                bundle.ReportMissing(node.Name, line);
         }
     });
 
@@ -136,7 +136,7 @@ internal sealed partial class ClusterCollector(Kubectl kubectl, SupportBundle bu
         }
         catch (Exception e) when (e is CommandException or HistoryException)
         {
-            bundle.Miss(what, e.Message);
+            bundle.ReportMissing(what, e.Message);
             return false;
         }
     }

@@ -14,7 +14,7 @@ using Fabric.Messages;
 
 namespace Fabric.Cli;
 
-/// <summary>Collects this machine's part of a support bundle. Each file is tried by itself, because the agent or Open vSwitch may be down.</summary>
+/// <summary>Collects this machine's part of a support bundle. Each file is collected independently, because the agent or Open vSwitch may be down.</summary>
 internal sealed class NodeCollector(string journal, string adminSocket, string ovsDatabase, string ovsRunDirectory)
 {
     private static readonly AddressFamily[] s_families = [AddressFamily.InterNetwork, AddressFamily.InterNetworkV6];
@@ -71,12 +71,12 @@ internal sealed class NodeCollector(string journal, string adminSocket, string o
             {
                 File.Delete(Path.Combine(folder, name));
                 missing.Add($"{name}: {e.Message.ReplaceLineEndings(" ")}");
-                bundle.Miss(name, e.Message);
+                bundle.ReportMissing(name, e.Message);
             }
         }
     }
 
-    /// <summary>The image has no <c>ip</c>, so this prints about the same from netlink.</summary>
+    /// <summary>Approximates the output of <c>ip</c> from netlink, because the image lacks that program.</summary>
     private static List<string> Network()
     {
         using var netlink = RouteNetlink.Open();

@@ -16,7 +16,7 @@ internal static class ClusterUpgrade
         return lagging.Count > 0
             ? Decision.Reject(RejectionCode.UpgradePending,
                 $"the upgrade can't be final yet, because of {Abbreviate(lagging)}. Upgrade and start their agents, "
-                + "or take nodes that are gone out of the cluster (fabric node remove)")
+                + "or remove nodes that no longer exist (fabric node remove)")
             : Decision.AcceptAndReply(new Reply.Done(), new MembershipEvent.UpgradeFinalized(upgrade.By, upgrade.Level, upgrade.Reason, at));
     }
 
@@ -48,7 +48,7 @@ internal static class ClusterUpgrade
 
     /// <summary>What is wrong with an agent of an earlier release, and what to do.</summary>
     public static string Outdated(string version) =>
-        $"its agent is of release {version}, which can't join because the cluster's upgrade is final: install the release of the other nodes";
+        $"its agent runs release {version}, which can't join because the cluster's upgrade is final: install the release of the other nodes";
 }
 
 /// <param name="Level">See <see cref="FormatLevel"/>.</param>

@@ -48,7 +48,7 @@ internal static class KubernetesPodCidrs
             foreach (var gone in before)
             {
                 Release(gone);
-                events.Add(new PodCidrEvent.PodCidrFreed(gone.Node, gone.Uid, gone.Cidrs, $"the node goes on with uid {node.Uid}", at));
+                events.Add(new PodCidrEvent.PodCidrFreed(gone.Node, gone.Uid, gone.Cidrs, $"the node continues with uid {node.Uid}", at));
             }
             if (held is not null)
                 Release(held);

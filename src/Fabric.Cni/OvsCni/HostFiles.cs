@@ -3,12 +3,12 @@ using Fabric.Messages.Cni;
 
 namespace Fabric.Cni;
 
-/// <summary>The files that ovs-cni reads on the host. Only this program sees them, so it gives their texts to the agent.</summary>
+/// <summary>The files that ovs-cni reads on the host. The agent can't access them, so this program passes their contents along.</summary>
 internal static unsafe class HostFiles
 {
     private const int LongestBytes = 64 * 1024;
 
-    /// <summary>The configuration with the texts of those files that it needs and that exist; unchanged for other plugins' configurations.</summary>
+    /// <summary>Adds the contents of the relevant existing files to the configuration. Other plugins' configurations are returned unchanged.</summary>
     public static byte[] Include(byte[] stdin)
     {
         var type = TopLevelJson.String(stdin, "type");

@@ -3,7 +3,7 @@ namespace Fabric.CommandLine.Checks;
 /// <summary>Recognizes the temporary objects of <c>fabric check</c>.</summary>
 public static class CheckObjects
 {
-    /// <summary>Begins their names.</summary>
+    /// <summary>The prefix of the objects' names.</summary>
     public const string Prefix = "fabric-check-";
 
     /// <param name="pod"><c>namespace/name</c></param>

@@ -2,16 +2,16 @@ using Fabric.History;
 
 namespace Fabric.CommandLine.Commands;
 
-/// <summary>The packet that somebody means, from the words for its parts.</summary>
+/// <summary>Parses the user's description of a packet.</summary>
 public static class AskedPacket
 {
     private const ushort UsualPort = 80;
 
     /// <param name="source">A pod as NAMESPACE/NAME, or an address.</param>
-    /// <param name="target">The same, or a Service; one of the source's namespace by its name alone.</param>
+    /// <param name="target">A pod, an address or a Service. A Service in the source's namespace needs only its name.</param>
     /// <param name="protocol">tcp, udp, sctp or icmp; null: TCP if there is a port, else a ping.</param>
-    /// <param name="names">What the asker calls the two ends.</param>
-    /// <exception cref="CommandException">The words describe no packet.</exception>
+    /// <param name="names">The names of the source and target arguments, for error messages.</param>
+    /// <exception cref="CommandException">The arguments don't describe a valid packet.</exception>
     public static PacketQuery Of(
         string source, string target, string? protocol, ushort? port, bool isEstablished = false, (string Source, string Target)? names = null)
     {

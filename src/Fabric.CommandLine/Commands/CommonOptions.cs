@@ -36,14 +36,14 @@ public sealed class CommonOptions
     /// <summary>A command that defines its own --node overrides this option.</summary>
     public Option<string?> Node { get; } = new("--node")
     {
-        Description = "Ask about this node, through the agent of the admin socket",
+        Description = "Query this node, through the agent at the admin socket",
         HelpName = "NAME",
         Recursive = true,
     };
 
     public Option<bool> AllNodes { get; } = new("--all-nodes")
     {
-        Description = "Ask about all nodes; one that does not answer is named",
+        Description = "Query all nodes, and report those that don't respond",
         Recursive = true,
     };
 

@@ -102,7 +102,7 @@ public sealed class HistoryOptions
 
     /// <summary>For commands that must run on the journal's node, because they need its switch or write access.</summary>
     /// <exception cref="CommandException">--node or --all-nodes is given.</exception>
-    public static void DemandThisNode(ParseResult parsed)
+    public static void RequireLocalNode(ParseResult parsed)
     {
         if (FetchedJournals.AreIn(parsed))
             throw new CommandException(ExitCode.Usage, "this command works on its own node only: run it there, without --node and --all-nodes");

@@ -6,7 +6,7 @@ namespace Fabric.CommandLine.Commands;
 /// <summary>A feature through which users run <c>kubectl fabric</c> without the right to exec into an agent's pod.</summary>
 public interface IAgentGateway : IContribution
 {
-    /// <returns>The exit code; null if exec is to be tried all the same.</returns>
+    /// <returns>The exit code; null to fall back to kubectl exec.</returns>
     Task<int?> RunAsync(PluginCommand command);
 }
 
@@ -27,7 +27,7 @@ public sealed record PluginCommand(Kubectl Kubectl, string? Node, string[] Argum
     /// <summary>The namespace of kubectl's context, which kubectl apply takes for objects that name none.</summary>
     public Task<string> DefaultNamespaceAsync() => _namespace ??= ReadNamespaceAsync();
 
-    /// <summary>The arguments, with what the command needs to know of kubectl's context.</summary>
+    /// <summary>The arguments, extended by the defaults from kubectl's context.</summary>
     public async Task<string[]> WithContextAsync()
     {
         var arguments = Arguments;
@@ -36,7 +36,7 @@ public sealed record PluginCommand(Kubectl Kubectl, string? Node, string[] Argum
         return arguments;
     }
 
-    /// <summary>The arguments and standard input for another machine, which lacks this one's files.</summary>
+    /// <summary>The arguments and standard input for running the command remotely, where local files are unavailable.</summary>
     public async Task<(string[] Arguments, byte[]? Input)> PackAsync()
     {
         var arguments = await WithContextAsync();

@@ -8,7 +8,7 @@ public interface IKubectlCommand : IContribution
     /// <summary>Whether the command runs on the user's machine, and reaches the cluster through kubectl.</summary>
     bool RunsLocally(string name) => false;
 
-    /// <summary>Adds what the command needs to know of kubectl's context. Other features' commands stay as they are.</summary>
+    /// <summary>Adds defaults from kubectl's context to the arguments. Other features' commands are returned unchanged.</summary>
     Task<string[]> AddContextAsync(string[] arguments, Func<Task<string>> defaultNamespace) => Task.FromResult(arguments);
 
     /// <summary>Reads the files named in the arguments from the user's machine.</summary>

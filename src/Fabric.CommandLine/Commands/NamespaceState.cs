@@ -8,13 +8,13 @@ namespace Fabric.CommandLine.Commands;
 
 /// <summary>Makes a <see cref="StateCommand{T}"/> show one namespace on all nodes.</summary>
 /// <param name="Nothing">Printed if no node has anything to show. "in namespace NAME" follows.</param>
-/// <param name="Build">Makes the team's answer from a node's.</param>
+/// <param name="Build">Reduces a node's answer to the part that the team may see.</param>
 public sealed record NamespaceView<T>(string Nothing, Func<T, TeamScope, T> Build, Predicate<T> IsEmpty);
 
 /// <summary>Reads the state of the nodes that may have a namespace's pods, from their agents or the archive.</summary>
 internal sealed class NamespaceState<T>(AgentClient agent, string path, JsonTypeInfo<T> json, Func<PastAnswers, Task<T>> past)
 {
-    /// <summary>Above this number of nodes, only those are asked that the archive's index names. It lacks the last few seconds.</summary>
+    /// <summary>In a larger cluster, only the nodes in the archive's index are queried. The index lags by a few seconds.</summary>
     private const int MaxNodesAsked = 32;
 
     /// <summary>Whether the state of a node could not be read. That has been reported on standard error.</summary>

@@ -4,7 +4,7 @@ using Fabric.Messages;
 
 namespace Fabric.CommandLine.Output;
 
-/// <summary>Shows chains of causes to people: the newest event first, each cause indented below its effect.</summary>
+/// <summary>Prints causal chains: the newest event first, each cause indented below its effect.</summary>
 public static class CauseLines
 {
     public static void Write(CauseChain chain, DateTimeOffset now, TextWriter output, string indent = "  ")

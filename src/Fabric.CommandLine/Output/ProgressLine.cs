@@ -12,7 +12,7 @@ public static class ProgressLine
     private static readonly TimeSpan s_patience = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan s_pace = TimeSpan.FromMilliseconds(500);
     // Smaller amounts do not indicate progress in reading a journal.
-    private const long Much = 1 << 20;
+    private const long MinReportedBytes = 1 << 20;
 
     private static readonly Lock s_lock = new();
     private static Timer? s_timer;
@@ -55,7 +55,7 @@ public static class ProgressLine
             if (s_timer is null)
                 return;
             Console.Error.Write(string.Create(CultureInfo.InvariantCulture,
-                $"{Clear}{elapsed.TotalSeconds:0} s{(read >= Much ? $", {Words.Bytes(read)} read" : "")} …"));
+                $"{Clear}{elapsed.TotalSeconds:0} s{(read >= MinReportedBytes ? $", {Words.Bytes(read)} read" : "")} …"));
             s_isShown = true;
         }
     }

@@ -6,8 +6,8 @@ using Fabric.Messages;
 
 namespace Fabric.CommandLine.Sources;
 
-/// <summary>Decides for each node whether its agent or the archive answers a question, and collects the times that neither has. Thread-safe.</summary>
-/// <remarks>An agent that has the whole time range answers itself, so a question about running nodes does not depend on the archive.</remarks>
+/// <summary>Chooses for each node whether to read history from its agent or from the archive, and records the gaps that neither covers. Thread-safe.</summary>
+/// <remarks>An agent that covers the whole time range is preferred, so queries about running nodes don't depend on the archive.</remarks>
 public sealed class ClusterHistory : IDisposable
 {
     private const int MaxGaps = 10;
@@ -35,10 +35,10 @@ public sealed class ClusterHistory : IDisposable
 
     public MembersAnswer Members { get; }
 
-    /// <summary>The nodes that were looked for and whose history is missing, each with the reason.</summary>
+    /// <summary>The requested nodes whose history is missing, each with the reason.</summary>
     public IReadOnlyDictionary<NodeName, string> Lost => _lost;
 
-    /// <summary>A sentence for each node that was looked for and whose history is missing, and for an archive that does not answer.</summary>
+    /// <summary>A warning for each requested node whose history is missing, and for an unreachable archive.</summary>
     public IEnumerable<string> Gaps =>
     [
         .. _lost.OrderBy(node => node.Key).Take(MaxGaps).Select(node => $"the history of node {node.Key} is missing: {node.Value}"),
@@ -81,7 +81,7 @@ public sealed class ClusterHistory : IDisposable
         return [.. departed.OfType<ArchivedNode>().Where(node => node.To > since)];
     }
 
-    /// <summary>When a node that is no member left the cluster; null if the cluster no longer knows.</summary>
+    /// <summary>When a former member left the cluster; null if that is no longer recorded.</summary>
     public DateTimeOffset? LeftAt(NodeName node) => Members.Members.Where(m => m.IsFormer && m.Node == node).Max(m => (DateTimeOffset?)m.Since);
 
     public bool IsMember(NodeName node) => node == Members.Node || _current.ContainsKey(node);
@@ -90,15 +90,15 @@ public sealed class ClusterHistory : IDisposable
     public Task<ImmutableArray<NodeName>?> SearchAsync(Func<IHistoryArchive, Task<ImmutableArray<NodeName>>> search) =>
         TryAsync<ImmutableArray<NodeName>?>(async archive => await search(archive));
 
-    /// <returns>Null if the archive has nothing of the node in the range, or does not answer.</returns>
+    /// <returns>Null if the archive has no data for the node in the range, or is unreachable.</returns>
     public Task<ArchivedNode?> DescribeAsync(NodeName node) => TryAsync(async archive =>
         await archive.DescribeAsync(node, _cancellation) is { } found && _range.Overlaps(found.From, found.To) ? found : null);
 
-    /// <summary>Restores a node's files, if the archive has more of the range than its agent can give. They last until this is disposed.</summary>
-    /// <returns>Null if the agent is to be asked.</returns>
+    /// <summary>Restores a node's files, if the archive covers more of the range than the agent. Disposing this object deletes them.</summary>
+    /// <returns>Null if the caller should query the agent instead.</returns>
     public Task<RestoredNode?> RestoreAsync(NodeName node) => RestoreAsync(node, hasFailed: _restored.ContainsKey((node, true)));
 
-    /// <summary>Restores a node whose agent has failed a request. A path with too small an MTU passes only its short answers.</summary>
+    /// <summary>Restores a node's files after a request to its agent has failed. On a path with too small an MTU, only short responses arrive.</summary>
     /// <returns>Null if the archive does not have it either.</returns>
     public Task<RestoredNode?> RestoreFailedAsync(NodeName node) => RestoreAsync(node, hasFailed: true);
 

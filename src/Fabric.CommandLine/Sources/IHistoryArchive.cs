@@ -3,7 +3,7 @@ using Fabric.Messages;
 
 namespace Fabric.CommandLine.Sources;
 
-/// <summary>A feature that keeps the nodes' history elsewhere.</summary>
+/// <summary>A feature that archives history outside the nodes.</summary>
 public interface IArchiveConnector : IContribution
 {
     /// <returns>Null if this cluster has no archive.</returns>
@@ -15,27 +15,27 @@ public interface IHistoryArchive
 {
     Task<ImmutableArray<NodeName>> ListNodesAsync(DateTimeOffset since, CancellationToken cancellationToken);
 
-    /// <summary>The nodes that may have had a pod with a name, or with one that begins with it.</summary>
+    /// <summary>The nodes that may have had a pod with this name or name prefix.</summary>
     Task<ImmutableArray<NodeName>> FindPodsAsync(string ns, string name, bool isPrefix, CancellationToken cancellationToken);
 
     /// <summary>The nodes on which a pod may have had an address.</summary>
     Task<ImmutableArray<NodeName>> FindAddressAsync(IpAddress address, CancellationToken cancellationToken);
 
-    /// <returns>Null if it has nothing of the node in the range.</returns>
+    /// <returns>Null if the archive has no data for the node in the range.</returns>
     Task<ArchivedNode?> DescribeAsync(NodeName node, CancellationToken cancellationToken);
 
     /// <summary>Asks a node's agent for the time from which its own files are complete.</summary>
     /// <param name="node">Null for the agent of the admin socket.</param>
     Task<DateTimeOffset> ReadHorizonAsync(NodeName? node, CancellationToken cancellationToken);
 
-    /// <exception cref="History.HistoryException">It has nothing usable of the node in the range.</exception>
+    /// <exception cref="History.HistoryException">The archive has no usable data for the node in the range.</exception>
     Task<RestoredNode> RestoreAsync(NodeName node, string folder, CancellationToken cancellationToken);
 }
 
-/// <summary>The history that a question needs.</summary>
-/// <param name="Since">Null if the question is about one moment, and its causes.</param>
+/// <summary>The time range that a query needs.</summary>
+/// <param name="Since">Null for a query about one point in time and its causes.</param>
 /// <param name="Until">Null for up to now.</param>
-/// <param name="OnlyFile">The name of the only one of a node's files that is read; null for all.</param>
+/// <param name="OnlyFile">Restricts the query to one of a node's files; null for all.</param>
 public sealed record HistoryRange(DateTimeOffset? Since, DateTimeOffset? Until = null, string? OnlyFile = null)
 {
     /// <summary>False if only running agents may answer.</summary>
@@ -44,12 +44,12 @@ public sealed record HistoryRange(DateTimeOffset? Since, DateTimeOffset? Until =
     public bool Overlaps(DateTimeOffset from, DateTimeOffset to) => !(to <= Since) && !(from > Until);
 }
 
-/// <summary>What an archive has of a node. Its times may reach a little beyond the range.</summary>
+/// <summary>The archived time range of a node. It may extend slightly beyond the requested range.</summary>
 public sealed record ArchivedNode(NodeName Name, DateTimeOffset From, DateTimeOffset To, ImmutableArray<IpAddress> Addresses, ImmutableArray<Cidr> PodCidrs);
 
-/// <summary>A node's files, as an archive has them.</summary>
+/// <summary>A node's files, restored from the archive.</summary>
 /// <param name="Periods">Oldest first. There are several after a reinstallation or a gap.</param>
-/// <param name="Gaps">A clause for each time that is missing.</param>
+/// <param name="Gaps">A description of each missing interval.</param>
 public sealed record RestoredNode(NodeName Node, ImmutableArray<RestoredPeriod> Periods, ImmutableArray<string> Gaps)
 {
     /// <summary>The last period's journal. The flow records of all periods are beside it.</summary>
@@ -64,5 +64,5 @@ public sealed record RestoredNode(NodeName Node, ImmutableArray<RestoredPeriod> 
         + $"{Rfc3339TimeConverter.Text(earlier.To.AddMilliseconds(-1))} or earlier, with --until or --at");
 }
 
-/// <summary>An unbroken part of a node's history.</summary>
+/// <summary>A contiguous part of a node's history.</summary>
 public sealed record RestoredPeriod(string Journal, DateTimeOffset From, DateTimeOffset To);

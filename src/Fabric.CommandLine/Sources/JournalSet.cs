@@ -34,7 +34,7 @@ public sealed class JournalSet : IAsyncDisposable
     }
 
     /// <exception cref="CommandException">An event number was given for several journals. It means a different time in each.</exception>
-    public void DemandOneMoment(EventBound? at)
+    public void RequireCommonTime(EventBound? at)
     {
         if (at?.Ordering is not null && _histories.Count > 1)
             throw new CommandException(ExitCode.Usage, $"{at} is the number of an event in one journal: with several journals, give a time");
@@ -43,7 +43,7 @@ public sealed class JournalSet : IAsyncDisposable
     /// <exception cref="CommandException">An event number was given for several journals, or two journals belong to the same node.</exception>
     public async Task GoToAsync(EventBound? at, CancellationToken cancellationToken)
     {
-        DemandOneMoment(at);
+        RequireCommonTime(at);
         foreach (var history in _histories)
         {
             var moment = await history.MomentAsync(at, cancellationToken);

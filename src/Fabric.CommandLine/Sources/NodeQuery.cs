@@ -41,7 +41,7 @@ public static class NodeQuery
             else
             {
                 code = ExitCode.Unreachable;
-                await ShowSilenceAsync(common, parsed, asked.Node, (await asked.Answer).Fault!, cancellationToken);
+                await ReportNoResponseAsync(common, parsed, asked.Node, (await asked.Answer).Fault!, cancellationToken);
             }
             isFirst = false;
         }
@@ -68,7 +68,7 @@ public static class NodeQuery
         [.. members.Members.Where(m => !m.IsFormer && m.State is not ("down" or "removed")).Select(m => m.Node).Append(members.Node).Distinct().Order()];
 
     /// <summary>Reports a node that did not respond, among the other nodes' answers.</summary>
-    public static async Task ShowSilenceAsync(
+    public static async Task ReportNoResponseAsync(
         CommonOptions common, ParseResult parsed, NodeName node, string fault, CancellationToken cancellationToken)
     {
         ProgressLine.End();

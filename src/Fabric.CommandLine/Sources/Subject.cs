@@ -16,11 +16,11 @@ public sealed record Subject(string Name, EventQuery? Events)
         : Query("container", name));
 
     /// <summary>Whether the client is outside the cluster. A virtual IP then resolves to the announcing node.</summary>
-    private bool IsAskedFromOutside { get; init; }
+    private bool HasExternalClient { get; init; }
 
     /// <summary>Both ends of a packet's path.</summary>
     public static Subject[] Of(PacketQuery question) =>
-        [Of($"{question.Source}"), Of($"{question.Target}") with { IsAskedFromOutside = question.Source.Pod is null }];
+        [Of($"{question.Source}"), Of($"{question.Target}") with { HasExternalClient = question.Source.Pod is null }];
 
     public static Subject Of(CorrelationId request) => new(request.Value, new EventQuery { Correlation = request, Limit = 1 });
 
@@ -48,7 +48,7 @@ public sealed record Subject(string Name, EventQuery? Events)
         if (IpAddress.TryParse(Name, null, out var address) && members.Members.FirstOrDefault(
             m => !m.IsFormer && (m.UnderlayAddresses.Contains(address) || m.PodCidrs.Any(c => c.Contains(address)))) is { } owner)
             return owner.Node == here.Node ? null : Tell(owner.Node);
-        if (IsAskedFromOutside && await FindAnnouncerAsync(agent, address, cancellationToken) is { } answering)
+        if (HasExternalClient && await FindAnnouncerAsync(agent, address, cancellationToken) is { } answering)
             return answering == here.Node ? null : Tell(answering);
         var others = NodeQuery.NodesOf(members).Where(n => n != here.Node).ToArray();
         var silent = new List<NodeName>();

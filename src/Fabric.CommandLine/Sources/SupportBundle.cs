@@ -32,7 +32,7 @@ public sealed class SupportBundle : IDisposable
     public string FolderOf(string node) => Directory.CreateDirectory(Path.Combine(Root, "nodes", node)).FullName;
 
     /// <summary>Records an item that could not be collected. Thread-safe.</summary>
-    public void Miss(string what, string reason) => _missing.Enqueue($"{what}: {reason.ReplaceLineEndings(" ")}");
+    public void ReportMissing(string what, string reason) => _missing.Enqueue($"{what}: {reason.ReplaceLineEndings(" ")}");
 
     public void WriteMissing()
     {

@@ -7,17 +7,17 @@ namespace Fabric.History;
 /// <param name="Subject">The port, link, device or table that it is about.</param>
 /// <param name="Wanted">The expected value; null if the object should not exist.</param>
 /// <param name="Found">The actual value; null if the object does not exist.</param>
-/// <param name="Because">The event that defines the expected value; null if there is none.</param>
-public sealed record Difference(string What, string Subject, string? Wanted, string? Found, Because? Because)
+/// <param name="Cause">The event that defines the expected value; null if there is none.</param>
+public sealed record Difference(string What, string Subject, string? Wanted, string? Found, EventReference? Cause)
 {
     /// <summary>How to fix the difference; null if that is obvious.</summary>
     public string? Remedy { get; init; }
 }
 
 /// <summary>Refers to an event: a stream's last event with a name, the event that interned a text, or a feature-specific subtype.</summary>
-public abstract record Because
+public abstract record EventReference
 {
-    public sealed record Event(PersistenceId Stream, string Name) : Because;
+    public sealed record Event(PersistenceId Stream, string Name) : EventReference;
 
-    public sealed record Text(long Id) : Because;
+    public sealed record Text(long Id) : EventReference;
 }

@@ -14,8 +14,9 @@ public interface IGroupOwner : IContribution
     bool MayOwn(GroupDescription group, NodeState state);
 
     /// <summary>Resolves the causes of the feature's groups to events. Events that the journal has dropped are omitted.</summary>
-    Task<IReadOnlyDictionary<Because, EventEntry>> FindCausesAsync(NodeHistory node, IEnumerable<Because> causes, CancellationToken cancellationToken);
+    Task<IReadOnlyDictionary<EventReference, EventEntry>> FindCausesAsync(
+        NodeHistory node, IEnumerable<EventReference> causes, CancellationToken cancellationToken);
 }
 
 /// <param name="Subject">A description of the group's purpose.</param>
-public sealed record OwnedGroup(GroupDescription Group, string Subject, Because Because);
+public sealed record OwnedGroup(GroupDescription Group, string Subject, EventReference Cause);

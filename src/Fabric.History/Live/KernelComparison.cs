@@ -14,7 +14,7 @@ public static class KernelComparison
     private static IEnumerable<Difference> OfPod(AttachmentId attachment, PortState port, LiveKernel live)
     {
         var stream = Port.Id(attachment);
-        var ready = new Because.Event(stream, "attachment-ready");
+        var ready = new EventReference.Event(stream, "attachment-ready");
         var subject = port.Request!.Pod is { } pod ? $"{pod} {attachment.IfName}" : attachment.ToString();
         var function = port.Request.UserBridge?.Function;
         var linkKind = function is null ? "veth" : "representor";
@@ -47,13 +47,13 @@ public static class KernelComparison
         foreach (var missing in port.Addresses.Where(a => !actual.Addresses.Contains(a.Address)))
         {
             yield return new Difference("address missing in the pod", subject, missing.ToString(), JoinOrNull(actual.Addresses),
-                port.Request.DelegatedAddresses.Length > 0 ? ready : new Because.Event(stream, "address-assigned"));
+                port.Request.DelegatedAddresses.Length > 0 ? ready : new EventReference.Event(stream, "address-assigned"));
         }
     }
 
     private static IEnumerable<Difference> OfGateway(BridgeEvent.BridgeConfigured bridge, ServiceScope scope, LiveGateway? live)
     {
-        var cause = new Because.Event(Bridge.Id(bridge.Bridge), "bridge-configured");
+        var cause = new EventReference.Event(Bridge.Id(bridge.Bridge), "bridge-configured");
         var name = bridge.Gateway.Value;
         Difference Mismatch(string what, string? expected, string? found) => new(what, name, expected, found, cause);
 

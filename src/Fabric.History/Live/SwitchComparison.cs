@@ -32,7 +32,7 @@ public static class SwitchComparison
             if (actual is not null)
                 changed.Add(actual.Key);
             yield return new Difference(actual is null ? "flow missing" : "flow changed", actual is null ? "" : $"table {actual.Table}",
-                text ?? $"flow {id}, whose text the journal has lost", actual?.ToString(), new Because.Text(id));
+                text ?? $"flow {id}, whose text the journal has lost", actual?.ToString(), new EventReference.Text(id));
         }
         foreach (var flow in foreign.Where(f => !changed.Contains(f.Key)).SelectMany(f => f))
             yield return new Difference("foreign flow", $"table {flow.Table}", null, flow.ToString(), null);
@@ -58,18 +58,18 @@ public static class SwitchComparison
         {
             if (!actual.Remove(port.Name, out var row) || !rows.Interfaces.TryGetValue(port.Name, out var device))
             {
-                yield return new Difference("port missing", port.Name, $"ofport {port.OfPort}", null, port.Because);
+                yield return new Difference("port missing", port.Name, $"ofport {port.OfPort}", null, port.Cause);
                 continue;
             }
             if (device.OfPort != port.OfPort.Value)
-                yield return new Difference("wrong ofport", port.Name, port.OfPort.ToString(), device.Error ?? Text(device.OfPort), port.Because);
+                yield return new Difference("wrong ofport", port.Name, port.OfPort.ToString(), device.Error ?? Text(device.OfPort), port.Cause);
             if (device.HasVanished)
-                yield return new Difference("device gone", port.Name, "a network device", null, port.Because);
+                yield return new Difference("device gone", port.Name, "a network device", null, port.Cause);
             if (row.Tag is { } tag)
-                yield return new Difference("wrong tag", port.Name, null, Text(tag), port.Because);
+                yield return new Difference("wrong tag", port.Name, null, Text(tag), port.Cause);
             if ((device.Type, FormatOptions(device.Options)) is var (type, options) && (type, options) != (port.Type, FormatOptions(port.Options)))
                 yield return new Difference("wrong options", port.Name, $"{port.Type} {FormatOptions(port.Options)}".Trim(),
-                    $"{type} {options}".Trim(), port.Because);
+                    $"{type} {options}".Trim(), port.Cause);
         }
         // The state has neither the per-peer BFD ports nor the uplinks of provider networks, which may exist before their first pod. A port that is being
         // attached or detached may or may not exist.
@@ -83,11 +83,11 @@ public static class SwitchComparison
         }
     }
 
-    private sealed record Port(string Name, OfPort OfPort, string Type, ImmutableSortedDictionary<string, string> Options, Because Because);
+    private sealed record Port(string Name, OfPort OfPort, string Type, ImmutableSortedDictionary<string, string> Options, EventReference Cause);
 
     private static Port[] SystemPorts(BridgeEvent.BridgeConfigured bridge)
     {
-        var cause = new Because.Event(Entities.Bridge.Id(bridge.Bridge), "bridge-configured");
+        var cause = new EventReference.Event(Entities.Bridge.Id(bridge.Bridge), "bridge-configured");
         return
         [
             new(bridge.Gateway.Value, bridge.GatewayOfPort, "internal", ImmutableSortedDictionary<string, string>.Empty, cause),
@@ -96,7 +96,7 @@ public static class SwitchComparison
     }
 
     private static Port OfPod(PortState port) => new(port.Request!.HostInterface.Value, port.OfPort!.Value, "",
-        ImmutableSortedDictionary<string, string>.Empty, new Because.Event(Entities.Port.Id(port.Request.Attachment), "attachment-ready"));
+        ImmutableSortedDictionary<string, string>.Empty, new EventReference.Event(Entities.Port.Id(port.Request.Attachment), "attachment-ready"));
 
     private static string FormatOptions(ImmutableSortedDictionary<string, string> options) => string.Join(' ', options.Select(o => $"{o.Key}={o.Value}"));
 

@@ -51,16 +51,16 @@ public sealed class Verifier(string journal, string database, string runDirector
             .. KernelComparison.Of(state, kernel),
         ];
         if (!withCauses)
-            all = [.. all.Select(d => d with { Because = null })];
-        var groupCauses = new Dictionary<Because, EventEntry>();
+            all = [.. all.Select(d => d with { Cause = null })];
+        var groupCauses = new Dictionary<EventReference, EventEntry>();
         foreach (var feature in InstalledFeatures.Of<IGroupOwner>())
-            groupCauses = groupCauses.Concat(await feature.FindCausesAsync(history, all.Select(d => d.Because).OfType<Because>(), cancellationToken))
+            groupCauses = groupCauses.Concat(await feature.FindCausesAsync(history, all.Select(d => d.Cause).OfType<EventReference>(), cancellationToken))
                 .ToDictionary();
         var differences = ImmutableArray.CreateBuilder<DifferenceEntry>();
         foreach (var d in all)
         {
             EventEntry? cause = null;
-            if (d.Because is { } reference)
+            if (d.Cause is { } reference)
             {
                 cause = await history.FindAsync(reference, cancellationToken) is { } e
                     ? EventEntries.Of(e.Envelope, NodeHistory.Catalog, withPayload: false)

@@ -149,15 +149,15 @@ public sealed partial class NodeHistory : IAsyncDisposable
     }
 
     /// <summary>Resolves an event reference; null if the journal has dropped the event.</summary>
-    public async Task<RecordedEvent?> FindAsync(Because reference, CancellationToken cancellationToken)
+    public async Task<RecordedEvent?> FindAsync(EventReference reference, CancellationToken cancellationToken)
     {
         switch (reference)
         {
-            case Because.Text text when await _journal.ReadTextOrderingAsync(text.Id, cancellationToken) is { } ordering:
+            case EventReference.Text text when await _journal.ReadTextOrderingAsync(text.Id, cancellationToken) is { } ordering:
                 await foreach (var e in EventsAsync(ordering, ordering, cancellationToken))
                     return e;
                 return null;
-            case Because.Event { Stream: var stream, Name: var name }:
+            case EventReference.Event { Stream: var stream, Name: var name }:
                 var criterion = new EventCriterion.All(new EventCriterion.Of(stream), new EventCriterion.Named(name));
                 return (await FindAsync(new EventSearch(criterion, Limit: 1, NewestFirst: true), cancellationToken)).FirstOrDefault();
             default:

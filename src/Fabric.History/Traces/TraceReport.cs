@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Text.Json.Serialization;
 using Fabric.Entities;
 using Fabric.Messages;
 using Fabric.Ovs.OpenFlow;
@@ -89,12 +90,13 @@ public sealed class TraceReport(IReadOnlyDictionary<NodeName, NodeHistory> histo
 
 /// <summary>The output of <c>fabric trace</c>.</summary>
 /// <param name="Question">A description of the traced packet.</param>
-/// <param name="Judge">The tracer that evaluated the flows.</param>
+/// <param name="Evaluator">The tracer that evaluated the flows.</param>
 /// <param name="Verdict">The outcome in one sentence.</param>
 /// <param name="Packet">Null if no packet could be traced; <paramref name="Verdict"/> gives the reason.</param>
 /// <param name="Answer">Null if the packet did not arrive.</param>
 /// <param name="Cause">The cause chain of the flow that dropped the packet or its reply; null if no recorded flow did.</param>
-public sealed record TraceAnswer(string Question, string Judge, ImmutableArray<TracedNode> Nodes, bool HasArrived, bool IsAnswered,
+public sealed record TraceAnswer(string Question, [property: JsonPropertyName("judge")] string Evaluator,
+    ImmutableArray<TracedNode> Nodes, bool HasArrived, bool IsAnswered,
     string Verdict, TracedJourney? Packet, TracedJourney? Answer, CauseChain? Cause) : ExtensibleAnswer
 {
     /// <summary>Describes the target Service; the traced packet goes to one of its endpoints. Null if the flows selected none.</summary>

@@ -6,19 +6,19 @@ using k8s.Exceptions;
 
 namespace Fabric.Kubernetes;
 
-/// <summary>What one reading of the configuration gives: a client for the server's address, with its authorities and our credentials.</summary>
+/// <summary>A client for one API server, with the CA certificates and credentials from one load of the configuration.</summary>
 internal sealed class ApiAccess : IDisposable
 {
     private readonly KubernetesPlace _place;
     private readonly string _digest;
 
-    /// <summary>A name that every API server's certificate has, whatever its address: pods know it by this one.</summary>
+    /// <summary>The in-cluster DNS name, which every API server's certificate includes regardless of its address.</summary>
     private const string NameForPods = "kubernetes.default.svc";
 
     private ApiAccess(KubernetesPlace place, IPEndPoint? server, TimeProvider time)
     {
         Server = server;
-        // First, so that what changes meanwhile is noticed later.
+        // Compute the digest before loading, so that a concurrent change of the files is detected later.
         (_place, _digest) = (place, KubernetesConfiguration.Digest(place));
         Source = place switch
         {
@@ -30,10 +30,10 @@ internal sealed class ApiAccess : IDisposable
         var configuration = read.Client;
         ExpiresAt = read.ExpiresAt;
         Authorities = [.. (configuration.SslCaCerts ?? []).Select(certificate => certificate.GetCertHashString(HashAlgorithmName.SHA256))];
-        CanMove = Uri.TryCreate(configuration.Host, UriKind.Absolute, out var url) && url is { Scheme: "https", AbsolutePath: "/" };
+        CanFailOver = Uri.TryCreate(configuration.Host, UriKind.Absolute, out var url) && url is { Scheme: "https", AbsolutePath: "/" };
         UnreachableAdvice = place.Kubeconfig is null && server is null && !File.Exists(Path.Combine(ApiServerAddress.Folder, "host"))
             ? $" If the cluster has no kube-proxy, {ApiServerAddress.Remedy}." : "";
-        if (server is not null && CanMove)
+        if (server is not null && CanFailOver)
         {
             configuration.Host = $"https://{server}";
             configuration.TlsServerName = string.IsNullOrEmpty(configuration.TlsServerName) ? NameForPods : configuration.TlsServerName;
@@ -55,18 +55,19 @@ internal sealed class ApiAccess : IDisposable
     /// <inheritdoc cref="KubernetesApi.Authorities"/>
     public ImmutableArray<string> Authorities { get; }
 
-    /// <summary>The server in place of the configured one; null: that one.</summary>
+    /// <summary>The failover server; null for the configured one.</summary>
     public IPEndPoint? Server { get; }
 
     /// <summary>When the credentials expire, if that is known.</summary>
     public DateTimeOffset? ExpiresAt { get; }
 
     /// <summary>
-    /// Whether another server may be used. Without TLS it could belong to another cluster. A URL with a path names a gateway, which has its own credentials.
+    /// Whether failover is allowed. Without TLS, another server could belong to another cluster. A URL with a path names a gateway, which has its own
+    /// credentials.
     /// </summary>
-    public bool CanMove { get; }
+    public bool CanFailOver { get; }
 
-    /// <summary>A sentence to append when no connection comes about; may be empty.</summary>
+    /// <summary>A hint to append to connection errors; may be empty.</summary>
     public string UnreachableAdvice { get; }
 
     /// <summary>Where the configuration is from; for messages.</summary>
@@ -75,14 +76,14 @@ internal sealed class ApiAccess : IDisposable
     /// <summary>Where the credentials are from; for messages.</summary>
     public string Credentials { get; }
 
-    /// <summary>The name that the server's certificate must have; null: that of its address.</summary>
+    /// <summary>The name expected in the server's certificate; null for the host in its URL.</summary>
     public string? ServerName { get; }
 
-    /// <summary>Whether the files now say something else.</summary>
+    /// <summary>Whether the configuration files have changed since they were loaded.</summary>
     /// <exception cref="KubernetesException">They can't be read.</exception>
     public bool IsOutdated => KubernetesConfiguration.Digest(_place) != _digest;
 
-    /// <param name="server">In place of the configured one; null: that one.</param>
+    /// <param name="server">The failover server; null for the configured one.</param>
     /// <exception cref="KubernetesException">The configuration can't be used.</exception>
     public static ApiAccess Read(KubernetesPlace place, IPEndPoint? server, TimeProvider time) => new(place, server, time);
 
@@ -97,9 +98,9 @@ internal sealed class ApiAccess : IDisposable
         // Each request has its own deadline, and a watch has none.
         configuration.HttpClientTimeout = Timeout.InfiniteTimeSpan;
         configuration.UserAgent = "fabric";
-        // Each watch has a connection of its own: none waits behind another, and a broken one breaks nothing else.
+        // Give each watch its own connection, so that a slow or broken one does not affect the others.
         configuration.DisableHttp2 = true;
-        // The package would not check the name in the server's certificate.
+        // KubernetesClient would not verify the name in the server's certificate.
         var authorities = configuration.SslCaCerts;
         configuration.SslCaCerts = null;
         configuration.FirstMessageHandlerSetup = handler =>

@@ -51,8 +51,8 @@ internal sealed class ApiConnection : IDisposable
     /// <summary>Cancelled once another server has taken over. Watches must follow, because a server without etcd keeps them open and silent.</summary>
     public CancellationToken FailedOver => _failedOver.Token;
 
-    /// <summary>Sends a request. It is sent a second time if it was surely not carried out, and there are other credentials or another server now.</summary>
-    /// <returns>A success; its body has not been read.</returns>
+    /// <summary>Sends a request. Retries it once if it definitely had no effect, and new credentials or another server are available.</summary>
+    /// <returns>A successful response, with its body unread.</returns>
     /// <exception cref="KubernetesException">The request was held back or refused, or its outcome is unknown.</exception>
     public async Task<HttpResponseMessage> SendAsync(ApiCall call, CancellationToken cancellationToken)
     {
@@ -137,7 +137,7 @@ internal sealed class ApiConnection : IDisposable
         }
         catch (OperationCanceledException e) when (!cancellationToken.IsCancellationRequested)
         {
-            // The handler reports a connection timeout in this way; nobody has cancelled anything.
+            // The handler reports a connection timeout as a cancellation.
             throw new KubernetesException(request, ApiFault.Unreachable,
                 $"{client.BaseUri.GetLeftPart(UriPartial.Authority)} does not answer: {e.InnerException?.Message ?? e.Message}{access.UnreachableAdvice}",
                 true, null, e);
@@ -161,7 +161,7 @@ internal sealed class ApiConnection : IDisposable
         var why = deepest is null || e.Message.Contains(deepest, StringComparison.Ordinal) ? e.Message : $"{e.Message} ({deepest})";
         var server = access.Client.BaseUri.GetLeftPart(UriPartial.Authority);
         return $"{server} does not answer: {why}" + (e.InnerException is AuthenticationException
-            ? $" Does {access.Source} have the authority of the server's certificate, and does that name this address?" : access.UnreachableAdvice);
+            ? $" Check that {access.Source} has the server's CA, and that the certificate is valid for this address." : access.UnreachableAdvice);
     }
 
     private static async Task<KubernetesException> FailureAsync(
@@ -197,9 +197,9 @@ internal sealed class ApiConnection : IDisposable
         _ => "",
     };
 
-    /// <summary>Reads the configuration again, and with it what has been renewed.</summary>
+    /// <summary>Reloads the configuration, including any renewed credentials.</summary>
     /// <param name="needsCredentials">They may come from a plugin, so the configuration is reloaded even if no file has changed.</param>
-    /// <returns>Whether there is another access now.</returns>
+    /// <returns>Whether the client was replaced.</returns>
     private async Task<bool> RenewAsync(ApiAccess former, bool needsCredentials, CancellationToken cancellationToken)
     {
         Task renewal;
@@ -222,7 +222,7 @@ internal sealed class ApiConnection : IDisposable
 
     private async Task ReadAgainAsync(ApiAccess former, bool needsCredentials)
     {
-        // A program that gives credentials may take minutes, and whoever sends a request must not stand still meanwhile.
+        // A credential plugin may take minutes, and must not block the caller's thread.
         await using var reader = new EventLoop("kubeconfig", _ => { });
         _unreadable = await reader.RunAsync(ReadAsync);
 
@@ -230,10 +230,10 @@ internal sealed class ApiConnection : IDisposable
         {
             try
             {
-                // Watches may still read by the former access, so it is not disposed of.
+                // Watches may still use the previous client, so it is not disposed.
                 if (needsCredentials || former.IsOutdated)
                     _access = ApiAccess.Read(_place, former.Server, _time);
-                else if (former.CanMove && await NextServerAsync(former.Server) is var next && !Equals(next, former.Server))
+                else if (former.CanFailOver && await NextServerAsync(former.Server) is var next && !Equals(next, former.Server))
                     _access = ApiAccess.Read(_place, next, _time);
                 return null;
             }
@@ -244,7 +244,7 @@ internal sealed class ApiConnection : IDisposable
         }
     }
 
-    /// <summary>The server after this one: the configured one is the first, and comes again after the last.</summary>
+    /// <summary>The next server in round-robin order, which starts with the configured one.</summary>
     private async Task<IPEndPoint?> NextServerAsync(IPEndPoint? former)
     {
         if (_place.Servers is not { } known)

@@ -18,7 +18,7 @@ public sealed record ApiServerAddress(string Host, string Port)
 
     /// <summary>The address for this process; null outside a pod.</summary>
     /// <exception cref="IOException">The ConfigMap's files can't be read.</exception>
-    /// <exception cref="FormatException">A value is no host or no port.</exception>
+    /// <exception cref="FormatException">The host or the port is invalid.</exception>
     public static ApiServerAddress? Read() => Read(Folder, Environment.GetEnvironmentVariable);
 
     /// <inheritdoc cref="Read()"/>

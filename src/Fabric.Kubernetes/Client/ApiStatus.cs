@@ -3,13 +3,13 @@ using System.Text.Json;
 
 namespace Fabric.Kubernetes;
 
-/// <summary>The API's answer when it does not do what was asked (Kubernetes API conventions, "Response Status Kind").</summary>
+/// <summary>The body of an API error response (Kubernetes API conventions, "Response Status Kind").</summary>
 internal sealed record ApiStatus(string? Reason = null, string? Message = null, int Code = 0, ApiStatusDetails? Details = null)
 {
-    /// <summary>How many bytes are passed on of an answer that is not the API's own.</summary>
-    private const int MostForeignText = 200;
+    /// <summary>The maximum number of bytes to quote from a response that is not a Status.</summary>
+    private const int MaxQuotedBytes = 200;
 
-    /// <returns>Only the beginning of the text if the body is no Status: a proxy in between answers in its own way.</returns>
+    /// <returns>If the body is not a Status, as in a proxy's error page, the result has only the start of the text.</returns>
     public static ApiStatus Parse(ReadOnlySpan<byte> body)
     {
         try
@@ -18,7 +18,7 @@ internal sealed record ApiStatus(string? Reason = null, string? Message = null, 
         }
         catch (JsonException)
         {
-            var text = System.Text.Encoding.UTF8.GetString(body[..Math.Min(body.Length, MostForeignText)]);
+            var text = System.Text.Encoding.UTF8.GetString(body[..Math.Min(body.Length, MaxQuotedBytes)]);
             return new ApiStatus(Message: text.ReplaceLineEndings(" ").Trim());
         }
     }
@@ -55,5 +55,5 @@ internal sealed record ApiStatus(string? Reason = null, string? Message = null, 
     };
 }
 
-/// <param name="RetryAfterSeconds">When to ask again.</param>
+/// <param name="RetryAfterSeconds">The delay before a retry.</param>
 internal sealed record ApiStatusDetails(int? RetryAfterSeconds = null);

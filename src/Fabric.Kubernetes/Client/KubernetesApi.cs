@@ -18,12 +18,12 @@ public sealed class KubernetesApi : IKubernetesApi, IDisposable, IAsyncDisposabl
     /// <summary>Each request ends within this time, except watches. Each retry of a page has its own.</summary>
     public static TimeSpan Deadline { get; } = TimeSpan.FromSeconds(10);
 
-    // The server ends a watch after a number of seconds in this range, which is its own default. It is drawn for each watch, so that not all come back at once.
-    private const int ShortestWatch = 1800;
-    private const int LongestWatch = 3600;
+    // The range of watch timeouts in seconds, as in the API server's default. Each watch picks a random one, so that they don't all reconnect at once.
+    private const int MinWatchSeconds = 1800;
+    private const int MaxWatchSeconds = 3600;
 
-    /// <summary>API servers send a bookmark about every minute. A watch that is silent for this long is started again, in case it was forgotten.</summary>
-    private static readonly TimeSpan WatchSilence = TimeSpan.FromMinutes(5);
+    /// <summary>API servers send a bookmark about every minute. A watch that is idle for this long is assumed dead, and restarted.</summary>
+    private static readonly TimeSpan WatchIdleTimeout = TimeSpan.FromMinutes(5);
 
     private const double RequestsPerSecond = 20;
     private const int Burst = 80;
@@ -47,7 +47,7 @@ public sealed class KubernetesApi : IKubernetesApi, IDisposable, IAsyncDisposabl
         _connection = _connections.Acquire(this, place, time, draw);
     }
 
-    /// <param name="draw">Returns a new number from 0 to 1 at each call. Null: the clock's last digits give the number.</param>
+    /// <param name="draw">Returns a random number from 0 to 1. If null, the clock's last digits are used.</param>
     /// <exception cref="KubernetesException">The configuration can't be used; the message says what is missing. Transient.</exception>
     public static KubernetesApi Open(KubernetesPlace place, TimeProvider time, Func<double>? draw = null) =>
         new(place, time, draw ?? (() => time.GetTimestamp() % 1_000 / 1_000.0));
@@ -142,16 +142,16 @@ public sealed class KubernetesApi : IKubernetesApi, IDisposable, IAsyncDisposabl
         await _continuity.CheckAsync(kind, query, resourceVersion, cancellationToken);
         await _budget.TakeAsync(cancellationToken);
         var (began, last) = (_time.GetTimestamp(), resourceVersion);
-        var seconds = ShortestWatch + (int)(_draw() * (LongestWatch - ShortestWatch));
+        var seconds = MinWatchSeconds + (int)(_draw() * (MaxWatchSeconds - MinWatchSeconds));
         var path = Address(kind, query, [
             ("watch", "true"), ("allowWatchBookmarks", "true"), ("resourceVersion", resourceVersion),
             ("timeoutSeconds", seconds.ToString(CultureInfo.InvariantCulture)),
         ]);
         var request = $"WATCH {kind}";
-        // Keep-alive finds a server whose machine is gone much sooner.
-        using var patience = CancellationTokenSource.CreateLinkedTokenSource(_connection.FailedOver);
-        await using var silence = _time.CreateTimer(_ => patience.Cancel(), null, WatchSilence, Timeout.InfiniteTimeSpan);
-        using var both = CancellationTokenSource.CreateLinkedTokenSource(patience.Token, cancellationToken);
+        // TCP keep-alive detects a dead host much sooner than this timeout.
+        using var timeoutSource = CancellationTokenSource.CreateLinkedTokenSource(_connection.FailedOver);
+        await using var silence = _time.CreateTimer(_ => timeoutSource.Cancel(), null, WatchIdleTimeout, Timeout.InfiniteTimeSpan);
+        using var both = CancellationTokenSource.CreateLinkedTokenSource(timeoutSource.Token, cancellationToken);
         using var answer = await _connection.SendAsync(new(HttpMethod.Get, path) { Name = request, Query = query, IsCached = true }, cancellationToken);
         accepted?.Invoke();
         await using var lines = LineReader.Read(await answer.Content.ReadAsStreamAsync(cancellationToken), both.Token).GetAsyncEnumerator(both.Token);
@@ -162,16 +162,16 @@ public sealed class KubernetesApi : IKubernetesApi, IDisposable, IAsyncDisposabl
             {
                 if (!await lines.MoveNextAsync())
                     break;
-                silence.Change(WatchSilence, Timeout.InfiniteTimeSpan);
+                silence.Change(WatchIdleTimeout, Timeout.InfiniteTimeSpan);
                 e = JsonSerializer.Deserialize(lines.Current, KubernetesJson.Default.WatchLine)!.Read(kind, request);
             }
-            catch (OperationCanceledException) when (patience.IsCancellationRequested && !cancellationToken.IsCancellationRequested)
+            catch (OperationCanceledException) when (timeoutSource.IsCancellationRequested && !cancellationToken.IsCancellationRequested)
             {
                 yield break;
             }
             catch (Exception x) when (x is IOException or HttpRequestException or JsonException or InvalidOperationException or KeyNotFoundException)
             {
-                throw new KubernetesException(request, ApiFault.Unreachable, $"the watch broke off: {x.Message}", isSurelyUndone: true, null, x);
+                throw new KubernetesException(request, ApiFault.Unreachable, $"the watch was interrupted: {x.Message}", isSurelyUndone: true, null, x);
             }
             last = e.Version ?? last;
             yield return e;
@@ -193,34 +193,34 @@ public sealed class KubernetesApi : IKubernetesApi, IDisposable, IAsyncDisposabl
         Func<Stream, CancellationToken, Task<TAnswer>> read, CancellationToken cancellationToken)
     {
         var (method, request) = (call.Method, call.Name);
-        using var patience = new CancellationTokenSource(Deadline, _time);
-        using var both = CancellationTokenSource.CreateLinkedTokenSource(patience.Token, cancellationToken);
+        using var timeoutSource = new CancellationTokenSource(Deadline, _time);
+        using var both = CancellationTokenSource.CreateLinkedTokenSource(timeoutSource.Token, cancellationToken);
         try
         {
             await _budget.TakeAsync(both.Token);
             using var answer = await _connection.SendAsync(call, both.Token);
             return await read(await answer.Content.ReadAsStreamAsync(both.Token), both.Token);
         }
-        catch (OperationCanceledException) when (patience.IsCancellationRequested && !cancellationToken.IsCancellationRequested)
+        catch (OperationCanceledException) when (timeoutSource.IsCancellationRequested && !cancellationToken.IsCancellationRequested)
         {
             throw new KubernetesException(request, ApiFault.Timeout, $"no answer within {Deadline.TotalSeconds:0} s", method == HttpMethod.Get);
         }
         catch (Exception e) when (e is IOException or HttpRequestException or JsonException or InvalidOperationException or KeyNotFoundException)
         {
             throw new KubernetesException(
-                request, ApiFault.Unreachable, $"the answer broke off or is not of {kind}: {e.Message}", method == HttpMethod.Get, null, e);
+                request, ApiFault.Unreachable, $"the response for {kind} is truncated or invalid: {e.Message}", method == HttpMethod.Get, null, e);
         }
     }
 
     private static Func<Stream, CancellationToken, Task<T>> Read<T>(ResourceKind<T> kind)
         where T : class, IApiObject => async (stream, token) =>
         {
-            // One call of DeserializeAsync would give the native agent its state machine for every type of every JSON context.
+            // Avoid DeserializeAsync: Native AOT would compile its state machine for every type of every JSON context.
             using var answer = await JsonDocument.ParseAsync(stream, default, token);
             return answer.Deserialize(kind.Json) ?? throw new JsonException("the object is null");
         };
 
-    /// <summary>The object as JSON, with the kind and version that every object in a request names.</summary>
+    /// <summary>Serializes the object, and adds the required kind and apiVersion.</summary>
     private static Func<HttpContent> Body<T>(ResourceKind<T> kind, T o)
         where T : class, IApiObject
     {

@@ -7,7 +7,7 @@ namespace Fabric.Kubernetes;
 /// <summary>Reads a stream line by line as the lines arrive. A line may have any length.</summary>
 internal static class LineReader
 {
-    /// <summary>The lines without their ends; an empty one is left out, and an unfinished last one is an error.</summary>
+    /// <summary>Returns the non-empty lines without their terminators. An unterminated last line is an error.</summary>
     /// <exception cref="IOException">The stream ended in the middle of a line, or can't be read.</exception>
     public static async IAsyncEnumerable<byte[]> Read(Stream stream, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
@@ -28,7 +28,7 @@ internal static class LineReader
                 if (read.IsCompleted)
                 {
                     if (rest.Length > 0)
-                        throw new IOException("it ended in the middle of a line");
+                        throw new IOException("the stream ended in the middle of a line");
                     yield break;
                 }
                 pipe.AdvanceTo(rest.Start, rest.End);

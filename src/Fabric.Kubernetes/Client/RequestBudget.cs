@@ -2,17 +2,17 @@ namespace Fabric.Kubernetes;
 
 /// <summary>A token bucket. It lets requests through at a steady rate with bursts.</summary>
 /// <remarks>May be used from any thread.</remarks>
-/// <param name="perSecond">How many requests are let through each second in the long run.</param>
-/// <param name="burst">How many at once after a silence.</param>
+/// <param name="perSecond">The sustained request rate.</param>
+/// <param name="burst">The bucket's capacity.</param>
 internal sealed class RequestBudget(double perSecond, int burst, TimeProvider time)
 {
     private readonly Lock _gate = new();
     private readonly long _began = time.GetTimestamp();
 
-    // The moment, in seconds since the beginning, at which the bucket would be full.
+    // When the bucket will be full again, in seconds since its creation.
     private double _full;
 
-    /// <summary>Waits for its turn.</summary>
+    /// <summary>Waits until a token is available.</summary>
     public async ValueTask TakeAsync(CancellationToken cancellationToken)
     {
         TimeSpan wait;

@@ -13,7 +13,7 @@ internal sealed class WatchContinuity(IKubernetesReader api)
     private readonly Lock _gate = new();
     private readonly Dictionary<string, string> _current = [];
 
-    /// <summary>Spares the kind's next watch the check, because the server has just confirmed this version.</summary>
+    /// <summary>Lets the kind's next watch skip the check, because the server has just confirmed this version.</summary>
     public void Confirm(ResourceKind kind, string version)
     {
         lock (_gate)

@@ -8,14 +8,14 @@ using k8s.Exceptions;
 namespace Fabric.Kubernetes;
 
 /// <summary>Runs the <c>exec</c> command of a kubeconfig's user (Kubernetes reference, "client-go credential plugins").</summary>
-/// <remarks>The package's runner splits arguments at spaces, passes no cluster information, and never renews a certificate.</remarks>
+/// <remarks>KubernetesClient's implementation splits arguments at spaces, passes no cluster information, and never renews a certificate.</remarks>
 internal static class CredentialPlugin
 {
     private const int MaxOutputBytes = 1 << 20;
 
     private static readonly TimeSpan RunTimeout = TimeSpan.FromMinutes(2);
 
-    /// <summary>Blocks until the plugin has exited. Its standard error is this process's.</summary>
+    /// <summary>Blocks until the plugin has exited. The plugin inherits standard error.</summary>
     /// <exception cref="KubeConfigException">The plugin failed. The message never contains its output, which may be secret.</exception>
     public static ExecCredentialStatus Run(KubeconfigSection exec, KubeconfigSection cluster)
     {

@@ -8,7 +8,7 @@ using YamlDotNet.RepresentationModel;
 namespace Fabric.Kubernetes;
 
 /// <summary>The cluster and the user of one context of a kubeconfig. Invalid content throws a <see cref="FormatException"/>.</summary>
-/// <remarks>The package's reader needs reflection, and its model lacks several fields that kubectl supports.</remarks>
+/// <remarks>KubernetesClient's parser needs reflection, and its model lacks several fields that kubectl supports.</remarks>
 internal sealed class KubeconfigContext
 {
     private readonly KubeconfigSection _cluster;

@@ -34,7 +34,7 @@ internal sealed class KubeconfigSection(YamlMappingNode node, string folder)
 
     public IEnumerable<KubeconfigSection> Sections(string key) => Items(key).Select(item => SectionOf(item, $"each entry of {key}"));
 
-    /// <summary>The entry of a list that has this name. Another case matches too, if no entry has the exact name.</summary>
+    /// <summary>Finds a list entry by name. Falls back to a case-insensitive match.</summary>
     public KubeconfigSection? Named(string key, string name) => Sections(key).FirstOrDefault(entry => entry.Text("name") == name)
         ?? Sections(key).FirstOrDefault(entry => name.Equals(entry.Text("name"), StringComparison.OrdinalIgnoreCase));
 

@@ -17,7 +17,7 @@ internal sealed record KubernetesConfiguration(KubernetesClientConfiguration Cli
     private static readonly string[] FilesInPod =
         [Path.Combine(ServiceAccount, "ca.crt"), Path.Combine(ApiServerAddress.Folder, "host"), Path.Combine(ApiServerAddress.Folder, "port")];
 
-    /// <summary>The client certificate. The package would send it without its chain.</summary>
+    /// <summary>The client certificate with its chain, which KubernetesClient would omit.</summary>
     public SslStreamCertificateContext? Certificate { get; init; }
 
     /// <summary>When a plugin's credentials expire.</summary>
@@ -42,7 +42,7 @@ internal sealed record KubernetesConfiguration(KubernetesClientConfiguration Cli
         }
     }
 
-    /// <summary>Changes whenever one of the files does that the configuration consists of.</summary>
+    /// <summary>A digest of all files of the configuration, for detecting changes.</summary>
     /// <exception cref="KubernetesException">It can't be read.</exception>
     public static string Digest(KubernetesPlace place)
     {
@@ -60,7 +60,7 @@ internal sealed record KubernetesConfiguration(KubernetesClientConfiguration Cli
     }
 
     private static KubernetesException Unusable(KubernetesPlace place, Exception e) => new("open the Kubernetes API", ApiFault.Unreachable,
-        $"{place.Kubeconfig ?? ServiceAccount} gives no access to it: {e.Message}", isSurelyUndone: true, null, e);
+        $"{place.Kubeconfig ?? ServiceAccount} can't be used: {e.Message}", isSurelyUndone: true, null, e);
 
     private static KubernetesClientConfiguration InCluster(string folder, TimeProvider time)
     {

@@ -3,7 +3,7 @@ using k8s.Authentication;
 
 namespace Fabric.Kubernetes;
 
-/// <summary>A bearer token in a file that another process renews. It is read again when the last reading is more than 30 s old.</summary>
+/// <summary>A bearer token in a file that another process renews. It is cached for 30 s.</summary>
 /// <remarks>The kubelet writes a service account's new token when a fifth of its life is left, so 30 s is early enough.</remarks>
 internal sealed class TokenFile(string path, TimeProvider time) : ITokenProvider
 {

@@ -16,7 +16,7 @@ public sealed class ClusterCidrDetector(IKubernetesReader api)
 
     private const int SampledNodes = 5;
 
-    /// <summary>Offers a value for an option; null if the source has none. The first value stays.</summary>
+    /// <summary>Proposes a value for an option, or null if the source has none. The first value wins.</summary>
     private delegate void Add(string option, string? value, string source);
 
     /// <summary>The options that take <see cref="Auto"/>.</summary>
@@ -37,7 +37,7 @@ public sealed class ClusterCidrDetector(IKubernetesReader api)
         var found = new Dictionary<string, DetectedOption>();
         if (await ServiceCidrsAsync(cancellationToken) is { Length: > 0 } ranges)
             found[ServiceCidr] = new DetectedOption(string.Join(',', ranges), "the ServiceCIDR objects");
-        // What runs comes before what was configured.
+        // The flags of running components take precedence over stored configuration.
         foreach (var read in (Func<Add, CancellationToken, Task>[])[ReadPodsAsync, ReadK3sAsync, ReadKubeadmAsync, ReadKubeProxyAsync])
         {
             if (found.Count < Options.Length)
@@ -121,7 +121,7 @@ public sealed class ClusterCidrDetector(IKubernetesReader api)
         return null;
     }
 
-    /// <summary>Every agent asks at its start, so the API server's cache answers.</summary>
+    /// <summary>Lists from the API server's cache, because every agent does this at startup.</summary>
     private async Task<ImmutableArray<T>> ListAsync<T>(ResourceKind<T> kind, ObjectQuery query, CancellationToken cancellationToken)
         where T : class, IApiObject
     {

@@ -5,10 +5,10 @@ namespace Fabric.Kubernetes;
 /// <summary>The YAML configuration of a Kubernetes component, from its ConfigMap in <c>kube-system</c>.</summary>
 internal sealed class ComponentConfiguration(string source, YamlNode root)
 {
-    /// <summary>The object that has it, for messages.</summary>
+    /// <summary>The source object, for messages.</summary>
     public string Source { get; } = source;
 
-    /// <returns>Null if there is none, it may not be read, or it is no YAML.</returns>
+    /// <returns>Null if the ConfigMap is missing, access is forbidden, or its content is not YAML.</returns>
     /// <exception cref="KubernetesException">The API server does not answer.</exception>
     public static async Task<ComponentConfiguration?> ReadAsync(IKubernetesReader api, string name, string key, CancellationToken cancellationToken)
     {

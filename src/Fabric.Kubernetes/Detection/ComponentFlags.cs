@@ -3,7 +3,7 @@ using System.Text.Json;
 namespace Fabric.Kubernetes;
 
 /// <summary>The command line of a control plane component.</summary>
-/// <param name="source">The object that has it, for messages.</param>
+/// <param name="source">The source object, for messages.</param>
 internal sealed class ComponentFlags(string source, IReadOnlyList<string> words)
 {
     public string Source { get; } = source;

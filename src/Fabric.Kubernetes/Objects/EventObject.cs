@@ -1,9 +1,9 @@
 namespace Fabric.Kubernetes;
 
-/// <summary>An Event (core/v1): only created.</summary>
+/// <summary>An Event (core/v1). Fabric only creates these.</summary>
 /// <param name="Type">Normal or Warning.</param>
 /// <param name="Reason">One word in CamelCase.</param>
-/// <param name="FirstTimestamp">Null in events of others that have an eventTime instead.</param>
+/// <param name="FirstTimestamp">Null in Events from components that set eventTime instead.</param>
 public sealed record EventObject(
     ObjectMeta Metadata,
     InvolvedObject InvolvedObject,

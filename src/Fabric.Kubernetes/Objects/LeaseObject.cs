@@ -9,9 +9,9 @@ public sealed record LeaseObject(ObjectMeta Metadata, LeaseSpec? Spec = null) : 
         new("coordination.k8s.io", "v1", "Lease", "leases", IsNamespaced: true, KubernetesJson.Default.LeaseObject);
 }
 
-/// <param name="HolderIdentity">For people: who holds it.</param>
-/// <param name="LeaseDurationSeconds">From 1 on.</param>
-/// <param name="RenewTime">The holder's clock, for people: expiry is judged by the observer's own.</param>
+/// <param name="HolderIdentity">Informational only.</param>
+/// <param name="LeaseDurationSeconds">At least 1.</param>
+/// <param name="RenewTime">The holder's time, informational only. Observers measure expiry with their own clocks.</param>
 public sealed record LeaseSpec(
     string? HolderIdentity = null,
     int? LeaseDurationSeconds = null,

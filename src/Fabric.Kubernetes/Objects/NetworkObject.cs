@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 
 namespace Fabric.Kubernetes;
 
-/// <summary>A Network (fabric.cni.dev/v1alpha1): a virtual network that the cluster is to have.</summary>
+/// <summary>A Network (fabric.cni.dev/v1alpha1): the desired state of a virtual network.</summary>
 public sealed record NetworkObject(ObjectMeta Metadata, NetworkSpec? Spec = null, NetworkStatus? Status = null) : IApiObject
 {
     /// <summary>Keeps a deleted object until its network is gone.</summary>
@@ -12,9 +12,9 @@ public sealed record NetworkObject(ObjectMeta Metadata, NetworkSpec? Spec = null
         new("fabric.cni.dev", "v1alpha1", "Network", "networks", IsNamespaced: false, KubernetesJson.Default.NetworkObject);
 }
 
-/// <param name="Vni">Null: the next VNI that was never given.</param>
+/// <param name="Vni">Null allocates the next VNI that has never been used.</param>
 /// <param name="Subnets">One or two, of different families.</param>
-/// <param name="Routed">Whether the cluster's router joins the network with all others that are routed.</param>
+/// <param name="Routed">Whether traffic is routed between this network and all other routed networks.</param>
 public sealed record NetworkSpec(long? Vni = null, ImmutableArray<NetworkSpecSubnet>? Subnets = null, bool? Routed = null);
 
 /// <param name="Gateway">Null: the first address.</param>
@@ -26,7 +26,7 @@ public sealed record NetworkSpecSubnet(
 /// <param name="ObservedGeneration">The generation of the spec that the other fields are about.</param>
 /// <param name="Vni">The VNI of this object's network.</param>
 /// <param name="Subnets">The CIDRs of the network.</param>
-/// <param name="Nodes">How many nodes have addresses of it.</param>
+/// <param name="Nodes">The number of nodes with addresses in the network.</param>
 public sealed record NetworkStatus(
     long? ObservedGeneration = null,
     long? Vni = null,

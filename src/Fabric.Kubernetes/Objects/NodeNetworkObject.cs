@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 
 namespace Fabric.Kubernetes;
 
-/// <summary>A NodeNetwork (fabric.cni.dev/v1alpha1): what a node's agent says of itself, under the node's name.</summary>
+/// <summary>A NodeNetwork (fabric.cni.dev/v1alpha1): the status that a node's agent reports. It has the node's name.</summary>
 public sealed record NodeNetworkObject(ObjectMeta Metadata, NodeNetworkStatus? Status = null) : IApiObject
 {
     public static ResourceKind<NodeNetworkObject> Resource { get; } =

@@ -3,7 +3,7 @@ using System.Text.Json.Serialization;
 
 namespace Fabric.Kubernetes;
 
-/// <summary>A label selector (Kubernetes API, "LabelSelector"). An empty one counts as none.</summary>
+/// <summary>A label selector (Kubernetes API, "LabelSelector"). An empty selector is treated as absent.</summary>
 public sealed record ObjectSelector(
     ImmutableSortedDictionary<string, string>? MatchLabels = null, ImmutableArray<ObjectSelectorExpression>? MatchExpressions = null)
 {

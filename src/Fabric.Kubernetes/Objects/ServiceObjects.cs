@@ -18,8 +18,8 @@ public sealed record ServiceObject(ObjectMeta Metadata, ServiceSpec? Spec = null
 /// <param name="SessionAffinity">None or ClientIP; null: None.</param>
 /// <param name="InternalTrafficPolicy">Cluster or Local; null: Cluster. The same for <paramref name="ExternalTrafficPolicy"/>.</param>
 /// <param name="HealthCheckNodePort">Null or 0: none.</param>
-/// <param name="LoadBalancerClass">Which load balancer is to serve it; null: the cluster's usual one.</param>
-/// <param name="LoadBalancerIP">The address that it asks for.</param>
+/// <param name="LoadBalancerClass">The load balancer implementation; null for the cluster's default.</param>
+/// <param name="LoadBalancerIP">The requested address.</param>
 public sealed record ServiceSpec(
     string? Type = null,
     ImmutableArray<string>? ClusterIPs = null,
@@ -36,7 +36,7 @@ public sealed record ServiceSpec(
     ImmutableSortedDictionary<string, string>? Selector = null,
     string? ExternalName = null);
 
-/// <param name="Name">Null if it is the only one.</param>
+/// <param name="Name">May be null if the Service has only one port.</param>
 /// <param name="Protocol">TCP, UDP or SCTP; null: TCP.</param>
 /// <param name="NodePort">Null or 0: none. Only a Service has it, not an EndpointSlice.</param>
 /// <param name="TargetPort">A number, or the name of a container's port. Only a Service has it.</param>
@@ -52,11 +52,13 @@ public sealed record ServiceStatus(LoadBalancerStatus? LoadBalancer = null);
 
 public sealed record LoadBalancerStatus(ImmutableArray<LoadBalancerIngress>? Ingress = null);
 
-/// <param name="Ip">Null: it has only a name.</param>
-/// <param name="IpMode">Proxy: packets come with a node's address as destination. VIP, null: with this one.</param>
+/// <param name="Ip">Null if the load balancer has only a host name.</param>
+/// <param name="IpMode">
+/// With <c>Proxy</c>, packets arrive addressed to a node. With <c>VIP</c> or null, they arrive addressed to the load balancer's IP.
+/// </param>
 public sealed record LoadBalancerIngress(string? Ip = null, string? IpMode = null, string? Hostname = null);
 
-/// <summary>Some of a Service's endpoints (discovery.k8s.io/v1): only read.</summary>
+/// <summary>An EndpointSlice (discovery.k8s.io/v1). Fabric only reads these.</summary>
 /// <param name="AddressType">IPv4, IPv6 or FQDN.</param>
 public sealed record EndpointSliceObject(
     ObjectMeta Metadata, string? AddressType = null, ImmutableArray<SliceEndpoint>? Endpoints = null, ImmutableArray<ServicePort>? Ports = null) : IApiObject
@@ -68,21 +70,21 @@ public sealed record EndpointSliceObject(
         new("discovery.k8s.io", "v1", "EndpointSlice", "endpointslices", IsNamespaced: true, ServiceJson.Default.EndpointSliceObject);
 }
 
-/// <param name="Addresses">Only the first has a meaning.</param>
+/// <param name="Addresses">Only the first address is used.</param>
 public sealed record SliceEndpoint(
     ImmutableArray<string>? Addresses = null, EndpointConditions? Conditions = null, string? NodeName = null, EndpointHints? Hints = null);
 
-/// <param name="Ready">Null: it is.</param>
-/// <param name="Serving">Null: as <paramref name="Ready"/>.</param>
-/// <param name="Terminating">Null: it is not.</param>
+/// <param name="Ready">Null means true.</param>
+/// <param name="Serving">Defaults to <paramref name="Ready"/>.</param>
+/// <param name="Terminating">Null means false.</param>
 public sealed record EndpointConditions(bool? Ready = null, bool? Serving = null, bool? Terminating = null);
 
-/// <summary>Whose clients had best use an endpoint.</summary>
-public sealed record EndpointHints(ImmutableArray<HintedPlace>? ForZones = null, ImmutableArray<HintedPlace>? ForNodes = null);
+/// <summary>Topology hints: the zones and nodes whose clients should prefer the endpoint.</summary>
+public sealed record EndpointHints(ImmutableArray<TopologyHint>? ForZones = null, ImmutableArray<TopologyHint>? ForNodes = null);
 
-public sealed record HintedPlace(string? Name = null);
+public sealed record TopologyHint(string? Name = null);
 
-/// <summary>Blocks from which Services get their addresses (networking.k8s.io/v1, Kubernetes 1.33): only read.</summary>
+/// <summary>A ServiceCIDR (networking.k8s.io/v1, Kubernetes 1.33). Fabric only reads these.</summary>
 public sealed record ServiceCidrObject(ObjectMeta Metadata, ServiceCidrSpec? Spec = null) : IApiObject
 {
     public static ResourceKind<ServiceCidrObject> Resource { get; } =

@@ -42,13 +42,13 @@ public sealed class ConntrackEvents : IDisposable
         var socket = NetlinkSocket.Open(NetlinkSocket.NetfilterFamily, NewGroup, DestroyGroup);
         var (on, bytes) = (1, BufferBytes);
         _ = Libc.SetSocketOption(socket.Handle, Libc.SolNetlink, NoOverrunError, &on, sizeof(int));
-        // In a user namespace only the limit net.core.rmem_max can be had.
+        // In a user namespace, the buffer can't exceed net.core.rmem_max.
         if (Libc.SetSocketOption(socket.Handle, Libc.SolSocket, ForceReceiveBuffer, &bytes, sizeof(int)) < 0)
             _ = Libc.SetSocketOption(socket.Handle, Libc.SolSocket, Libc.SoReceiveBuffer, &bytes, sizeof(int));
         return new ConntrackEvents(socket);
     }
 
-    /// <summary>Lets the kernel deliver a random one in so many events from now on.</summary>
+    /// <summary>Makes the kernel deliver a random sample of the events.</summary>
     /// <param name="oneIn">A power of two; 1 delivers all.</param>
     /// <exception cref="SystemCallException">The kernel refuses the filter.</exception>
     public unsafe void Sample(uint oneIn)

@@ -13,7 +13,7 @@ public sealed class HostConnections : IDisposable
 {
     private const byte Udp = 17;
 
-    /// <summary>Up to this number of addresses, two passes in the kernel for each cost less than one that copies every entry out.</summary>
+    /// <summary>Up to this many addresses, two filtered dumps per address are cheaper than one full dump.</summary>
     private const int MaxFilteredAddresses = 3;
 
     private readonly NetlinkSocket _socket;
@@ -28,10 +28,8 @@ public sealed class HostConnections : IDisposable
     /// <inheritdoc cref="Open"/>
     public static HostConnections OpenIn(NetworkNamespace target) => target.Run(Open);
 
-    /// <summary>
-    /// Deletes the connections of an address: those that it began, and those that it answers, whatever address the client asked for.
-    /// </summary>
-    /// <returns>How many there were.</returns>
+    /// <summary>Deletes the connections that an address initiated or answers, including those that reach it through DNAT.</summary>
+    /// <returns>The number of deleted entries.</returns>
     /// <exception cref="NetlinkException">The kernel lacks nf_conntrack_netlink, or refused.</exception>
     public int Forget(IPAddress address) => ForgetInZones([(0, address)]);
 
@@ -61,7 +59,7 @@ public sealed class HostConnections : IDisposable
         bool Matches(ConntrackEntry entry) => wanted.Contains((entry.Zone, entry.Original.Source)) || wanted.Contains((entry.Zone, entry.Reply.Source));
     }
 
-    /// <summary>Deletes the connections of others that leave this host under an address, so that they get another translation or none.</summary>
+    /// <summary>Deletes the connections that are source-NATed to an address, so that the current rules apply to them.</summary>
     /// <inheritdoc cref="Forget"/>
     public int ForgetTranslatedTo(IPAddress address)
     {
@@ -69,12 +67,9 @@ public sealed class HostConnections : IDisposable
         return ForgetWhere(address.AddressFamily, e => e.Zone == 0 && address.Equals(e.Reply.Destination) && !address.Equals(e.Original.Source));
     }
 
-    /// <summary>
-    /// Deletes the UDP connections to a port whose datagrams go elsewhere than a new translation says. A sender that never stops would otherwise keep
-    /// the old translation for ever.
-    /// </summary>
-    /// <param name="port">The port that the sender asks for.</param>
-    /// <param name="isStale">Decides by the address that the sender asks for, and by the one that answers.</param>
+    /// <summary>Deletes the UDP entries for a port whose DNAT target is stale. A continuous sender would otherwise keep the old translation forever.</summary>
+    /// <param name="port">The original destination port.</param>
+    /// <param name="isStale">Receives the original destination and the source address of replies.</param>
     /// <inheritdoc cref="Forget"/>
     public int ForgetDatagrams(int port, Func<IPAddress, IPAddress, bool> isStale)
     {
@@ -82,8 +77,8 @@ public sealed class HostConnections : IDisposable
         return ForgetDatagrams((asked, answering) => asked.Port == port && isStale(asked.Address, answering));
     }
 
-    /// <summary>The same for whatever port.</summary>
-    /// <param name="isStale">Decides by where the sender sends to, and by the address that answers.</param>
+    /// <summary>Deletes the UDP entries with a stale DNAT target, for any port.</summary>
+    /// <param name="isStale">Receives the original destination and the source address of replies.</param>
     /// <inheritdoc cref="Forget"/>
     public int ForgetDatagrams(Func<IPEndPoint, IPAddress, bool> isStale)
     {

@@ -4,12 +4,10 @@ using System.Text;
 
 namespace Fabric.Linux.Nftables;
 
-/// <summary>
-/// The part of a node's table that gives pods of the whole cluster a fixed address to the outside. Empty where the node has no such address.
-/// </summary>
+/// <summary>The nftables rules that SNAT pod traffic from the whole cluster to this node's egress IPs. Empty if the node has none.</summary>
 /// <remarks>
-/// The bridge says by the sender's MAC which address a packet is to have. Routing rules and the postrouting chain, which gives the address, can't see it,
-/// so a packet's mark carries it there. A connection is translated once; one that has another address from earlier is dropped rather than passed under that.
+/// The bridge selects the egress IP through the source MAC. Routing rules and the postrouting chain can't see the MAC, so it is converted to a packet
+/// mark. NAT is decided once per connection, so a connection that was translated to another address is dropped.
 /// </remarks>
 internal sealed class NodeEgressRules : INodeRules
 {
@@ -65,7 +63,7 @@ internal sealed class NodeEgressRules : INodeRules
         if (spec.EgressMac is not { } mac)
         {
             if (spec.Egress.Count > 0)
-                throw new ArgumentException("addresses for pods' packets to the outside need the senders' MAC", nameof(spec));
+                throw new ArgumentException("egress IPs require EgressMac", nameof(spec));
             return;
         }
         if (mac.Length != 17 || !mac.EndsWith("0:00", StringComparison.Ordinal) || !System.Net.NetworkInformation.PhysicalAddress.TryParse(mac, out _))

@@ -2,8 +2,9 @@ using System.Runtime.InteropServices;
 
 namespace Fabric.Linux.Interop;
 
-/// <summary>The errno values this assembly decides on (asm-generic/errno-base.h, errno.h; equal on all 64-bit
-/// architectures .NET supports).</summary>
+/// <summary>
+/// The errno values that this assembly handles (asm-generic/errno-base.h, errno.h). They are the same on all 64-bit architectures that .NET supports.
+/// </summary>
 internal static class Errno
 {
     public const int NoEntry = 2, NoProcess = 3, Interrupted = 4, Again = 11, NoMemory = 12, Busy = 16, Exists = 17;

@@ -12,7 +12,7 @@ public static class GenericNetlink
     private const int NoSuchFamily = 2;
 
     /// <summary>Whether the kernel has a family such as <c>ovs_datapath</c>, built in or as a module.</summary>
-    /// <exception cref="NetlinkException">The kernel refuses the question.</exception>
+    /// <exception cref="NetlinkException">The kernel rejects the request.</exception>
     public static bool HasFamily(string name)
     {
         using var socket = NetlinkSocket.Open(Protocol);

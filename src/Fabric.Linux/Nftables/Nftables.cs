@@ -15,7 +15,7 @@ namespace Fabric.Linux.Nftables;
 public sealed class Nftables : IDisposable
 {
     /// <summary>FD_SETSIZE, less some room for descriptors that other threads open meanwhile.</summary>
-    private const int MostDescriptors = 1_000;
+    private const int MaxDescriptors = 1_000;
 
     private static readonly Lock Gate = new();
 
@@ -52,8 +52,8 @@ public sealed class Nftables : IDisposable
     private static void CheckDescriptors()
     {
         using var lowestFree = File.OpenHandle("/dev/null");
-        if (lowestFree.DangerousGetHandle() >= MostDescriptors)
-            throw new NftablesException("open nftables", $"this process has {MostDescriptors} or more open files, and libnftables can't use any beyond that");
+        if (lowestFree.DangerousGetHandle() >= MaxDescriptors)
+            throw new NftablesException("open nftables", $"this process has {MaxDescriptors} or more open files, and libnftables can't use any beyond that");
     }
 
     /// <summary>Opens a context in the namespace of this process.</summary>
@@ -104,8 +104,8 @@ public sealed class Nftables : IDisposable
         }
     }
 
-    // The kernel says the same of a set or chain that is not there and of an expression that it can't load.
+    // The kernel returns ENOENT both for a missing set or chain and for an expression whose module it can't load.
     private static string Explain(string error) => error.Contains("Could not process rule: No such file or directory", StringComparison.Ordinal)
-        ? $"{error}\nIf what the rule refers to is there, this kernel lacks a module for it, such as nft_fib_inet or nft_masq."
+        ? $"{error}\nIf the rule's sets and chains exist, this kernel lacks a module for it, such as nft_fib_inet or nft_masq."
         : error;
 }

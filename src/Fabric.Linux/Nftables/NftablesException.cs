@@ -16,6 +16,6 @@ public sealed class NftablesException : Exception
     /// <summary>nft's own error text, with the line that it is about.</summary>
     public string Text { get; }
 
-    /// <summary>Always false: libnftables gives no error code, and itself repeats what the kernel wants repeated.</summary>
+    /// <summary>Always false: libnftables returns no error code, and retries transient kernel errors itself.</summary>
     public bool IsTransient => false;
 }

@@ -3,7 +3,7 @@ using System.Text;
 
 namespace Fabric.Linux.Nftables;
 
-/// <summary>The part of a node's table for the kernel datapath, which shares the host's conntrack table and sends tunnel packets through the host.</summary>
+/// <summary>The nftables rules for the kernel datapath, which shares the host's conntrack table and sends tunnel packets through the host.</summary>
 internal sealed class NodeDatapathRules : INodeRules
 {
     private const char Open = '{', Close = '}';

@@ -3,7 +3,7 @@ using System.Text;
 
 namespace Fabric.Linux.Nftables;
 
-/// <summary>The part of a node's table that keeps pods from the node's loopback addresses while the gateway device has <c>route_localnet</c>.</summary>
+/// <summary>The nftables rules that block pods from the node's loopback addresses while the gateway device has <c>route_localnet</c>.</summary>
 internal sealed class NodeLoopbackRules : INodeRules
 {
     public void WriteChains(StringBuilder text, NodeRulesetSpec spec)

@@ -2,7 +2,7 @@ using System.Net;
 
 namespace Fabric.Linux.Nftables;
 
-/// <summary>A port of the node that leads to a pod, for one address family.</summary>
+/// <summary>A host port that is forwarded to a pod, for one address family.</summary>
 public sealed record NodePortMapping
 {
     /// <summary>The transport protocol as nft names it: <c>tcp</c>, <c>udp</c> or <c>sctp</c>.</summary>
@@ -11,7 +11,7 @@ public sealed record NodePortMapping
     /// <summary>The node's port, 1–65535.</summary>
     public required int Port { get; init; }
 
-    /// <summary>The one address of the node that leads to the pod; null: all addresses of the family.</summary>
+    /// <summary>The host IP; null for all of the node's addresses in the family.</summary>
     public IPAddress? Address { get; init; }
 
     /// <summary>The pod's address, which decides the family.</summary>

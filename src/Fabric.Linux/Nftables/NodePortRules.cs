@@ -4,7 +4,7 @@ using System.Text;
 
 namespace Fabric.Linux.Nftables;
 
-/// <summary>The part of a node's table that leads ports of the node to pods; empty without such ports.</summary>
+/// <summary>The nftables rules that forward host ports to pods. Empty if there are no host ports.</summary>
 internal sealed class NodePortRules : INodeRules
 {
     private const char Open = '{', Close = '}';
@@ -16,7 +16,7 @@ internal sealed class NodePortRules : INodeRules
         if (spec.PortMappings.Count == 0)
             return;
         text.Append(CultureInfo.InvariantCulture, $"    chain node_ports {Open}\n");
-        // kube-proxy with IPVS gives the node the addresses of all Services. Their ports are not the node's.
+        // In IPVS mode, kube-proxy assigns all Service IPs to the node. Host ports must not apply to these addresses.
         foreach (var services in spec.ServiceCidrs.Distinct())
             text.Append(CultureInfo.InvariantCulture, $"        {Word(services.BaseAddress.AddressFamily)} daddr {services} return\n");
         foreach (var mapping in spec.PortMappings)
@@ -29,7 +29,7 @@ internal sealed class NodePortRules : INodeRules
             text.Append(CultureInfo.InvariantCulture,
                 $"        {to} {mapping.Protocol} dport {mapping.Port} dnat {Word(family)} to {target}:{mapping.TargetPort}\n");
         }
-        // Behind kube-proxy's chains, which have dstnat's own priority: a Service comes before a pod's port.
+        // Runs after kube-proxy's chains at priority dstnat, so that a Service takes precedence over a host port.
         text.Append(CultureInfo.InvariantCulture, $"""
                 {Close}
                 chain prerouting {Open}
@@ -44,7 +44,7 @@ internal sealed class NodePortRules : INodeRules
             """);
     }
 
-    /// <exception cref="ArgumentException">A mapping can't stand in nft text.</exception>
+    /// <exception cref="ArgumentException">A value can't be expressed in nft syntax.</exception>
     private static void Validate(NodeRulesetSpec spec)
     {
         foreach (var mapping in spec.PortMappings.Concat(spec.Services?.Mappings ?? []).Concat(spec.Services?.OwnMappings ?? []))

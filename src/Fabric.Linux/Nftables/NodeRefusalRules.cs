@@ -3,7 +3,7 @@ using System.Text;
 
 namespace Fabric.Linux.Nftables;
 
-/// <summary>The part of a node's table that refuses the connections which the bridge sends with <see cref="NodeRulesetSpec.RefusedMac"/>.</summary>
+/// <summary>The nftables rules that reject the connections which the bridge marks with the source MAC <see cref="NodeRulesetSpec.RefusedMac"/>.</summary>
 /// <remarks>
 /// TCP gets a reset, and UDP "port unreachable". SCTP treats that error as temporary, so its packets go to a closed port of the node itself. The kernel
 /// answers with an ABORT, or with "protocol unreachable" if it has no SCTP.
@@ -26,7 +26,7 @@ internal sealed class NodeRefusalRules : INodeRules
     {
         if (MatchOf(spec) is not { } refused)
             return;
-        // Before the other chains that translate destinations: the first translation of a connection stands.
+        // Runs before the other DNAT chains, because a connection's first translation wins.
         text.Append(CultureInfo.InvariantCulture,
             $"    chain refused_prerouting {Open}\n        type nat hook prerouting priority dstnat - 20; policy accept;\n");
         if (spec.HostIdentityV4 is { } v4)

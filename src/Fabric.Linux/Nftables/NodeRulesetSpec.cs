@@ -2,10 +2,10 @@ using System.Net;
 
 namespace Fabric.Linux.Nftables;
 
-/// <summary>What a node's static rules depend on.</summary>
+/// <summary>The inputs of a node's nftables ruleset.</summary>
 public sealed record NodeRulesetSpec
 {
-    /// <summary>The table of family inet that holds all of it and nothing else.</summary>
+    /// <summary>The name of the inet table that is dedicated to these rules.</summary>
     public string TableName { get; init; } = "fabric";
 
     /// <summary>The device between host and pods.</summary>
@@ -14,16 +14,16 @@ public sealed record NodeRulesetSpec
     /// <summary>The CIDRs of all pods of the cluster.</summary>
     public required IReadOnlyList<IPNetwork> ClusterCidrs { get; init; }
 
-    /// <summary>Networks of other devices whose addresses lie in the cluster's CIDRs. What comes from there is no packet of a pod.</summary>
+    /// <summary>Subnets of other devices that lie within the cluster CIDRs. Their traffic is not treated as pod traffic.</summary>
     public IReadOnlyList<IPNetwork> OthersNetworks { get; init; } = [];
 
-    /// <summary>Further destinations a pod reaches under its own address.</summary>
+    /// <summary>Additional destinations that pods reach without masquerading.</summary>
     public IReadOnlyList<IPNetwork> NoMasqueradeCidrs { get; init; } = [];
 
-    /// <summary>The address by which pods know this node, IPv4; null: no IPv4 pods.</summary>
+    /// <summary>The IPv4 address that identifies this node to pods; null without IPv4 pods.</summary>
     public IPAddress? HostIdentityV4 { get; init; }
 
-    /// <summary>The address by which pods know this node, IPv6; null: no IPv6 pods.</summary>
+    /// <summary>The IPv6 address that identifies this node to pods; null without IPv6 pods.</summary>
     public IPAddress? HostIdentityV6 { get; init; }
 
     /// <summary>The UDP port of the overlay, 1–65535; null: the overlay is GRE (protocol 47).</summary>
@@ -35,22 +35,22 @@ public sealed record NodeRulesetSpec
     /// <summary>Null: the bridge is on the userspace datapath.</summary>
     public NodeKernelDatapath? KernelDatapath { get; init; }
 
-    /// <summary>The node's ports that lead to pods.</summary>
+    /// <summary>The host ports that are forwarded to pods.</summary>
     public IReadOnlyList<NodePortMapping> PortMappings { get; init; } = [];
 
-    /// <summary>The sender's MAC, such as <c>0a:00:00:00:00:02</c>, of packets from the gateway device that are refused; null: none.</summary>
+    /// <summary>The source MAC, such as <c>0a:00:00:00:00:02</c>, that marks packets from the gateway device for rejection; null if unused.</summary>
     public string? RefusedMac { get; init; }
 
     /// <summary>
-    /// The sender's MAC, with 0 in its last 12 bits, of packets from the gateway device that leave the node under an address of <see cref="Egress"/> or not at
-    /// all. Null: there are none.
+    /// The base source MAC (last 12 bits zero) of egress traffic from the gateway device. Such packets are SNATed to an address of
+    /// <see cref="Egress"/>, or dropped. Null if unused.
     /// </summary>
     public string? EgressMac { get; init; }
 
     /// <summary>At most one address of each family for a number.</summary>
     public IReadOnlyList<NodeEgress> Egress { get; init; } = [];
 
-    /// <summary>What leads to Services behind the gateway device; null: the node does not reach them there.</summary>
+    /// <summary>The Service traffic that the host forwards to the gateway device; null for none.</summary>
     public NodeServices? Services { get; init; }
 
     /// <summary>The Services' CIDRs, whose addresses are never the node's own, even if a device of the node has them.</summary>

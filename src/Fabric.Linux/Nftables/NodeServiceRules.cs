@@ -5,12 +5,12 @@ using System.Text;
 
 namespace Fabric.Linux.Nftables;
 
-/// <summary>The part of a node's table that leads connections to Services to the gateway device; empty where somebody else serves them.</summary>
+/// <summary>The nftables rules that DNAT Service connections towards the gateway device. Empty if another proxy handles them.</summary>
 internal sealed class NodeServiceRules : INodeRules
 {
     private const char Open = '{', Close = '}';
 
-    /// <summary>Begins the names of the maps and the chain for <see cref="NodeServices.OwnMappings"/>.</summary>
+    /// <summary>The name prefix of the maps and the chain for <see cref="NodeServices.OwnMappings"/>.</summary>
     private const string Own = "own_";
 
     private static readonly (AddressFamily Family, string Word, char Suffix, string NeverPorts)[] s_families =
@@ -26,8 +26,8 @@ internal sealed class NodeServiceRules : INodeRules
             WriteLookup(text, prefix, prefix == Own ? services.OwnMappings : services.Mappings, services.NodePortNetworks);
         var output = prefixes.Select(prefix => $"jump {prefix}services").Concat(services.HasLocalhostPorts
             ? prefixes.Select(prefix => $"ip daddr 127.0.0.0/8 dnat ip to meta l4proto . th dport map @{prefix}service_ports4") : []);
-        // Pods' connections are translated in the bridge, and come from there as those to somebody else. Before kube-proxy's chains, because a connection is
-        // translated once.
+        // The bridge has already translated pods' connections, so they arrive here with another destination. These chains run before kube-proxy's,
+        // because a connection's first translation wins.
         text.Append(CultureInfo.InvariantCulture, $"""
                 chain services_prerouting {Open}
                     type nat hook prerouting priority dstnat - 10; policy accept;

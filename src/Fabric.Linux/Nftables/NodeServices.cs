@@ -2,13 +2,13 @@ using System.Net;
 
 namespace Fabric.Linux.Nftables;
 
-/// <summary>Which of the node's connections, and of those that arrive from outside, lead to Services behind the gateway device.</summary>
-/// <remarks>Connections to the Services' CIDRs need no rules: routes lead them there.</remarks>
+/// <summary>The connections from the host and from external clients that are forwarded to Services through the gateway device.</summary>
+/// <remarks>Connections to the Service CIDRs need no rules, because they are routed to that device.</remarks>
 public sealed record NodeServices
 {
     /// <summary>
-    /// Where connections to a Service's further addresses go, and those to ports of the node, which are the mappings without an address. No two have the same
-    /// protocol, address and port in a family.
+    /// The DNAT targets for Services' external addresses, and for node ports, whose mappings have no address. Protocol, address and port are unique
+    /// within a family.
     /// </summary>
     public IReadOnlyList<NodePortMapping> Mappings { get; init; } = [];
 
@@ -21,6 +21,6 @@ public sealed record NodeServices
     /// <summary>Which of the node's addresses have these ports; empty: all. It never includes loopback and link-local IPv6 addresses.</summary>
     public IReadOnlyList<IPNetwork> NodePortNetworks { get; init; } = [];
 
-    /// <summary>Sources that no other machine can answer: what leaves the node with them is masqueraded.</summary>
+    /// <summary>Source addresses that are not routable outside the node, and so are masqueraded.</summary>
     public IReadOnlyList<IPAddress> Masqueraded { get; init; } = [];
 }

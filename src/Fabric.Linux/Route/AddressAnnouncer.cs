@@ -7,7 +7,7 @@ using Microsoft.Win32.SafeHandles;
 
 namespace Fabric.Linux.Route;
 
-/// <summary>Tells the neighbours of a link that an address is there now (RFC 5227, section 3; RFC 4861, 7.2.6).</summary>
+/// <summary>Sends gratuitous ARP and unsolicited neighbor advertisements (RFC 5227, section 3; RFC 4861, 7.2.6).</summary>
 /// <remarks>Bound to the namespace in which it was opened, and needs the capability NET_RAW. Any thread.</remarks>
 public sealed class AddressAnnouncer : IDisposable
 {
@@ -24,7 +24,7 @@ public sealed class AddressAnnouncer : IDisposable
     /// <summary>Sends one ARP or neighbour announcement. Returns when the kernel has it.</summary>
     /// <param name="link">An Ethernet device; the frame names its MAC.</param>
     /// <param name="address">An address of the link.</param>
-    /// <param name="alsoAsReply">Whether an ARP announcement is sent in its second form too.</param>
+    /// <param name="alsoAsReply">Whether to send the gratuitous ARP as a reply too.</param>
     /// <exception cref="SystemCallException">The link is down or gone.</exception>
     public void Announce(Link link, IPAddress address, bool alsoAsReply = false)
     {

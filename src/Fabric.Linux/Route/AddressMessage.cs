@@ -78,7 +78,7 @@ internal static class AddressMessage
         };
     }
 
-    /// <summary>Whether a message only says that an address stays for longer than it would have, as after each renewal of a DHCP lease.</summary>
+    /// <summary>Whether a message only extends an address's lifetime, as after a DHCP renewal.</summary>
     public static bool IsRenewal(ushort type, ReadOnlySpan<byte> body)
     {
         var attributes = NetlinkAttributes.After(body, HeaderLength);

@@ -5,7 +5,7 @@ using System.Net.Sockets;
 
 namespace Fabric.Linux.Route;
 
-/// <summary>Builds the frames by which an interface tells its neighbours where an address is now.</summary>
+/// <summary>Builds gratuitous ARP and unsolicited neighbor advertisement frames.</summary>
 internal static class Announcement
 {
     public const ushort ArpEtherType = 0x0806, Inet6EtherType = 0x86dd;
@@ -15,7 +15,7 @@ internal static class Announcement
     public static byte[] Frame(IPAddress address, PhysicalAddress mac) =>
         address.AddressFamily == AddressFamily.InterNetwork ? Arp(address, mac) : Advertisement(address, mac);
 
-    /// <summary>The other form of an ARP announcement, a reply to nobody (RFC 5944, 4.6): some neighbours heed only this one.</summary>
+    /// <summary>A gratuitous ARP reply (RFC 5944, 4.6). Some neighbors ignore the request form.</summary>
     public static byte[] ArpReply(IPAddress address, PhysicalAddress mac)
     {
         var frame = Arp(address, mac);

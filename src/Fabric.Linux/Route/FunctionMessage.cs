@@ -4,7 +4,7 @@ using Fabric.Linux.Netlink;
 
 namespace Fabric.Linux.Route;
 
-/// <summary>The wire form of what a physical function tells of its virtual ones (IFLA_VFINFO_LIST, linux/if_link.h).</summary>
+/// <summary>The wire format of a physical function's list of SR-IOV virtual functions (IFLA_VFINFO_LIST, linux/if_link.h).</summary>
 internal static class FunctionMessage
 {
     private const ushort ExtMask = 29, FunctionList = 22, Function = 1, Mac = 1;

@@ -30,7 +30,7 @@ public sealed record InterfaceAddress
     public uint Metric { get; init; }
 }
 
-/// <summary>The distance at which an address or destination is valid (RT_SCOPE_*, rtnetlink(7)).</summary>
+/// <summary>The scope of an address or a route (RT_SCOPE_*, rtnetlink(7)).</summary>
 public enum AddressScope : byte
 {
     /// <summary>Everywhere.</summary>

@@ -95,7 +95,7 @@ public abstract record LinkEvent
     {
     }
 
-    /// <summary>A link came, or anything of it changed; the link is as after the change.</summary>
+    /// <summary>A link was added or changed. The event has its new state.</summary>
     public sealed record Changed(Link Link) : LinkEvent;
 
     /// <summary>A link is gone, or moved to another namespace.</summary>

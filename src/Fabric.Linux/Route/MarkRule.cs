@@ -12,6 +12,6 @@ public sealed record MarkRule(AddressFamily Family, uint Priority, uint Mark, ui
     /// <summary>Whether it looks up all other packets instead, as <c>ip rule add not fwmark MARK</c> does.</summary>
     public bool IsInverted { get; init; }
 
-    /// <summary>Who made it (RTPROT_*); 0: unspecified.</summary>
+    /// <summary>The rule's origin (RTPROT_*); 0 if unspecified.</summary>
     public byte Protocol { get; init; }
 }

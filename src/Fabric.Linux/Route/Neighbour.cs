@@ -41,7 +41,7 @@ public enum NeighbourStates : ushort
     /// <summary>Being probed.</summary>
     Probe = 0x10,
 
-    /// <summary>Nobody answered.</summary>
+    /// <summary>Resolution failed.</summary>
     Failed = 0x20,
 
     /// <summary>The link needs no resolution.</summary>

@@ -8,7 +8,7 @@ public sealed record Route
     /// <summary>The main table, 254.</summary>
     public const uint MainTable = 254;
 
-    /// <summary>What it leads to; 0.0.0.0/0 or ::/0 is the default route.</summary>
+    /// <summary>The destination prefix; 0.0.0.0/0 or ::/0 for the default route.</summary>
     public required IPNetwork Destination { get; init; }
 
     /// <summary>The link it leaves by; 0: the kernel derives it from the gateway.</summary>
@@ -35,7 +35,7 @@ public sealed record Route
     /// <summary>The path MTU of the route in bytes; null: the link's.</summary>
     public int? MtuBytes { get; init; }
 
-    /// <summary>Who made it (RTPROT_*); 4, static, by default; the kernel's own are 2.</summary>
+    /// <summary>The route's origin (RTPROT_*). The default is 4 (static); the kernel's own routes have 2.</summary>
     public byte Protocol { get; init; } = 4;
 
     /// <summary>What happens to a packet that matches.</summary>

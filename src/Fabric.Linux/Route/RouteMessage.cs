@@ -64,7 +64,7 @@ internal static class RouteMessage
     }
 
     /// <summary>Asks for the route of one packet.</summary>
-    /// <param name="entry">True returns the table's entry (Linux 4.13), false what the kernel makes of it for the packet.</param>
+    /// <param name="entry">True returns the matching FIB entry (Linux 4.13), false the resolved route.</param>
     public static void WriteLookup(NetlinkWriter writer, IPAddress destination, IPAddress? source, bool entry)
     {
         var bits = (byte)(destination.AddressFamily == AddressFamily.InterNetworkV6 ? 128 : 32);

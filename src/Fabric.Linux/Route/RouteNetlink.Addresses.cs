@@ -26,7 +26,7 @@ public sealed partial class RouteNetlink
     /// <summary>Lists addresses of both families, of one link or (0) of all.</summary>
     public IReadOnlyList<InterfaceAddress> ListAddresses(int linkIndex = 0) => _socket.List(
         "list addresses", AddressMessage.Get, writer => AddressMessage.WriteList(writer, linkIndex),
-        // A kernel before 4.20 lists those of all links, whatever was asked.
+        // Kernels before 4.20 ignore the dump's filter.
         body => AddressMessage.Parse(body) is { } address && (linkIndex == 0 || address.LinkIndex == linkIndex) ? address : null);
 
     /// <summary>Adds a route; EEXIST when one of the same destination, table and metric exists.</summary>
@@ -54,7 +54,7 @@ public sealed partial class RouteNetlink
         {
             return _socket.List(
                 "list routes", RouteMessage.Get, writer => RouteMessage.WriteList(writer, code, table, linkIndex),
-                // A kernel before 4.20 lists all routes, whatever was asked.
+                // Kernels before 4.20 ignore the dump's filter.
                 body => RouteMessage.Parse(body) is { } route && (table is null || route.Table == table)
                     && (linkIndex is null || route.LinkIndex == 0 || route.LinkIndex == linkIndex) ? route : null);
         }
@@ -137,7 +137,7 @@ public sealed partial class RouteNetlink
         var code = FamilyCode(family);
         return _socket.List(
             "list neighbours", NeighbourMessage.Get, writer => NeighbourMessage.WriteList(writer, code, linkIndex),
-            // A kernel before 4.20 lists those of all links, whatever was asked.
+            // Kernels before 4.20 ignore the dump's filter.
             body => NeighbourMessage.Parse(body) is { } neighbour && (linkIndex == 0 || neighbour.LinkIndex == linkIndex) ? neighbour : null);
     }
 

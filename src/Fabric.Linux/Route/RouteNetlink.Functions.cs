@@ -5,7 +5,7 @@ namespace Fabric.Linux.Route;
 
 public sealed partial class RouteNetlink
 {
-    /// <summary>Returns the MAC of a virtual function (SR-IOV) as its physical function has it; null if the driver tells none.</summary>
+    /// <summary>Reads an SR-IOV virtual function's MAC from its physical function; null if the driver does not report it.</summary>
     /// <param name="physicalIndex">The index of the physical function's link.</param>
     /// <param name="function">The virtual function's number, from 0.</param>
     public PhysicalAddress? FindFunctionMac(int physicalIndex, int function)
@@ -19,7 +19,7 @@ public sealed partial class RouteNetlink
         return mac;
     }
 
-    /// <summary>Sets the MAC of a virtual function through its physical one, which holds also while a pod or a program has the function.</summary>
+    /// <summary>Sets a virtual function's MAC through its physical function. This works even while a pod or a userspace driver uses the VF.</summary>
     /// <param name="physicalIndex">The index of the physical function's link.</param>
     /// <param name="function">The virtual function's number, from 0.</param>
     /// <param name="mac">A unicast address.</param>

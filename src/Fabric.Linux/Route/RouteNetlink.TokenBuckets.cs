@@ -4,12 +4,12 @@ namespace Fabric.Linux.Route;
 
 public sealed partial class RouteNetlink
 {
-    /// <summary>Limits what a device sends. A discipline of another kind at its root is replaced.</summary>
+    /// <summary>Sets a device's egress rate limit. It replaces any other root qdisc.</summary>
     public void LimitRate(int linkIndex, TokenBucket bucket) => Request(
-        TokenBucketMessage.New, NetlinkBatch.Create | NetlinkBatch.Replace, $"limit what link {linkIndex} sends",
+        TokenBucketMessage.New, NetlinkBatch.Create | NetlinkBatch.Replace, $"set the rate limit of link {linkIndex}",
         writer => TokenBucketMessage.Write(writer, linkIndex, bucket));
 
-    /// <summary>Returns those of the devices whose limit is missing or another one.</summary>
+    /// <summary>Returns the devices whose rate limit is missing or differs.</summary>
     public IReadOnlyList<int> FindOtherRates(IReadOnlyDictionary<int, TokenBucket> wanted)
     {
         var there = _socket.List("list queueing disciplines", TokenBucketMessage.Get, TokenBucketMessage.WriteList, static body => TokenBucketMessage.Parse(body))

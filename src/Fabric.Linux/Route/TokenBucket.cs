@@ -1,8 +1,8 @@
 namespace Fabric.Linux.Route;
 
-/// <summary>A limit on what a device sends, as the queueing discipline tbf at its root (tc-tbf(8)).</summary>
+/// <summary>An egress rate limit, implemented as a root tbf qdisc (tc-tbf(8)).</summary>
 /// <param name="BytesPerSecond">More than 0.</param>
-/// <param name="BurstBytes">How much may pass at once after a pause: at least the device's largest packet, at most 4 GiB.</param>
+/// <param name="BurstBytes">The burst size: at least the device's largest packet, at most 4 GiB.</param>
 public sealed record TokenBucket(long BytesPerSecond, long BurstBytes)
 {
     /// <summary>A packet that would have to wait longer is dropped.</summary>

@@ -92,7 +92,7 @@ internal static class TokenBucketMessage
         public byte LinkLayer;
         public ushort Overhead;
         public short CellAlign;
-        public ushort LeastPacket;
+        public ushort MinPacket;
         public uint BytesPerSecond;
     }
 
@@ -108,7 +108,9 @@ internal static class TokenBucketMessage
     }
 }
 
-/// <summary>What the kernel tells of a tbf; it keeps the burst as a time, which can't be compared exactly, but the limit has the burst in it.</summary>
+/// <summary>
+/// A tbf qdisc as the kernel reports it. The burst is stored as a time and can't be compared exactly, so the limit, which includes it, is used.
+/// </summary>
 internal sealed record QueuedDevice(int LinkIndex, long BytesPerSecond, long LimitBytes)
 {
     public bool Is(TokenBucket bucket) => BytesPerSecond == bucket.BytesPerSecond && LimitBytes == bucket.LimitBytes;

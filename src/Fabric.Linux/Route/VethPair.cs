@@ -14,10 +14,10 @@ public sealed record VethPair
     /// <summary>The namespace of the other end; null: this one.</summary>
     public NetworkNamespace? PeerNamespace { get; init; }
 
-    /// <summary>The hardware address of this end; null: the kernel draws one.</summary>
+    /// <summary>The MAC of this end; null for a random one.</summary>
     public PhysicalAddress? Mac { get; init; }
 
-    /// <summary>The hardware address of the other end; null: the kernel draws one.</summary>
+    /// <summary>The MAC of the peer; null for a random one.</summary>
     public PhysicalAddress? PeerMac { get; init; }
 
     /// <summary>The MTU of both ends, 68–65535 bytes; null: 1500.</summary>

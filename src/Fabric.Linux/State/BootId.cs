@@ -4,7 +4,7 @@ namespace Fabric.Linux.State;
 /// <remarks>Network namespaces, links and flows of another boot no longer exist.</remarks>
 public readonly record struct BootId(Guid Value)
 {
-    /// <summary>Reads that of the running kernel.</summary>
+    /// <summary>Reads the current boot id.</summary>
     /// <exception cref="SystemCallException">/proc is not mounted.</exception>
     public static BootId Read() => new(Guid.Parse(Sysctl.Proc.Read("kernel/random/boot_id")));
 

@@ -3,7 +3,7 @@ using Fabric.Linux.Interop;
 
 namespace Fabric.Linux.State;
 
-/// <summary>The entries of a directory: its names, and the file that each stands for.</summary>
+/// <summary>Flushes directory entries to disk.</summary>
 public static class DirectoryEntries
 {
     /// <summary>Makes sure that new, renamed and deleted names in a directory survive a power cut (fsync(2)).</summary>

@@ -5,7 +5,7 @@ using Microsoft.Win32.SafeHandles;
 
 namespace Fabric.Linux.State;
 
-/// <summary>Keeps every other process off a directory while it is held (flock(2)).</summary>
+/// <summary>An exclusive lock on a directory (flock(2)).</summary>
 /// <remarks>The kernel releases it when the process ends, however it ends; the file stays and means nothing by itself.
 /// Not effective on network file systems that do not pass locks on.</remarks>
 public sealed class FileLock : IDisposable
@@ -17,7 +17,7 @@ public sealed class FileLock : IDisposable
     private FileLock(SafeFileHandle file) => _file = file;
 
     /// <summary>Takes the lock of a directory at once or fails; never waits.</summary>
-    /// <remarks>It needs no room on the disk, and no disk that can be written, once the file <c>lock</c> is there.</remarks>
+    /// <remarks>Once the file <c>lock</c> exists, this works on a full or read-only disk.</remarks>
     /// <exception cref="SystemCallException">Another process holds it (EAGAIN, naming its pid), or the file
     /// <c>lock</c> can't be opened.</exception>
     public static FileLock Acquire(string directory)
@@ -36,7 +36,7 @@ public sealed class FileLock : IDisposable
                 throw new SystemCallException(
                     operation, errno, errno == Errno.Again ? $"held by process {OwnerOf(file)}" : null);
             }
-            Sign(file);
+            WriteOwner(file);
             return new FileLock(file);
         }
         catch
@@ -49,8 +49,8 @@ public sealed class FileLock : IDisposable
     /// <summary>Releases the lock.</summary>
     public void Dispose() => _file.Dispose();
 
-    /// <summary>Writes the owner's pid, for those who are refused. It goes over the old one: a full disk would not take a new one.</summary>
-    private static void Sign(SafeFileHandle file)
+    /// <summary>Records the owner's pid for other processes' error messages. It overwrites in place, so that it works on a full disk.</summary>
+    private static void WriteOwner(SafeFileHandle file)
     {
         try
         {
@@ -60,7 +60,7 @@ public sealed class FileLock : IDisposable
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            // The lock holds without it.
+            // The lock is valid without the pid.
         }
     }
 

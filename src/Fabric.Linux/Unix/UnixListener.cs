@@ -17,8 +17,7 @@ public static class UnixListener
     /// </remarks>
     /// <param name="path">The path, at most 107 bytes (unix(7)); its directory must exist.</param>
     /// <param name="backlog">How many connections may wait to be accepted.</param>
-    /// <exception cref="SystemCallException">Somebody listens there or it is no socket (EADDRINUSE), or the directory
-    /// is missing or not writable.</exception>
+    /// <exception cref="SystemCallException">The path is in use or is not a socket (EADDRINUSE), or the directory is missing or not writable.</exception>
     public static Socket Listen(string path, int backlog = 128)
     {
         try
@@ -64,7 +63,7 @@ public static class UnixListener
     private static void RemoveStale(string path)
     {
         using var probe = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
-        // Do not block on a full backlog, which shows that somebody listens, too.
+        // Don't block on a full backlog, which also proves that a process is listening.
         probe.Blocking = false;
         var inUse = "another process listens there";
         try

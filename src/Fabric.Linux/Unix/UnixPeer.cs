@@ -5,7 +5,7 @@ using Microsoft.Win32.SafeHandles;
 
 namespace Fabric.Linux.Unix;
 
-/// <summary>Tells who a unix stream socket's peer is, and passes descriptors over it (unix(7)).</summary>
+/// <summary>Reads peer credentials, and passes file descriptors over Unix stream sockets (unix(7)).</summary>
 /// <remarks>Stateless. One receiver per socket at a time.</remarks>
 public static class UnixPeer
 {
@@ -14,7 +14,7 @@ public static class UnixPeer
     private const int ControlHeader = 16;
     private const int ControlBytes = ControlHeader + ((MaxDescriptors * sizeof(int) + 7) & ~7);
 
-    /// <summary>Returns who connected.</summary>
+    /// <summary>Returns the peer's credentials.</summary>
     /// <exception cref="SystemCallException">The socket is not a connected unix socket.</exception>
     public static unsafe PeerCredentials CredentialsOf(Socket socket)
     {
@@ -150,7 +150,7 @@ public static class UnixPeer
 /// <param name="GroupId">Its effective group.</param>
 public readonly record struct PeerCredentials(int ProcessId, uint UserId, uint GroupId);
 
-/// <summary>What one receive brought.</summary>
+/// <summary>The result of one receive call.</summary>
 /// <param name="Count">The number of bytes; 0: the peer has closed its side.</param>
 /// <param name="Descriptor">The descriptor that came with them, owned by the receiver; null: none.</param>
 public readonly record struct ReceivedMessage(int Count, SafeFileHandle? Descriptor);

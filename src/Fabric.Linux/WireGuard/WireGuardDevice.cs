@@ -20,7 +20,7 @@ public sealed record WireGuardPeerChange(ImmutableArray<byte> PublicKey)
 
     public IPEndPoint? Endpoint { get; init; }
 
-    /// <summary>Replaces the peer's. Another peer of the device that has one of them loses it.</summary>
+    /// <summary>Replaces the peer's allowed IPs. A prefix that another peer of the device has moves to this peer.</summary>
     public ImmutableArray<IPNetwork>? AllowedIps { get; init; }
 
     public int? KeepaliveSeconds { get; init; }

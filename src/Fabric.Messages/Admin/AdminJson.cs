@@ -4,7 +4,7 @@ using System.Text.Json.Serialization;
 
 namespace Fabric.Messages;
 
-/// <summary>How the admin socket's answers are written. Every property is always there, null or not, so that jq finds it.</summary>
+/// <summary>The JSON format of the admin API. Null properties are written too, so that jq finds them.</summary>
 [JsonSourceGenerationOptions(
     PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase,
     RespectNullableAnnotations = true,

@@ -1,14 +1,13 @@
 namespace Fabric.Messages;
 
-/// <summary>The paths of the agent's admin socket (HTTP/1.1 over a unix socket): GET reads; POST changes, and answers an <see cref="OperationAnswer"/>.</summary>
+/// <summary>
+/// The routes of the agent's admin API (HTTP/1.1 over a Unix socket). GET reads state. POST changes it, and returns an <see cref="OperationAnswer"/>.
+/// </summary>
 public static class AdminPaths
 {
     public const string DefaultSocket = "/run/fabric/admin.sock";
 
-    /// <summary>
-    /// Before a node's name and the rest of another path: <c>/v1/nodes/NAME/ports</c> is <c>/v1/ports</c> of that node, asked through this one. Only
-    /// for paths that answer GET.
-    /// </summary>
+    /// <summary>The prefix for GET requests that are proxied to another node: <c>/v1/nodes/NAME/ports</c> returns that node's <c>/v1/ports</c>.</summary>
     public const string Nodes = "/v1/nodes/";
 
     public const string Status = "/v1/status";
@@ -18,7 +17,7 @@ public static class AdminPaths
     /// <summary>Takes <c>network</c>: a virtual network instead of the default one.</summary>
     public const string Mesh = "/v1/mesh";
 
-    /// <summary>Takes <c>of</c>: only interfaces that are called so (<see cref="PortEntry.IsCalled"/>).</summary>
+    /// <summary>Takes <c>of</c>, which filters the interfaces by name (<see cref="PortEntry.IsCalled"/>).</summary>
     public const string Ports = "/v1/ports";
     public const string Ips = "/v1/ips";
     public const string Flows = "/v1/flows";
@@ -31,7 +30,7 @@ public static class AdminPaths
     /// <summary>The node's whole journal as <c>fabric journal export</c> writes it.</summary>
     public const string Journal = "/v1/journal";
 
-    /// <summary>What the journal says against Open vSwitch and the kernel.</summary>
+    /// <summary>Compares the journal's desired state with Open vSwitch and the kernel.</summary>
     public const string Verification = "/v1/verification";
 
     /// <summary>All three operations take <c>node</c>; <see cref="RemoveNode"/> also takes <c>uid</c> and <c>force</c>.</summary>
@@ -39,7 +38,7 @@ public static class AdminPaths
     public const string UndrainNode = "/v1/nodes/undrain";
     public const string RemoveNode = "/v1/nodes/remove";
 
-    /// <summary>Takes nothing: no node can go back to the last release afterwards.</summary>
+    /// <summary>Has no parameters. Afterwards, no node can roll back to the previous release.</summary>
     public const string FinalizeUpgrade = "/v1/upgrade/finalize";
 
     /// <summary>Takes <c>cidr</c> and <c>nodePrefixLength</c>.</summary>
@@ -51,6 +50,6 @@ public static class AdminPaths
     /// <summary>Takes <c>network</c>.</summary>
     public const string DeleteNetwork = "/v1/networks/delete";
 
-    /// <summary>Takes <c>keep</c> and <c>maxSize</c>; the agent's options replace a missing one.</summary>
+    /// <summary>Takes <c>keep</c> and <c>maxSize</c>, which default to the agent's options.</summary>
     public const string CompactJournal = "/v1/journal/compact";
 }

@@ -5,13 +5,13 @@ namespace Fabric.Messages;
 /// <summary>The differences between a node's states at two moments.</summary>
 /// <param name="From">The earlier moment.</param>
 /// <param name="Groups">Ordered by the time of their causes.</param>
-/// <param name="PodsBetween">Attachments that came and went between the moments.</param>
+/// <param name="PodsBetween">Attachments that were both created and deleted between the two moments.</param>
 /// <param name="MembersBetween">Members that changed between the moments and then changed back.</param>
 public sealed record DiffAnswer(
     NodeName Node, AsOfAnswer From, AsOfAnswer To, ImmutableArray<ChangeGroup> Groups, int PodsBetween, ImmutableArray<NodeName> MembersBetween);
 
 /// <summary>The changes that have one cause.</summary>
-/// <param name="Cause">The event that started the changes, as far as the journal knows; null if it knows none.</param>
+/// <param name="Cause">The root cause of the changes; null if the journal has none.</param>
 public sealed record ChangeGroup(CauseEntry? Cause, ImmutableArray<ChangeEntry> Changes);
 
 /// <summary>One difference between the two moments.</summary>
@@ -23,10 +23,10 @@ public sealed record ChangeEntry(string Change, string Kind, string Name, string
 
 /// <summary>The event that started a change.</summary>
 /// <param name="Ordering">
-/// The event's ordering in this node's journal; for a cluster event, the ordering of its copy there; for one of <c>services/NODE</c>, in the journal of
-/// Services.
+/// The event's position in this node's journal. For a cluster event, this is the position of its local copy. Events of <c>services/NODE</c> are
+/// numbered in the Services journal.
 /// </param>
 /// <param name="Entity">The entity that the event belongs to.</param>
-/// <param name="ObjectRef">The Kubernetes object behind it; null if there is none.</param>
+/// <param name="ObjectRef">The Kubernetes object that caused the event, or null.</param>
 public sealed record CauseEntry(
     long Ordering, DateTimeOffset Time, PersistenceId Entity, string Text, CorrelationId Correlation, ObjectRef? ObjectRef);

@@ -3,7 +3,7 @@ using System.Globalization;
 
 namespace Fabric.Messages;
 
-/// <summary>One end of a range of events: a place in the journal's order, or a time. Both ends belong to the range.</summary>
+/// <summary>An inclusive bound of a range of events: a position in the journal, or a time.</summary>
 /// <param name="Ordering">Set if and only if <paramref name="Time"/> is not.</param>
 public sealed record EventBound(long? Ordering, DateTimeOffset? Time)
 {

@@ -4,10 +4,10 @@ namespace Fabric.Messages;
 
 /// <summary>One line of <c>/v1/events</c>.</summary>
 /// <param name="Time">The writer's wall clock.</param>
-/// <param name="Text"><see cref="IEvent.Describe"/>, or a sentence that says why there is none.</param>
+/// <param name="Text">The result of <see cref="IEvent.Describe"/>, or the reason why the event can't be decoded.</param>
 /// <param name="Payload">The event as it is stored; null unless it was asked for.</param>
 /// <param name="Node">The node whose journal has the event.</param>
-/// <param name="ObjectRef">The Kubernetes object behind it; null if there is none.</param>
+/// <param name="ObjectRef">The Kubernetes object that caused the event, or null.</param>
 public sealed record EventEntry(
     long Ordering,
     DateTimeOffset Time,

@@ -38,7 +38,7 @@ public sealed record EventQuery
     /// <summary>One of <see cref="StreamKinds"/>, or an event's name such as <c>attachment-ready</c>.</summary>
     public string? Kind { get; init; }
 
-    /// <summary>Whether it is for the events in a feature's own journal, which has its own orderings.</summary>
+    /// <summary>Whether the query targets a feature's separate journal, whose events are numbered independently.</summary>
     public bool IsForJournalOf(FeatureEvents feature) => feature.OwnCatalog is { } catalog
         && (Entity?.Kind == feature.StreamKind || Kind == feature.StreamKind || Kind is { } kind && catalog.Names.Contains(kind));
 
@@ -46,10 +46,10 @@ public sealed record EventQuery
 
     public EventBound? Until { get; init; }
 
-    /// <summary>The most events to return, 1 to <see cref="MaxLimit"/>. If more match, the newest are returned.</summary>
+    /// <summary>The maximum number of events, 1 to <see cref="MaxLimit"/>. If more match, the newest are returned.</summary>
     public int Limit { get; init; } = DefaultLimit;
 
-    /// <summary>Whether to go on with new events as they are committed.</summary>
+    /// <summary>Whether to keep streaming new events as they are committed.</summary>
     public bool Follow { get; init; }
 
     /// <summary>Whether entries carry the stored payload.</summary>

@@ -4,19 +4,19 @@ using System.Text;
 
 namespace Fabric.Messages;
 
-/// <summary>An <see cref="EventQuery"/> as URL parameters, both ways.</summary>
+/// <summary>Converts an <see cref="EventQuery"/> to and from URL parameters.</summary>
 public static class EventQueryText
 {
     private static readonly ImmutableArray<string> BoundForms =
         [
-            "so long ago: 90s, 10m, 2h, 1d", "a time of the last 24 hours: 02:55", "a date, year first: 2026-05-04 03:02, yesterday",
+            "an age: 90s, 10m, 2h, 1d", "a time of the last 24 hours: 02:55", "a date, year first: 2026-05-04 03:02, yesterday",
             "RFC 3339: 2026-05-04T03:02:01Z", "an ordering: #1234 (%23 in a URL)",
         ];
 
     /// <summary>Reads decoded parameters.</summary>
     /// <param name="now">The time that durations are counted back from.</param>
     /// <param name="zone">The time zone of dates and times of day; UTC if null.</param>
-    /// <returns>A query, or what is wrong with which parameter; never both.</returns>
+    /// <returns>Either the query, or an error that names the invalid parameter.</returns>
     public static (EventQuery? Query, AdminError? Error) Parse(
         IEnumerable<KeyValuePair<string, string>> parameters, DateTimeOffset now, TimeZoneInfo? zone = null)
     {

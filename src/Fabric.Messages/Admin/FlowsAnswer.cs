@@ -2,8 +2,8 @@ using System.Collections.Immutable;
 
 namespace Fabric.Messages;
 
-/// <summary><c>/v1/flows</c>: the flows on the bridge, by table and falling priority.</summary>
-/// <param name="Flows">The flows that Open vSwitch has confirmed, without those found missing, and with the foreign flows found.</param>
+/// <summary><c>/v1/flows</c>: the flows on the bridge, sorted by table and descending priority.</summary>
+/// <param name="Flows">The flows that Open vSwitch has confirmed, adjusted for detected drift: missing flows are omitted, and foreign ones included.</param>
 /// <param name="Drift">Null if the last comparison found no difference.</param>
 public sealed record FlowsAnswer(DateTimeOffset At, NodeName Node, string? Bridge, ImmutableArray<FlowEntry> Flows,
     DriftAnswer? Drift = null, AsOfAnswer? AsOf = null) : IMomentAnswer;
@@ -12,8 +12,8 @@ public sealed record FlowsAnswer(DateTimeOffset At, NodeName Node, string? Bridg
 /// <param name="Cookie">Hexadecimal, as ovs-ofctl prints it: 0x1f.</param>
 /// <param name="Match">In ovs-ofctl's syntax, without the priority, with timeouts and flags if there are any; empty matches everything.</param>
 /// <param name="Actions">In ovs-ofctl's syntax, without <c>actions=</c>.</param>
-/// <param name="Owner">The entity that the flow is for, by its cookie; null for a foreign flow.</param>
-/// <param name="Cause">The owner in words.</param>
+/// <param name="Owner">The entity that the flow's cookie identifies; null for a flow that Fabric did not install.</param>
+/// <param name="Cause">A human-readable description of the owner.</param>
 /// <param name="ForeignSince">When the flow was found on the bridge, if Fabric had not put it there; else null.</param>
 public sealed record FlowEntry(
     int Table, int Priority, string Cookie, string Match, string Actions, PersistenceId? Owner, string Cause,

@@ -1,6 +1,6 @@
 namespace Fabric.Messages;
 
-/// <summary>An answer about one moment of a node.</summary>
+/// <summary>An answer that describes a node's state at one point in time.</summary>
 public interface IMomentAnswer
 {
     /// <summary>Null if the agent answered for the present.</summary>

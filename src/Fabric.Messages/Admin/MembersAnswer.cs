@@ -15,9 +15,9 @@ public sealed record MembersAnswer(
 /// <summary>One node of the cluster.</summary>
 /// <param name="State">joining, up, unreachable, leaving, down or removed.</param>
 /// <param name="Since">When it entered that state, by the singleton's clock.</param>
-/// <param name="IsSingleton">Whether it runs the cluster's entities.</param>
+/// <param name="IsSingleton">Whether the node hosts the cluster singletons.</param>
 /// <param name="IsDrained">Whether it takes no new pods.</param>
-/// <param name="IsFormer">Whether the uid is no longer a member; <c>PodCidrs</c> are then the blocks that it still holds.</param>
+/// <param name="IsFormer">Whether this uid was removed from the cluster. <c>PodCidrs</c> then lists the blocks that are still reserved for it.</param>
 public sealed record MemberEntry(
     NodeName Node,
     string NodeUid,
@@ -32,14 +32,14 @@ public sealed record MemberEntry(
     bool IsDrained,
     bool IsFormer)
 {
-    /// <summary>What Akka on the answering node says of this node's agent; null for an agent that is no member of the Akka cluster.</summary>
+    /// <summary>The agent's Akka membership, as seen from the answering node; null if it is not a member of the Akka cluster.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public AgentEntry? Agent { get; init; }
 }
 
 /// <summary>A node's agent as a member of the Akka cluster.</summary>
 /// <param name="Status">joining, weaklyup, up, leaving, exiting or down; or waiting, while a partition keeps it from joining.</param>
-/// <param name="IsControl">Whether it decides who goes on after a cut.</param>
+/// <param name="IsControl">Whether it is a control member. These decide which side survives a network partition.</param>
 /// <param name="UnreachableFrom">The nodes whose heartbeats it does not answer.</param>
 /// <param name="Since">When this last changed, by the answering node's clock.</param>
 public sealed record AgentEntry(string Status, int Seat, bool IsControl, ImmutableArray<string> UnreachableFrom, DateTimeOffset Since);

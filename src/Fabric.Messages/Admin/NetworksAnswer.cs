@@ -9,13 +9,13 @@ public sealed record NetworksAnswer(DateTimeOffset At, NodeName Node, ClusterAns
 
 /// <summary>A virtual network.</summary>
 /// <param name="Nodes">The nodes that hold a block or a claimed address of the network, in order.</param>
-/// <param name="IsRouted">Whether the cluster's router joins the network with all others that are routed.</param>
+/// <param name="IsRouted">Whether traffic is routed between this network and all other routed networks.</param>
 public sealed record NetworkEntry(
     NetworkName Network, Vni Vni, ImmutableArray<SubnetEntry> Subnets, ImmutableArray<NodeName> Nodes, bool IsRouted = false);
 
 /// <summary>A virtual network's addresses of one family.</summary>
-/// <param name="Used">Blocks that nodes hold.</param>
-/// <param name="Resting">Blocks that came back less than the quarantine ago.</param>
+/// <param name="Used">The number of blocks assigned to nodes.</param>
+/// <param name="Resting">The number of released blocks that are still quarantined.</param>
 /// <param name="Claimed">Addresses that pods asked for outside their node's block.</param>
 /// <param name="Blocks">The number of all blocks, at most 2^63 - 1.</param>
 public sealed record SubnetEntry(Cidr Cidr, IpAddress Gateway, ImmutableArray<Cidr> Excluded, int BlockPrefixLength,

@@ -10,7 +10,7 @@ public sealed record PortsAnswer(DateTimeOffset At, NodeName Node, long Ordering
 /// <summary>One pod interface.</summary>
 /// <param name="Stage">requested, plumbing, ready, unplumbing or releasing.</param>
 /// <param name="Since">When it entered that stage; null when the journal does not reach back that far.</param>
-/// <param name="Retries">How often its detachment was tried again.</param>
+/// <param name="Retries">The number of detach retries.</param>
 public sealed record PortEntry(
     ContainerId Container,
     InterfaceName IfName,
@@ -29,8 +29,8 @@ public sealed record PortEntry(
     public UserBridgeEntry? UserBridge { get; init; }
 
     /// <summary>
-    /// Whether people may mean this interface by a name: NAMESPACE/NAME of its pod, its container's id or its first characters, CONTAINER/IFNAME, its
-    /// name on the host, or one of its addresses.
+    /// Whether a user-supplied name identifies this interface: the pod's NAMESPACE/NAME, a prefix of the container id, CONTAINER/IFNAME, the host
+    /// interface's name, or one of the addresses.
     /// </summary>
     public bool IsCalled(string name) => Pod?.ToString() == name
         || HostInterface?.Value == name
@@ -38,7 +38,7 @@ public sealed record PortEntry(
         || (IpAddress.TryParse(name, null, out var address) && Addresses.Any(a => a.Address == address));
 }
 
-/// <summary>Where a pod's port is that is not on Fabric's bridge.</summary>
-/// <param name="Vlans">In words, as <c>VLAN 100</c>.</param>
+/// <summary>A pod's port on a user-managed bridge.</summary>
+/// <param name="Vlans">A description such as <c>VLAN 100</c>.</param>
 /// <param name="OfPort">Null until Open vSwitch has opened the port.</param>
 public sealed record UserBridgeEntry(string Bridge, string Vlans, int? OfPort);

@@ -3,11 +3,11 @@ using System.Text.Json.Serialization;
 
 namespace Fabric.Messages;
 
-/// <summary><c>/v1/status</c>: the node in one page.</summary>
+/// <summary><c>/v1/status</c>: a summary of the node's state.</summary>
 /// <param name="UptimeSeconds">Since the agent's start.</param>
 /// <param name="Conditions">Faults that do not keep pods from being attached, one sentence each.</param>
 /// <param name="Bridge">Null until the bridge is configured.</param>
-/// <param name="PortsByStage">Only stages that occur.</param>
+/// <param name="PortsByStage">The number of ports in each stage. Empty stages are omitted.</param>
 /// <param name="ReconciledOrdering">The ordering of the newest event that Open vSwitch's ports and flows reflect.</param>
 /// <param name="FoldedOrdering">
 /// The ordering of the newest event in the agent's state. <see cref="Journal"/> has that of the newest event in the journal.
@@ -17,7 +17,7 @@ namespace Fabric.Messages;
 /// <param name="ActorRestarts">How often actors have failed and recovered since the agent's start.</param>
 /// <param name="StoppedActors">The actors that take no commands, each with the reason.</param>
 /// <param name="Remoting">Null with <c>--remoting-address off</c>.</param>
-/// <param name="Upgrade">Null of agents that know of no final upgrades, and without a cluster store.</param>
+/// <param name="Upgrade">Null without a cluster store, and from agents that predate upgrade finalization.</param>
 public sealed record StatusAnswer(
     DateTimeOffset At,
     NodeName Node,
@@ -45,20 +45,22 @@ public sealed record StatusAnswer(
     RemotingAnswer? Remoting = null,
     UpgradeAnswer? Upgrade = null);
 
-/// <summary>How far the cluster's upgrade to this agent's release is.</summary>
+/// <summary>The progress of the cluster's upgrade to this agent's release.</summary>
 /// <param name="Format">The format in which the cluster writes (<see cref="FormatLevel"/>).</param>
-/// <param name="IsFinal">False while agents of the last release can take part, so that this node can go back to it.</param>
-/// <param name="Lagging">The nodes that keep it from becoming final, each with the reason, as this node knows them.</param>
-/// <param name="FinalAfterSeconds">It becomes final by itself when all nodes have run this release for so long; null: only by command.</param>
-/// <param name="FinalAt">When that is, if no node lags.</param>
-/// <param name="IsNewCluster">No member has ever been of a release with an earlier format, so no upgrade is under way.</param>
+/// <param name="IsFinal">False while agents of the previous release can still join, so that a rollback is possible.</param>
+/// <param name="Lagging">The nodes that block finalization, each with the reason, as seen from this node.</param>
+/// <param name="FinalAfterSeconds">
+/// The upgrade is finalized automatically once all nodes have run this release for this long. Null if only a command finalizes it.
+/// </param>
+/// <param name="FinalAt">The time of automatic finalization, if no node blocks it.</param>
+/// <param name="IsNewCluster">No member has ever run a release with an older format, so no upgrade is in progress.</param>
 public sealed record UpgradeAnswer(int Format, bool IsFinal, ImmutableArray<string> Lagging, double? FinalAfterSeconds, DateTimeOffset? FinalAt,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)] bool IsNewCluster = false);
 
-/// <summary>This agent in the Akka cluster of all agents.</summary>
-/// <param name="Address">Where the others reach it.</param>
-/// <param name="Seat">Null for an agent that is no member.</param>
-/// <param name="Members">How many agents are members, as this one sees it.</param>
+/// <summary>This agent's membership in the Akka cluster.</summary>
+/// <param name="Address">The address that other agents connect to.</param>
+/// <param name="Seat">The agent's member slot; null if it is not a member.</param>
+/// <param name="Members">The number of members, as seen by this agent.</param>
 /// <param name="Unreachable">The nodes whose agents do not answer.</param>
 public sealed record RemotingAnswer(string Address, bool IsMember, int? Seat, int Members, ImmutableArray<string> Unreachable);
 
@@ -81,7 +83,7 @@ public sealed record BridgeAnswer(
 public sealed record SwitchAnswer(bool Connected, string? Version, bool InStep);
 
 /// <summary>The node's journal.</summary>
-/// <param name="DroppedThrough">The horizon: events up to this ordering may be missing; 0 if none was ever dropped.</param>
+/// <param name="DroppedThrough">The retention horizon: events up to this ordering may have been dropped. 0 if the journal is complete.</param>
 /// <param name="Failure">Why the journal could not be read; the numbers are 0 then.</param>
 public sealed record JournalAnswer(
     string Path,
@@ -93,7 +95,7 @@ public sealed record JournalAnswer(
     long DroppedThrough,
     string? Failure);
 
-/// <summary>What the node knows of the cluster store.</summary>
+/// <summary>The state of the node's connection to the cluster store.</summary>
 /// <param name="LastContact">The last successful exchange; null if there was none since the start.</param>
-/// <param name="Singleton">The node that runs the cluster's entities, as last heard.</param>
+/// <param name="Singleton">The last known host of the cluster singletons.</param>
 public sealed record ClusterAnswer(string Store, bool Reachable, DateTimeOffset? LastContact, NodeName? Singleton);

@@ -14,7 +14,7 @@ public sealed record NodeReport(ImmutableArray<CheckResult> Results, NodeUnderla
 
 /// <summary>The kernel's table of ARP or neighbor discovery entries, which the node and all its pods share.</summary>
 /// <param name="Limit">The value of <c>gc_thresh3</c>.</param>
-/// <param name="Subnet">The nodes in it take an entry each.</param>
+/// <param name="Subnet">Each node in this subnet uses one entry.</param>
 public sealed record NeighborTable(int Limit, Cidr Subnet);
 
 /// <summary>How the agent would use the node's network.</summary>
@@ -27,8 +27,8 @@ public sealed record NodeUnderlay(
     : ExtensibleAnswer;
 
 /// <summary>UDP ports that a feature needs between all nodes.</summary>
-/// <param name="checkName">Of their result in <c>fabric check</c>.</param>
-/// <param name="propertyName">Of their list in <see cref="NodeUnderlay"/>, which is null while the feature is off.</param>
+/// <param name="checkName">The name of the result in <c>fabric check</c>.</param>
+/// <param name="propertyName">The JSON property of <see cref="NodeUnderlay"/> that lists the ports. Its value is null while the feature is off.</param>
 public abstract class UdpPortSet(string checkName, string propertyName) : IContribution
 {
     public string CheckName => checkName;
@@ -42,7 +42,7 @@ public abstract class UdpPortSet(string checkName, string propertyName) : IContr
 public sealed record DryRunReport(
     string From, string To, int Flows, ImmutableArray<string> Removed, ImmutableArray<string> Added, int Connections, ImmutableArray<VerdictChange> Verdicts);
 
-/// <param name="IsCut">Whether the connection works now, and would not.</param>
+/// <param name="IsCut">Whether the upgrade would block a connection that works now.</param>
 public sealed record VerdictChange(string Connection, string Before, string After, bool IsCut);
 
 [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase)]

@@ -2,7 +2,7 @@ using System.Text.Json.Serialization;
 
 namespace Fabric.Messages;
 
-/// <summary>How the cluster journal's events are written; the property names are the storage format.</summary>
+/// <summary>The JSON format of the cluster journal's events. Property names are part of the storage format.</summary>
 [JsonSourceGenerationOptions(
     PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase,
     DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,

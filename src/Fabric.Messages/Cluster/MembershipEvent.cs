@@ -14,8 +14,8 @@ public abstract record MembershipEvent : IEvent
     public abstract NodeName Node { get; init; }
 
     /// <summary>A node's lease was seen for the first time under this uid, or after its removal.</summary>
-    /// <param name="EventLevel">The newest cluster events that it can read (<see cref="EventCatalog.Level"/>).</param>
-    /// <param name="ObjectUid">The uid of its Node object in Kubernetes; null outside.</param>
+    /// <param name="EventLevel">The highest event format that the node can read (<see cref="EventCatalog.Level"/>).</param>
+    /// <param name="ObjectUid">The uid of the Node object; null without Kubernetes.</param>
     public sealed record MemberJoining(NodeName Node, [property: Redact(Sensitive.Uid)] string NodeUid, long Incarnation,
         ImmutableArray<IpAddress> UnderlayAddresses,
         ImmutableArray<IpAddress> Vteps, [property: Redact(Sensitive.Identifier)] string Version, int EventLevel, DateTimeOffset Since,
@@ -28,7 +28,7 @@ public abstract record MembershipEvent : IEvent
     }
 
     /// <summary>The same node under a higher incarnation: its agent has restarted, perhaps with other addresses or version.</summary>
-    /// <param name="ObjectUid">The uid of its Node object in Kubernetes; null outside.</param>
+    /// <param name="ObjectUid">The uid of the Node object; null without Kubernetes.</param>
     public sealed record MemberRestarted(NodeName Node, [property: Redact(Sensitive.Uid)] string NodeUid, long Incarnation,
         ImmutableArray<IpAddress> UnderlayAddresses,
         ImmutableArray<IpAddress> Vteps, [property: Redact(Sensitive.Identifier)] string Version, int EventLevel, DateTimeOffset Since,
@@ -47,7 +47,7 @@ public abstract record MembershipEvent : IEvent
         public override string Describe() => $"node {Node} is up: {Reason}";
     }
 
-    /// <summary>The lease ran out. Forwarding to the node goes on: its data path outlives its agent.</summary>
+    /// <summary>The node's lease expired. Traffic is still forwarded to the node, because its datapath works without the agent.</summary>
     public sealed record MemberUnreachable(NodeName Node, long Incarnation, string Reason, DateTimeOffset Since) : MembershipEvent
     {
         public override NodeName Node { get; init; } = Node;
@@ -63,7 +63,7 @@ public abstract record MembershipEvent : IEvent
         public override string Describe() => $"node {Node} is leaving: {Reason}";
     }
 
-    /// <summary>The node's agent has stopped in good order, or another node has its name now. Forwarding to its pods goes on.</summary>
+    /// <summary>The node's agent has shut down gracefully, or another node has taken its name. Traffic is still forwarded to its pods.</summary>
     public sealed record MemberDown(NodeName Node, long Incarnation, string Reason, DateTimeOffset Since) : MembershipEvent
     {
         public override NodeName Node { get; init; } = Node;
@@ -84,7 +84,7 @@ public abstract record MembershipEvent : IEvent
     /// The uid is no longer a member, and nothing is forwarded to it. It can join again only with a higher incarnation, which its agent takes after
     /// learning of the removal.
     /// </summary>
-    /// <param name="FreesCidrs">Whether somebody vouches that no pod is left on the node. Its CIDRs are then freed; otherwise it keeps them.</param>
+    /// <param name="FreesCidrs">Whether the node is confirmed to have no pods left. Only then are its CIDRs released.</param>
     public sealed record MemberRemoved(NodeName Node, [property: Redact(Sensitive.Uid)] string NodeUid, long Incarnation, bool FreesCidrs, string Reason,
         DateTimeOffset Since) : MembershipEvent
     {
@@ -94,9 +94,7 @@ public abstract record MembershipEvent : IEvent
             $"node {Node} ({NodeUid}) was removed{(FreesCidrs ? "" : " and keeps its pod CIDR")}: {Reason}";
     }
 
-    /// <summary>
-    /// All members read this level, and from now on its forms are written. No agent of an earlier release can take part any more.
-    /// </summary>
+    /// <summary>All members can read this format level, so events are written in it from now on. Agents of earlier releases can no longer join.</summary>
     /// <param name="Node">The node that wrote it.</param>
     /// <param name="Level">See <see cref="FormatLevel"/>.</param>
     public sealed record UpgradeFinalized(NodeName Node, int Level, string Reason, DateTimeOffset Since) : MembershipEvent

@@ -18,9 +18,9 @@ public abstract record MeshEvent : IEvent
         public override string Describe() => $"mesh of network {Network} opened: {Overlay} port {OverlayPort}, VNI {Vni}";
     }
 
-    /// <summary>A node joined, or its addresses or CIDRs changed: this replaces what was known of it.</summary>
+    /// <summary>A node joined, or its addresses or CIDRs changed. The event replaces the node's previous entry.</summary>
     /// <param name="PodCidrsSequenceNr">The <c>podcidr</c> event that the CIDRs come from; an older one never replaces a newer one.</param>
-    /// <param name="Addresses">The node's own beside the VTEPs, in order, by which policies may name it; null: none.</param>
+    /// <param name="Addresses">The node's addresses other than its VTEPs, sorted, which policies can match; null if there are none.</param>
     public sealed record VtepJoined(NodeName Node, [property: Redact(Sensitive.Uid)] string NodeUid, ImmutableArray<IpAddress> Vteps,
         ImmutableArray<Cidr> PodCidrs, long PodCidrsSequenceNr,
         [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] ImmutableArray<IpAddress>? Addresses = null) : MeshEvent

@@ -11,7 +11,7 @@ public abstract record PodCidrEvent : IEvent
 
     public abstract string Describe();
 
-    /// <summary>The first event: who decides, <c>fabric</c> or <c>kubernetes</c>. It can't be changed.</summary>
+    /// <summary>The first event: whether <c>fabric</c> or <c>kubernetes</c> allocates pod CIDRs. The choice is permanent.</summary>
     public sealed record SourceChosen([property: Redact(Sensitive.Identifier)] string Source) : PodCidrEvent
     {
         public override string Describe() => $"pod CIDRs come from {Source}";
@@ -27,7 +27,7 @@ public abstract record PodCidrEvent : IEvent
         public override string Describe() => $"node {Node} was assigned {string.Join(", ", Cidrs)}";
     }
 
-    /// <summary>The blocks rest until the quarantine has passed, then they can be assigned again.</summary>
+    /// <summary>The blocks are released, and can be reassigned after the quarantine.</summary>
     public sealed record PodCidrFreed(NodeName Node, [property: Redact(Sensitive.Uid)] string NodeUid, ImmutableArray<Cidr> Cidrs, string Reason,
         DateTimeOffset At)
         : PodCidrEvent
@@ -35,10 +35,10 @@ public abstract record PodCidrEvent : IEvent
         public override string Describe() => $"{string.Join(", ", Cidrs)} of node {Node} freed: {Reason}";
     }
 
-    /// <summary>At least 80 % of one family's blocks are held. Written once, and again only after the share has been lower in between.</summary>
+    /// <summary>At least 80 % of one family's blocks are assigned. Written each time that usage rises to this threshold.</summary>
     /// <param name="ClusterCidrs">The family's ranges.</param>
-    /// <param name="Assigned">Blocks that nodes hold.</param>
-    /// <param name="Blocks">All blocks, held or free.</param>
+    /// <param name="Assigned">The number of blocks assigned to nodes.</param>
+    /// <param name="Blocks">The total number of blocks.</param>
     public sealed record PodCidrRunningLow(bool IsV6, ImmutableArray<Cidr> ClusterCidrs, long Assigned, long Blocks) : PodCidrEvent
     {
         public override string Describe() =>

@@ -7,8 +7,8 @@ namespace Fabric.Messages;
 /// <remarks>
 /// In the store it is a property of the snapshot with which the stream continues, where earlier releases ignore it. Each node copies it into its journal.
 /// </remarks>
-/// <param name="Includes">The earlier events that the rebuilt state includes. A node that has seen another one rebuilds the stream again.</param>
-/// <param name="IsMerged">Whether the state has more sources than one replica.</param>
+/// <param name="Includes">The events that the rebuilt state includes. A node that has seen an event outside these ranges rebuilds the stream again.</param>
+/// <param name="IsMerged">Whether the state was merged from more than one source.</param>
 /// <param name="Conflicts">A message for each resource that had two owners.</param>
 public sealed record StreamRebuilt(NodeName Node, RebuildCause Cause, DateTimeOffset At, ImmutableArray<EventRange> Includes, bool IsMerged,
     [property: Redact(Sensitive.Description)] ImmutableArray<string> Conflicts) : IEvent
@@ -27,7 +27,7 @@ public sealed record StreamRebuilt(NodeName Node, RebuildCause Cause, DateTimeOf
 }
 
 /// <summary>Consecutive events of a stream.</summary>
-/// <param name="NotBefore">Tells them from older events with the same numbers, which a rollback has lost.</param>
+/// <param name="NotBefore">Distinguishes these events from older ones with the same sequence numbers, which were lost in a rollback of the store.</param>
 public sealed record EventRange(long First, long Last, Hlc NotBefore);
 
 [JsonConverter(typeof(JsonStringEnumConverter<RebuildCause>))]
@@ -42,7 +42,7 @@ public enum RebuildCause
     [JsonStringEnumMemberName("incomplete")]
     Incomplete,
 
-    /// <summary>The state is unchanged. A number must not stand for two events in a node's history.</summary>
+    /// <summary>Only the sequence number was raised, so that no number identifies two events in a node's history.</summary>
     [JsonStringEnumMemberName("renumbered")]
     Renumbered,
 }

@@ -3,12 +3,10 @@ namespace Fabric.Messages.Cni;
 /// <summary>Which variables each command needs (CNI SPEC 1.1, section 2). The binary and the agent share these checks.</summary>
 public static class CniEnvironment
 {
-    /// <summary>
-    /// A sentence naming every missing or invalid variable, for error 4; null if the environment serves its command.
-    /// </summary>
+    /// <summary>The message for CNI error 4, which names every missing or invalid variable; null if the environment is valid for the command.</summary>
     /// <remarks>
-    /// ADD and CHECK: CNI_CONTAINERID, CNI_NETNS, CNI_IFNAME. DEL: CNI_CONTAINERID, CNI_IFNAME. GC: CNI_PATH. STATUS
-    /// and VERSION: nothing. A variable that the command doesn't need isn't judged.
+    /// ADD and CHECK need CNI_CONTAINERID, CNI_NETNS and CNI_IFNAME. DEL needs CNI_CONTAINERID and CNI_IFNAME. GC needs CNI_PATH. STATUS and VERSION
+    /// need none. Other variables are not validated.
     /// </remarks>
     public static string? Fault(string command, string containerId, string netNs, string ifName, string path)
     {

@@ -25,7 +25,7 @@ public enum CniErrorCode
     /// <summary>The configuration is JSON and its content is wrong; the message names the key.</summary>
     InvalidConfiguration = 7,
 
-    /// <summary>A condition that passes: the agent isn't ready or doesn't answer. Try again later.</summary>
+    /// <summary>A transient failure: the agent is not ready or does not respond.</summary>
     TryAgainLater = 11,
 
     /// <summary>STATUS: ADD can't be served.</summary>
@@ -49,8 +49,7 @@ public enum CniErrorCode
     /// <summary>The attachment exists with another configuration or namespace.</summary>
     AttachedDifferently = 105,
 
-    /// <summary>CHECK: the attachment differs from what was promised, and a reconcile pass could not repair
-    /// it.</summary>
+    /// <summary>CHECK: the attachment differs from the ADD's result, and reconciliation could not repair it.</summary>
     AttachmentDiffers = 106,
 
     /// <summary>A delegated plugin failed and gave no error of its own.</summary>
@@ -62,7 +61,7 @@ public enum CniErrorCode
     /// <summary>The wanted address belongs to another attachment, or to none of the network's blocks.</summary>
     AddressUnavailable = 109,
 
-    /// <summary>A port of the node that the pod is to have leads to another pod.</summary>
+    /// <summary>The requested host port is already mapped to another pod.</summary>
     HostPortTaken = 110,
 
     /// <summary>An error of Fabric's that is not classified: a bug.</summary>

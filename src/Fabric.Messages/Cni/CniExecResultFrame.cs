@@ -1,17 +1,15 @@
 namespace Fabric.Messages.Cni;
 
-/// <summary>What a delegated plugin did.</summary>
-/// <param name="Id">The Exec frame's.</param>
+/// <summary>The result of running a delegated plugin.</summary>
+/// <param name="Id">The id of the corresponding <see cref="CniExecFrame"/>.</param>
 /// <param name="Outcome">How the run ended.</param>
 /// <param name="Status">Exit code, signal or errno, as <paramref name="Outcome"/> says; otherwise 0.</param>
 /// <param name="Stdout">Up to <see cref="MaxStdout"/> bytes.</param>
-/// <param name="Stderr">
-/// The first <see cref="MaxStderr"/> bytes; the rest is dropped. With NotFound and NotStarted, a message of the binary's own.
-/// </param>
+/// <param name="Stderr">The first <see cref="MaxStderr"/> bytes of stderr. For NotFound and NotStarted, an error message from the CNI binary.</param>
 public sealed record CniExecResultFrame(
     uint Id, CniExecOutcome Outcome, int Status, ReadOnlyMemory<byte> Stdout, ReadOnlyMemory<byte> Stderr)
 {
-    /// <summary>The most output a plugin may write; a result is a few hundred bytes.</summary>
+    /// <summary>The limit on a plugin's output. A typical result has a few hundred bytes.</summary>
     public const int MaxStdout = 768 * 1024;
 
     /// <summary>How much of a plugin's log is kept.</summary>

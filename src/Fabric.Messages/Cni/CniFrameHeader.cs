@@ -58,16 +58,16 @@ public readonly record struct CniFrameHeader(ushort Version, CniFrameKind Kind, 
 /// <summary>What a frame carries. The numbers are the wire format.</summary>
 public enum CniFrameKind : ushort
 {
-    /// <summary>Binary to agent, first and once; the namespace's descriptor travels with its first byte.</summary>
+    /// <summary>Binary to agent: the first frame. The network namespace's file descriptor is passed with its first byte.</summary>
     Request = 1,
 
-    /// <summary>Agent to binary, last and once.</summary>
+    /// <summary>Agent to binary: the last frame.</summary>
     Result = 2,
 
     /// <summary>Agent to binary: run a delegated plugin.</summary>
     Exec = 3,
 
-    /// <summary>Binary to agent: what the delegated plugin did.</summary>
+    /// <summary>Binary to agent: the delegated plugin's result.</summary>
     ExecResult = 4,
 
     /// <summary>
@@ -76,12 +76,12 @@ public enum CniFrameKind : ushort
     VersionMismatch = 255,
 }
 
-/// <summary>Why bytes are not a frame. A reader that meets any of these closes the connection.</summary>
+/// <summary>Why a frame can't be decoded. The reader then closes the connection.</summary>
 public enum CniFrameFault
 {
     None,
 
-    /// <summary>Fewer bytes than a header: read on.</summary>
+    /// <summary>The header is incomplete; more bytes must be read.</summary>
     Incomplete,
 
     /// <summary>The peer doesn't speak this protocol at all.</summary>
@@ -90,7 +90,7 @@ public enum CniFrameFault
     /// <summary>The peer speaks another version; the header's version says which.</summary>
     OtherVersion,
 
-    /// <summary>A kind that this version doesn't know, or one that is out of turn.</summary>
+    /// <summary>The frame kind is unknown, or unexpected at this point.</summary>
     UnknownKind,
 
     /// <summary>The header announces more than <see cref="CniProtocol.MaxFrameLength"/>.</summary>

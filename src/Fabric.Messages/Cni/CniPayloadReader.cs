@@ -9,7 +9,7 @@ public ref struct CniPayloadReader(ReadOnlySpan<byte> payload)
 {
     private ReadOnlySpan<byte> _rest = payload;
 
-    /// <summary>The first fault met.</summary>
+    /// <summary>The first decoding error.</summary>
     public CniFrameFault Fault { get; private set; }
 
     public uint UInt32()
@@ -46,7 +46,7 @@ public ref struct CniPayloadReader(ReadOnlySpan<byte> payload)
     /// <summary>Records that a field's value is outside its range.</summary>
     public void Refuse() => Fail(CniFrameFault.BadValue);
 
-    /// <summary>The verdict over the whole payload: the first fault, or bytes left over.</summary>
+    /// <summary>Finishes decoding. Returns the first error, or reports trailing bytes.</summary>
     public readonly CniFrameFault End() =>
         Fault == CniFrameFault.None && _rest.Length > 0 ? CniFrameFault.TrailingBytes : Fault;
 

@@ -18,13 +18,12 @@ public static class CniProtocol
     /// <summary>Magic (4), version (2), kind (2), payload length (4).</summary>
     public const int HeaderLength = 12;
 
-    /// <summary>The most bytes a frame may have with its header: 1 MiB, far above any real configuration.</summary>
+    /// <summary>The maximum frame size including the header: 1 MiB, far above any real configuration.</summary>
     public const int MaxFrameLength = 1 << 20;
 
-    /// <summary>The most bytes a payload may have.</summary>
     public const int MaxPayloadLength = MaxFrameLength - HeaderLength;
 
-    /// <summary>The most environment overrides one Exec frame may carry.</summary>
+    /// <summary>The maximum number of environment overrides in an Exec frame.</summary>
     public const int MaxOverrides = 64;
 
     /// <summary>The agent's socket unless the configuration's <c>agentSocket</c> or the environment says
@@ -34,10 +33,7 @@ public static class CniProtocol
     /// <summary>The environment variable that names the agent's socket where the configuration doesn't.</summary>
     public const string SocketVariable = "FABRIC_CNI_SOCKET";
 
-    /// <summary>
-    /// The member of the configuration in which the binary gives the agent the text of ovs-cni's file of defaults. The agent can't read files of the
-    /// host.
-    /// </summary>
+    /// <summary>The configuration key in which the binary passes the contents of ovs-cni's defaults file. The agent can't read the host's files.</summary>
     public const string FlatFileKey = "fabric.cni.dev/ovs.conf";
 
     /// <summary>The path of that file, for messages.</summary>
@@ -46,7 +42,7 @@ public static class CniProtocol
     /// <summary>The configuration's key that is false if a later plugin of the list limits the traffic to the pod.</summary>
     public const string ShapesIngressKey = "shapeIngress";
 
-    /// <summary>In the same way, the text of the file that <c>runtimeConfig.CNIDeviceInfoFile</c> names.</summary>
+    /// <summary>The configuration key in which the binary passes the contents of <c>runtimeConfig.CNIDeviceInfoFile</c>.</summary>
     public const string DeviceInfoKey = "fabric.cni.dev/device-info";
 
     /// <summary>The CNI versions that Fabric speaks, ascending.</summary>
@@ -54,7 +50,7 @@ public static class CniProtocol
 
     private static readonly string[] Versions = ["0.1.0", "0.2.0", "0.3.0", "0.3.1", "0.4.0", "1.0.0", "1.1.0"];
 
-    /// <summary>What a configuration without a <c>cniVersion</c> means.</summary>
+    /// <summary>The version assumed for a configuration without <c>cniVersion</c>.</summary>
     public const string UnnamedVersion = "0.1.0";
 
     /// <summary>

@@ -8,7 +8,7 @@ namespace Fabric.Messages.Cni;
 /// <param name="IfName"><c>CNI_IFNAME</c>.</param>
 /// <param name="Args"><c>CNI_ARGS</c>.</param>
 /// <param name="Path"><c>CNI_PATH</c>; the binary searches it itself.</param>
-/// <param name="NetNs">Whether a descriptor travels with this frame.</param>
+/// <param name="NetNs">Whether the network namespace's file descriptor is passed with this frame.</param>
 /// <param name="Stdin">The network configuration's bytes.</param>
 public sealed record CniRequestFrame(
     string Command,
@@ -51,15 +51,15 @@ public sealed record CniRequestFrame(
     }
 }
 
-/// <summary>What the binary could do with <c>CNI_NETNS</c>. The numbers are the wire format.</summary>
+/// <summary>The result of opening <c>CNI_NETNS</c>. The numbers are the wire format.</summary>
 public enum CniNetNs
 {
     /// <summary>The variable was missing or empty, as in a runtime's repeated DEL.</summary>
     NotGiven = 0,
 
-    /// <summary>Opened; its descriptor travels with the request's first byte.</summary>
+    /// <summary>The namespace is open, and its file descriptor is passed with the request's first byte.</summary>
     Attached = 1,
 
-    /// <summary>Named but not openable (only DEL goes on then).</summary>
+    /// <summary>The path can't be opened. Only DEL continues in that case.</summary>
     Unopenable = 2,
 }

@@ -32,7 +32,7 @@ public static class TopLevelJson
         return Walk(json, null, out _, out _);
     }
 
-    /// <summary>Where a text stops being an object: "line 3, column 1", both from 1. The column counts bytes.</summary>
+    /// <summary>The position of the first syntax error, such as "line 3, column 1". Both are 1-based, and the column counts bytes.</summary>
     public static string FaultPosition(ReadOnlySpan<byte> json)
     {
         Walk(json, null, out _, out var at);

@@ -5,11 +5,11 @@ using System.Text.Json.Serialization.Metadata;
 
 namespace Fabric.Messages;
 
-/// <summary>Which manifest stands for which event type, and how each is written as JSON.</summary>
+/// <summary>Maps manifests to event types and their JSON formats.</summary>
 /// <remarks>
-/// A manifest is <c>name/version</c>, for example <c>attachment-ready/1</c>. It is the storage format: once released it keeps its meaning for ever,
-/// and a changed event gets a new version. Old forms are translated here alone: whoever reads or writes through the catalog sees only today's events.
-/// A catalog is immutable, so any thread may use it.
+/// A manifest is <c>name/version</c>, for example <c>attachment-ready/1</c>. It is part of the storage format: a released manifest never changes its
+/// meaning, and a changed event gets a new version. Only the catalog converts old formats, so its callers see only the current event types. Immutable
+/// and thread-safe.
 /// </remarks>
 public sealed class EventCatalog
 {
@@ -54,15 +54,15 @@ public sealed class EventCatalog
     public int LevelOf(IEvent e) => FormsOf(e)[^1].Level;
 
     /// <param name="level">As for <see cref="ManifestOf"/>.</param>
-    /// <param name="at">The reading that the event gets; some old forms repeat it.</param>
+    /// <param name="at">The event's timestamp, which some old formats repeat in the payload.</param>
     public byte[] Encode(IEvent e, int level = int.MaxValue, Hlc at = default)
     {
         var form = FormOf(e, level);
         return JsonSerializer.SerializeToUtf8Bytes(form.Write(e, at), form.Json);
     }
 
-    /// <returns>False for a manifest that this version does not know; the caller stops folding there.</returns>
-    /// <exception cref="JsonException">The payload is not what its manifest promises: the journal is damaged.</exception>
+    /// <returns>False for an unknown manifest. The caller must stop replaying at that event.</returns>
+    /// <exception cref="JsonException">The payload does not match its manifest, so the journal is corrupt.</exception>
     public bool TryDecode(string manifest, ReadOnlySpan<byte> payload, [NotNullWhen(true)] out IEvent? e)
     {
         e = null;
@@ -95,9 +95,9 @@ public sealed class EventCatalog
         private readonly List<ReadForm> _reads = [];
         private readonly List<WrittenForm> _writes = [];
 
-        /// <summary>Declares an event whose properties are its stored form.</summary>
-        /// <param name="level">The level of the release that brought it.</param>
-        /// <param name="earlier">The form in which it is written until that level is allowed.</param>
+        /// <summary>Declares an event that is serialized directly.</summary>
+        /// <param name="level">The format level of the release that introduced the event.</param>
+        /// <param name="earlier">The backward-compatible format that is written until the cluster allows that level.</param>
         /// <param name="isDetail">See <see cref="EventDeclaration.IsDetail"/>.</param>
         public Builder Add<T>(string manifest, JsonTypeInfo<T> json, int level = FormatLevel.First, EarlierForm? earlier = null, bool isDetail = false)
             where T : class, IEvent
@@ -109,8 +109,8 @@ public sealed class EventCatalog
             return this;
         }
 
-        /// <summary>Declares an event of the first level whose stored form is another type.</summary>
-        /// <param name="read">It may give any event that has this form as its earlier one.</param>
+        /// <summary>Declares an event of the first format level that is serialized as another type.</summary>
+        /// <param name="read">Converts the stored type to an event. It may return any event that uses this format as its <see cref="EarlierForm"/>.</param>
         public Builder Add<T, TForm>(string manifest, JsonTypeInfo<TForm> json, Func<TForm, IEvent> read, Func<T, TForm> write)
             where T : class, IEvent
             where TForm : class

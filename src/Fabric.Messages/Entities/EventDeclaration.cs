@@ -2,12 +2,12 @@ using System.Text.Json.Serialization.Metadata;
 
 namespace Fabric.Messages;
 
-/// <summary>All that is declared about an event. <see cref="EventCatalog.Builder"/> makes it.</summary>
+/// <summary>An event type's entry in the catalog, created by <see cref="EventCatalog.Builder"/>.</summary>
 /// <param name="Json">Its stored form. Redaction follows the types and the <see cref="RedactAttribute"/>s in it.</param>
-/// <param name="Level">The level of the release that brought it.</param>
+/// <param name="Level">The format level of the release that introduced the event.</param>
 public sealed record EventDeclaration(string Manifest, JsonTypeInfo Json, int Level)
 {
-    /// <summary>The name by which people search for it.</summary>
+    /// <summary>The manifest without its version, as used in event queries.</summary>
     public string Name => NameOf(Manifest);
 
     /// <summary>Null if it has always had this manifest.</summary>
@@ -20,10 +20,12 @@ public sealed record EventDeclaration(string Manifest, JsonTypeInfo Json, int Le
 }
 
 /// <summary>How an event is stored under another event's manifest, for releases that don't know its own.</summary>
-/// <param name="Mark">A text that only this event's payloads have among those of the manifest.</param>
-/// <param name="Write">Also gets the clock reading that the event has in its journal.</param>
+/// <param name="Mark">A substring that distinguishes this event's payloads from others with the same manifest.</param>
+/// <param name="Write">Converts the event and its timestamp to the stored type.</param>
 public sealed record EarlierForm(string Manifest, JsonTypeInfo Json, string Mark, Func<IEvent, Hlc, object> Write)
 {
-    /// <summary>Gives the event of a stored form, and null for another event's. Null if the manifest's own reader tells them apart.</summary>
+    /// <summary>
+    /// Converts a stored value to this event, or returns null if it holds another event. Null if the manifest's own reader distinguishes them.
+    /// </summary>
     public Func<object, IEvent?>? TryRead { get; init; }
 }

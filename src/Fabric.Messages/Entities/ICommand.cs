@@ -1,6 +1,6 @@
 namespace Fabric.Messages;
 
-/// <summary>Something asked of an entity. It may arrive twice, and it carries every time and new id the entity needs.</summary>
+/// <summary>A request to an entity. It may be delivered twice, and carries all timestamps and new ids that the entity needs.</summary>
 public interface ICommand;
 
 /// <summary>An entity's answer to a command that it accepted.</summary>

@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 
 namespace Fabric.Messages;
 
-/// <summary>Something that has happened. Type names map to manifests and property names are the storage format.</summary>
+/// <summary>A persisted event. Its type maps to a manifest, and its property names are part of the storage format.</summary>
 public interface IEvent
 {
     /// <summary>What happened, as one short English clause for <c>fabric events</c>.</summary>
@@ -23,5 +23,5 @@ public interface IPastEvent : IEvent
     DateTimeOffset Began { get; }
 }
 
-/// <summary>An event that the cluster acts on, so it must survive a power cut before anybody hears of it.</summary>
+/// <summary>An event that the cluster acts on, so it must be synced to disk before it is published.</summary>
 public interface ISyncedEvent : IEvent;

@@ -1,30 +1,30 @@
 namespace Fabric.Messages;
 
-/// <summary>Says what a stored text is, so that redaction gives it the same pseudonym everywhere.</summary>
+/// <summary>Classifies a stored string, so that redaction gives it the same pseudonym everywhere.</summary>
 /// <remarks>
-/// Only plain strings need it. Values such as <see cref="NodeName"/> and <see cref="IpAddress"/> are known by their type. Of a text without it,
-/// redaction keeps only Fabric's own words, so forgetting it leaks nothing.
+/// Only plain strings need the attribute: values such as <see cref="NodeName"/> and <see cref="IpAddress"/> are recognized by their type. In an
+/// unmarked string, redaction keeps only Fabric's own vocabulary, so a missing attribute leaks nothing.
 /// </remarks>
-/// <param name="values">Of a string, or of the strings in a collection.</param>
+/// <param name="values">The classification of a string, or of the strings in a collection.</param>
 [AttributeUsage(AttributeTargets.Property | AttributeTargets.Struct | AttributeTargets.Class)]
 public sealed class RedactAttribute(Sensitive values) : Attribute
 {
     public Sensitive Values => values;
 
-    /// <summary>Of a dictionary's keys.</summary>
+    /// <summary>The classification of a dictionary's keys.</summary>
     public Sensitive Keys { get; init; }
 }
 
 /// <summary>The kinds of stored values that redaction tells apart.</summary>
 public enum Sensitive
 {
-    /// <summary>Any text. It loses addresses, ids, known names and unknown words.</summary>
+    /// <summary>Free text. Addresses, ids, known names and unknown words are replaced.</summary>
     Text,
 
     /// <summary>Harmless, and kept as it is.</summary>
     No,
 
-    /// <summary>As a rule one of Fabric's own words. It never gets the pseudonym of a pod that has the same name.</summary>
+    /// <summary>Usually a keyword of Fabric. It is never replaced by the pseudonym of a pod with the same name.</summary>
     Identifier,
 
     /// <summary>A sentence that may name Kubernetes objects by kind, namespace and name.</summary>
@@ -52,6 +52,6 @@ public enum Sensitive
     /// <summary>A DNS name, a pattern such as <c>*.example.org</c>, or several of them with commas between.</summary>
     Domain,
 
-    /// <summary>A number that stands for a flow's text.</summary>
+    /// <summary>The id of a flow's interned text.</summary>
     FlowId,
 }

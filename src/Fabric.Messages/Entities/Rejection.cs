@@ -1,13 +1,13 @@
 namespace Fabric.Messages;
 
-/// <summary>Why an entity declined a command: a value, never an exception. Nothing has changed.</summary>
-/// <param name="Message">Which input, what was wrong, what to do; for people.</param>
+/// <summary>Why an entity rejected a command without changing its state. It is returned, never thrown.</summary>
+/// <param name="Message">A human-readable message that names the input, the problem and the remedy.</param>
 public sealed record Rejection(RejectionCode Code, string Message)
 {
     public override string ToString() => $"{Message} ({Code.ToText()})";
 }
 
-/// <summary>What was declined, for programs.</summary>
+/// <summary>The machine-readable reason for a rejection.</summary>
 public enum RejectionCode
 {
     // An attachment.
@@ -18,7 +18,7 @@ public enum RejectionCode
     AgentRestarted,
     Unavailable,
 
-    // What the kernel, Open vSwitch or this agent could not do for it.
+    // Failures of the kernel, Open vSwitch or the agent while setting up an attachment.
     InterfaceExists,
     Sandbox,
     Kernel,
@@ -65,7 +65,7 @@ public enum RejectionCode
     KeyInUse,
 }
 
-/// <summary>The codes' texts in journals and answers. A text that was ever written never changes.</summary>
+/// <summary>The codes' names in journals and answers. A released name never changes.</summary>
 public static class RejectionCodes
 {
     private static readonly Dictionary<string, RejectionCode> s_byText =
@@ -117,7 +117,7 @@ public static class RejectionCodes
         RejectionCode.KeyInUse => "key-in-use",
     };
 
-    /// <exception cref="FormatException">No version up to this one has such a code.</exception>
+    /// <exception cref="FormatException">The code is unknown to this version.</exception>
     public static RejectionCode Parse(string text) =>
-        s_byText.TryGetValue(text, out var code) ? code : throw new FormatException($"'{text}' is not the code of a rejection");
+        s_byText.TryGetValue(text, out var code) ? code : throw new FormatException($"'{text}' is not a known rejection code");
 }

@@ -2,7 +2,7 @@ using System.Text.Json.Serialization.Metadata;
 
 namespace Fabric.Messages;
 
-/// <summary>Declares a feature's events. The catalogs, the search for events, timelines and redaction all follow from it.</summary>
+/// <summary>Declares a feature's events for the catalogs, event queries, timelines and redaction.</summary>
 public abstract class FeatureEvents : IContribution
 {
     /// <summary>The kind of its stream <c>KIND/NODE</c>; null if it has none.</summary>
@@ -11,13 +11,13 @@ public abstract class FeatureEvents : IContribution
     /// <summary>The stage under which <c>fabric timeline</c> shows its <see cref="IPodEvent"/>s; null if an ADD does not wait for them.</summary>
     public virtual string? TimelineStage => null;
 
-    /// <summary>The events of a journal of its own, beside the node's; null if it has none.</summary>
+    /// <summary>The catalog of the feature's separate journal; null if it has none.</summary>
     public virtual EventCatalog? OwnCatalog => null;
 
-    /// <summary>The stored forms of its snapshots beside its part of the node's state, by their manifests.</summary>
+    /// <summary>The manifests and JSON formats of the feature's snapshots, other than its slice of the node's state.</summary>
     public virtual IEnumerable<(string Manifest, JsonTypeInfo Json)> Snapshots => [];
 
-    /// <summary>The beginning of its stream's name in the node's journal.</summary>
+    /// <summary>The prefix of the feature's stream name in the node's journal.</summary>
     public string StreamPrefix => $"observed/{StreamKind}/";
 
     public virtual void AddNodeEvents(EventCatalog.Builder events)

@@ -5,7 +5,7 @@ namespace Fabric.Messages;
 public interface IContribution;
 
 /// <summary>The contributions of the features that this program was built with.</summary>
-/// <remarks>They don't depend on options, because a journal may come from any node, and a feature that is off still removes what it has left.</remarks>
+/// <remarks>They don't depend on options, because a journal may come from any node, and a disabled feature must still clean up after itself.</remarks>
 public static class InstalledFeatures
 {
     private static readonly Lock s_lock = new();

@@ -4,14 +4,14 @@ using System.Text;
 
 namespace Fabric.Messages;
 
-/// <summary>The cause of a flow: the entity that it follows from, as text and as the 48-bit id that the flow's cookie carries.</summary>
+/// <summary>The entity that a flow is derived from, as text and as the 48-bit id in the flow's cookie.</summary>
 /// <remarks>
-/// The id is the first 48 bits of the text's SHA-256. The same cause has the same id on every node and after every restart, so no flow is
-/// reprogrammed without need. The event that leads to the flow stores the text under the id, so a cookie found on a bridge always leads to its cause.
+/// The id is the first 48 bits of the text's SHA-256. It is the same on every node and across restarts, which avoids reprogramming flows. The event
+/// that causes the flow stores the text under this id, so every cookie on a bridge can be resolved.
 /// </remarks>
 public sealed record CauseSet(long Id, string Text)
 {
-    /// <summary>What the text begins with; the entity's id follows.</summary>
+    /// <summary>Precedes the entity's id in the text.</summary>
     public const string Prefix = "cause: ";
 
     public static CauseSet Of(PersistenceId entity)

@@ -1,7 +1,7 @@
 namespace Fabric.Messages;
 
-/// <summary>Names one append: the writer, its incarnation (grows with each start) and a counter within it.</summary>
-/// <remarks>An append whose outcome is unknown is settled by looking for its own commit id in the stream.</remarks>
+/// <summary>Identifies an append by its writer, the writer's incarnation (incremented at each start), and a counter.</summary>
+/// <remarks>If an append's outcome is unknown, the writer resolves it by searching the stream for its commit id.</remarks>
 public readonly record struct CommitId(string Writer, long Incarnation, long Counter)
 {
     public override string ToString() => $"{Writer}:{Incarnation}:{Counter}";

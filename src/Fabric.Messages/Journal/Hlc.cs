@@ -3,10 +3,10 @@ using System.Text.Json.Serialization;
 
 namespace Fabric.Messages;
 
-/// <summary>A hybrid logical clock's reading: 48 bits of Unix milliseconds, then a 16-bit counter.</summary>
+/// <summary>A hybrid logical clock timestamp: 48 bits of Unix milliseconds, then a 16-bit counter.</summary>
 /// <remarks>
-/// One writer's readings always grow, and each exceeds those of all events that the writer had seen. So sorting by (hlc, node, ordering) never puts
-/// an effect before its cause, whatever the machines' clocks say (Kulkarni et al., Logical Physical Clocks, 2014).
+/// A writer's timestamps increase strictly, and exceed those of all events that it has seen. So sorting by (hlc, node, ordering) never puts an effect
+/// before its cause, regardless of clock skew (Kulkarni et al., Logical Physical Clocks, 2014).
 /// </remarks>
 [JsonConverter(typeof(ParsableJsonConverter<Hlc>))]
 public readonly record struct Hlc(ulong Bits) : IComparable<Hlc>, ITextValue<Hlc>
@@ -21,7 +21,7 @@ public readonly record struct Hlc(ulong Bits) : IComparable<Hlc>, ITextValue<Hlc
 
     public DateTimeOffset Time => DateTimeOffset.FromUnixTimeMilliseconds(UnixMilliseconds);
 
-    /// <summary>The next reading. When the counter overflows the millisecond part advances, which keeps the order.</summary>
+    /// <summary>The next timestamp. A counter overflow carries into the milliseconds, which preserves the order.</summary>
     public Hlc Next() => new(Bits + 1);
 
     public int CompareTo(Hlc other) => Bits.CompareTo(other.Bits);

@@ -2,8 +2,8 @@ using System.Text.Json.Serialization;
 
 namespace Fabric.Messages;
 
-/// <summary>How the node journal's events are written; the property names are the storage format.</summary>
-/// <remarks>Null values are written, so a missing property means damage, and reading refuses it.</remarks>
+/// <summary>The JSON format of the node journal's events. Property names are part of the storage format.</summary>
+/// <remarks>Null values are written, so a missing property indicates corruption and fails deserialization.</remarks>
 [JsonSourceGenerationOptions(
     PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase,
     RespectNullableAnnotations = true,

@@ -3,7 +3,7 @@ using System.Text.Json.Serialization;
 
 namespace Fabric.Messages;
 
-/// <summary>What this node itself saw of another node's agent. Each node sees the others for itself, so each has its own events.</summary>
+/// <summary>A change of another agent's Akka membership or reachability. Each node records its own observations.</summary>
 public abstract record AgentEvent(PersistenceId Source, long SequenceNr, NodeName Node) : IObservedEvent
 {
     private const string StreamKind = "agents";
@@ -21,7 +21,7 @@ public abstract record AgentEvent(PersistenceId Source, long SequenceNr, NodeNam
         public override string Description => $"the agent of {Node} has joined the others";
     }
 
-    /// <param name="UnreachableFrom">The nodes whose agents it does not answer.</param>
+    /// <param name="UnreachableFrom">The nodes that can't reach the agent.</param>
     public sealed record AgentUnreachable(PersistenceId Source, long SequenceNr, NodeName Node,
         [property: Redact(Sensitive.Node)] ImmutableArray<string> UnreachableFrom)
         : AgentEvent(Source, SequenceNr, Node)
@@ -36,7 +36,7 @@ public abstract record AgentEvent(PersistenceId Source, long SequenceNr, NodeNam
         public override string Description => $"the agent of {Node} answers again";
     }
 
-    /// <param name="UnreachableFrom">Whom it did not answer before; empty if it has left in good order.</param>
+    /// <param name="UnreachableFrom">The nodes that could not reach the agent before its removal; empty if it left gracefully.</param>
     public sealed record AgentGone(PersistenceId Source, long SequenceNr, NodeName Node,
         [property: Redact(Sensitive.Node)] ImmutableArray<string> UnreachableFrom)
         : AgentEvent(Source, SequenceNr, Node)

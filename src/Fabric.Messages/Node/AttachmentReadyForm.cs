@@ -5,8 +5,8 @@ using System.Text.Json.Serialization;
 namespace Fabric.Messages;
 
 /// <summary>
-/// The form of <c>attachment-ready/1</c>. The first releases have no other for what becomes of a ready attachment: at most one of the last six properties
-/// is set then, beside the facts that the attachment became ready with.
+/// The stored format of <c>attachment-ready/1</c>. Early releases also use it for later changes of a ready attachment. Such a record repeats the
+/// original values, and sets at most one of the last six properties.
 /// </summary>
 internal sealed record AttachmentReadyForm(int Attempt, int HostIfIndex, MacAddress HostMac, int PodIfIndex, MacAddress Mac, OfPort OfPort,
     [property: Redact(Sensitive.Identifier)] string InterfaceUuid)
@@ -62,8 +62,8 @@ internal sealed record AttachmentReadyForm(int Attempt, int HostIfIndex, MacAddr
         LinkMadeAt = e.LinkMadeAt, ForwardingAt = e.ForwardingAt, RoutesLeftOut = e.RoutesLeftOut, UserOfPort = e.UserOfPort,
     };
 
-    /// <summary>This form as the earlier one of a change.</summary>
-    /// <param name="property">The JSON property that tells the change.</param>
+    /// <summary>Declares this format as the <see cref="EarlierForm"/> of a change event.</summary>
+    /// <param name="property">The JSON property that identifies the change.</param>
     public static EarlierForm With(string property) =>
         new(Manifest, FormJson.Default.AttachmentReadyForm, $"\"{property}\":", (e, _) => OfChange((PortEvent.AttachmentChanged)e));
 
@@ -82,7 +82,7 @@ internal sealed record AttachmentReadyForm(int Attempt, int HostIfIndex, MacAddr
         Of(e.Ready ?? new PortEvent.AttachmentReady(0, 0, default, 0, default, UserBridgePort.NoOfPort, "")) with { LinkMadeAt = null, ForwardingAt = null };
 }
 
-/// <summary>How forms are written that are no events themselves.</summary>
+/// <summary>The JSON format of stored types that are not events themselves.</summary>
 [JsonSourceGenerationOptions(
     PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase,
     RespectNullableAnnotations = true,

@@ -3,7 +3,7 @@ using System.Text.Json.Serialization;
 
 namespace Fabric.Messages;
 
-/// <summary>The stream <c>bridge/NAME</c>: the integration bridge and who holds which of its port numbers.</summary>
+/// <summary>The stream <c>bridge/NAME</c>: the integration bridge's configuration and its port number assignments.</summary>
 public abstract record BridgeEvent : IEvent
 {
     private BridgeEvent()
@@ -13,7 +13,7 @@ public abstract record BridgeEvent : IEvent
     public abstract string Describe();
 
     /// <summary>The bridge's desired configuration, from which everything on the bridge follows.</summary>
-    /// <param name="ServiceCidrs">Addresses of Services, to which the host translates; null: none are known.</param>
+    /// <param name="ServiceCidrs">The Service CIDRs, whose addresses the host translates; null if unknown.</param>
     public sealed record BridgeConfigured([property: Redact(Sensitive.Identifier)] string Bridge, [property: Redact(Sensitive.Identifier)] string DatapathType,
         int PipelineVersion, InterfaceName Gateway,
         MacAddress GatewayMac, OfPort GatewayOfPort, InterfaceName TunnelPort, OfPort TunnelOfPort, OverlayKind Overlay,
@@ -22,11 +22,11 @@ public abstract record BridgeEvent : IEvent
         [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] ImmutableArray<Cidr>? ServiceCidrs = null)
         : BridgeEvent, IInterningEvent
     {
-        /// <summary>The node's further addresses, in order; null: it has none, or they are not known.</summary>
+        /// <summary>The node's additional addresses, sorted; null if there are none or they are unknown.</summary>
         [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
         public ImmutableArray<IpAddress>? NodeAddresses { get; init; }
 
-        /// <summary>Whether flows set the tunnels' source address, because routing would choose another of the machine's.</summary>
+        /// <summary>Whether flows set the tunnel source address, because the host's routes would select a different one.</summary>
         [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
         public bool SetsTunnelSource { get; init; }
 

@@ -2,9 +2,9 @@ using System.Collections.Immutable;
 
 namespace Fabric.Messages;
 
-/// <summary>What chains ask of a pod's interface.</summary>
-/// <param name="Routes">Routes out of it, which lead into the chain or on along it.</param>
-/// <param name="Forwards">Whether the pod passes on what comes in there.</param>
+/// <summary>The configuration that service function chains require on a pod's interface.</summary>
+/// <param name="Routes">Routes through the interface to the chain's first or next hop.</param>
+/// <param name="Forwards">Whether the pod forwards packets that arrive on the interface.</param>
 public sealed record ChainUse(ImmutableArray<PodRoute> Routes, bool Forwards)
 {
     /// <summary>No chain uses the interface any more.</summary>

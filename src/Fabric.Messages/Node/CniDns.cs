@@ -12,14 +12,14 @@ public sealed record CniDns(
     [JsonIgnore]
     public bool IsEmpty => Nameservers.IsEmpty && Domain.Length == 0 && Search.IsEmpty && Options.IsEmpty;
 
-    /// <summary>Adds this to what an earlier plugin gave. There is only one local domain, so the earlier one stays.</summary>
+    /// <summary>Merges these settings into a previous plugin's. There can be only one local domain, so the previous one wins.</summary>
     public CniDns After(CniDns previous) => new(
         [.. previous.Nameservers.Union(Nameservers)],
         previous.Domain.Length > 0 ? previous.Domain : Domain,
         [.. previous.Search.Union(Search)],
         [.. previous.Options.Union(Options)]);
 
-    // An ImmutableArray compares by reference, and a result is a value.
+    // ImmutableArray compares by reference, but this type needs value equality.
     public bool Equals(CniDns? other) => other is not null
         && Domain == other.Domain
         && Nameservers.SequenceEqual(other.Nameservers)

@@ -3,7 +3,7 @@ using System.Text.Json.Serialization;
 
 namespace Fabric.Messages;
 
-/// <summary>The stream <c>flow/BRIDGE</c>: what was programmed, exactly, and when.</summary>
+/// <summary>The stream <c>flow/BRIDGE</c>: the exact history of the programmed flows.</summary>
 public abstract record FlowEvent : IEvent
 {
     private FlowEvent()
@@ -53,7 +53,7 @@ public abstract record FlowEvent : IEvent
             + (Found.Length > 0 ? $"; first foreign: {Found[0]}" : "");
     }
 
-    /// <summary>There are groups on the bridge, although Fabric makes none.</summary>
+    /// <summary>The bridge has OpenFlow groups that Fabric did not create.</summary>
     /// <param name="Groups">As text; at most 20.</param>
     /// <param name="Removed">False under <c>--drift report</c>.</param>
     public sealed record ForeignGroupsFound(int Count, ImmutableArray<string> Groups, bool Removed) : FlowEvent

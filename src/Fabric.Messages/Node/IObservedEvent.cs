@@ -1,14 +1,14 @@
 namespace Fabric.Messages;
 
-/// <summary>What a node has observed outside of itself, in the stream <c>observed/SOURCE</c>: each event at most once, in order.</summary>
+/// <summary>An external change that a node has observed. The stream <c>observed/SOURCE</c> has each one at most once, in order.</summary>
 public interface IObservedEvent : IEvent
 {
-    /// <summary>Where it happened, or what was looked at: a stream of the cluster, the other agents, the cluster's policies.</summary>
+    /// <summary>The origin of the change, such as a cluster stream, the Akka cluster or the network policies.</summary>
     PersistenceId Source { get; }
 
-    /// <summary>Its number there. The highest one marks how far the source has been observed.</summary>
+    /// <summary>The sequence number within the source. The highest one marks how far the source has been read.</summary>
     long SequenceNr { get; }
 
-    /// <summary>What happened, without its place.</summary>
+    /// <summary>Describes the event without naming its source.</summary>
     string Description { get; }
 }

@@ -1,9 +1,9 @@
 namespace Fabric.Messages;
 
-/// <summary>A port's part in a mirror of its bridge.</summary>
-/// <param name="Ingress">What arrives from the port is copied.</param>
-/// <param name="Egress">What departs to the port is copied.</param>
-/// <param name="Output">The port gets the copies.</param>
+/// <summary>A port's role in a port mirror on its bridge.</summary>
+/// <param name="Ingress">Traffic from the port is mirrored.</param>
+/// <param name="Egress">Traffic to the port is mirrored.</param>
+/// <param name="Output">The port receives the mirrored traffic.</param>
 public sealed record MirrorUse(string Name, bool Ingress, bool Egress, bool Output)
 {
     public override string ToString() =>

@@ -37,7 +37,7 @@ public abstract record NodeEvent : IEvent
         public override string Describe() => $"pod CIDR {string.Join(", ", Cidrs)} adopted";
     }
 
-    /// <summary>The cluster took this node's block away: no pod gets an address of it any more.</summary>
+    /// <summary>The cluster has revoked this node's pod CIDRs, so no further addresses are allocated from them.</summary>
     public sealed record PodCidrsWithdrawn(ImmutableArray<Cidr> Cidrs, string Reason) : NodeEvent
     {
         public override string Describe() => $"pod CIDR {string.Join(", ", Cidrs)} withdrawn: {Reason}";
@@ -75,7 +75,7 @@ public abstract record NodeEvent : IEvent
 
     /// <summary>BFD on the path to a peer came up or went down; not written for a path that is up when it is first seen.</summary>
     /// <param name="State"><c>up</c>, <c>down</c>, <c>init</c> or <c>admin_down</c>.</param>
-    /// <param name="Diagnostic">Why it was last taken down, in Open vSwitch's words (RFC 5880, 4.1), or null.</param>
+    /// <param name="Diagnostic">Open vSwitch's diagnostic for the session's last failure (RFC 5880, 4.1), or null.</param>
     public sealed record PeerPathChanged(NodeName Peer, [property: Redact(Sensitive.Identifier)] string State, string? Diagnostic) : NodeEvent
     {
         public override string Describe() => $"path to {Peer} {State}{(State != "up" && Diagnostic is { } why ? $": {why}" : "")}";

@@ -5,8 +5,8 @@ using System.Text.Json.Serialization.Metadata;
 namespace Fabric.Messages;
 
 /// <summary>
-/// The earlier form of what a node observes by itself. The first releases store it as <c>cluster-event-observed/1</c>, as if it were a copy of a
-/// cluster event.
+/// The backward-compatible format of a node's own observations. Early releases store them as <c>cluster-event-observed/1</c>, like copies of cluster
+/// events.
 /// </summary>
 public static class ObservedForm
 {

@@ -4,10 +4,7 @@ using System.Text.Json.Serialization;
 
 namespace Fabric.Messages;
 
-/// <summary>
-/// What the container runtime wants done for a pod beside its interface: the capabilities <c>portMappings</c> and <c>bandwidth</c> (CONVENTIONS.md of the
-/// CNI project).
-/// </summary>
+/// <summary>The container runtime's capability arguments <c>portMappings</c> and <c>bandwidth</c> (CONVENTIONS.md of the CNI project).</summary>
 /// <param name="Bandwidth">Null: no limits.</param>
 public sealed record RuntimeConfig(
     ImmutableArray<HostPort> HostPorts,
@@ -23,9 +20,7 @@ public sealed record RuntimeConfig(
     /// <summary>Appends this to a configuration's digest.</summary>
     public string AppendTo(string digest) => IsEmpty ? digest : digest + Marker + JsonSerializer.Serialize(this, NodeEventJson.Default.RuntimeConfig);
 
-    /// <summary>
-    /// Reads what <see cref="AppendTo"/> has written. An older release leaves members out of snapshots that it does not know, but keeps the digest.
-    /// </summary>
+    /// <summary>Parses the result of <see cref="AppendTo"/>. An older release drops unknown properties from snapshots, but preserves the digest.</summary>
     public static RuntimeConfig? OfDigest(string digest)
     {
         var start = digest.IndexOf(Marker, StringComparison.Ordinal);
@@ -36,31 +31,31 @@ public sealed record RuntimeConfig(
         return JsonSerializer.Deserialize(digest[start..(end < 0 ? digest.Length : end)], NodeEventJson.Default.RuntimeConfig);
     }
 
-    // An ImmutableArray compares by reference, and this is a value.
+    // ImmutableArray compares by reference, but this type needs value equality.
     public bool Equals(RuntimeConfig? other) => other is not null && HostPorts.SequenceEqual(other.HostPorts) && Bandwidth == other.Bandwidth;
 
     public override int GetHashCode() => HashCode.Combine(HostPorts.Length, Bandwidth);
 }
 
-/// <summary>A port of the node that leads to a port of the pod.</summary>
+/// <summary>A host port that is forwarded to a container port.</summary>
 /// <param name="Protocol"><c>tcp</c>, <c>udp</c> or <c>sctp</c>.</param>
-/// <param name="Address">The one address of the node that leads to the pod. Null: all; <c>0.0.0.0</c> or <c>::</c>: all of that family.</param>
+/// <param name="Address">The host IP. Null matches all of the node's addresses, and <c>0.0.0.0</c> or <c>::</c> all of one family.</param>
 public sealed record HostPort(int Port, int ContainerPort, [property: Redact(Sensitive.Identifier)] string Protocol, IpAddress? Address)
 {
-    /// <summary>Whether some packet would belong to both.</summary>
+    /// <summary>Whether a packet could match both mappings.</summary>
     public bool Overlaps(HostPort other) => Port == other.Port && Protocol == other.Protocol
         && (Address is not { } own || other.Address is not { } its || own.IsV6 == its.IsV6 && (own == its || own.Bits == 0 || its.Bits == 0));
 
-    /// <summary>Whether this address family leads to the pod.</summary>
+    /// <summary>Whether the mapping applies to this address family.</summary>
     public bool Serves(bool isV6) => Address is not { } address || address.IsV6 == isV6;
 
     public override string ToString() => Address is not { } address ? $"{Port}/{Protocol}" : $"{(address.IsV6 ? $"[{address}]" : address)}:{Port}/{Protocol}";
 }
 
-/// <summary>How much a pod may receive and send.</summary>
+/// <summary>A pod's bandwidth limits.</summary>
 /// <param name="Ingress">To the pod; null: no limit.</param>
 /// <param name="Egress">From the pod; null: no limit.</param>
 public sealed record Bandwidth(RateLimit? Ingress, RateLimit? Egress);
 
-/// <summary>A rate, and how much may pass at once after a pause.</summary>
+/// <summary>The rate and burst size of a token bucket.</summary>
 public sealed record RateLimit(long BitsPerSecond, long BurstBits);

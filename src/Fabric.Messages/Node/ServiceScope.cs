@@ -2,19 +2,19 @@ using System.Text.Json.Serialization;
 
 namespace Fabric.Messages;
 
-/// <summary>For whom a node's flows translate connections to Services.</summary>
+/// <summary>The clients whose Service traffic is load-balanced by the node's flows.</summary>
 [JsonConverter(typeof(JsonStringEnumConverter<ServiceScope>))]
 public enum ServiceScope : byte
 {
-    /// <summary>For nobody: the host does it, by kube-proxy.</summary>
+    /// <summary>None: kube-proxy handles all Service traffic.</summary>
     [JsonStringEnumMemberName("off")]
     Off,
 
-    /// <summary>For its pods. The host does it for the node itself and for clients outside.</summary>
+    /// <summary>The node's pods. kube-proxy handles the host and external clients.</summary>
     [JsonStringEnumMemberName("pods")]
     Pods,
 
-    /// <summary>For everybody: its pods, the node itself and clients outside.</summary>
+    /// <summary>The node's pods, the host and external clients.</summary>
     [JsonStringEnumMemberName("all")]
     All,
 }

@@ -3,7 +3,7 @@ using System.Text.Json.Serialization;
 
 namespace Fabric.Messages;
 
-/// <summary>The stream <c>tunnel/NODE</c>, or <c>tunnel/NETWORK/NODE</c> of a virtual network: what this node knows of the way to one peer.</summary>
+/// <summary>The stream <c>tunnel/NODE</c>, or <c>tunnel/NETWORK/NODE</c> for a virtual network: this node's tunnel to one peer.</summary>
 public abstract record TunnelEvent : IEvent
 {
     private TunnelEvent()
@@ -12,19 +12,19 @@ public abstract record TunnelEvent : IEvent
 
     public abstract string Describe();
 
-    /// <summary>The stream of the way to a peer.</summary>
     public static PersistenceId IdOf(NetworkName? network, NodeName peer) =>
         new("tunnel", network is { } name ? $"{name}/{peer}" : peer.Value);
 
     private static string In(NetworkName? network) => network is { } name ? $" in network {name}" : "";
 
-    /// <summary>Packets to the peer's pods go to its VTEP from now on; replaces what was known before.</summary>
+    /// <summary>Traffic to the peer's pods is now sent to its VTEP. The event replaces the tunnel's previous settings.</summary>
     /// <param name="Network">The virtual network; null for the default one.</param>
-    /// <param name="Key">The tunnel key of a peer that is no member of the mesh, such as a node of k-vswitch (0); null: the network's VNI.</param>
+    /// <param name="Key">The tunnel key for a peer outside the mesh, such as 0 for a k-vswitch node; null for the network's VNI.</param>
     /// <param name="RoutedVni">
-    /// The virtual network's VNI if the network is routed: then pods of all routed networks reach the peer's, and this node need not be in the network.
+    /// The virtual network's VNI, if it is routed. Pods of all routed networks then reach the peer's pods, even if this node has not joined the
+    /// network.
     /// </param>
-    /// <param name="Addresses">The peer's own beside the VTEPs, by which policies may name it; null: none.</param>
+    /// <param name="Addresses">The peer's addresses other than its VTEPs, which policies can match; null if there are none.</param>
     /// <param name="VtepMacs">The MAC of each VTEP, for a peer whose VTEPs are VXLAN devices of the kernel, as flannel's are; otherwise null.</param>
     public sealed record TunnelOpened(NodeName Peer, [property: Redact(Sensitive.Uid)] string PeerUid, ImmutableArray<IpAddress> Vteps,
         ImmutableArray<Cidr> PodCidrs,

@@ -4,17 +4,17 @@ using System.Text.Json.Serialization;
 
 namespace Fabric.Messages;
 
-/// <summary>A pod's port on a bridge that is not Fabric's. Open vSwitch itself switches there, by VLANs and learned addresses.</summary>
+/// <summary>A pod's port on a user-managed bridge, where Open vSwitch acts as a VLAN-aware learning switch.</summary>
 /// <param name="Database">OVSDB's endpoint, as in ovsdb(7); empty: the agent's own Open vSwitch.</param>
 /// <param name="IsUserspace">Whether the bridge had the datapath <c>netdev</c> when the pod was attached.</param>
 /// <param name="VlanMode">The columns <c>vlan_mode</c>, <c>tag</c>, <c>trunks</c> and <c>cvlans</c> of the table Port (ovs-vswitchd.conf.db(5)).</param>
-/// <param name="Trunks">In order. For the mode <c>dot1q-tunnel</c> they are the customer's VLANs.</param>
+/// <param name="Trunks">Sorted. In the mode <c>dot1q-tunnel</c>, these are the customer VLANs.</param>
 /// <param name="OfPortRequest">The port number that the configuration asks for; null: Open vSwitch chooses.</param>
 /// <param name="InterfaceType">The column <c>type</c> of the table Interface.</param>
 /// <param name="LogicalPort">The OVN port that the interface is bound to (<c>external_ids:iface-id</c>); null without OVN.</param>
 /// <param name="PodUid">Empty if the runtime did not name the pod.</param>
 /// <param name="UpWithinMs">How long the link may take to come up in Open vSwitch.</param>
-/// <param name="Mirrors">The port's parts in mirrors; null if it never had any.</param>
+/// <param name="Mirrors">The port's roles in port mirrors; null if it never had any.</param>
 /// <param name="Function">The pod's interface, if the port's device is its representor; null for a veth pair.</param>
 public sealed record UserBridgePort(
     string Database,
@@ -35,15 +35,15 @@ public sealed record UserBridgePort(
     public const string PluginType = "ovs";
 
     /// <summary>
-    /// What <see cref="PortEvent.AttachmentRequested.Virtual"/> has for these ports. It is the name of no virtual network, so a release that does not
-    /// know user bridges takes the port for one of a network that the node has left, and makes no flows for it.
+    /// The placeholder in <see cref="PortEvent.AttachmentRequested.Virtual"/> for these ports. No virtual network has this name, so a release without
+    /// user-managed bridges assumes that the node has left the network, and installs no flows for the port.
     /// </summary>
     public static VirtualAttachment Elsewhere { get; } = new(new NetworkName("user-bridge.fabric.cni.dev"), []);
 
-    /// <summary>What <see cref="PortEvent.AttachmentReady.OfPort"/> has, which can't hold the numbers that Open vSwitch chooses.</summary>
+    /// <summary>The placeholder in <see cref="PortEvent.AttachmentReady.OfPort"/>, whose range excludes the numbers that Open vSwitch assigns.</summary>
     public static OfPort NoOfPort { get; } = new(OfPort.Max);
 
-    /// <summary>How policies name the network of such ports, apart from virtual networks.</summary>
+    /// <summary>The network name that policies use for these ports. It is distinct from those of virtual networks.</summary>
     /// <param name="configuration">The CNI configuration's <c>name</c>.</param>
     public static NetworkName PolicyNetwork(NetworkName configuration)
     {
@@ -52,7 +52,7 @@ public sealed record UserBridgePort(
         return new NetworkName(prefix + configuration.Value[..Math.Min(configuration.Value.Length, 255 - prefix.Length)]);
     }
 
-    /// <summary>The VLANs in words, as in <c>VLAN 100</c> or <c>VLANs 42,1000-1010, native 7</c>.</summary>
+    /// <summary>Describes the VLANs, as in <c>VLAN 100</c> or <c>VLANs 42,1000-1010, native 7</c>.</summary>
     [JsonIgnore]
     public string Vlans
     {
@@ -71,7 +71,7 @@ public sealed record UserBridgePort(
         }
     }
 
-    // An ImmutableArray compares by reference, and this is a value.
+    // ImmutableArray compares by reference, but this type needs value equality.
     public bool Equals(UserBridgePort? other) => other is not null
         && (Database, Bridge, IsUserspace, VlanMode, Tag) == (other.Database, other.Bridge, other.IsUserspace, other.VlanMode, other.Tag)
         && (OfPortRequest, InterfaceType, LogicalPort, PodUid) == (other.OfPortRequest, other.InterfaceType, other.LogicalPort, other.PodUid)
@@ -80,7 +80,7 @@ public sealed record UserBridgePort(
 
     public override int GetHashCode() => HashCode.Combine(Database, Bridge, VlanMode, Tag, Trunks.Length);
 
-    /// <summary>Numbers in order as <c>42,1000-1010</c>.</summary>
+    /// <summary>Formats sorted numbers as ranges: <c>42,1000-1010</c>.</summary>
     public static string Ranges(ImmutableArray<int> numbers)
     {
         var parts = new List<string>();

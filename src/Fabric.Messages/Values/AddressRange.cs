@@ -11,7 +11,7 @@ public readonly record struct AddressRange : IComparable<AddressRange>, ITextVal
     public AddressRange(IpAddress first, IpAddress last)
     {
         if (first.IsV6 != last.IsV6 || last < first)
-            throw new ArgumentException($"{first}-{last} is no range", nameof(last));
+            throw new ArgumentException($"{first}-{last} is not a valid address range", nameof(last));
         (First, Last) = (first, last);
     }
 

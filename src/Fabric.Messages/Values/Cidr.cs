@@ -55,7 +55,7 @@ public readonly record struct Cidr : IComparable<Cidr>, IComparable, ITextValue<
         ? result
         : throw new FormatException($"'{s}' is not a CIDR (ADDRESS/PREFIX with the host bits zero)");
 
-    /// <summary>Accepts <c>ADDRESS/PREFIX</c>; host bits that are set make it invalid, since one of the two is a typing error.</summary>
+    /// <summary>Accepts <c>ADDRESS/PREFIX</c>. Nonzero host bits are rejected, because they indicate a typo in the address or the prefix.</summary>
     public static bool TryParse(ReadOnlySpan<char> s, IFormatProvider? provider, out Cidr result)
     {
         result = default;

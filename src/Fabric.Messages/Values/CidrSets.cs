@@ -12,7 +12,7 @@ public static class CidrSets
         return left;
     }
 
-    /// <summary>Sorted blocks stand directly behind those that contain them.</summary>
+    /// <summary>Removes blocks that lie within others. After sorting, a block directly follows those that contain it.</summary>
     public static ImmutableArray<Cidr> Widest(IEnumerable<Cidr> blocks)
     {
         var widest = ImmutableArray.CreateBuilder<Cidr>();

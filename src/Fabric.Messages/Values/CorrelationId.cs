@@ -6,7 +6,7 @@ namespace Fabric.Messages;
 [JsonConverter(typeof(ParsableJsonConverter<CorrelationId>))]
 public readonly record struct CorrelationId(string Value) : ITextValue<CorrelationId>
 {
-    /// <summary>For everything that no request caused: what the agent finds and does of its own accord.</summary>
+    /// <summary>Marks the agent's background work, which no request caused.</summary>
     public static CorrelationId None { get; } = new("-");
 
     public static CorrelationId Parse(ReadOnlySpan<char> s, IFormatProvider? provider = null) => new(s.ToString());

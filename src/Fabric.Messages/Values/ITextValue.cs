@@ -1,6 +1,6 @@
 namespace Fabric.Messages;
 
-/// <summary>A value with a text form. It parses spans, and gets the string overloads that generic code asks for from here.</summary>
+/// <summary>A value with a text form. Implementations parse spans, and this interface adds the string overloads.</summary>
 public interface ITextValue<T> : ISpanParsable<T>
     where T : struct, ITextValue<T>
 {

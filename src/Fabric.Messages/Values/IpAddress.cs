@@ -11,7 +11,7 @@ namespace Fabric.Messages;
 [JsonConverter(typeof(ParsableJsonConverter<IpAddress>))]
 public readonly struct IpAddress : IEquatable<IpAddress>, IComparable<IpAddress>, IComparable, ITextValue<IpAddress>
 {
-    // Not a UInt128: how one is passed to a method may change with the runtime, so nothing that has one in it can be compiled ahead.
+    // Not a UInt128: its calling convention may change with the runtime, so code that uses a struct with such a field can't be precompiled.
     private readonly ulong _high;
     private readonly ulong _low;
 
@@ -57,7 +57,7 @@ public readonly struct IpAddress : IEquatable<IpAddress>, IComparable<IpAddress>
         return new IPAddress(bytes);
     }
 
-    /// <summary>The address <paramref name="offset"/> places further on; throws at the end of the family's space.</summary>
+    /// <summary>Adds an offset to the address. Throws if the result is outside the family's address space.</summary>
     public IpAddress Plus(UInt128 offset)
     {
         var sum = checked(Bits + offset);
@@ -137,7 +137,7 @@ public readonly struct IpAddress : IEquatable<IpAddress>, IComparable<IpAddress>
         : string.Create(CultureInfo.InvariantCulture,
             $"{(byte)(_low >> 24)}.{(byte)(_low >> 16)}.{(byte)(_low >> 8)}.{(byte)_low}");
 
-    /// <summary>The address family's name as people write it: <c>IPv4</c> or <c>IPv6</c>.</summary>
+    /// <summary><c>IPv4</c> or <c>IPv6</c>.</summary>
     public string Family => IsV6 ? "IPv6" : "IPv4";
 
     public AddressFamily NetFamily => IsV6 ? AddressFamily.InterNetworkV6 : AddressFamily.InterNetwork;

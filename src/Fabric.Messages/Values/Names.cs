@@ -1,6 +1,6 @@
 namespace Fabric.Messages;
 
-/// <summary>How answers write the values of an enumeration.</summary>
+/// <summary>Formats enum values for the admin API.</summary>
 public static class Names
 {
     public static string Of<T>(T value)

@@ -3,12 +3,12 @@ using System.Collections.Immutable;
 namespace Fabric.Messages;
 
 /// <summary>A virtual network's addresses of one family.</summary>
-/// <param name="Gateway">An address that no pod gets and no host has; ARP and neighbour discovery answer for it.</param>
+/// <param name="Gateway">A virtual address that no pod or host owns. Fabric answers ARP and neighbor discovery for it.</param>
 /// <param name="Excluded">Never given to a pod; single addresses are blocks of full length.</param>
 /// <param name="BlockPrefixLength">The prefix length of the blocks that nodes take from the subnet.</param>
 public sealed record NetworkSubnet(Cidr Cidr, IpAddress Gateway, ImmutableArray<Cidr> Excluded, int BlockPrefixLength)
 {
-    /// <summary>Whether no pod may have the address: the subnet's own, its IPv4 broadcast address, the gateway, what is excluded.</summary>
+    /// <summary>Whether the address is unavailable to pods: the network address, the IPv4 broadcast address, the gateway, or an excluded one.</summary>
     public bool IsReserved(IpAddress address) =>
         address == Cidr.Network || address == Gateway || !Cidr.IsV6 && address == Cidr.Last || Excluded.Any(e => e.Contains(address));
 

@@ -9,7 +9,7 @@ public readonly record struct PersistenceId : IComparable<PersistenceId>, ICompa
     public PersistenceId(string kind, string key)
     {
         if (kind.Length == 0 || kind.Contains('/'))
-            throw new FormatException($"persistence id kind '{kind}' must not be empty or hold '/'");
+            throw new FormatException($"persistence id kind '{kind}' must not be empty or contain '/'");
         if (key.Length == 0)
             throw new FormatException($"persistence id of kind '{kind}' needs a key");
         Value = $"{kind}/{key}";

@@ -1,6 +1,6 @@
 namespace Fabric.Messages;
 
-/// <summary>The rules for the names that reach Fabric from outside; each answers with a sentence for the user, or null.</summary>
+/// <summary>Validates names from external input. Each method returns an error message, or null for a valid name.</summary>
 internal static class TextRules
 {
     private const string LettersDigits = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789";
@@ -25,7 +25,7 @@ internal static class TextRules
         foreach (var c in text)
         {
             if (c is '/' or ':' || char.IsWhiteSpace(c) || c > 126 || c < 33)
-                return $"interface name '{text}' may not hold '/', ':', blanks or non-ASCII characters";
+                return $"interface name '{text}' may not contain '/', ':', blanks or non-ASCII characters";
         }
         return null;
     }

@@ -24,7 +24,7 @@ public sealed class ActionList : IReadOnlyList<FlowAction>, IEquatable<ActionLis
     public FlowAction this[int index] => _actions[index];
 
     /// <summary>Makes a list; also what a collection expression calls.</summary>
-    /// <exception cref="ArgumentException">Something follows goto_table, which always comes last.</exception>
+    /// <exception cref="ArgumentException">An action follows goto_table, which must be last.</exception>
     public static ActionList Create(ReadOnlySpan<FlowAction> actions)
     {
         for (var i = 0; i < actions.Length - 1; i++)

@@ -2,7 +2,7 @@ using System.Net;
 
 namespace Fabric.Ovs.OpenFlow;
 
-/// <summary>Decodes instructions and actions; what it does not know becomes <see cref="OpaqueAction"/>.</summary>
+/// <summary>Decodes instructions and actions. Unknown ones become <see cref="OpaqueAction"/>.</summary>
 internal static class ActionReader
 {
     /// <summary>Reads instructions to the end of <paramref name="bytes"/>.</summary>

@@ -2,10 +2,10 @@ using System.Numerics;
 
 namespace Fabric.Ovs.OpenFlow;
 
-/// <summary>The bits of a field of up to 128, as a number.</summary>
+/// <summary>A field value of up to 128 bits.</summary>
 /// <remarks>
-/// Only what users see is a <see cref="UInt128"/>: .NET does not promise how one is passed to a method, so it compiles nothing ahead
-/// that has one in it, and here would have to compile all that makes, sends and reads flows at each start.
+/// Only the public API uses <see cref="UInt128"/>. Its calling convention is not stable, so .NET can't precompile code that uses it, and all flow
+/// handling would be JIT-compiled at each start.
 /// </remarks>
 internal readonly record struct Bits128(ulong High, ulong Low)
 {

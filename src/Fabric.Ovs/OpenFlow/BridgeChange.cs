@@ -7,7 +7,7 @@ public abstract record BridgeChange
     {
     }
 
-    /// <summary>Whether nothing but a deletion is asked for.</summary>
+    /// <summary>Whether the change is a deletion.</summary>
     internal abstract bool IsDeletion { get; }
 
     /// <summary>Appends the whole message.</summary>

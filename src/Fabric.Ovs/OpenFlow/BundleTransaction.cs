@@ -3,12 +3,12 @@ namespace Fabric.Ovs.OpenFlow;
 /// <summary>Sends and commits one OpenFlow bundle.</summary>
 internal sealed class BundleTransaction(OpenFlowChannel channel, uint bundle, IReadOnlyList<BridgeChange> mods)
 {
-    // A message has a 16-bit length; that of a bundle has 40 bytes around the buckets of a group.
+    // A message has a 16-bit length, and a bundled group_mod needs 40 bytes besides its buckets.
     private const int MaxBucketBytes = ushort.MaxValue - 40;
 
     public async Task ApplyAsync(CancellationToken cancellationToken)
     {
-        // Before anything is sent. With a length that has lost its upper bits, Open vSwitch would take a part of the group for the whole.
+        // Check before sending anything: if the length overflowed, Open vSwitch would accept a truncated group.
         foreach (var mod in mods.OfType<GroupMod>())
         {
             if (mod.MeasureBuckets() > MaxBucketBytes)

@@ -2,7 +2,7 @@ using System.Net;
 
 namespace Fabric.Ovs.OpenFlow;
 
-/// <summary>Which connections to forget (NXT_CT_FLUSH, Open vSwitch 3.1 and later).</summary>
+/// <summary>Selects the conntrack entries to delete (NXT_CT_FLUSH, Open vSwitch 3.1 and later).</summary>
 public sealed record CtFlush
 {
     /// <summary>The zone, or null for every zone.</summary>

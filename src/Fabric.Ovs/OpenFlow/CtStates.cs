@@ -19,10 +19,10 @@ public enum CtStates
     /// <summary>In the direction opposite to the connection's first packet.</summary>
     Rpl = 0x08,
 
-    /// <summary>The tracker could not identify the packet.</summary>
+    /// <summary>Conntrack could not identify the packet's connection.</summary>
     Inv = 0x10,
 
-    /// <summary>The packet has passed the tracker.</summary>
+    /// <summary>The packet has been through conntrack.</summary>
     Trk = 0x20,
 
     /// <summary>The source was translated.</summary>

@@ -16,19 +16,19 @@ public sealed record Flow
     /// <summary>The priority; the highest wins. 32768 is OpenFlow's default and is not printed.</summary>
     public ushort Priority { get; init; } = 32768;
 
-    /// <summary>The owner's own number; not part of the flow's identity.</summary>
+    /// <summary>An opaque value chosen by the controller; not part of the flow's identity.</summary>
     public ulong Cookie { get; init; }
 
-    /// <summary>Which packets.</summary>
+    /// <summary>The packets that the flow applies to.</summary>
     public Match Match { get; init; } = Match.Any;
 
-    /// <summary>What happens to them.</summary>
+    /// <summary>The actions applied to matching packets.</summary>
     public ActionList Actions { get; init; } = ActionList.Drop;
 
-    /// <summary>Seconds without a packet after which the flow goes; 0 for never.</summary>
+    /// <summary>The flow expires after this many seconds without a packet; 0 for never.</summary>
     public ushort IdleTimeout { get; init; }
 
-    /// <summary>Seconds after which the flow goes; 0 for never.</summary>
+    /// <summary>The flow expires after this many seconds; 0 for never.</summary>
     public ushort HardTimeout { get; init; }
 
     /// <summary>Precedence against eviction (OpenFlow 1.4+); 0 unless eviction is in use.</summary>
@@ -117,7 +117,7 @@ public enum FlowFlags
     NoByteCounts = 16,
 }
 
-/// <summary>A flow of the switch and what it has counted.</summary>
+/// <summary>An installed flow with its counters.</summary>
 /// <param name="Flow">The flow.</param>
 /// <param name="Packets">Packets that matched.</param>
 /// <param name="Bytes">Their bytes.</param>

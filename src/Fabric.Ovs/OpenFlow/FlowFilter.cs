@@ -9,10 +9,10 @@ public sealed record FlowFilter
     /// <summary>The table, or <see cref="FlowMod.AllTables"/>.</summary>
     public byte Table { get; init; } = FlowMod.AllTables;
 
-    /// <summary>Cookie bits wanted.</summary>
+    /// <summary>The cookie value to match.</summary>
     public ulong Cookie { get; init; }
 
-    /// <summary>Cookie bits looked at; 0 for none.</summary>
+    /// <summary>The cookie bits to compare; 0 for none.</summary>
     public ulong CookieMask { get; init; }
 
     /// <summary>Only flows at least as specific as this match.</summary>

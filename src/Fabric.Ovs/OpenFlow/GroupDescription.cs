@@ -55,8 +55,8 @@ public enum GroupType : byte
     FastFailover = 3,
 }
 
-/// <summary>One choice of a group.</summary>
-/// <param name="Weight">Its share under <see cref="GroupType.Select"/>, 0–65535; 0 in the other types unless somebody set it.</param>
+/// <summary>A bucket of a group.</summary>
+/// <param name="Weight">The relative weight in a <see cref="GroupType.Select"/> group, 0–65535. It defaults to 0 in other types.</param>
 /// <param name="WatchPort">The port whose liveness decides whether it is used, or null.</param>
 /// <param name="WatchGroup">The group whose liveness decides, or null.</param>
 public sealed record GroupBucket(uint Id, ushort Weight, OfPort? WatchPort, uint? WatchGroup, ActionList Actions)

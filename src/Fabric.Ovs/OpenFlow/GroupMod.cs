@@ -5,15 +5,13 @@ namespace Fabric.Ovs.OpenFlow;
 /// <summary>One change to the groups.</summary>
 /// <param name="Command">What to do.</param>
 /// <param name="Group">The group; for a deletion only its number counts.</param>
-/// <remarks>
-/// A flow may only name a group that exists, and goes when its group is deleted. In a bundle with flows, groups are set before the flows that lead to them.
-/// </remarks>
+/// <remarks>A flow may refer only to an existing group, and is deleted with it. In a bundle, groups must precede the flows that refer to them.</remarks>
 public sealed record GroupMod(GroupModCommand Command, GroupDescription Group) : BridgeChange
 {
-    /// <summary>Adds a group, or gives the one with this number this type and these buckets.</summary>
+    /// <summary>Adds a group, or replaces the group with the same id.</summary>
     public static GroupMod Set(GroupDescription group) => new(GroupModCommand.Set, group);
 
-    /// <summary>Deletes a group and the flows that lead to it. A missing group is no error.</summary>
+    /// <summary>Deletes a group and the flows that refer to it. A missing group is not an error.</summary>
     public static GroupMod Delete(uint id) => new(GroupModCommand.Delete, new GroupDescription(id, GroupType.All, ImmutableArray<GroupBucket>.Empty));
 
     /// <summary>The command and the group, for messages.</summary>

@@ -26,7 +26,7 @@ public sealed record GroupSelection
     public ImmutableArray<OxmField> Fields { get; }
 
     /// <summary>Packets that agree in these fields get the same bucket, for as long as the group has a bucket with that id.</summary>
-    /// <param name="basis">Groups with different ones choose independently.</param>
+    /// <param name="basis">The hash seed. Groups with different seeds choose independently.</param>
     /// <param name="fields">In the order of ovs-fields(7), in which the switch reports them.</param>
     public static GroupSelection Hash(ulong basis, params ImmutableArray<OxmField> fields) => new("hash", basis, fields);
 

@@ -2,7 +2,7 @@ using System.Net;
 
 namespace Fabric.Ovs.OpenFlow;
 
-/// <summary>The typed steps of the builder for link, network and transport headers.</summary>
+/// <summary>Builder methods for link, network and transport headers.</summary>
 public sealed partial class Match
 {
     /// <summary>Packets from this port.</summary>

@@ -2,7 +2,7 @@ using System.Net;
 
 namespace Fabric.Ovs.OpenFlow;
 
-/// <summary>The typed steps of the builder for tunnel, register and connection tracking metadata.</summary>
+/// <summary>Builder methods for tunnel, register and conntrack metadata.</summary>
 /// <remarks>
 /// A valid state, which the fields of a connection's first packet need, is a ct_state with +new, +est, +rel, +rpl,
 /// +snat or +dnat, or with +trk-inv; Open vSwitch answers OFPBMC_BAD_PREREQ otherwise.

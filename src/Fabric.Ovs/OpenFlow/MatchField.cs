@@ -16,13 +16,13 @@ public readonly record struct MatchField
     /// <summary>The field.</summary>
     public OxmField Field { get; }
 
-    /// <summary>The wanted bits.</summary>
+    /// <summary>The value to match.</summary>
     public UInt128 Value => ValueBits.ToNumber();
 
-    /// <summary>The bits looked at; never zero.</summary>
+    /// <summary>The bits to compare; never zero.</summary>
     public UInt128 Mask => MaskBits.ToNumber();
 
-    /// <summary>Whether every bit of the field is looked at.</summary>
+    /// <summary>Whether all bits of the field are compared.</summary>
     public bool IsExact => MaskBits == Field.FullMask;
 
     internal Bits128 ValueBits { get; }

@@ -5,10 +5,10 @@ namespace Fabric.Ovs.OpenFlow;
 /// <summary>A meter that drops what exceeds a rate (OpenFlow 1.5.1, 7.3.4.5).</summary>
 /// <param name="Id">From 1 up.</param>
 /// <param name="RateKilobits">Kilobits per second. 0 stands for a meter of another form, which this library only lists.</param>
-/// <param name="BurstKilobits">How many kilobits may pass at once after a pause.</param>
+/// <param name="BurstKilobits">The burst size in kilobits.</param>
 public sealed record Meter(uint Id, uint RateKilobits, uint BurstKilobits)
 {
-    /// <summary>The meter of all packets that flows send to the controller (OFPM_CONTROLLER). No flow names it, so none goes with it.</summary>
+    /// <summary>The meter for all packet-ins (OFPM_CONTROLLER). No flow refers to it, so deleting it deletes no flow.</summary>
     public const uint Controller = 0xffff_fffe;
 
     /// <summary>

@@ -124,7 +124,7 @@ internal sealed class OpenFlowChannel(
         }
     }
 
-    /// <summary>Waits for an answer within the deadline; a request that was given up is forgotten.</summary>
+    /// <summary>Waits for the reply until the deadline. An abandoned request is unregistered.</summary>
     private async Task WaitAsync(
         Task answer, string operation, PendingRequest? request, CancellationToken cancellationToken)
     {
@@ -147,7 +147,7 @@ internal sealed class OpenFlowChannel(
         }
     }
 
-    /// <summary>Ends the connection; the first reason stays.</summary>
+    /// <summary>Closes the connection. If called repeatedly, the first reason is kept.</summary>
     private void Break(OpenFlowException reason)
     {
         PendingRequest[] orphans;

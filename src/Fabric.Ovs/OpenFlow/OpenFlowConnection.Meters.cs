@@ -1,6 +1,6 @@
 namespace Fabric.Ovs.OpenFlow;
 
-/// <summary>Meters, which limit the rate of what flows send through them.</summary>
+/// <summary>Meter requests.</summary>
 public sealed partial class OpenFlowConnection
 {
     private const string MeterExists = "OFPMMFC_METER_EXISTS";
@@ -42,8 +42,8 @@ public sealed partial class OpenFlowConnection
         return statistics;
     }
 
-    /// <summary>Adds a meter, or gives the one of its number this rate.</summary>
-    /// <exception cref="OpenFlowException">The datapath has no meters, or no further one.</exception>
+    /// <summary>Adds a meter, or updates the meter with the same id.</summary>
+    /// <exception cref="OpenFlowException">The datapath does not support meters, or has reached its limit.</exception>
     public async Task SetMeterAsync(Meter meter, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(meter);

@@ -1,6 +1,6 @@
 namespace Fabric.Ovs.OpenFlow;
 
-/// <summary>Packets between switch and controller, and what flows see of fragments.</summary>
+/// <summary>Packet-ins, packet-outs and fragment handling.</summary>
 public sealed partial class OpenFlowConnection
 {
     private volatile Action<PacketIn>? _packetReceived;
@@ -33,7 +33,10 @@ public sealed partial class OpenFlowConnection
         return WithBarrierAsync("send a packet", (w, xid) => MessageWriter.PacketOut(w, packet, xid), cancellationToken);
     }
 
-    /// <summary>Holds for the whole bridge, until ovs-vswitchd restarts or another connection sets it, also by <see cref="ReceivePacketsAsync"/>.</summary>
+    /// <summary>
+    /// Sets the whole bridge's fragment handling. It lasts until ovs-vswitchd restarts or another connection sets it, which
+    /// <see cref="ReceivePacketsAsync"/> does too.
+    /// </summary>
     public Task SetFragmentHandlingAsync(FragmentHandling handling, CancellationToken cancellationToken = default)
     {
         _fragments = handling;

@@ -99,11 +99,11 @@ public sealed partial class OpenFlowConnection
         return ports;
     }
 
-    /// <summary>Forgets every connection of a conntrack zone.</summary>
+    /// <summary>Deletes all conntrack entries of a zone.</summary>
     public Task FlushZoneAsync(ushort zone, CancellationToken cancellationToken = default) =>
         WithBarrierAsync("flush zone", (w, xid) => MessageWriter.CtFlushZone(w, zone, xid), cancellationToken);
 
-    /// <summary>Forgets the connections that have all the given parts. Open vSwitch 3.1 and later.</summary>
+    /// <summary>Deletes the matching conntrack entries. Requires Open vSwitch 3.1 or later.</summary>
     /// <exception cref="OpenFlowException">Refused as OFPBRC_BAD_SUBTYPE by an older switch.</exception>
     public Task FlushConnectionsAsync(CtFlush flush, CancellationToken cancellationToken = default)
     {
@@ -165,8 +165,8 @@ public sealed partial class OpenFlowConnection
     private Func<byte, ulong, bool>? _isUnwatched;
 
     /// <summary>
-    /// Calls <paramref name="changed"/> when anybody but this connection has added, changed or removed flows, and when flows have expired: from the
-    /// task's completion until the connection's end. A second call replaces the callback.
+    /// Calls <paramref name="changed"/> when another client adds, modifies or deletes flows, or flows expire. Monitoring lasts from the task's
+    /// completion until the connection closes. A second call replaces the callback.
     /// </summary>
     /// <param name="changed">Runs on the receive loop, so it must return at once. One call may stand for several changes.</param>
     /// <exception cref="OpenFlowException">Refused by an Open vSwitch that has no flow monitors in OpenFlow 1.5.</exception>
@@ -174,13 +174,13 @@ public sealed partial class OpenFlowConnection
 
     /// <inheritdoc cref="MonitorFlowsAsync(Action, CancellationToken)"/>
     /// <param name="changed">Runs on the receive loop, so it must return at once. One call may stand for several changes.</param>
-    /// <param name="exceptIn">A table that does not count, such as one in which the switch itself adds flows by <see cref="LearnAction"/>.</param>
+    /// <param name="exceptIn">A table to ignore, such as one that <see cref="LearnAction"/> fills.</param>
     public Task MonitorFlowsAsync(Action changed, byte? exceptIn, CancellationToken cancellationToken = default) =>
         MonitorFlowsExceptAsync(changed, (table, _) => table == exceptIn, cancellationToken);
 
     /// <inheritdoc cref="MonitorFlowsAsync(Action, CancellationToken)"/>
     /// <param name="changed">Runs on the receive loop, so it must return at once. One call may stand for several changes.</param>
-    /// <param name="isUnwatched">Selects the flows that do not count, by table and cookie. Runs on the receive loop.</param>
+    /// <param name="isUnwatched">Selects the flows to ignore, by table and cookie. Runs on the receive loop.</param>
     public async Task MonitorFlowsExceptAsync(Action changed, Func<byte, ulong, bool> isUnwatched, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(changed);
@@ -200,12 +200,12 @@ public sealed partial class OpenFlowConnection
         }
     }
 
-    /// <summary>Open vSwitch sends packets, and the updates of a flow monitor as replies that belong to no request.</summary>
-    private void HandleUnasked(MessageType type, ReadOnlySpan<byte> body)
+    /// <summary>Handles packet-ins and flow monitor updates, which belong to no request.</summary>
+    private void HandleUnsolicited(MessageType type, ReadOnlySpan<byte> body)
     {
         if (type == MessageType.PacketIn) _packetReceived?.Invoke(PacketIn.Read(body));
         if (_flowsChanged is not { } changed || type != MessageType.MultipartReply) return;
         var r = new WireReader(body);
-        if ((MultipartType)r.U16() == MultipartType.FlowMonitor && ReplyReader.TellsOfOthers(body[8..], _isUnwatched!)) changed();
+        if ((MultipartType)r.U16() == MultipartType.FlowMonitor && ReplyReader.HasForeignChanges(body[8..], _isUnwatched!)) changed();
     }
 }

@@ -17,7 +17,7 @@ public sealed partial class OpenFlowConnection : IAsyncDisposable
     private uint _nextBundle;
 
     private OpenFlowConnection(string address, TimeProvider time, OpenFlowConnectionOptions options) =>
-        _channel = new OpenFlowChannel(address, time, options, HandleUnasked);
+        _channel = new OpenFlowChannel(address, time, options, HandleUnsolicited);
 
     /// <summary>The features that the switch reported when the connection was made.</summary>
     public SwitchFeatures Features { get; private set; } = new(0, 0, 0);
@@ -30,9 +30,9 @@ public sealed partial class OpenFlowConnection : IAsyncDisposable
     /// <summary>Connects, negotiates OpenFlow 1.5, and reads the switch's features.</summary>
     /// <param name="address">unix: and the absolute path of the bridge's .mgmt socket.</param>
     /// <param name="time">The clock for deadlines and keepalive.</param>
-    /// <param name="options">Times, or null for the usual ones.</param>
+    /// <param name="options">Timeouts; null for the defaults.</param>
     /// <param name="cancellationToken">Stops connecting.</param>
-    /// <exception cref="OpenFlowException">No switch there, no answer, or no OpenFlow 1.5.</exception>
+    /// <exception cref="OpenFlowException">The switch is unreachable, does not respond, or lacks OpenFlow 1.5.</exception>
     public static async Task<OpenFlowConnection> ConnectAsync(
         string address, TimeProvider time, OpenFlowConnectionOptions? options = null,
         CancellationToken cancellationToken = default)
@@ -68,7 +68,7 @@ public sealed partial class OpenFlowConnection : IAsyncDisposable
     public ValueTask DisposeAsync() => _channel.DisposeAsync();
 }
 
-/// <summary>Times of an <see cref="OpenFlowConnection"/>.</summary>
+/// <summary>The timeouts of an <see cref="OpenFlowConnection"/>.</summary>
 public sealed record OpenFlowConnectionOptions
 {
     /// <summary>Deadline of connecting, and of each request that is not cancelled before.</summary>

@@ -21,7 +21,7 @@ public sealed class OpenFlowException : Exception
         Change = change;
     }
 
-    /// <summary>What went wrong, coarsely.</summary>
+    /// <summary>The category of the failure.</summary>
     public OpenFlowFailure Failure { get; }
 
     /// <summary>What was asked for; for a refused flow, its text.</summary>
@@ -39,7 +39,7 @@ public sealed class OpenFlowException : Exception
     /// <summary>The change that was refused, when the error names one.</summary>
     public BridgeChange? Change { get; }
 
-    /// <summary>The <see cref="Change"/>, if it is one of flows.</summary>
+    /// <summary>The <see cref="Change"/>, if it is a flow_mod.</summary>
     public FlowMod? FlowMod => Change as FlowMod;
 
     /// <summary>

@@ -18,10 +18,10 @@ public sealed record PacketIn(byte Table, ulong Cookie, Match Metadata)
     internal static PacketIn Read(ReadOnlySpan<byte> body)
     {
         var r = new WireReader(body);
-        // The number of a buffer.
+        // buffer_id
         r.Skip(4);
         var length = r.U16();
-        // Why it was sent.
+        // reason
         r.Skip(1);
         var (table, cookie, metadata) = (r.U8(), r.U64(), MatchReader.Read(ref r));
         r.Skip(Math.Min(2, r.Remaining));

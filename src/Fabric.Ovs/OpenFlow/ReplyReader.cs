@@ -45,8 +45,8 @@ internal static class ReplyReader
     /// <summary>
     /// Whether an update of a flow monitor reports changes that were not made by this connection (ofp_flow_update_header; OpenFlow 1.5.1, 7.3.5.18).
     /// </summary>
-    /// <param name="isUnwatched">Selects the flows that do not count, by table and cookie.</param>
-    internal static bool TellsOfOthers(ReadOnlySpan<byte> body, Func<byte, ulong, bool> isUnwatched)
+    /// <param name="isUnwatched">Selects the flows to ignore, by table and cookie.</param>
+    internal static bool HasForeignChanges(ReadOnlySpan<byte> body, Func<byte, ulong, bool> isUnwatched)
     {
         const ushort abbreviated = 4;
         const int cookieAt = 16, fullLength = 24;

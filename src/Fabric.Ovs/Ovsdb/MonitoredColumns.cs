@@ -22,7 +22,7 @@ internal sealed class MonitoredColumns
         }
     }
 
-    /// <summary>A row of the table in which nothing was set.</summary>
+    /// <summary>A row with the table's default values.</summary>
     internal OvsdbRow DefaultsOf(string table) =>
         _defaults.TryGetValue(table, out var row) ? row : throw new FormatException($"Table {table} is not watched.");
 

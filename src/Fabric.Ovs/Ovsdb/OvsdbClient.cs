@@ -4,14 +4,11 @@ using System.Text.Json;
 
 namespace Fabric.Ovs.Ovsdb;
 
-/// <summary>
-/// A client of one database of an OVSDB server (RFC 7047). It connects again by itself, and its monitors then catch up.
-/// </summary>
+/// <summary>A client for one database of an OVSDB server (RFC 7047). It reconnects automatically, and resynchronizes its monitors.</summary>
 /// <remarks>
-/// All members may be used from any thread and block none. One owner loop on the thread pool has the connection, the
-/// requests under way and the monitors; a caller's await resumes in the caller's own context, also a single-threaded
-/// one. Requests are answered in the order in which they were sent. While there is no connection they fail at once with
-/// <see cref="OvsdbErrorCode.NotConnected"/>; nothing is ever sent twice.
+/// Thread-safe and non-blocking. One loop on the thread pool owns the connection, the pending requests and the monitors. Callers resume in their own
+/// synchronization context. Requests are answered in order. While disconnected, they fail immediately with <see cref="OvsdbErrorCode.NotConnected"/>;
+/// no request is ever resent.
 /// </remarks>
 public sealed class OvsdbClient : IAsyncDisposable
 {

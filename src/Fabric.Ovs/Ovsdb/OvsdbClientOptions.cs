@@ -7,8 +7,8 @@ public sealed record OvsdbClientOptions
     public TimeSpan RequestTimeout { get; init; } = TimeSpan.FromSeconds(10);
 
     /// <summary>
-    /// How long one attempt to connect may take. The first connection may take as long again until the schema is there. If a later connection stays
-    /// silent, <see cref="ProbeInterval"/> ends it.
+    /// The timeout of one connection attempt. The first connection gets the same time again to read the schema. On later ones,
+    /// <see cref="ProbeInterval"/> detects an unresponsive server.
     /// </summary>
     public TimeSpan ConnectTimeout { get; init; } = TimeSpan.FromSeconds(5);
 

@@ -9,7 +9,7 @@ namespace Fabric.Ovs.Ovsdb;
 /// <param name="Max">The greatest number of elements; <see cref="int.MaxValue"/> for "unlimited".</param>
 public sealed record OvsdbColumnType(OvsdbAtomKind Key, OvsdbAtomKind? Value, int Min, int Max)
 {
-    /// <summary>The value of a column that nobody set (RFC 7047, section 5.2.1).</summary>
+    /// <summary>The column's default value (RFC 7047, section 5.2.1).</summary>
     public OvsdbValue Default => Value is { } value
         ? Min == 0 ? OvsdbValue.EmptyMap : OvsdbValue.Map(KeyValuePair.Create(DefaultOf(Key), DefaultOf(value)))
         : Min == 0 ? OvsdbValue.EmptySet : OvsdbValue.Of(DefaultOf(Key));

@@ -3,15 +3,15 @@ using System.Threading.Channels;
 
 namespace Fabric.Ovs.Ovsdb;
 
-/// <summary>The owner loop of an <see cref="OvsdbClient"/>: it keeps a session open, and matches replies to requests.</summary>
+/// <summary>The event loop of an <see cref="OvsdbClient"/>. It keeps a session open, and matches replies to requests.</summary>
 internal sealed class OvsdbConnection(OvsdbEndpoint endpoint, string database, TimeProvider time, OvsdbClientOptions options) : IAsyncDisposable
 {
-    /// <summary>More requests than this under way at once are refused: the server has stopped answering.</summary>
+    /// <summary>Further requests are rejected, because this many pending ones mean that the server has stopped responding.</summary>
     private const int MaxPending = 4096;
 
     private readonly CancellationTokenSource _disposing = new();
 
-    // If it is full, the owner is behind. Callers, and the pump that reads from the server, then wait.
+    // Bounded for backpressure: if the loop falls behind, callers and the socket reader wait.
     private readonly Channel<OvsdbInput> _inbox = Channel.CreateBounded<OvsdbInput>(new BoundedChannelOptions(1024) { SingleReader = true });
 
     private Task _owner = Task.CompletedTask;
@@ -132,7 +132,7 @@ internal sealed class OvsdbConnection(OvsdbEndpoint endpoint, string database, T
         }
     }
 
-    /// <summary>Takes over a new connection: first the schema, then the monitors; then callers may send.</summary>
+    /// <summary>Initializes a new connection: reads the schema, resumes the monitors, and then accepts requests.</summary>
     private void Attach(OvsdbSession session)
     {
         _session = session;
@@ -218,7 +218,7 @@ internal sealed class OvsdbConnection(OvsdbEndpoint endpoint, string database, T
         if (_pending.Count >= MaxPending)
         {
             done(new(default, new OvsdbException(
-                OvsdbErrorCode.ResourcesExhausted, method, "too many requests are under way")));
+                OvsdbErrorCode.ResourcesExhausted, method, "too many requests are pending")));
             return;
         }
 
@@ -246,7 +246,7 @@ internal sealed class OvsdbConnection(OvsdbEndpoint endpoint, string database, T
         catch (Exception exception) when (exception is FormatException or InvalidOperationException
             or KeyNotFoundException or IndexOutOfRangeException or JsonException)
         {
-            // What follows can no longer be trusted: begin again with a new connection.
+            // The rest of the stream can't be trusted, so reconnect.
             var session = _session!;
             Lose(new FormatException($"The server sent {message}: {exception.Message}", exception));
             session.Dispose();

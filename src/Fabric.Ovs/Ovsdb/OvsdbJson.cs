@@ -290,7 +290,7 @@ internal static class OvsdbJson
         }
         catch (Exception exception) when (exception is ArgumentException or InvalidOperationException)
         {
-            // A NUL, or a surrogate escaped without its partner.
+            // A NUL, or an escaped unpaired surrogate.
             throw new FormatException(exception.Message, exception);
         }
     }

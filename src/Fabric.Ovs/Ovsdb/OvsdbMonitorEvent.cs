@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 
 namespace Fabric.Ovs.Ovsdb;
 
-/// <summary>What a subscriber of a monitor learns, in the order in which it happened.</summary>
+/// <summary>An event that a monitor delivers to its subscribers, in order.</summary>
 public abstract record OvsdbMonitorEvent
 {
     private OvsdbMonitorEvent()

@@ -2,7 +2,7 @@ using System.Text.Json;
 
 namespace Fabric.Ovs.Ovsdb;
 
-/// <summary>Keeps a client's monitors going across connections. Only the owner loop uses it.</summary>
+/// <summary>Restores a client's monitors after each reconnect. Only the connection's loop uses it.</summary>
 /// <param name="ask">Sends a request on the current connection.</param>
 internal sealed class OvsdbMonitors(string database, Action<string, Action<Utf8JsonWriter>, Action<Reply<JsonElement>>> ask, Action resetBackoff)
 {

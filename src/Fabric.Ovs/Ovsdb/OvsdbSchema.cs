@@ -28,7 +28,7 @@ public sealed class OvsdbSchema
     internal OvsdbColumnType? TypeOf(string table, string column) =>
         Tables.TryGetValue(table, out var columns) ? columns.GetValueOrDefault(column) : null;
 
-    /// <summary>Reads a schema; throws <see cref="FormatException"/> when it is none.</summary>
+    /// <summary>Parses a schema; throws <see cref="FormatException"/> if it is invalid.</summary>
     internal static OvsdbSchema Read(JsonElement json)
     {
         try

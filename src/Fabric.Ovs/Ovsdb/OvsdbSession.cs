@@ -17,7 +17,7 @@ internal sealed class OvsdbSession : IDisposable
     private readonly Socket _socket;
     private readonly CancellationTokenSource _closing = new();
 
-    // Unbounded, because the owner limits the requests under way. The other messages cancel one of these, or answer the server.
+    // Unbounded, because the connection limits the pending requests. All other messages are cancellations or replies to the server.
     private readonly Channel<ReadOnlyMemory<byte>> _outgoing =
         Channel.CreateUnbounded<ReadOnlyMemory<byte>>(new UnboundedChannelOptions { SingleReader = true });
 
@@ -44,8 +44,8 @@ internal sealed class OvsdbSession : IDisposable
     internal void Send(ReadOnlyMemory<byte> message) => _outgoing.Writer.TryWrite(message);
 
     /// <summary>
-    /// Moves messages until the connection ends, and returns why. <paramref name="received"/> is awaited before the
-    /// next message is read, which is how a slow owner slows the server down.
+    /// Sends and receives until the connection closes, and returns the reason. <paramref name="received"/> is awaited before the next message is read,
+    /// which provides backpressure.
     /// </summary>
     internal async Task<Exception> RunAsync(Func<JsonElement, ValueTask> received, long maxFrameBytes)
     {

@@ -38,8 +38,8 @@ public sealed class OvsdbSubscription : IDisposable
 
     /// <summary>Never blocks. The caller holds the monitor's lock and has published the snapshot before.</summary>
     /// <remarks>
-    /// <see cref="OvsdbMonitorEvent.Lagged"/> takes the last free place. Nothing is added until it has been read, because its reader will look at the
-    /// snapshot, which is newer. The queue is empty then, and the next event may already be contained in that snapshot.
+    /// <see cref="OvsdbMonitorEvent.Lagged"/> takes the queue's last free slot. Further events are dropped until it has been read, because the
+    /// subscriber then reads the newer snapshot. That snapshot may already include the next event.
     /// </remarks>
     internal void Publish(OvsdbMonitorEvent happened)
     {

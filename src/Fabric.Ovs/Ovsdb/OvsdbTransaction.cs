@@ -3,25 +3,22 @@ using System.Globalization;
 
 namespace Fabric.Ovs.Ovsdb;
 
-/// <summary>
-/// An ordered list of operations that are all applied or none (RFC 7047, section 4.1.3). Immutable; the methods give
-/// back a longer transaction.
-/// </summary>
+/// <summary>An atomic, ordered list of operations (RFC 7047, section 4.1.3). Immutable: the methods return a new transaction.</summary>
 public sealed record OvsdbTransaction(ImmutableArray<OvsdbOperation> Operations)
 {
     /// <summary>A transaction that does nothing yet.</summary>
     public static readonly OvsdbTransaction Empty = new([]);
 
-    /// <summary>This transaction and then these operations.</summary>
+    /// <summary>Appends operations.</summary>
     public OvsdbTransaction With(params ReadOnlySpan<OvsdbOperation> operations) =>
         new(Operations.AddRange(operations));
 
-    /// <summary>This transaction and then all operations of the other.</summary>
+    /// <summary>Appends another transaction's operations.</summary>
     public OvsdbTransaction With(OvsdbTransaction next) => new(Operations.AddRange(next.Operations));
 
     /// <summary>
-    /// This transaction and then an insert; <paramref name="row"/> is how the operations that follow refer to the new
-    /// row. The name is made from the position, so it is unique in this transaction only.
+    /// Appends an insert. Later operations refer to the new row by <paramref name="row"/>, whose name is derived from its position, and so is unique
+    /// only within this transaction.
     /// </summary>
     public OvsdbTransaction Insert(string table, OvsdbRow columns, out OvsdbAtom row)
     {
@@ -31,8 +28,8 @@ public sealed record OvsdbTransaction(ImmutableArray<OvsdbOperation> Operations)
     }
 
     /// <summary>
-    /// This transaction and then an assertion that the table holds a row named so. Without it, a mutation of a missing row succeeds with count 0, and
-    /// new rows to which that row should refer vanish silently.
+    /// Appends an assertion that the table has a row with this name. Without it, mutating a missing row succeeds with count 0, and the new rows that it
+    /// should reference are garbage-collected.
     /// </summary>
     public OvsdbTransaction AssertNamed(string table, string name) =>
         With(new OvsdbOperation.Wait(
@@ -43,7 +40,7 @@ public sealed record OvsdbTransaction(ImmutableArray<OvsdbOperation> Operations)
             [OvsdbRow.Empty.With("name", name)],
             TimeSpan.Zero));
 
-    /// <summary>This transaction and then an assertion that the table holds no row named so.</summary>
+    /// <summary>Appends an assertion that the table has no row with this name.</summary>
     public OvsdbTransaction AssertNotNamed(string table, string name) =>
         With(new OvsdbOperation.Wait(
             table, [OvsdbCondition.Equal("name", name)], ["name"], UntilEqual: true, [], TimeSpan.Zero));

@@ -4,7 +4,7 @@ using System.Globalization;
 
 namespace Fabric.Ovs.Scratch;
 
-/// <summary>Runs the programs of Open vSwitch with everything that they write in one folder.</summary>
+/// <summary>Runs Open vSwitch's programs, with all their files in one folder.</summary>
 internal static class OvsProgram
 {
     private static readonly string[] Folders = ["/usr/sbin", "/usr/bin", "/usr/local/sbin", "/usr/local/bin", "/sbin", "/bin"];
@@ -16,7 +16,7 @@ internal static class OvsProgram
     {
         var all = candidates.ToArray();
         return all.FirstOrDefault(File.Exists) ?? throw new ScratchSwitchException(
-            $"Open vSwitch is not installed here: there is not one of {string.Join(", ", all)}") { IsNotInstalled = true };
+            $"Open vSwitch is not installed here: found none of {string.Join(", ", all)}") { IsNotInstalled = true };
     }
 
     /// <summary>Runs a program to its end. A daemon with <c>--detach</c> returns when it serves its sockets.</summary>
@@ -78,7 +78,7 @@ internal static class OvsProgram
         }
         catch (Exception exception) when (exception is ArgumentException or InvalidOperationException)
         {
-            // It ended by itself in between.
+            // The process has already exited.
         }
     }
 

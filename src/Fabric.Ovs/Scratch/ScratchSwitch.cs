@@ -17,8 +17,8 @@ namespace Fabric.Ovs.Scratch;
 /// </remarks>
 public sealed class ScratchSwitch : IAsyncDisposable
 {
-    // sun_path of unix(7) has 108 bytes with its end; the longest name here is that of a bridge's socket.
-    private const int MostFolderBytes = 107 - 1 - 15 - 5;
+    // sun_path (unix(7)) holds 108 bytes including the NUL. A bridge's socket has the longest file name here.
+    private const int MaxFolderBytes = 107 - 1 - 15 - 5;
 
     // A special name, so that Stop never mistakes the machine's Open vSwitch for a scratch switch.
     private const string DatabaseFile = "scratch.db";
@@ -37,7 +37,7 @@ public sealed class ScratchSwitch : IAsyncDisposable
         AppDomain.CurrentDomain.ProcessExit += OnProcessExit;
     }
 
-    /// <summary>The folder of everything, and OVS_RUNDIR.</summary>
+    /// <summary>The folder with all of the switch's files, which is also OVS_RUNDIR.</summary>
     public string Folder { get; }
 
     /// <summary>Where OVSDB clients connect.</summary>
@@ -55,8 +55,8 @@ public sealed class ScratchSwitch : IAsyncDisposable
     public static async Task<ScratchSwitch> StartAsync(string folder, TimeProvider time, CancellationToken cancellation)
     {
         folder = Path.GetFullPath(folder).TrimEnd('/');
-        if (System.Text.Encoding.UTF8.GetByteCount(folder) > MostFolderBytes)
-            throw new ScratchSwitchException($"the path {folder} has more than {MostFolderBytes} bytes, too many for the sockets in it");
+        if (System.Text.Encoding.UTF8.GetByteCount(folder) > MaxFolderBytes)
+            throw new ScratchSwitchException($"the path {folder} has more than {MaxFolderBytes} bytes, too many for the sockets in it");
         if (File.Exists(folder) || (Directory.Exists(folder) && Directory.EnumerateFileSystemEntries(folder).Any()))
             throw new ScratchSwitchException($"{folder} is not an empty folder");
         var schema = OvsProgram.Find(
@@ -95,7 +95,7 @@ public sealed class ScratchSwitch : IAsyncDisposable
         AddBridgeAsync(name, ports, [], flows, cancellation);
 
     /// <inheritdoc cref="AddBridgeAsync(string, IEnumerable{PortSpec}, IEnumerable{Flow}, CancellationToken)"/>
-    /// <param name="groups">Each before those that lead to it. A group that a flow leads to and that is not here drops what it gets.</param>
+    /// <param name="groups">Each group must precede the groups that refer to it. A group that a flow uses but that is not listed drops its packets.</param>
     public async Task AddBridgeAsync(
         string name, IEnumerable<PortSpec> ports, IEnumerable<GroupDescription> groups, IEnumerable<Flow> flows, CancellationToken cancellation)
     {

@@ -5,7 +5,7 @@ namespace Fabric.Ovs.Tracing;
 /// <summary>Applies <c>nat(…)</c> to a packet, where the result follows from the flow alone.</summary>
 internal static class AddressTranslation
 {
-    /// <summary>The translated packet, or null if the outcome depends on a connection or on the tracker's choice.</summary>
+    /// <summary>The translated packet, or null if the result depends on an existing connection or on conntrack's choice.</summary>
     internal static Packet? Apply(NatAction nat, CtStates state, Packet packet)
     {
         var translated = (state & (CtStates.Snat | CtStates.Dnat)) != 0;

@@ -2,15 +2,15 @@ using Fabric.Ovs.OpenFlow;
 
 namespace Fabric.Ovs.Tracing;
 
-/// <summary>The connection tracker's answer for a packet at <c>ct(table=…)</c>.</summary>
+/// <summary>The simulated conntrack result for a packet at <c>ct(table=…)</c>.</summary>
 /// <param name="State">The packet's state; <see cref="CtStates.Trk"/> is always added.</param>
 /// <param name="Mark">The mark of the committed connection.</param>
 /// <param name="Label">Its label.</param>
 public sealed record ConnectionState(CtStates State, uint Mark = 0, UInt128 Label = default)
 {
     /// <summary>
-    /// The connection's first packet, whose addresses and ports the tracker remembers. Null: the traced packet has the same, or for a reply the
-    /// reverse. An ICMP error has neither.
+    /// The connection's first packet, which defines the original tuple. If null, the traced packet's tuple is used, reversed for a reply. That default
+    /// does not fit an ICMP error.
     /// </summary>
     public Packet? First { get; init; }
 

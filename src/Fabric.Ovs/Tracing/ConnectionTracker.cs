@@ -3,7 +3,7 @@ using Fabric.Ovs.OpenFlow;
 
 namespace Fabric.Ovs.Tracing;
 
-/// <summary>Answers <c>ct(…)</c> with the states that the caller of the trace has given.</summary>
+/// <summary>Simulates <c>ct(…)</c> with the states that the trace's caller has supplied.</summary>
 internal sealed class ConnectionTracker(ImmutableArray<ConnectionState> answers)
 {
     private static readonly OxmField[] Written =
@@ -18,8 +18,8 @@ internal sealed class ConnectionTracker(ImmutableArray<ConnectionState> answers)
     internal static Packet Forget(Packet packet) => Written.Aggregate(packet, (packet, field) => packet.With(field, 0));
 
     /// <summary>
-    /// The packet as the table of <c>ct(table=…)</c> gets it; null if a translation or a write can't be followed. Without a table, only null has a
-    /// meaning.
+    /// The packet as it enters the table of <c>ct(table=…)</c>; null if a translation or a write can't be simulated. Without a table, the result only
+    /// indicates success.
     /// </summary>
     internal Packet? Track(CtAction ct, Packet packet)
     {
@@ -41,10 +41,7 @@ internal sealed class ConnectionTracker(ImmutableArray<ConnectionState> answers)
         return tracked;
     }
 
-    /// <summary>
-    /// The packet with the protocol, addresses and ports of its connection's first packet, for a connection that is not translated. The tracker
-    /// identifies no connection for an invalid packet.
-    /// </summary>
+    /// <summary>Sets the packet's original-tuple fields, assuming no NAT. An invalid packet has no connection, so it gets none.</summary>
     internal static Packet WithTuple(Packet packet, ConnectionState state)
     {
         var ipv6 = packet[OxmField.EthType] == 0x86dd;
@@ -54,28 +51,28 @@ internal sealed class ConnectionTracker(ImmutableArray<ConnectionState> answers)
         var (source, target) = ipv6 ? (OxmField.Ipv6Src, OxmField.Ipv6Dst) : (OxmField.IpSrc, OxmField.IpDst);
         var (sourcePort, targetPort) = PortsOf(first, reply);
         packet = packet.With(OxmField.CtNwProto, first[OxmField.NwProto]).With(OxmField.CtTpSrc, sourcePort).With(OxmField.CtTpDst, targetPort);
-        // Open vSwitch has no place for these two in a packet with a neighbour's address (flow_wildcards_init_for_packet in lib/flow.c).
+        // Open vSwitch can't store these two addresses for a neighbor discovery packet (flow_wildcards_init_for_packet in lib/flow.c).
         return ipv6 && packet[OxmField.NwProto] == 58 && packet[OxmField.Icmpv6Code] == 0 && (uint)packet[OxmField.Icmpv6Type] is 135 or 136
             ? packet
             : packet.With(ipv6 ? OxmField.CtIpv6Src : OxmField.CtNwSrc, first[reply ? target : source])
                 .With(ipv6 ? OxmField.CtIpv6Dst : OxmField.CtNwDst, first[reply ? source : target]);
     }
 
-    /// <summary>The ports of a packet, or of the one that it answers. In their place ICMP has type and code.</summary>
+    /// <summary>A packet's ports, or for a reply those of the request. ICMP uses type and code instead.</summary>
     private static (UInt128 Source, UInt128 Target) PortsOf(Packet packet, bool reply)
     {
         if (AddressTranslation.Ports(packet) is { } ports)
             return reply ? (packet[ports.Target], packet[ports.Source]) : (packet[ports.Source], packet[ports.Target]);
         return (uint)packet[OxmField.NwProto] switch
         {
-            1 => (reply ? AskedBy((uint)packet[OxmField.IcmpType]) : packet[OxmField.IcmpType], packet[OxmField.IcmpCode]),
-            58 => (reply ? AskedBy((uint)packet[OxmField.Icmpv6Type]) : packet[OxmField.Icmpv6Type], packet[OxmField.Icmpv6Code]),
+            1 => (reply ? RequestTypeOf((uint)packet[OxmField.IcmpType]) : packet[OxmField.IcmpType], packet[OxmField.IcmpCode]),
+            58 => (reply ? RequestTypeOf((uint)packet[OxmField.Icmpv6Type]) : packet[OxmField.Icmpv6Type], packet[OxmField.Icmpv6Code]),
             _ => (0, 0),
         };
     }
 
-    /// <summary>The type of the request that an ICMP answer of this type belongs to: echo, timestamp, information, ICMPv6 echo.</summary>
-    private static uint AskedBy(uint answer) => answer switch
+    /// <summary>Maps an ICMP reply type to its request type: echo, timestamp, information, ICMPv6 echo.</summary>
+    private static uint RequestTypeOf(uint answer) => answer switch
     {
         0 => 8,
         14 => 13,

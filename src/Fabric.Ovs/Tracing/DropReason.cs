@@ -1,24 +1,24 @@
 namespace Fabric.Ovs.Tracing;
 
-/// <summary>Why a packet went nowhere.</summary>
+/// <summary>Why a packet was dropped.</summary>
 public enum DropReason
 {
-    /// <summary>No flow of the table matches it, and a table without a default flow drops.</summary>
+    /// <summary>A table miss: no flow matches.</summary>
     NoMatch,
 
-    /// <summary>The flow says drop: it has no actions.</summary>
+    /// <summary>The matching flow has no actions.</summary>
     ByFlow,
 
-    /// <summary>The flow does something with it, but neither sends it anywhere nor goes on.</summary>
+    /// <summary>The flow has actions, but neither outputs the packet nor continues in another table.</summary>
     NoOutput,
 
-    /// <summary>It was to leave by the port that it came in by, and the flow does not say IN_PORT.</summary>
+    /// <summary>The output port is the ingress port, and the flow does not use IN_PORT.</summary>
     SamePort,
 
     /// <summary>The bridge has no port of this number.</summary>
     NoSuchPort,
 
-    /// <summary>Its TTL is used up.</summary>
+    /// <summary>The TTL has expired.</summary>
     TtlExpired,
 
     /// <summary>The tables form a loop; Open vSwitch gives up and drops the packet.</summary>

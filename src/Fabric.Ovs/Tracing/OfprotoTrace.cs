@@ -3,7 +3,7 @@ using Fabric.Ovs.Unixctl;
 
 namespace Fabric.Ovs.Tracing;
 
-/// <summary>Asks a running ovs-vswitchd where a packet would go (<c>ofproto/trace</c>, ovs-vswitchd(8)); nothing is sent.</summary>
+/// <summary>Traces a packet in a running ovs-vswitchd (<c>ofproto/trace</c>, ovs-vswitchd(8)), without sending it.</summary>
 public static class OfprotoTrace
 {
     /// <summary>
@@ -11,8 +11,8 @@ public static class OfprotoTrace
     /// library can't express are in the step's notes.
     /// </summary>
     /// <param name="connections">
-    /// What the tracker answers (<c>--ct-next</c>). ofproto/trace has one mark, one label and one first packet for all of them, and also matches on
-    /// these before it asks the tracker.
+    /// The conntrack results (<c>--ct-next</c>). ofproto/trace uses one mark, one label and one original tuple for all of them, and matches on these
+    /// even before the first ct action.
     /// </param>
     /// <param name="flows">
     /// The bridge's flows, if they are known. ofproto/trace prints only the actions that were carried out, so the steps lack the other actions of
@@ -29,7 +29,7 @@ public static class OfprotoTrace
         return new OfprotoTraceReader(packet, flows ?? FlowTables.Empty).Read(text);
     }
 
-    /// <summary>The arguments of the command, for somebody who wants to call it by hand.</summary>
+    /// <summary>The command's arguments, for running it manually.</summary>
     /// <exception cref="ArgumentException">The connections differ in mark, label or first packet.</exception>
     public static IReadOnlyList<string> ArgumentsOf(string bridge, Packet packet, IReadOnlyList<ConnectionState> connections)
     {
@@ -39,7 +39,7 @@ public static class OfprotoTrace
             throw new ArgumentException("ofproto/trace takes one mark, one label and one first packet for all connections", nameof(connections));
         var known = connections.Count > 0 ? connections[0] : ConnectionState.New;
         packet = packet.With(OxmField.CtMark, known.Mark).With(OxmField.CtLabel, known.Label);
-        // The first packet's fields are only accepted for a tracked packet. Its real state is the tracker's answer.
+        // Original-tuple fields are accepted only for a tracked packet. Its actual state comes from --ct-next.
         var tracked = ConnectionTracker.WithTuple(packet, known);
         if (!ReferenceEquals(tracked, packet)) packet = tracked.With(OxmField.CtState, (uint)(CtStates.New | CtStates.Trk));
         return [bridge, FlowOf(packet), .. connections.SelectMany(connection => new[] { "--ct-next", StateOf(connection) })];

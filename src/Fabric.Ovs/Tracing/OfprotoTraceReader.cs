@@ -63,8 +63,8 @@ internal sealed partial class OfprotoTraceReader(Packet packet, FlowTables flows
     }
 
     /// <summary>
-    /// Whether a line is about another bridge. A packet that leaves by a tunnel of the userspace datapath, or by a patch port, goes on there, and
-    /// that is printed below the output. For this bridge, the packet's way ends with the output.
+    /// Whether a line belongs to another bridge. After output to a patch port or a userspace tunnel, ofproto/trace continues on the next bridge, but
+    /// this trace ends at the output.
     /// </summary>
     private bool IsElsewhere(string line)
     {

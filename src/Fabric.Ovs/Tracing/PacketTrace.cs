@@ -3,9 +3,9 @@ using Fabric.Ovs.OpenFlow;
 
 namespace Fabric.Ovs.Tracing;
 
-/// <summary>The way of a packet through the flow tables of one bridge, and its end.</summary>
+/// <summary>A packet's path through one bridge's flow tables, and its verdict.</summary>
 /// <param name="Steps">The table lookups, in order.</param>
-/// <param name="Verdict">What became of the packet.</param>
+/// <param name="Verdict">The outcome of the trace.</param>
 public sealed record PacketTrace(ImmutableArray<TraceStep> Steps, TraceVerdict Verdict)
 {
     /// <summary>
@@ -26,9 +26,9 @@ public sealed record PacketTrace(ImmutableArray<TraceStep> Steps, TraceVerdict V
 /// <summary>One table lookup.</summary>
 /// <param name="Table">The table.</param>
 /// <param name="Flow">The flow that the packet matched; null if there was none.</param>
-/// <param name="Before">The packet as it came.</param>
+/// <param name="Before">The packet before the lookup.</param>
 /// <param name="After">The packet after the flow's actions, and after the tables to which these resubmit it.</param>
-/// <param name="Notes">What the fields do not show: the state of the connection, the bucket of a group, a port left out.</param>
+/// <param name="Notes">Additional details, such as the conntrack state, the chosen bucket or a skipped port.</param>
 public sealed record TraceStep(byte Table, Flow? Flow, Packet Before, Packet After, ImmutableArray<string> Notes)
 {
     /// <summary>What the flow changed.</summary>

@@ -5,9 +5,9 @@ namespace Fabric.Ovs.Tracing;
 /// <summary>One run of a packet through the tables, in the order of steps of ofproto/ofproto-dpif-xlate.c.</summary>
 internal sealed class PacketTracer(FlowTables tables, TraceOptions options)
 {
-    // Open vSwitch's own limits: on resubmits that do not lead to a later table, and on all table lookups.
-    private const int MostDepth = 64;
-    private const int MostSteps = 4096;
+    // Open vSwitch's limits on the depth of resubmits to the same or an earlier table, and on the total number of lookups.
+    private const int MaxDepth = 64;
+    private const int MaxSteps = 4096;
 
     private readonly List<TraceStep> _steps = [];
     private readonly List<TraceOutput> _outputs = [];
@@ -34,7 +34,7 @@ internal sealed class PacketTracer(FlowTables tables, TraceOptions options)
         _steps.Add(new TraceStep(table, flow, packet, packet, []));
         if (flow is null) return Drop(DropReason.NoMatch, table, null, packet);
         if (flow.Match.Opaque.Length > 0) return Stop($"oxm(0x{flow.Match.Opaque})", flow, packet);
-        if (depth > MostDepth || at >= MostSteps)
+        if (depth > MaxDepth || at >= MaxSteps)
         {
             _end = new TraceVerdict.Dropped(DropReason.Endless, table, flow);
             return packet;
@@ -108,7 +108,7 @@ internal sealed class PacketTracer(FlowTables tables, TraceOptions options)
     {
         var inPort = new OfPort((uint)packet[OxmField.InPort]);
         if (port == OfPort.Normal || port == OfPort.Table) Stop(new OutputAction(port).ToString(), flow, packet);
-        else if (port == inPort) Drop(DropReason.SamePort, flow.Table, flow, packet, $"port {port} left out: the packet came in by it");
+        else if (port == inPort) Drop(DropReason.SamePort, flow.Table, flow, packet, $"port {port} skipped: it is the ingress port");
         else if (port == OfPort.InPort) SendOut(inPort, flow, packet);
         else SendOut(port, flow, packet);
     }

@@ -3,7 +3,7 @@ using Fabric.Ovs.OpenFlow;
 
 namespace Fabric.Ovs.Tracing;
 
-/// <summary>What a trace needs to know beside the flows.</summary>
+/// <summary>The inputs of a trace other than the flows.</summary>
 public sealed record TraceOptions
 {
     /// <summary>A new connection, no groups, any port.</summary>

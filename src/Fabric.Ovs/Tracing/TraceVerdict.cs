@@ -3,14 +3,14 @@ using Fabric.Ovs.OpenFlow;
 
 namespace Fabric.Ovs.Tracing;
 
-/// <summary>What became of a packet.</summary>
+/// <summary>The outcome of the trace.</summary>
 public abstract record TraceVerdict
 {
     private TraceVerdict()
     {
     }
 
-    /// <summary>It goes nowhere.</summary>
+    /// <summary>The packet is dropped.</summary>
     /// <param name="Table">The table where it ended.</param>
     /// <param name="Flow">The flow that it ended with; null if none matched.</param>
     public sealed record Dropped(DropReason Reason, byte Table, Flow? Flow) : TraceVerdict
@@ -24,18 +24,18 @@ public abstract record TraceVerdict
             DropReason.SamePort => $"dropped: sent back to the port that it came from by {Flow}",
             DropReason.NoSuchPort => $"dropped: sent to a port that does not exist by {Flow}",
             DropReason.TtlExpired => $"dropped: the TTL expired at {Flow}",
-            _ => $"dropped: sent through the same tables again and again by {Flow}",
+            _ => $"dropped: resubmit loop at {Flow}",
         };
     }
 
-    /// <summary>It leaves, once or several times.</summary>
+    /// <summary>The packet is output to one or more ports.</summary>
     public sealed record Sent(ImmutableArray<TraceOutput> Outputs) : TraceVerdict
     {
         /// <summary>Each port with the packet.</summary>
         public override string ToString() => string.Join("; ", Outputs);
     }
 
-    /// <summary>A flow does something that the tracer can't follow, so the end is not known.</summary>
+    /// <summary>The outcome is unknown, because the tracer can't simulate a part of a flow.</summary>
     /// <param name="What">The action, or the part of the match, as ovs-ofctl writes it.</param>
     /// <param name="Flow">The flow that has it.</param>
     public sealed record Unknown(string What, Flow Flow) : TraceVerdict

@@ -4,20 +4,20 @@ using System.Runtime.CompilerServices;
 
 namespace Fabric.Ovs.Unixctl;
 
-/// <summary>A connection that Open vSwitch tracks, by its first packet.</summary>
+/// <summary>A conntrack entry of Open vSwitch, identified by its original direction.</summary>
 /// <param name="Protocol">The IP protocol's number.</param>
 /// <param name="TargetPort">0 for a protocol without ports.</param>
-/// <param name="IsOpen">False: a TCP connection that has ended, which is remembered for a while.</param>
+/// <param name="IsOpen">False for a closed TCP connection whose entry has not expired yet.</param>
 public readonly record struct TrackedConnection(int Zone, byte Protocol, IPAddress Source, IPAddress Target, ushort TargetPort, bool IsOpen);
 
-/// <summary>One entry of a datapath's conntrack table, with what tells it from others of the same addresses.</summary>
+/// <summary>An entry of a datapath's conntrack table, with the fields that distinguish connections between the same addresses.</summary>
 /// <param name="SourcePort">For ICMP, the echo identifier.</param>
 /// <param name="Responder">The source of the replies. It differs from the connection's target after DNAT.</param>
 /// <param name="State">Of TCP and SCTP, as Open vSwitch prints it; otherwise empty.</param>
 public readonly record struct TrackedEntry(
     TrackedConnection Connection, ushort SourcePort, IPAddress Responder, ushort ResponderPort, uint Mark, string State)
 {
-    /// <summary>How a TCP handshake went. Only a detailed listing of the userspace datapath tells it.</summary>
+    /// <summary>The outcome of the TCP handshake. Available only in a detailed dump of the userspace datapath.</summary>
     public TcpHandshake Handshake { get; init; }
 
     /// <summary>The time until the entry expires. Only a detailed listing has it.</summary>
@@ -27,10 +27,10 @@ public readonly record struct TrackedEntry(
 /// <summary>The answer to a SYN.</summary>
 public enum TcpHandshake
 {
-    /// <summary>The entry does not tell.</summary>
+    /// <summary>The entry lacks this information.</summary>
     Unknown,
 
-    /// <summary>There is none yet.</summary>
+    /// <summary>The SYN has not been answered yet.</summary>
     Pending,
 
     /// <summary>A SYN-ACK.</summary>
@@ -48,10 +48,7 @@ public static class ConntrackDump
 
     /// <param name="datapathType">As in the column of a bridge: <c>system</c> or <c>netdev</c>.</param>
     /// <param name="zone">Null: all zones. The kernel's datapath has the host's own connections too, in zone 0.</param>
-    /// <returns>
-    /// The connections, as they come. TCP attempts without any answer are left out, and so are lines that are no connections: a newer Open vSwitch may know
-    /// more than this library.
-    /// </returns>
+    /// <returns>Streams the connections. Skips unanswered TCP attempts, and unrecognized lines, which a newer Open vSwitch may print.</returns>
     /// <exception cref="UnixctlException">The daemon does not run, or has no such datapath.</exception>
     public static async IAsyncEnumerable<TrackedConnection> ReadAsync(
         UnixctlClient vswitchd, string datapathType, int? zone, [EnumeratorCancellation] CancellationToken cancellation)
@@ -84,7 +81,7 @@ public static class ConntrackDump
         }
     }
 
-    /// <summary>How many connections are tracked in all zones, which costs nothing; null: the datapath can't tell, as the kernel's.</summary>
+    /// <summary>The number of entries in all zones, which is cheap to read. Null if the datapath does not report it, as with the kernel's.</summary>
     /// <exception cref="UnixctlException">The daemon does not run.</exception>
     public static async Task<int?> CountAsync(UnixctlClient vswitchd, string datapathType, CancellationToken cancellation)
     {
@@ -100,13 +97,13 @@ public static class ConntrackDump
         }
     }
 
-    // Open vSwitch calls its datapaths so, whatever bridges they have.
+    // A datapath's name depends only on its type, not on its bridges.
     internal static string NameOf(string datapathType) => $"{datapathType}@ovs-{datapathType}";
 
-    /// <summary>Reads a line of the list; null: it is no connection, or one that nobody has answered.</summary>
+    /// <summary>Parses a line of the dump; null for an unrecognized line or an unanswered connection.</summary>
     public static TrackedConnection? Parse(ReadOnlySpan<char> line) => ParseEntry(line) is { State: not "SYN_SENT" } entry ? entry.Connection : null;
 
-    /// <summary>Reads a line of the list; null: it is no connection.</summary>
+    /// <summary>Parses a line of the dump; null if it is not an entry.</summary>
     public static TrackedEntry? ParseEntry(ReadOnlySpan<char> line)
     {
         var comma = line.IndexOf(',');
@@ -154,7 +151,7 @@ public static class ConntrackDump
     private static uint Number(ReadOnlySpan<char> text, string name) =>
         uint.TryParse(After(text, name, ","), NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number : 0;
 
-    /// <summary>What stands between the name and the next of the ends, or the end of the text; empty if the name is not there.</summary>
+    /// <summary>The text from after the name up to the next delimiter or the end; empty if the name is missing.</summary>
     private static ReadOnlySpan<char> After(ReadOnlySpan<char> text, string name, string ends)
     {
         var at = text.IndexOf(name, StringComparison.Ordinal);

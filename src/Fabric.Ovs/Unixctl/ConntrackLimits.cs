@@ -3,7 +3,7 @@ using System.Globalization;
 
 namespace Fabric.Ovs.Unixctl;
 
-/// <summary>How many connections are tracked where only so many can be.</summary>
+/// <summary>A conntrack limit and its current usage.</summary>
 /// <param name="Zone">Null: all zones together.</param>
 public readonly record struct ConntrackLimit(int? Zone, long Tracked, long Most);
 
@@ -11,10 +11,8 @@ public readonly record struct ConntrackLimit(int? Zone, long Tracked, long Most)
 public static class ConntrackLimits
 {
     /// <param name="datapathType">As in the column of a bridge: <c>system</c> or <c>netdev</c>.</param>
-    /// <param name="zones">Those that may have limits of their own.</param>
-    /// <returns>
-    /// Only what is limited. The limit of all zones together is missing for the kernel's datapath, which has the host's: net.netfilter.nf_conntrack_max.
-    /// </returns>
+    /// <param name="zones">The zones whose limits are read.</param>
+    /// <returns>The limits that are set. The kernel datapath reports no global limit, because it uses the host's net.netfilter.nf_conntrack_max.</returns>
     /// <exception cref="UnixctlException">The daemon does not run.</exception>
     public static async Task<ImmutableArray<ConntrackLimit>> ReadAsync(
         UnixctlClient vswitchd, string datapathType, IReadOnlyCollection<int> zones, CancellationToken cancellation)

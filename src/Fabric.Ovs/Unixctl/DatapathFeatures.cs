@@ -14,7 +14,7 @@ public sealed partial record DatapathFeatures(Version? Version, ImmutableSortedS
     {
         ArgumentNullException.ThrowIfNull(vswitchd);
         var version = await vswitchd.CallAsync("version", [], cancellation).ConfigureAwait(false);
-        // Without a feature it sets nothing, and lists the values in effect. show-dp-features has only those of the start.
+        // Without a feature argument, the command only lists the current values. show-dp-features reports only the values at startup.
         var features = await vswitchd.CallAsync("dpif/set-dp-features", [bridge], cancellation).ConfigureAwait(false);
         return new DatapathFeatures(
             System.Version.TryParse(Number().Match(version).Value, out var number) ? number : null,

@@ -14,8 +14,8 @@ public sealed class UnixctlClient(string socketPath)
 {
     private const int PartBytes = 64 * 1024;
 
-    /// <summary>Of an answer, or of a line of one that is read by lines.</summary>
-    private const int MostCharacters = 256 * 1024 * 1024;
+    /// <summary>The size limit of a reply, or of one line of a streamed reply.</summary>
+    private const int MaxCharacters = 256 * 1024 * 1024;
 
     /// <summary>The control socket.</summary>
     public string SocketPath { get; } = socketPath;
@@ -53,7 +53,7 @@ public sealed class UnixctlClient(string socketPath)
         return text.ToString();
     }
 
-    /// <summary>Calls a command that prints much, and gives each line as it comes.</summary>
+    /// <summary>Calls a command with large output, and streams its lines.</summary>
     /// <exception cref="UnixctlException">The daemon is not there, or answers with an error, which the message has.</exception>
     public async IAsyncEnumerable<string> ReadLinesAsync(
         string command, IReadOnlyList<string> arguments, [EnumeratorCancellation] CancellationToken cancellation)
@@ -77,8 +77,8 @@ public sealed class UnixctlClient(string socketPath)
 
     private void Check(int length, string command)
     {
-        if (length > MostCharacters)
-            throw new UnixctlException(command, $"the daemon at {SocketPath} answers with more than {MostCharacters >> 20} MiB", isTransient: false);
+        if (length > MaxCharacters)
+            throw new UnixctlException(command, $"the daemon at {SocketPath} answers with more than {MaxCharacters >> 20} MiB", isTransient: false);
     }
 
     private async IAsyncEnumerable<string> ReadPartsAsync(
@@ -145,6 +145,6 @@ public sealed class UnixctlException : Exception
     /// <summary>The command with its arguments, or the daemon that was looked for.</summary>
     public string Operation { get; }
 
-    /// <summary>Whether the same may succeed later: true when the daemon does not run or broke off, false when it refused.</summary>
+    /// <summary>Whether a retry may succeed: true if the daemon is down or disconnected, false if it rejected the command.</summary>
     public bool IsTransient { get; }
 }

@@ -4,8 +4,8 @@ using System.Text;
 namespace Fabric.Ovs.Unixctl;
 
 /// <summary>
-/// Takes the text out of a daemon's answer while it arrives, <c>{"id":0,"result":"…","error":null}</c>: it may be too long to keep twice. Its values are
-/// strings, numbers and null.
+/// Incrementally extracts the text from a daemon's reply, <c>{"id":0,"result":"…","error":null}</c>, which may be too large to buffer twice. Supports
+/// only strings, numbers and null.
 /// </summary>
 internal sealed class UnixctlReply
 {
@@ -17,12 +17,12 @@ internal sealed class UnixctlReply
     private string? _name;
     private bool _isInString;
 
-    /// <summary>What has come of an escape sequence; empty: none has begun.</summary>
+    /// <summary>The incomplete escape sequence read so far, if any.</summary>
     private string _escape = "";
 
     public bool IsComplete { get; private set; }
 
-    /// <summary>What the daemon complains about; null: nothing.</summary>
+    /// <summary>The daemon's error message, or null.</summary>
     public string? Error { get; private set; }
 
     /// <summary>The next part of the text.</summary>
@@ -94,7 +94,7 @@ internal sealed class UnixctlReply
         return 1;
     }
 
-    /// <summary>Null: there is more to come.</summary>
+    /// <summary>Returns null if the escape sequence is incomplete.</summary>
     private static char? Unescape(string escape) => escape switch
     {
         [_, 'u', _, _, _, _] => ushort.TryParse(escape.AsSpan(2), NumberStyles.HexNumber, CultureInfo.InvariantCulture, out var code) ? (char)code : '\uFFFD',

@@ -26,7 +26,7 @@ internal sealed class RequestsActor : ReceiveActor
             var isSubscription = handler.IsSubscription(ask.Text);
             if (_responses.Values.Count(a => a.IsLasting == isSubscription) >= (isSubscription ? MaxSubscriptions : MaxRequests))
             {
-                Sender.Tell(new QuestionMessage.Part(0, 503, true, "this agent answers too many questions at the moment; ask again"u8.ToArray()));
+                Sender.Tell(new QuestionMessage.Part(0, 503, true, "this agent has too many concurrent requests; try again"u8.ToArray()));
                 return;
             }
             // Random, so that a peer can't read another's response by guessing its id.

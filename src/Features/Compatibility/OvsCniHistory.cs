@@ -20,27 +20,27 @@ internal sealed class OvsCniHistory : IPortDetails
 
     private static IEnumerable<Difference> Of(PortEvent.AttachmentRequested request, UserBridgePort wanted, OpenVSwitchView rows)
     {
-        var (name, because) = (request.HostInterface.Value, new Because.Event(Port.Id(request.Attachment), "attachment-requested"));
+        var (name, cause) = (request.HostInterface.Value, new EventReference.Event(Port.Id(request.Attachment), "attachment-requested"));
         if (!rows.Bridges.TryGetValue(wanted.Bridge, out var bridge))
         {
-            yield return new Difference("bridge missing", wanted.Bridge, $"port {name}", null, because);
+            yield return new Difference("bridge missing", wanted.Bridge, $"port {name}", null, cause);
             yield break;
         }
         if (!rows.Ports.TryGetValue(name, out var port) || !rows.Interfaces.TryGetValue(name, out var device))
         {
-            yield return new Difference("port missing", name, $"on bridge {wanted.Bridge}", null, because);
+            yield return new Difference("port missing", name, $"on bridge {wanted.Bridge}", null, cause);
             yield break;
         }
         if (!bridge.Ports.Contains(port.Uuid))
         {
             yield return new Difference("port on another bridge", name, wanted.Bridge,
-                rows.Bridges.Values.FirstOrDefault(b => b.Ports.Contains(port.Uuid))?.Name, because);
+                rows.Bridges.Values.FirstOrDefault(b => b.Ports.Contains(port.Uuid))?.Name, cause);
         }
         if (UserPortShape.VlansOf(wanted) is var vlans && port.Vlans != vlans)
-            yield return new Difference("wrong VLANs", name, UserPortShape.Words(vlans), UserPortShape.Words(port.Vlans), because);
+            yield return new Difference("wrong VLANs", name, UserPortShape.Words(vlans), UserPortShape.Words(port.Vlans), cause);
         if (device.Error is { Length: > 0 } error)
-            yield return new Difference("port not open", name, "an open device", error, because);
+            yield return new Difference("port not open", name, "an open device", error, cause);
         else if (device.HasVanished)
-            yield return new Difference("device gone", name, "a network device", null, because);
+            yield return new Difference("device gone", name, "a network device", null, cause);
     }
 }

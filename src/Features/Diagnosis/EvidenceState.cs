@@ -5,7 +5,7 @@ using Fabric.Messages;
 
 namespace Fabric.Diagnosis;
 
-/// <summary>The Services and the lasting faults that a node knows, by their keys: the fold over <see cref="EvidenceRecorded"/>.</summary>
+/// <summary>A node's recorded Services and active faults, built from its <see cref="EvidenceRecorded"/> events.</summary>
 public sealed record EvidenceState(ImmutableSortedDictionary<string, ServiceRecord> Services, ImmutableSortedDictionary<string, SliceRecord> Slices,
     ImmutableSortedDictionary<string, NodeFault> Faults, bool HasServices) : IStateSlice
 {
@@ -21,7 +21,7 @@ public sealed record EvidenceState(ImmutableSortedDictionary<string, ServiceReco
         e.Faults.Aggregate(Faults, (lasting, fault) => fault.To is null ? lasting.SetItem(fault.Key, fault) : lasting.Remove(fault.Key)),
         e.HasServices ?? HasServices);
 
-    /// <summary>The event that leads to this state from the empty one.</summary>
+    /// <summary>The event that builds this state from the empty state.</summary>
     public EvidenceRecorded ToEvent() => new([.. Services.Values], [], [.. Slices.Values], [], [], [.. Faults.Values], [], HasServices);
 
     private static ImmutableSortedDictionary<string, T> None<T>() => ImmutableSortedDictionary.Create<string, T>(StringComparer.Ordinal);

@@ -2,12 +2,12 @@ using System.Text.Json.Serialization;
 
 namespace Fabric.Diagnosis;
 
-/// <summary>A time interval. Its bounds are the smallest and the largest time if it reaches beyond what was read.</summary>
+/// <summary>A time interval. A bound that lies outside the data that was read is MinValue or MaxValue.</summary>
 public readonly record struct Period(DateTimeOffset From, DateTimeOffset To)
 {
     public static Period Always => Since(DateTimeOffset.MinValue);
 
-    /// <summary>Whether it lasts at the end of what was read.</summary>
+    /// <summary>Whether the interval is still ongoing at the end of the data.</summary>
     [JsonIgnore]
     public bool IsOpen => To == DateTimeOffset.MaxValue;
 

@@ -54,7 +54,7 @@ public sealed class AddressFlows(ImmutableArray<IpAddress> sources, Func<IpAddre
             : null;
     }
 
-    /// <summary>A Deny rule for the address comes before its name, although the bridge may see only the endpoint.</summary>
+    /// <summary>A Deny rule for the LoadBalancer IP takes precedence over its domain name, even if the bridge sees only the endpoint.</summary>
     private static bool IsReached(DomainClause clause, LoadBalancerPort balancer, PolicyEvaluator policies, string pod) =>
         policies.State.Pods.GetValueOrDefault(pod) is not { } own || policies.IsReached(clause.Rule, own, balancer.Service);
 

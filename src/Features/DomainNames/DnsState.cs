@@ -6,7 +6,7 @@ using Fabric.Policy;
 
 namespace Fabric.DomainNames;
 
-/// <summary>The DNS answers that a node knows of its pods: the fold over <see cref="DnsAnswersChanged"/>.</summary>
+/// <summary>The DNS answers that a node's pods have received, built from <see cref="DnsAnswersChanged"/> events.</summary>
 public sealed record DnsState(ImmutableSortedDictionary<AttachmentId, PodAnswers> Pods) : IStateSlice
 {
     public static DnsState Empty { get; } = new(ImmutableSortedDictionary<AttachmentId, PodAnswers>.Empty);

@@ -8,7 +8,7 @@ public static class EncryptionFeature
 {
     public const FlowKind FlowKind = (FlowKind)8;
 
-    /// <summary>Of the NodeNetwork.</summary>
+    /// <summary>The feature's condition type in the NodeNetwork.</summary>
     public const string Condition = "Encrypted";
 
     /// <summary>The admin route that takes <c>node</c> or <c>all</c>.</summary>

@@ -7,7 +7,7 @@ using Fabric.Messages;
 namespace Fabric.Encryption;
 
 /// <summary>What this node encrypts, and with which keys: the fold over its <see cref="EncryptionChanged"/>.</summary>
-/// <param name="Keys">Its own, the newest last.</param>
+/// <param name="Keys">This node's keys, newest last.</param>
 /// <param name="ByPeer">The peers that have keys.</param>
 public sealed record EncryptionState(EncryptionMode Mode, ImmutableArray<WireGuardKey> Keys, ImmutableSortedDictionary<NodeName, EncryptionPeer> ByPeer)
     : IPeerPathSource
@@ -16,7 +16,7 @@ public sealed record EncryptionState(EncryptionMode Mode, ImmutableArray<WireGua
 
     public static EncryptionState Empty { get; } = new(EncryptionMode.Off, [], ImmutableSortedDictionary<NodeName, EncryptionPeer>.Empty);
 
-    /// <summary>Whether the node has anything of WireGuard. It keeps its keys for a while after encryption was switched off.</summary>
+    /// <summary>Whether the node has any WireGuard state. It keeps its keys for a while after encryption is disabled.</summary>
     [JsonIgnore]
     public bool IsInUse => Mode != EncryptionMode.Off || !Keys.IsEmpty;
 

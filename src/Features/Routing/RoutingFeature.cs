@@ -8,7 +8,7 @@ public static class RoutingFeature
 {
     public const FlowKind FlowKind = (FlowKind)7;
 
-    /// <summary>Its condition in the NodeNetwork.</summary>
+    /// <summary>The feature's condition type in the NodeNetwork.</summary>
     public const string Condition = "DirectRouting";
 
     public static IContribution[] ForJournals() =>

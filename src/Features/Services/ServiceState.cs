@@ -91,13 +91,13 @@ public sealed class ServiceState : IServiceProxyState
 
     /// <summary>The events that turn an earlier state into this one; none if the two are equal.</summary>
     /// <param name="because">The object changes that caused it, as a sentence.</param>
-    /// <param name="mostEndpoints">A large change is several events, so that none keeps the journal and its readers busy for long.</param>
-    public IEnumerable<ServicesChanged> EventsSince(ServiceState before, string because, int mostEndpoints = 2000)
+    /// <param name="maxEndpoints">A large change is several events, so that none keeps the journal and its readers busy for long.</param>
+    public IEnumerable<ServicesChanged> EventsSince(ServiceState before, string because, int maxEndpoints = 2000)
     {
         var (next, size) = (new ServicesChanged(because, [], [], []), 0);
         foreach (var change in ChangesSince(before))
         {
-            if (size >= mostEndpoints)
+            if (size >= maxEndpoints)
             {
                 yield return next;
                 (next, size) = (new ServicesChanged(because, [], [], []), 0);

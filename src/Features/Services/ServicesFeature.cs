@@ -8,7 +8,7 @@ public static class ServicesFeature
 {
     public const FlowKind FlowKind = (FlowKind)4;
 
-    /// <summary>Its route on the admin socket. It takes <c>at</c>: a past moment, as <c>--at</c> of the command does.</summary>
+    /// <summary>The feature's admin route. The parameter <c>at</c> selects a past time, like <c>--at</c>.</summary>
     public const string Path = "/v1/services";
 
     public static IContribution[] ForJournals() =>

@@ -81,7 +81,7 @@ public sealed class ClusterEntityTests
         var (one, two) = (ClusterActors.Start(_store, time, "one", mayRetry: () => false), ClusterActors.Start(_memory, time, "two"));
         await Configure(one);
         _store.Before = () => Assign(two, "b");
-        Assert.Contains("another member decides", Assert.IsType<AskResult.Unavailable>(await Assign(one, "a")).Reason);
+        Assert.Contains("no longer the leader", Assert.IsType<AskResult.Unavailable>(await Assign(one, "a")).Reason);
     });
 
     [Fact]

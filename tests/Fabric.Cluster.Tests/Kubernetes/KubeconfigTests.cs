@@ -79,7 +79,7 @@ public sealed class KubeconfigTests : IDisposable
     [InlineData("{as: \"a\\r\\nb\"}", "Impersonate-User contains a line break")]
     [InlineData("{as-groups: [a]}", "need a user name")]
     [InlineData("{client-key-data: YQ==}", "it needs both")]
-    [InlineData("{client-key-data: YQ==, client-certificate-data: YQ==}", "gives no access")]
+    [InlineData("{client-key-data: YQ==, client-certificate-data: YQ==}", "can't be used")]
     [InlineData("{auth-provider: {name: gcp}}", "use a credential plugin")]
     [InlineData("{exec: {" + Exec + ", command: ./missing, installHint: Install it}}", "No such file or directory. Install it")]
     [InlineData("{exec: {" + Exec + ", command: 'false'}}", "failed with exit code 1")]

@@ -36,7 +36,7 @@ public sealed class RenewedAccessTests : IAsyncLifetime
         var port = new Uri(_server.Url).Port;
         await _server.DisposeAsync();
         _server = await StartAsync(port);
-        Assert.Contains("have the authority of the server's certificate", (await FailsAsync(api)).Message, StringComparison.Ordinal);
+        Assert.Contains("has the server's CA", (await FailsAsync(api)).Message, StringComparison.Ordinal);
 
         // Both are there for a while, as when a cluster's authority is replaced without an interruption.
         await WriteAsync(isInFile, former + "\n" + _server.Certificates.AuthorityPem);
@@ -98,7 +98,7 @@ public sealed class RenewedAccessTests : IAsyncLifetime
         if (isIts)
             await AskAsync(api);
         else
-            Assert.Contains("does that name this address", (await FailsAsync(api)).Message, StringComparison.Ordinal);
+            Assert.Contains("is valid for this address", (await FailsAsync(api)).Message, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -108,7 +108,7 @@ public sealed class RenewedAccessTests : IAsyncLifetime
         using var api = Open();
         await _server.StopListeningAsync();
         await File.WriteAllTextAsync(Kubeconfig, "clusters: [");
-        Assert.Contains($"{Kubeconfig} gives no access", (await FailsAsync(api)).Message, StringComparison.Ordinal);
+        Assert.Contains($"{Kubeconfig} can't be used", (await FailsAsync(api)).Message, StringComparison.Ordinal);
         await WriteAsync();
         await _server.ListenAsync();
         await AskAsync(api);

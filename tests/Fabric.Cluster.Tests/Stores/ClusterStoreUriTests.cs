@@ -112,7 +112,7 @@ public sealed class ClusterStoreUriTests
     [InlineData("etcd://a:2379?user=fab:", "empty password")]
     [InlineData("etcd://a:2379?user=:x", "no name")]
     [InlineData("etcd://a:2379?password-file=/p", "needs user=NAME")]
-    [InlineData("etcd://a:2379?user=fab:x&password-file=/p", "there twice")]
+    [InlineData("etcd://a:2379?user=fab:x&password-file=/p", "given twice")]
     public void An_invalid_uri_is_refused_with_the_reason(string text, string says)
     {
         Assert.Contains(says, Assert.Throws<FormatException>(() => ClusterStoreUri.Parse(text)).Message);

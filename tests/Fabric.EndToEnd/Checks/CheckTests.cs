@@ -41,7 +41,7 @@ public sealed partial class CheckTests(CheckLab lab) : IClassFixture<CheckLab>
             apiServer: {host: $API_HOST, port: $API_PORT}
             END
             """);
-        MustName("-f values.yaml", "cluster-cidr", "does not publish it set options.cluster-cidr to");
+        MustName("-f values.yaml", "cluster-cidr", "can't be detected in this cluster set options.cluster-cidr to");
         LabKubeadm.DescribeControllerManager(lab.Cluster, CheckLab.Pods);
 
         _manual.Run(Page, "Before you install");

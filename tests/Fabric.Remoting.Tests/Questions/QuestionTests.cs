@@ -116,7 +116,7 @@ public sealed class QuestionTests : ClusterBench
         go.SetResult();
 
         Assert.Equal(503, status);
-        Assert.Contains("ask again", Encoding.UTF8.GetString(answer), StringComparison.Ordinal);
+        Assert.Contains("too many concurrent requests", Encoding.UTF8.GetString(answer), StringComparison.Ordinal);
         Assert.All(await Task.WhenAll(asked), a => Assert.Equal(200, a.Status));
     }
 

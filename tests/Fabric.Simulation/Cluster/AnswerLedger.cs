@@ -104,8 +104,8 @@ internal sealed class AnswerLedger(SimulationRun run, SimulatedCluster cluster)
             }
             _sharedSince.TryAdd((address, a, b), now);
             var time = now - _sharedSince[(address, a, b)];
-            run.Check(time <= AddressAssignments.SharedAtMost + Tolerance,
-                $"no two machines answer for one address for longer than {AddressAssignments.SharedAtMost}, but {a} and {b} do for {address}, which is at "
+            run.Check(time <= AddressAssignments.MaxOverlap + Tolerance,
+                $"no two machines answer for one address for longer than {AddressAssignments.MaxOverlap}, but {a} and {b} do for {address}, which is at "
                     + $"{(_places.TryGetValue(address, out var place) ? place.Node : "none")}");
         }
     }
@@ -123,7 +123,7 @@ internal sealed class AnswerLedger(SimulationRun run, SimulatedCluster cluster)
             _silentSince.TryAdd(address, now);
             TimeSpan[] reasons = [_silentSince[address], place.Since, _wellSince.Values.Min()];
             var time = now - reasons.Max();
-            var limit = IsAllThatIsWrong(place.Node, _silentSince[address]) ? AddressAssignments.MovedWithin + Tolerance : AnsweredWithin;
+            var limit = IsAllThatIsWrong(place.Node, _silentSince[address]) ? AddressAssignments.MaxFailoverTime + Tolerance : AnsweredWithin;
             run.Check(time <= limit, $"somebody answers for {address} within {limit}, but it is at {place.Node ?? "no node"}");
         }
     }

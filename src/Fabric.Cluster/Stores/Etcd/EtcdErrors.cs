@@ -31,7 +31,7 @@ internal static class EtcdErrors
         ("invalid user ID or password", EtcdFault.Refusal, "user or password of --cluster-store is wrong"),
         (Denied, EtcdFault.Refusal, "the user of --cluster-store needs a role with readwrite on the whole prefix"),
         ("database space exceeded", EtcdFault.Refusal, "compact and defragment it, then disarm the alarm (etcdctl alarm disarm)"),
-        ("corrupt cluster", EtcdFault.Refusal, "its members have different data (etcdctl alarm list): replace the member that is wrong"),
+        ("corrupt cluster", EtcdFault.Refusal, "its members have different data (etcdctl alarm list): replace the corrupt member"),
         ("request is too large", EtcdFault.Refusal, "raise its --max-request-bytes to the default of 1.5 MiB at least"),
         ("received message larger than max", EtcdFault.Refusal, "raise its --max-request-bytes to the default of 1.5 MiB at least"),
         ("too many requests", EtcdFault.Member, "this member is far behind the others: is its disk slow?"),
@@ -43,7 +43,7 @@ internal static class EtcdErrors
 
     /// <summary>Grpc.Net.Client's message for a non-gRPC response. It may come from a proxy that did forward the request.</summary>
     private static readonly (string Says, string Hint) NonGrpcResponse =
-        ("Bad gRPC response", "is it etcd 3.4 or later, without a proxy before it that speaks HTTP/1.1 only?");
+        ("Bad gRPC response", "is it etcd 3.4 or later, and not behind an HTTP/1.1-only proxy?");
 
     /// <summary>An error that a member answered with.</summary>
     public static EtcdException Of(EtcdEndpoint member, Status status)

@@ -106,7 +106,7 @@ internal static class EtcdUriParser
             (null, _) => null,
             ("", _) => "user has no name: write user=NAME&password-file=PATH",
             (_, null) when !file => $"user={user} has no password: add password-file=PATH, or write user={user}:PASSWORD",
-            (_, not null) when file => "the password is there twice, in user=NAME:PASSWORD and as password-file",
+            (_, not null) when file => "the password is given twice, in user=NAME:PASSWORD and as password-file",
             (_, "") => $"user={user} has an empty password",
             _ => null,
         };

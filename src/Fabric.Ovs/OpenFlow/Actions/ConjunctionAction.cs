@@ -4,13 +4,13 @@ using System.Text;
 namespace Fabric.Ovs.OpenFlow;
 
 /// <summary>
-/// Makes the flow's match one way to satisfy a clause of a conjunction (NXAST_CONJUNCTION; ovs-fields(7), "Conjunctive Match Fields"). A packet that
-/// satisfies every clause meets the flow that matches the conjunction's id in conj_id.
+/// Makes the flow's match satisfy one clause of a conjunction (NXAST_CONJUNCTION; ovs-fields(7), "Conjunctive Match Fields"). A packet that satisfies
+/// every clause matches the flow with that conj_id.
 /// </summary>
-/// <remarks>Beside conjunctions, a flow may only have notes.</remarks>
+/// <remarks>The only other action allowed in such a flow is note.</remarks>
 public sealed record ConjunctionAction : FlowAction
 {
-    /// <exception cref="ArgumentOutOfRangeException">There are not 2 to 64 clauses, or the clause is none of them.</exception>
+    /// <exception cref="ArgumentOutOfRangeException">The number of clauses is not 2 to 64, or the clause is out of range.</exception>
     public ConjunctionAction(uint id, int clause, int clauses)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(clauses, 2);
@@ -22,7 +22,7 @@ public sealed record ConjunctionAction : FlowAction
         Clauses = clauses;
     }
 
-    /// <summary>The conjunction, by a number that is unique in the table.</summary>
+    /// <summary>The conjunction id, which is unique within the table.</summary>
     public uint Id { get; }
 
     /// <summary>The clause that the flow belongs to, counted from 1.</summary>

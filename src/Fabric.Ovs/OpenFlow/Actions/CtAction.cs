@@ -27,7 +27,7 @@ public sealed record CtAction : FlowAction
         Alg = alg;
     }
 
-    /// <summary>Whether the connection is kept.</summary>
+    /// <summary>Whether the connection is committed to the conntrack table.</summary>
     public bool Commit { get; }
 
     /// <summary>Whether a connection in the other direction is replaced.</summary>
@@ -39,7 +39,7 @@ public sealed record CtAction : FlowAction
     /// <summary>Where the zone is read from.</summary>
     public Subfield? ZoneField { get; }
 
-    /// <summary>The table where a copy goes on, or null for none.</summary>
+    /// <summary>The table in which a tracked copy of the packet continues, or null for none.</summary>
     public byte? Table { get; }
 
     /// <summary>Translation (first) and writes to ct_mark and ct_label.</summary>
@@ -99,7 +99,7 @@ public sealed record CtAction : FlowAction
     };
 }
 
-/// <summary>Forgets the packet's connection tracking state.</summary>
+/// <summary>Clears the packet's conntrack state.</summary>
 public sealed record CtClearAction : FlowAction
 {
     internal override void AppendTo(StringBuilder s) => s.Append("ct_clear");

@@ -2,7 +2,7 @@ using System.Text;
 
 namespace Fabric.Ovs.OpenFlow;
 
-/// <summary>Takes one from the IPv4 TTL or IPv6 hop limit.</summary>
+/// <summary>Decrements the IPv4 TTL or IPv6 hop limit.</summary>
 public sealed record DecTtlAction : FlowAction
 {
     internal override void AppendTo(StringBuilder s) => s.Append("dec_ttl");

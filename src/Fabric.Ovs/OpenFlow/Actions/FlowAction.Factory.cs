@@ -3,31 +3,31 @@ using System.Net.Sockets;
 
 namespace Fabric.Ovs.OpenFlow;
 
-/// <summary>Makes the actions.</summary>
+/// <summary>Factory methods for actions.</summary>
 public abstract partial record FlowAction
 {
-    /// <summary>Back to the port the packet came from.</summary>
+    /// <summary>Outputs to the ingress port.</summary>
     public static FlowAction ToInPort { get; } = new OutputAction(OfPort.InPort);
 
-    /// <summary>To the bridge's own interface.</summary>
+    /// <summary>Outputs to the bridge's LOCAL port.</summary>
     public static FlowAction Local { get; } = new OutputAction(OfPort.Local);
 
-    /// <summary>To the learning switch.</summary>
+    /// <summary>Forwards as a MAC-learning switch.</summary>
     public static FlowAction Normal { get; } = new OutputAction(OfPort.Normal);
 
-    /// <summary>Takes one from the TTL or hop limit; at zero the packet goes to the controller or is dropped.</summary>
+    /// <summary>Decrements the TTL or hop limit. At zero, the packet is sent to the controller or dropped.</summary>
     public static FlowAction DecTtl { get; } = new DecTtlAction();
 
     /// <summary>Removes the outer VLAN tag.</summary>
     public static FlowAction PopVlan { get; } = new PopVlanAction();
 
-    /// <summary>Forgets the packet's connection tracking state.</summary>
+    /// <summary>Clears the packet's conntrack state.</summary>
     public static FlowAction CtClear { get; } = new CtClearAction();
 
-    /// <summary>Out of a port.</summary>
+    /// <summary>Outputs to a port.</summary>
     public static FlowAction Output(OfPort port) => new OutputAction(port);
 
-    /// <summary>Out of the port whose number is in a field; only its low 16 bits count.</summary>
+    /// <summary>Outputs to the port whose number is in the low 16 bits of a field.</summary>
     public static FlowAction Output(Subfield source) => new OutputFieldAction(source);
 
     /// <summary>Writes a whole field.</summary>
@@ -73,7 +73,7 @@ public abstract partial record FlowAction
     /// <summary>Copies a subfield into another of the same width.</summary>
     public static FlowAction Move(Subfield source, Subfield target) => new MoveAction(source, target);
 
-    /// <summary>Searches another table and comes back.</summary>
+    /// <summary>Looks the packet up in another table, then continues with the next action.</summary>
     public static FlowAction Resubmit(byte table) => new ResubmitAction(OfPort.InPort, table, false);
 
     /// <summary>
@@ -82,27 +82,27 @@ public abstract partial record FlowAction
     /// </summary>
     public static FlowAction ResubmitCt(byte table) => new ResubmitAction(OfPort.InPort, table, true);
 
-    /// <summary>Goes on in a table with a higher number; must be the last action.</summary>
+    /// <summary>Continues in a later table; must be the last action.</summary>
     public static FlowAction GotoTable(byte table) => new GotoTableAction(table);
 
-    /// <summary>To a group.</summary>
+    /// <summary>Sends the packet to a group.</summary>
     public static FlowAction Group(uint id) => new GroupAction(id);
 
     /// <summary>Makes the match one way to satisfy a clause, counted from 1, of a conjunction.</summary>
     public static FlowAction Conjunction(uint id, int clause, int clauses) => new ConjunctionAction(id, clause, clauses);
 
-    /// <summary>Through a meter, which drops what exceeds its rate.</summary>
+    /// <summary>Applies a meter, which drops packets above its rate.</summary>
     public static FlowAction Meter(uint id) => new MeterAction(id);
 
     /// <summary>Does nothing; keeps bytes in the flow, padded with zeros to 6, 14, 22, … bytes.</summary>
     public static FlowAction Note(ReadOnlySpan<byte> data) => NoteAction.Create(data);
 
     /// <summary>Sends the packet through the connection tracker.</summary>
-    /// <param name="commit">Keep the connection; without it only state is looked up.</param>
+    /// <param name="commit">Commit the connection. Otherwise its state is only looked up.</param>
     /// <param name="force">Replace a connection committed in the other direction; needs commit.</param>
     /// <param name="zone">The zone, when <paramref name="zoneField"/> is not given.</param>
     /// <param name="zoneField">16 bits of a field holding the zone.</param>
-    /// <param name="table">A copy of the packet, with its state known, goes on in this table.</param>
+    /// <param name="table">The table in which a tracked copy of the packet continues.</param>
     /// <param name="nat">Address translation.</param>
     /// <param name="exec">Writes to ct_mark and ct_label; needs commit.</param>
     public static FlowAction Ct(

@@ -3,8 +3,8 @@ using System.Text;
 namespace Fabric.Ovs.OpenFlow;
 
 /// <summary>
-/// One thing a flow does to a packet. Each action is an immutable record of its own file; the static methods of this
-/// class make them. <see cref="object.ToString"/> is the text ovs-ofctl prints for OpenFlow 1.5 (ovs-actions(7)).
+/// An OpenFlow action: an immutable record, created by this class's static methods. <see cref="object.ToString"/> returns the text that ovs-ofctl
+/// prints for OpenFlow 1.5 (ovs-actions(7)).
 /// </summary>
 /// <remarks>
 /// OpenFlow 1.5 has one way to write a field (set_field with a mask) where 1.0–1.4 had several (reg_load,

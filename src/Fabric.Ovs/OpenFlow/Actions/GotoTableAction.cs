@@ -3,7 +3,7 @@ using System.Text;
 
 namespace Fabric.Ovs.OpenFlow;
 
-/// <summary>Goes on in a later table (instruction OFPIT_GOTO_TABLE); the last entry of an action list.</summary>
+/// <summary>Continues in a later table (instruction OFPIT_GOTO_TABLE). It must be the last entry of an action list.</summary>
 /// <param name="Table">A number above that of the flow's own table.</param>
 public sealed record GotoTableAction(byte Table) : FlowAction
 {

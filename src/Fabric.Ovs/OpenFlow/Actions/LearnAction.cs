@@ -4,8 +4,8 @@ using System.Text;
 
 namespace Fabric.Ovs.OpenFlow;
 
-/// <summary>Adds a flow that is made from the packet, or makes the same flow young again (NXAST_LEARN; ovs-actions(7), "The learn action").</summary>
-/// <remarks>Does nothing to the packet itself. The learned flow matches and writes what <see cref="Parts"/> say.</remarks>
+/// <summary>Adds a flow derived from the packet, or refreshes an existing one (NXAST_LEARN; ovs-actions(7), "The learn action").</summary>
+/// <remarks>The packet itself is unchanged. <see cref="Parts"/> defines the learned flow's match and actions.</remarks>
 public sealed record LearnAction : FlowAction
 {
     private const int HeaderLength = 32;
@@ -18,34 +18,34 @@ public sealed record LearnAction : FlowAction
         Parts = parts;
     }
 
-    /// <summary>Where the learned flow goes.</summary>
+    /// <summary>The learned flow's table.</summary>
     public byte Table { get; init; }
 
-    /// <summary>What it matches and does, in this order.</summary>
+    /// <summary>The learned flow's match fields and actions, in order.</summary>
     public ImmutableArray<LearnedPart> Parts { get; init; }
 
-    /// <summary>Its priority.</summary>
+    /// <summary>The learned flow's priority.</summary>
     public ushort Priority { get; init; } = 32768;
 
-    /// <summary>Its cookie.</summary>
+    /// <summary>The learned flow's cookie.</summary>
     public ulong Cookie { get; init; }
 
-    /// <summary>Seconds without a packet after which it goes; 0 for never.</summary>
+    /// <summary>The flow expires after this many seconds without a packet; 0 for never.</summary>
     public ushort IdleTimeout { get; init; }
 
-    /// <summary>Seconds after it was last learned, after which it goes; 0 for never.</summary>
+    /// <summary>The flow expires this many seconds after it was last learned; 0 for never.</summary>
     public ushort HardTimeout { get; init; }
 
-    /// <summary>Its <see cref="IdleTimeout"/> once a TCP packet with FIN or RST has met the flow with this action; 0: no other.</summary>
+    /// <summary>Replaces <see cref="IdleTimeout"/> after a TCP FIN or RST; 0 leaves it unchanged.</summary>
     public ushort FinIdleTimeout { get; init; }
 
-    /// <summary>The same for its <see cref="HardTimeout"/>.</summary>
+    /// <summary>Replaces <see cref="HardTimeout"/> after a TCP FIN or RST; 0 leaves it unchanged.</summary>
     public ushort FinHardTimeout { get; init; }
 
-    /// <summary>Whether a message tells that it has gone.</summary>
+    /// <summary>Whether the switch sends a flow-removed message for the learned flow.</summary>
     public bool SendsFlowRemoved { get; init; }
 
-    /// <summary>Whether it goes together with the last flow that has such an action.</summary>
+    /// <summary>Whether learned flows are deleted with the last flow that has such an action (<c>delete_learned</c>).</summary>
     public bool GoesWithTeacher { get; init; }
 
     /// <inheritdoc/>

@@ -5,8 +5,9 @@ namespace Fabric.Ovs.OpenFlow;
 /// <summary>A part of the match or of the actions of a flow that <see cref="LearnAction"/> adds.</summary>
 public sealed record LearnedPart
 {
-    // The header of a part (struct nx_action_learn in Open vSwitch's lib/ofp-actions.c): 11 bits say how many bits, then what becomes of them, and from where.
-    private const int MostBits = 0x7ff, Loads = 1 << 11, Kind = 3 << 11, Immediate = 1 << 13;
+    // A part's header (struct nx_action_learn in Open vSwitch's lib/ofp-actions.c): 11 bits for the width, then the destination type and the source
+    // type.
+    private const int WidthMask = 0x7ff, Loads = 1 << 11, Kind = 3 << 11, Immediate = 1 << 13;
 
     private LearnedPart(Subfield target, Subfield? source, Bits128 value, bool isLoad)
     {
@@ -19,7 +20,7 @@ public sealed record LearnedPart
     /// <summary>What the learned flow matches or writes.</summary>
     public Subfield Target { get; }
 
-    /// <summary>Where the packet has the value; null: <see cref="Value"/> is it.</summary>
+    /// <summary>The packet field that supplies the value; null to use <see cref="Value"/>.</summary>
     public Subfield? Source { get; }
 
     /// <summary>The value, unless there is a <see cref="Source"/>.</summary>
@@ -27,22 +28,22 @@ public sealed record LearnedPart
 
     private Bits128 ValueBits { get; }
 
-    /// <summary>Whether the learned flow writes it; else it matches it.</summary>
+    /// <summary>True for a load action, false for a match.</summary>
     public bool IsLoad { get; }
 
-    /// <summary>It matches packets that have the same there as this one.</summary>
+    /// <summary>Matches the value that the current packet has in the same field.</summary>
     public static LearnedPart Match(Subfield field) => new(field, field, Bits128.None, false);
 
-    /// <summary>It matches packets that have in <paramref name="target"/> what this one has in <paramref name="source"/>.</summary>
+    /// <summary>Matches <paramref name="target"/> against the current packet's value of <paramref name="source"/>.</summary>
     public static LearnedPart Match(Subfield target, Subfield source) => new(target, source, Bits128.None, false);
 
-    /// <summary>It matches packets with this value.</summary>
+    /// <summary>Matches a constant.</summary>
     public static LearnedPart Match(Subfield target, UInt128 value) => new(target, null, value, false);
 
-    /// <summary>It writes what this packet has in <paramref name="source"/>.</summary>
+    /// <summary>Loads the current packet's value of <paramref name="source"/>.</summary>
     public static LearnedPart Load(Subfield target, Subfield source) => new(target, source, Bits128.None, true);
 
-    /// <summary>It writes this value.</summary>
+    /// <summary>Loads a constant.</summary>
     public static LearnedPart Load(Subfield target, UInt128 value) => new(target, null, value, true);
 
     /// <summary>The notation of ovs-actions(7).</summary>
@@ -75,7 +76,7 @@ public sealed record LearnedPart
 
     internal static LearnedPart? Read(int header, ref WireReader r)
     {
-        var bits = header & MostBits;
+        var bits = header & WidthMask;
         if ((header & Kind) is not (0 or Loads) || header >= 2 * Immediate || bits is 0 or > 128) return null;
         Subfield? source = null;
         var value = Bits128.None;

@@ -3,7 +3,7 @@ using System.Text;
 
 namespace Fabric.Ovs.OpenFlow;
 
-/// <summary>Passes the packet on while its meter's rate is kept, and drops it otherwise. The meter must exist when the flow is added.</summary>
+/// <summary>Drops packets that exceed a meter's rate. The meter must exist when the flow is added.</summary>
 /// <param name="Id">The meter's number.</param>
 public sealed record MeterAction(uint Id) : FlowAction
 {

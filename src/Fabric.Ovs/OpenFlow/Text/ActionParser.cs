@@ -1,11 +1,11 @@
 namespace Fabric.Ovs.OpenFlow;
 
-/// <summary>Reads actions as ovs-ofctl prints them, and the older ways to write the same.</summary>
+/// <summary>Parses actions in ovs-ofctl's syntax, including legacy forms.</summary>
 internal static class ActionParser
 {
     private const string CheckPacketLarger = "check_pkt_larger(";
 
-    /// <summary>Reads the text behind "actions="; <paramref name="match"/> says what a name such as mod_tp_dst means.</summary>
+    /// <summary>Parses the text after "actions=". <paramref name="match"/> resolves protocol-dependent names such as mod_tp_dst.</summary>
     internal static ActionList Read(string text, Match match)
     {
         var terms = FlowTerms.Split(text);

@@ -5,7 +5,7 @@ namespace Fabric.Ovs.OpenFlow;
 /// <summary>Finds fields by the names that ovs-fields(7) gives them.</summary>
 internal static class FieldNames
 {
-    // Further names, which no field of the table has as its main or its printed one.
+    // Aliases that are neither a field's canonical name nor its printed one.
     private static readonly (string, OxmField)[] Others =
     [
         ("tunnel_id", OxmField.TunId), ("ip_proto", OxmField.NwProto), ("ip_ecn", OxmField.NwEcn),

@@ -49,7 +49,7 @@ internal static class FlowParser
         return flow with { Actions = ActionParser.Read(actions, flow.Match) };
     }
 
-    /// <summary>Runs a reader, and returns what it refuses as a fault.</summary>
+    /// <summary>Runs a parser, and returns its exception as an error message.</summary>
     internal static bool Try<T>(
         string text, Func<string, T> read, [NotNullWhen(true)] out T? value, [NotNullWhen(false)] out string? fault)
         where T : class
@@ -65,7 +65,7 @@ internal static class FlowParser
         }
         catch (ArgumentException exception)
         {
-            // A combination that the values themselves refuse, such as force without commit.
+            // A constructor rejected the combination, such as force without commit.
             (value, fault) = (null, exception.Message.Replace($" (Parameter '{exception.ParamName}')", "", StringComparison.Ordinal));
         }
 

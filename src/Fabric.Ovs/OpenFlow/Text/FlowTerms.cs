@@ -1,9 +1,9 @@
 namespace Fabric.Ovs.OpenFlow;
 
-/// <summary>Cuts the text of ovs-ofctl into its terms.</summary>
+/// <summary>Tokenizes ovs-ofctl's flow syntax.</summary>
 internal static class FlowTerms
 {
-    /// <summary>The terms between commas and blanks; what stands in parentheses belongs to the term around it.</summary>
+    /// <summary>Splits at commas and spaces outside parentheses.</summary>
     internal static List<string> Split(ReadOnlySpan<char> text)
     {
         var terms = new List<string>();

@@ -6,7 +6,7 @@ internal static class MatchParser
     /// <summary>Reads terms such as <c>tcp</c> and <c>nw_dst=10.0.0.1</c> in any order.</summary>
     internal static Match Read(IEnumerable<string> terms)
     {
-        // The meaning of a name such as tp_dst depends on the protocol, which may stand behind it. So read the protocol first.
+        // The meaning of a name such as tp_dst depends on the protocol, which may come later in the text. So parse the protocol first.
         var fields = new List<(string Name, string Value)>();
         var match = Match.Any;
         foreach (var term in terms)

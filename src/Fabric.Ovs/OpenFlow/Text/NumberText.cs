@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace Fabric.Ovs.OpenFlow;
 
-/// <summary>Reads numbers as ovs-ofctl does: decimal, or hexadecimal behind 0x.</summary>
+/// <summary>Parses numbers as ovs-ofctl does: decimal, or hexadecimal with the prefix 0x.</summary>
 internal static class NumberText
 {
     /// <summary>Reads a number up to <paramref name="most"/>; <paramref name="what"/> names it in the fault.</summary>

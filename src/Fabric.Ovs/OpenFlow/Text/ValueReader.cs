@@ -61,7 +61,7 @@ internal static class ValueReader
         return field.FullMask & ~Bits128.Ones(field.Bits - (int)prefix);
     }
 
-    /// <summary><c>+set-clear</c> names the bits that count; <c>one|other</c> names all bits that are set.</summary>
+    /// <summary><c>+set-clear</c> matches only the named bits; <c>one|other</c> is an exact match.</summary>
     private static (Bits128 Value, Bits128 Mask) ReadFlags(OxmField field, string text)
     {
         var names = FieldText.FlagNames(field);

@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 
 namespace Fabric.Ovs.Ovsdb.OpenVSwitch;
 
-/// <summary>The desired configuration of a bridge. Pairs that it does not name stay as they are.</summary>
+/// <summary>The desired configuration of a bridge. Map keys that it omits are left unchanged.</summary>
 /// <param name="Name">At most 15 bytes, because the LOCAL port is a network device.</param>
 /// <param name="DatapathType"><c>system</c> for the kernel's datapath, <c>netdev</c> for the one in userspace.</param>
 public sealed record BridgeSpec(string Name, string DatapathType)

@@ -48,8 +48,8 @@ public sealed record InterfaceRow(
         ]);
 
     /// <summary>
-    /// True when the device was deleted under the port, as a pod's veth is when its namespace ends. No column says so: the ofport stays,
-    /// <see cref="Error"/> is empty, and only what is read from the device is gone.
+    /// Whether the port's device was deleted, as a pod's veth is with its namespace. No column reports this: the ofport remains, <see cref="Error"/> is
+    /// empty, and only the values read from the device are cleared.
     /// </summary>
     public bool HasVanished => Type is "" or "system" && OfPort > 0 && MacInUse is null;
 

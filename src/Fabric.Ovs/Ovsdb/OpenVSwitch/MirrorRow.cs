@@ -2,9 +2,9 @@ using System.Collections.Immutable;
 
 namespace Fabric.Ovs.Ovsdb.OpenVSwitch;
 
-/// <summary>A row of the table Mirror (ovs-vswitchd.conf.db(5)): what a bridge copies to a port.</summary>
+/// <summary>A row of the table Mirror (ovs-vswitchd.conf.db(5)), which configures port mirroring.</summary>
 /// <param name="Uuid">The row.</param>
-/// <param name="Name">Open vSwitch itself allows several of one name.</param>
+/// <param name="Name">Not necessarily unique.</param>
 /// <param name="Sources"><c>select_src_port</c>: ports whose arriving packets are copied.</param>
 /// <param name="Destinations"><c>select_dst_port</c>: ports whose departing packets are copied.</param>
 /// <param name="Output"><c>output_port</c>: the port that gets the copies; null for none.</param>

@@ -66,10 +66,7 @@ public sealed class OpenVSwitchDatabase : IAsyncDisposable
                 OvsdbErrorCode.ConstraintViolation, "transact", "the database has no Open_vSwitch row");
     }
 
-    /// <summary>
-    /// Completes when ovs-vswitchd has carried out the configuration. That says nothing about devices: a missing one does not delay it. It never
-    /// completes while ovs-vswitchd does not run.
-    /// </summary>
+    /// <summary>Completes when ovs-vswitchd has applied the configuration, even if a device is missing. Never completes while ovs-vswitchd is down.</summary>
     public async Task WaitAppliedAsync(long config, CancellationToken cancellation) =>
         await Monitor.WaitAsync(
             snapshot => snapshot[OpenVSwitchRow.Table].Values.FirstOrDefault(root => root["cur_cfg"].Number >= config),
@@ -108,8 +105,8 @@ public sealed class OpenVSwitchDatabase : IAsyncDisposable
     }
 
     /// <summary>
-    /// Brings the bridge to the form of <paramref name="spec"/>, with a transaction only if something differs, and waits until ovs-vswitchd has
-    /// carried it out.
+    /// Creates or updates the bridge to match <paramref name="spec"/>, and waits until ovs-vswitchd has applied it. Sends no transaction if nothing
+    /// differs.
     /// </summary>
     public async Task EnsureBridgeAsync(BridgeSpec spec, CancellationToken cancellation)
     {

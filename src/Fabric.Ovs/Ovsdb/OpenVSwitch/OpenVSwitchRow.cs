@@ -7,7 +7,7 @@ namespace Fabric.Ovs.Ovsdb.OpenVSwitch;
 /// they come from the same snapshot.
 /// </summary>
 /// <param name="Uuid">The row.</param>
-/// <param name="NextConfig"><c>next_cfg</c>: what clients count up to ask ovs-vswitchd for an acknowledgement.</param>
+/// <param name="NextConfig"><c>next_cfg</c>: clients increment it to request an acknowledgement from ovs-vswitchd.</param>
 /// <param name="CurrentConfig"><c>cur_cfg</c>: the last <c>next_cfg</c> that ovs-vswitchd has carried out.</param>
 /// <param name="Version"><c>ovs_version</c>; written by the start script, so it may be null.</param>
 /// <param name="InterfaceTypes"><c>iface_types</c> that ovs-vswitchd supports; empty until it has started once.</param>

@@ -2,10 +2,10 @@ using System.Collections.Immutable;
 
 namespace Fabric.Ovs.Ovsdb.OpenVSwitch;
 
-/// <summary>Transactions on the Open_vSwitch database as values; nothing here sends anything.</summary>
+/// <summary>Builds transactions for the Open_vSwitch database, without sending them.</summary>
 /// <remarks>
-/// Each begins by asserting what it relies on. Port and Interface are no root tables: if their bridge is gone, inserted rows vanish silently although
-/// the transaction succeeds.
+/// Each begins by asserting its preconditions. Port and Interface are not root tables: if the bridge is gone, inserted rows are garbage-collected
+/// although the transaction succeeds.
 /// </remarks>
 public static class OpenVSwitchTransactions
 {
@@ -33,7 +33,7 @@ public static class OpenVSwitchTransactions
     public static OvsdbTransaction AddPorts(string bridge, params ImmutableArray<PortSpec> ports) =>
         OvsdbTransaction.Empty.WithPorts(bridge, ports);
 
-    /// <summary>This transaction, and then what <see cref="AddPorts"/> gives.</summary>
+    /// <summary>Appends the operations of <see cref="AddPorts"/>.</summary>
     public static OvsdbTransaction WithPorts(this OvsdbTransaction transaction, string bridge, ImmutableArray<PortSpec> ports)
     {
         transaction = transaction.AssertNamed(BridgeRow.Table, bridge);
@@ -63,8 +63,8 @@ public static class OpenVSwitchTransactions
             [new("ports", OvsdbMutator.Delete, port)]));
 
     /// <summary>
-    /// Counts <c>next_cfg</c> up and reads it, in the last two operations. ovs-vswitchd copies the number into
-    /// <c>cur_cfg</c> when it has carried the transaction out, also when a device could not be set up.
+    /// Appends two operations that increment and read <c>next_cfg</c>. ovs-vswitchd copies the number to <c>cur_cfg</c> once it has applied the
+    /// transaction, even if a device could not be set up.
     /// </summary>
     public static OvsdbTransaction WithNextConfig(this OvsdbTransaction transaction) => transaction.With(
         new OvsdbOperation.Mutate(OpenVSwitchRow.Table, [], [new("next_cfg", OvsdbMutator.Add, 1)]),

@@ -17,7 +17,7 @@ public sealed class OpenVSwitchView
         Mirrors = [.. snapshot[MirrorRow.Table].Select(row => MirrorRow.From(row.Key, row.Value))];
     }
 
-    /// <summary>The row Open_vSwitch; null in a database that nobody has initialised.</summary>
+    /// <summary>The Open_vSwitch row; null in an uninitialized database.</summary>
     public OpenVSwitchRow? Root { get; }
 
     /// <summary>By name.</summary>

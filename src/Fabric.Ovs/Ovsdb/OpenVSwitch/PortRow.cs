@@ -2,11 +2,11 @@ using System.Collections.Immutable;
 
 namespace Fabric.Ovs.Ovsdb.OpenVSwitch;
 
-/// <summary>A row of the table Port (ovs-vswitchd.conf.db(5)): what a bridge has; it holds Interfaces.</summary>
+/// <summary>A row of the table Port (ovs-vswitchd.conf.db(5)). A Port belongs to a Bridge, and contains Interfaces.</summary>
 /// <param name="Uuid">The row.</param>
 /// <param name="Name">Unique among ports.</param>
 /// <param name="Interfaces">The interfaces' rows: one, unless the port is a bond.</param>
-/// <param name="Vlans">How it takes part in VLANs.</param>
+/// <param name="Vlans">The Port's VLAN configuration.</param>
 /// <param name="ExternalIds"><c>external_ids</c></param>
 /// <param name="OtherConfig"><c>other_config</c></param>
 public sealed record PortRow(

@@ -29,7 +29,7 @@ public sealed record PortSpec(string Name)
     public ImmutableSortedDictionary<string, string> Bfd { get; init; } =
         ImmutableSortedDictionary<string, string>.Empty;
 
-    /// <summary>How the Port takes part in VLANs.</summary>
+    /// <summary>The Port's VLAN configuration.</summary>
     public PortVlans Vlans { get; init; } = PortVlans.All;
 
     /// <summary><c>external_ids</c> of the Port.</summary>

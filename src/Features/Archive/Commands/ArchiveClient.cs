@@ -20,13 +20,13 @@ internal sealed class ArchiveConnector : IArchiveConnector
         }
         catch (CommandException)
         {
-            // This node's own files can't be read, which is a case for the archive.
+            // This node's own files are unreadable, so the archive is needed.
         }
         return new ArchiveClient(agent, range);
     }
 }
 
-/// <summary>Reads the history server through an agent, for one question.</summary>
+/// <summary>Reads from the history server through an agent, for the duration of one query.</summary>
 internal sealed class ArchiveClient : IHistoryArchive, ISegmentSource
 {
     private readonly AgentClient _agent;
@@ -66,7 +66,8 @@ internal sealed class ArchiveClient : IHistoryArchive, ISegmentSource
 
     public async Task<SegmentList> ListAsync(NodeName node, DateTimeOffset? since, DateTimeOffset? until, CancellationToken cancellationToken)
     {
-        // The server lists each hour, and an autoscaled node has few of a long range. One that is still running may have begun the next.
+        // Narrow the range: the server lists hour by hour, and a short-lived node has data in only a few. A running node may have started the next
+        // hour.
         var hours = _hours.GetValueOrDefault(node);
         var query = ArchiveRoutes.RangeQuery(hours?.First ?? since, new[] { hours?.Last?.AddHours(2), until }.Min());
         return (await _agent.GetAsync($"{ArchiveRoutes.Segments}?node={node}&{query}", ArchiveJson.Default.SegmentList, cancellationToken)).Answer;

@@ -5,7 +5,7 @@ using Fabric.Messages;
 
 namespace Fabric.Archive;
 
-/// <summary>Writes one journal's share of one segment.</summary>
+/// <summary>Writes one journal's records into a segment.</summary>
 /// <param name="feature">Null for the node's own journal.</param>
 internal sealed class JournalExport(NodeHistory history, FeatureJournal? feature, SegmentWriter writer, CancellationToken cancellationToken)
 {
@@ -19,7 +19,7 @@ internal sealed class JournalExport(NodeHistory history, FeatureJournal? feature
     /// <inheritdoc cref="SegmentHeader.Added"/>
     public List<string> Added { get; } = [];
 
-    /// <summary>Whether this is still the journal that had the position, and it has all events after it.</summary>
+    /// <summary>Whether the position belongs to this journal, and all later events are still retained.</summary>
     public async Task<bool> ContinuesAsync(JournalPosition position) =>
         position.Ordering >= await history.FirstStateAsync(cancellationToken)
         && (await EventAtAsync(position.Ordering) is { } e ? e.Crc32C == position.Checksum : position.Ordering == history.Horizon.DroppedThrough);
@@ -69,7 +69,7 @@ internal sealed class JournalExport(NodeHistory history, FeatureJournal? feature
             snapshot = NodeStateSnapshot.Of(state);
         }
         writer.Add($"{_file}/{JournalRecords.State}/{ordering}", value => JournalRecords.Write(value, snapshot));
-        // The last event before it tells readers since when the state holds.
+        // Include the preceding event, which tells readers since when the state has applied.
         return await EventAtAsync(ordering) is { } last ? Write(last) : new JournalPosition(_file, _level, ordering, 0);
     }
 

@@ -10,7 +10,7 @@ namespace Fabric.Archive;
 /// <param name="journal">The path of the node's journal. The other files are beside it.</param>
 public sealed class NodeExport(NodeName node, string journal, UploadPosition start)
 {
-    /// <summary>Limits the size of a segment while the node catches up. Each divides an hour, and the next applies if a segment is too large.</summary>
+    /// <summary>The segment durations that limit size during catch-up. Each divides an hour. If a segment is too large, the next shorter one is used.</summary>
     private static readonly TimeSpan[] s_maxLengths = [TimeSpan.FromMinutes(15), TimeSpan.FromMinutes(1), TimeSpan.FromSeconds(5)];
 
     private TrafficChangeReader _traffic = new(TrafficFile.Beside(journal));

@@ -24,20 +24,20 @@ public static class ArchiveRoutes
 
 /// <summary>Where a node's next upload begins.</summary>
 /// <param name="Last">Its newest intact segment; null if there is none.</param>
-/// <param name="AcceptsSince">The archive's retention would delete anything older at once.</param>
+/// <param name="AcceptsSince">The retention limit: older data would be deleted immediately.</param>
 public sealed record UploadPosition(SegmentHeader? Last, DateTimeOffset AcceptsSince);
 
 /// <summary>The nodes that have segments in a time range, or that match a search.</summary>
-/// <param name="Hours">Of those that lack the range's first or last hour. A search has none.</param>
+/// <param name="Hours">The hours covered by nodes that lack the range's first or last hour. Not set for a search.</param>
 public sealed record NodeList(ImmutableArray<NodeName> Nodes, ImmutableArray<NodeHours>? Hours = null);
 
 /// <summary>The hours of a range in which a node has segments.</summary>
-/// <param name="First">Null if it has the first hour that any node has; the same for the last.</param>
+/// <param name="First">Null if no node has an earlier hour. Likewise, <paramref name="Last"/> is null if none has a later one.</param>
 public sealed record NodeHours(NodeName Node, DateTimeOffset? First, DateTimeOffset? Last);
 
 /// <summary>A node's segments in the hours of a time range.</summary>
 /// <param name="Segments">Oldest first, without those that another one covers.</param>
-/// <param name="Identity">From the newest intact one.</param>
+/// <param name="Identity">Taken from the newest intact segment.</param>
 public sealed record SegmentList(ImmutableArray<StoredSegment> Segments, NodeIdentity? Identity);
 
 public sealed record StoredSegment(SegmentId Id, long SizeBytes);

@@ -12,7 +12,7 @@ public static class ArchiveTls
 {
     public const string ServerName = "fabric-history", AgentName = "fabric-node";
 
-    /// <summary>Short, because a question about a failing network waits for it.</summary>
+    /// <summary>Short, because it delays diagnostic queries while the network is failing.</summary>
     private static readonly TimeSpan s_connectTimeout = TimeSpan.FromSeconds(3);
 
     /// <summary>Reads the certificates for each connection, because they may have been renewed.</summary>

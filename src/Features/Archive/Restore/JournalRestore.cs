@@ -3,7 +3,7 @@ using Fabric.Actors;
 
 namespace Fabric.Archive;
 
-/// <summary>Makes one journal file of the records of consecutive segments.</summary>
+/// <summary>Rebuilds a journal file from the records of consecutive segments.</summary>
 internal sealed class JournalRestore(string path) : IDisposable
 {
     private readonly JournalBuilder _builder = new(path);

@@ -6,7 +6,7 @@ using Fabric.Messages;
 
 namespace Fabric.Archive;
 
-/// <summary>Restores nodes for the time range of one question, and says which times are missing. Thread-safe.</summary>
+/// <summary>Restores nodes' history for one query's time range, and reports the gaps. Thread-safe.</summary>
 public sealed class RangeRestore(ISegmentSource source, HistoryRange range)
 {
     private const int MaxAttempts = 3;
@@ -14,19 +14,19 @@ public sealed class RangeRestore(ISegmentSource source, HistoryRange range)
     /// <summary>A diagnosis also reads the attempts just before its range.</summary>
     private static readonly TimeSpan s_lookBack = TimeSpan.FromMinutes(5);
 
-    /// <summary>How far a question about one moment follows its causes.</summary>
+    /// <summary>How far back a point-in-time query looks for causes.</summary>
     private static readonly TimeSpan s_causes = TimeSpan.FromDays(1);
 
     private long _usedBytes;
 
-    /// <summary>For all nodes together. The files take about ten times as much, on the disk of the node that answers.</summary>
+    /// <summary>The total size limit for all nodes' segments. The restored files need about ten times as much disk space on the querying node.</summary>
     public long MaxBytes { get; init; } = 256 << 20;
 
     public Task<SegmentList> ListAsync(NodeName node, CancellationToken cancellationToken) =>
         source.ListAsync(node, range.Since - s_lookBack ?? range.Until - s_causes, range.Until + TrafficChangeReader.MaxDelay, cancellationToken);
 
     /// <param name="folder">It is created.</param>
-    /// <exception cref="HistoryException">The archive has nothing usable of that node and time.</exception>
+    /// <exception cref="HistoryException">The archive has no usable data for that node and time.</exception>
     public async Task<RestoredNode> RestoreAsync(NodeName node, string folder, CancellationToken cancellationToken)
     {
         for (var attempt = 0; attempt < MaxAttempts; attempt++)
@@ -34,7 +34,7 @@ public sealed class RangeRestore(ISegmentSource source, HistoryRange range)
             var (all, gaps) = ((await ListAsync(node, cancellationToken)).Segments, new List<string>());
             var chosen = Reserve(all);
             if (chosen.Count < all.Length)
-                gaps.Add($"its history before {Text(all[^(chosen.Count + 1)].Id.To)} is over a question's limit of {MaxBytes >> 20} MiB: choose a shorter time");
+                gaps.Add($"its history before {Text(all[^(chosen.Count + 1)].Id.To)} is over a query's limit of {MaxBytes >> 20} MiB: choose a shorter time");
             else if (all is [{ Id: var first }, ..] && first.From > range.Since && first.From > first.Series)
                 gaps.Add($"its history before {Text(first.From)} is no longer kept");
             using var restore = new NodeRestore(Path.Combine(folder, $"{attempt}"), range.OnlyFile is { } file ? new HashSet<string> { file } : NodeRestore.AllFiles);
@@ -42,7 +42,7 @@ public sealed class RangeRestore(ISegmentSource source, HistoryRange range)
             {
                 return restore.Finish(range.Until).FindAll(period => !(period.To <= range.Since)) is [_, ..] periods
                     ? new RestoredNode(node, [.. periods], [.. gaps.Distinct()])
-                    : throw new HistoryException(gaps.FirstOrDefault() ?? "the history server has nothing of that time");
+                    : throw new HistoryException(gaps.FirstOrDefault() ?? "the history server has no data for that time");
             }
             Interlocked.Add(ref _usedBytes, -chosen.Sum(segment => segment.SizeBytes));
         }

@@ -7,7 +7,7 @@ namespace Fabric.Archive;
 /// <summary>The terms by which the archive finds the nodes that had a pod or an address. A search is by prefix.</summary>
 public static partial class IndexTerms
 {
-    /// <summary>Follows a term in the index.</summary>
+    /// <summary>Terminates a term in the index.</summary>
     public const char End = '=';
 
     /// <summary>Kubernetes cuts a workload's name to this length when it generates a pod's.</summary>
@@ -28,10 +28,10 @@ public static partial class IndexTerms
         _ => [],
     };
 
-    /// <summary>Whether it is a term or a search for some. Both become parts of keys.</summary>
+    /// <summary>Validates a term or a search prefix, because both become parts of storage keys.</summary>
     public static bool IsValid(string? term) => term is not null && Valid().IsMatch(term);
 
-    /// <summary>Other runtimes than Kubernetes allow any name. Two names with the same term only cost a needless read.</summary>
+    /// <summary>Runtimes other than Kubernetes allow arbitrary names. A collision only costs an unnecessary read.</summary>
     private static string Escape(string name) => string.Concat(name.Take(MaxName).Select(c => char.IsAsciiLetterOrDigit(c) || c == '-' ? c : '_'));
 
     [GeneratedRegex(@"\A(addresses|pods/[A-Za-z0-9_-]{1,58})/[A-Za-z0-9_-]{0,58}=?\z")]

@@ -4,7 +4,7 @@ using Fabric.Messages;
 namespace Fabric.Archive;
 
 /// <summary>Describes a segment. Its JSON is a storage format (docs/reference/archive-format.md).</summary>
-/// <param name="Journals">Where each journal ends in it.</param>
+/// <param name="Journals">Each journal's position at the end of the segment.</param>
 /// <param name="Present">The <see cref="IndexTerms"/> of the state at its start, if it is self-contained.</param>
 /// <param name="Added">The <see cref="IndexTerms"/> of its events.</param>
 /// <param name="Unreadable">The names of the node's files that were damaged.</param>
@@ -15,5 +15,5 @@ public sealed record SegmentHeader(SegmentId Id, NodeIdentity Identity, Immutabl
 public sealed record NodeIdentity(string Uid, ImmutableArray<IpAddress> Addresses, ImmutableArray<Cidr> PodCidrs);
 
 /// <param name="Level">The journal's <see cref="FormatLevel"/>.</param>
-/// <param name="Checksum">Of the event at that position. It differs if the journal was replaced, or has lost its end in a power cut.</param>
+/// <param name="Checksum">The checksum of the event at that position. It differs if the journal was replaced, or truncated by a power failure.</param>
 public sealed record JournalPosition(string File, int Level, long Ordering, uint Checksum);

@@ -40,7 +40,7 @@ public sealed record SegmentId(NodeName Node, DateTimeOffset Series, DateTimeOff
         && Array.ConvertAll(Path.GetFileNameWithoutExtension(times).Split('-'), ParseTime) is [{ } series, { } from, { } to]
         && new SegmentId(node, series, from, to) is { IsValid: true } id && id.Key == key ? id : null;
 
-    /// <summary>Whether this has everything that the other has. A repeated upload and a merge leave such pairs.</summary>
+    /// <summary>Whether this segment includes all of the other. Repeated uploads and merges produce such overlaps.</summary>
     public bool Covers(SegmentId other) => Series == other.Series && From <= other.From && To >= other.To;
 
     /// <summary>Whether this continues the other without a gap.</summary>

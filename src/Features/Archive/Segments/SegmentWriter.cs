@@ -5,7 +5,7 @@ using System.Text.Json;
 
 namespace Fabric.Archive;
 
-/// <summary>Compresses records as they are added, and makes a <see cref="Segment"/> of them.</summary>
+/// <summary>Builds a <see cref="Segment"/>, compressing records as they are added.</summary>
 public sealed class SegmentWriter : IDisposable
 {
     private readonly MemoryStream _body = new(), _value = new();

@@ -4,7 +4,7 @@ using Fabric.Kubernetes;
 
 namespace Fabric.Archive;
 
-/// <summary>An APIService (apiregistration.k8s.io/v1), as far as it is read.</summary>
+/// <summary>The fields of an APIService (apiregistration.k8s.io/v1) that Fabric reads.</summary>
 public sealed record ApiServiceObject(ObjectMeta Metadata, ApiServiceSpec? Spec = null, ApiServiceStatus? Status = null) : IApiObject
 {
     public static ResourceKind<ApiServiceObject> Resource { get; } =

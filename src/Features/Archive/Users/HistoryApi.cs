@@ -13,19 +13,19 @@ public static class HistoryApi
 
     public const string Questions = "questions", Agents = "agents";
 
-    /// <summary>In place of a node's name: whichever agent the server reaches.</summary>
+    /// <summary>A wildcard node name that selects any reachable agent.</summary>
     public const string AnyAgent = "-";
 
     /// <summary>Tells an agent on which node's behalf it answers.</summary>
     public const string NodeHeader = "Fabric-Node";
 
-    /// <summary>The server's port for the API server, and the agents' for the server.</summary>
+    /// <summary>The port on which the history server accepts the API server, and the port on which agents accept the history server.</summary>
     public const int Port = 9447, AgentPort = 9448;
 
     /// <summary>Takes a <see cref="Question"/>, and returns <see cref="AnswerPart"/>s as NDJSON.</summary>
     public static string QuestionPath(string ns) => $"{Root}/namespaces/{Uri.EscapeDataString(ns)}/{Questions}/new/{Subresource}";
 
-    /// <summary>Below it are those of a node's admin routes that change nothing.</summary>
+    /// <summary>The prefix of a node's read-only admin routes.</summary>
     public static string AgentPath(string node) => $"{Root}/{Agents}/{node}/{Subresource}";
 
     public static ResourceAccess ToAsk(string ns) => new("create", Group, Questions, Subresource, "new", ns);
@@ -37,10 +37,10 @@ public static class HistoryApi
 /// <param name="Input">Its standard input.</param>
 public sealed record Question(ImmutableArray<string> Arguments, byte[]? Input = null)
 {
-    /// <summary>Of its JSON.</summary>
+    /// <summary>The maximum size of the JSON body.</summary>
     public const int MaxBytes = 2 << 20;
 
-    public const string TooLarge = "a question may have at most 2 MiB: test fewer policies at once";
+    public const string TooLarge = "a request may have at most 2 MiB: test fewer policies at once";
 }
 
 /// <summary>A piece of a command's output. The last one has only the exit code.</summary>

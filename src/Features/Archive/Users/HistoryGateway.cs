@@ -11,8 +11,8 @@ using Fabric.Messages;
 namespace Fabric.Archive;
 
 /// <summary>
-/// <c>kubectl fabric</c> through the history server. A user who may see the whole cluster runs the command here, on the agents' data. A team's runs on
-/// the server, and only its output comes back.
+/// Runs <c>kubectl fabric</c> through the history server. For a user with cluster-wide access, the command runs locally on the agents' data. For a
+/// team, it runs on the server, which returns only its output.
 /// </summary>
 internal sealed class HistoryGateway : IAgentGateway
 {
@@ -47,7 +47,9 @@ internal sealed class HistoryGateway : IAgentGateway
         source.Cancel();
     });
 
-    /// <summary>The one of <c>-n</c>; otherwise that of kubectl's context, and then those of names such as <c>shop/web</c>.</summary>
+    /// <summary>
+    /// The candidate namespaces: the value of <c>-n</c>, or else kubectl's current namespace followed by those in arguments such as <c>shop/web</c>.
+    /// </summary>
     private static async Task<string[]> NamespacesOfAsync(PluginCommand command)
     {
         if (PluginCommand.NamespaceIn(command.Arguments) is { } named)
@@ -64,7 +66,7 @@ internal sealed class HistoryGateway : IAgentGateway
         return (await api.PostAsync("", json, cancellationToken, body: review)).Answer.Status is { Allowed: true };
     }
 
-    private static async Task DemandServerAsync(KubectlProxy proxy, CancellationToken cancellationToken)
+    private static async Task RequireServerAsync(KubectlProxy proxy, CancellationToken cancellationToken)
     {
         try
         {
@@ -80,7 +82,7 @@ internal sealed class HistoryGateway : IAgentGateway
 
     private static async Task<int> RunForClusterAsync(KubectlProxy proxy, PluginCommand command, CancellationToken cancellationToken)
     {
-        await DemandServerAsync(proxy, cancellationToken);
+        await RequireServerAsync(proxy, cancellationToken);
         // Each replica uses another agent, and a command needs the same node for all its requests.
         using var any = new AgentClient(proxy.AddressOf(HistoryApi.AgentPath(HistoryApi.AnyAgent)));
         var node = command.Node is { } named
@@ -93,7 +95,7 @@ internal sealed class HistoryGateway : IAgentGateway
 
     private static async Task<int> AskAsync(KubectlProxy proxy, PluginCommand command, string ns, CancellationToken cancellationToken)
     {
-        await DemandServerAsync(proxy, cancellationToken);
+        await RequireServerAsync(proxy, cancellationToken);
         var (arguments, input) = await command.PackAsync();
         var question = new Question(command.Node is { } node ? [.. arguments, "--node", node] : [.. arguments], input);
         var bytes = JsonSerializer.SerializeToUtf8Bytes(question, HistoryApiJson.Default.Question);
@@ -119,7 +121,7 @@ internal sealed class HistoryGateway : IAgentGateway
         }
         catch (CommandException e) when (e.ExitCode == ExitCode.Wrong)
         {
-            // That code would say that a connection fails.
+            // The original exit code would be mistaken for a diagnosed connection failure.
             throw new CommandException(ExitCode.Unreachable, e.Message, e);
         }
         finally

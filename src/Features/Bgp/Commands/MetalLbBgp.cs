@@ -55,7 +55,7 @@ internal sealed partial class MetalLbBgp(ILookup<string?, MetalLbObject> objects
         });
     }
 
-    /// <summary>Warns of what is wrong only with all converted peers together.</summary>
+    /// <summary>Warns of problems that involve several converted peers.</summary>
     public void CheckTogether(IReadOnlyList<JsonObject> peers, IReadOnlySet<string> advertised)
     {
         var specs = peers.Select(peer => peer["spec"]!).ToList();
@@ -120,7 +120,7 @@ internal sealed partial class MetalLbBgp(ILookup<string?, MetalLbObject> objects
         return new JsonObject { ["intervalMilliseconds"] = Math.Max(receive, transmit), ["multiplier"] = spec?.DetectMultiplier ?? DefaultMultiplier };
     }
 
-    /// <summary>An advertisement has communities as text, and a Community object has names for them.</summary>
+    /// <summary>Resolves an advertisement's community, which is either a literal or an alias from a Community object.</summary>
     private JsonNode Community(JsonElement entry)
     {
         var aliases = objects["Community"].SelectMany(o => o.Spec?.Communities ?? []).Where(alias => alias.ValueKind == JsonValueKind.Object);

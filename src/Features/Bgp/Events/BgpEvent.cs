@@ -5,7 +5,7 @@ using Fabric.Messages;
 
 namespace Fabric.Bgp;
 
-/// <summary>What this node's BGP speaker has been told, and what it has reported. No event has a password.</summary>
+/// <summary>A change of the configuration or the reported state of this node's BGP speaker. Events never contain passwords.</summary>
 public abstract record BgpEvent : FeatureEvent
 {
     public const string StreamKind = "node-bgp";
@@ -20,7 +20,7 @@ public sealed record BgpSessionChanged(BgpSession Session, bool IsRemoved) : Bgp
         : $"{Session.State}{(Session.Reason is { } reason ? $": {reason}" : "")}{(Session.LearnedCount > 0 ? $", routes learned: {Session.LearnedCount}" : "")}");
 }
 
-/// <param name="Exports">Those that the routes are the first to use.</param>
+/// <param name="Exports">The exports that these routes introduce.</param>
 /// <param name="Advertised">New routes, and changed ones.</param>
 public sealed record BgpRoutesChanged(ImmutableArray<BgpExport> Exports, ImmutableArray<BgpRoute> Advertised, ImmutableArray<BgpWithdrawal> Withdrawn)
     : BgpEvent
@@ -32,9 +32,9 @@ public sealed record BgpRoutesChanged(ImmutableArray<BgpExport> Exports, Immutab
     ]);
 }
 
-/// <param name="Name">Its BGPPeer's.</param>
+/// <param name="Name">The name of the BGPPeer.</param>
 /// <param name="Neighbor">The router's address, or the interface of an unnumbered session.</param>
-/// <param name="PeerAsn">Null: any other than the local one.</param>
+/// <param name="PeerAsn">Null accepts any external AS.</param>
 /// <param name="State">Established or Down; Unknown while the speaker does not answer.</param>
 /// <param name="Reason">Why it is not established.</param>
 /// <param name="Bfd">up, down or init; null without BFD.</param>
@@ -53,7 +53,7 @@ public sealed record BgpSession(string Name, string Neighbor, uint? PeerAsn, uin
     public override string ToString() => $"{Name} ({Neighbor}{(PeerAsn is { } asn ? $", AS {asn}" : "")})";
 }
 
-/// <param name="Because">The object whose address it is, such as <c>Service shop/web</c>.</param>
+/// <param name="Because">The object that owns the address, such as <c>Service shop/web</c>.</param>
 /// <param name="Export">The <see cref="BgpExport.Tag"/>.</param>
 public sealed record BgpRoute(Cidr Prefix, BgpRouteKind Kind, [property: Redact(Sensitive.Description)] string Because, uint Export)
 {
@@ -66,17 +66,17 @@ public sealed record BgpWithdrawal(Cidr Prefix, [property: Redact(Sensitive.Desc
 }
 
 /// <summary>Which routers get a route, and with which attributes. Many routes share one.</summary>
-/// <param name="Tag">A hash of the rest.</param>
+/// <param name="Tag">A hash of the other fields.</param>
 /// <param name="Advertisements">The names of the BGPAdvertisements that select the route.</param>
 /// <param name="Targets">Empty if the host's own routing daemon takes the route from a kernel table.</param>
 public sealed record BgpExport(uint Tag, ImmutableArray<string> Advertisements, ImmutableArray<BgpTarget> Targets);
 
 /// <param name="Session">The <see cref="BgpSession.Name"/>.</param>
 /// <param name="Communities">Standard ones as <c>A:B</c>, large ones as <c>A:B:C</c>.</param>
-/// <param name="Prepend">The AS numbers that are put in front of the path.</param>
+/// <param name="Prepend">The AS numbers to prepend to the AS path.</param>
 public sealed record BgpTarget(string Session, ImmutableArray<string> Communities, uint? LocalPreference, ImmutableArray<uint> Prepend)
 {
-    /// <summary>The attributes for people; empty if there are none.</summary>
+    /// <summary>Formats the attributes for display; empty if there are none.</summary>
     public string Attributes() => string.Join(", ", ((string?[])
     [
         Communities.IsEmpty ? null : $"communities {string.Join(' ', Communities)}",

@@ -5,11 +5,11 @@ using Fabric.Messages;
 namespace Fabric.Bgp;
 
 /// <summary><c>/v1/bgp</c>: this node's BGP sessions, and the routes that it advertises.</summary>
-/// <param name="Conditions">What is wrong at present. An answer about the past has none.</param>
+/// <param name="Conditions">The current problems; empty for a past time.</param>
 public sealed record BgpAnswer(DateTimeOffset At, NodeName Node, ImmutableArray<BgpSession> Sessions, ImmutableArray<BgpRouteEntry> Routes,
     ImmutableArray<string> Conditions, AsOfAnswer? AsOf = null) : IMomentAnswer;
 
-/// <param name="Object">Whose address it is, such as <c>Service shop/web</c>.</param>
+/// <param name="Object">The object that owns the address, such as <c>Service shop/web</c>.</param>
 public sealed record BgpRouteEntry(Cidr Prefix, BgpRouteKind Kind, string Object, ImmutableArray<string> Advertisements, ImmutableArray<BgpTarget> Targets);
 
 [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, RespectNullableAnnotations = true,

@@ -4,7 +4,7 @@ using Fabric.Messages;
 
 namespace Fabric.Diagnosis;
 
-/// <summary>Attempts at one time, as one node recorded them.</summary>
+/// <summary>A sample of a flow's connection attempts with one outcome, as recorded by one node.</summary>
 /// <param name="Outcome">Null if a policy denied them.</param>
 internal sealed record Attempt(NodeName Node, TrafficFlow Flow, TrafficOutcome? Outcome, DateTimeOffset Time, long Count)
 {
@@ -13,10 +13,10 @@ internal sealed record Attempt(NodeName Node, TrafficFlow Flow, TrafficOutcome? 
 
     private const byte Icmpv6 = 58;
 
-    /// <summary>The flow's sample before this one, if attempts with this outcome have gone on since. It may lie before the time range.</summary>
+    /// <summary>The time of the flow's previous sample, if the outcome has been the same since. It may precede the time range.</summary>
     public DateTimeOffset? Previous { get; private init; }
 
-    /// <summary>The start of its minute's attempts, and which half of them it is.</summary>
+    /// <summary>Identifies the sample: the time of its minute's first attempt, and whether it represents the first or the last attempt.</summary>
     private (DateTimeOffset First, bool IsLast) Sample { get; init; }
 
     public bool IsSuccess => Outcome == TrafficOutcome.Established;
@@ -25,7 +25,7 @@ internal sealed record Attempt(NodeName Node, TrafficFlow Flow, TrafficOutcome? 
 
     public ushort RequestedPort => Flow.Service?.Port ?? Flow.Port;
 
-    /// <summary>Counts each attempt once. Several routes may have it, and a later request may have got a higher count.</summary>
+    /// <summary>Sums attempts without duplicates. A sample may appear in several routes, and a later read may have a higher count.</summary>
     public static long CountOf(IEnumerable<Attempt> attempts) =>
         attempts.GroupBy(a => (a.Node, a.Flow, a.Outcome, a.Sample), a => a.Count).Sum(counts => counts.Max());
 
@@ -39,7 +39,7 @@ internal sealed record Attempt(NodeName Node, TrafficFlow Flow, TrafficOutcome? 
         orderby attempt.Time
         select attempt;
 
-    /// <summary>Only the first and last time of a minute's attempts are known, so each stands for half of them.</summary>
+    /// <summary>Yields up to two samples per minute. Only the first and last attempts have timestamps, so each represents half of the count.</summary>
     private static IEnumerable<Attempt> SamplesOf(NodeName node, FlowAttempts flow)
     {
         var halves = from bucket in flow.Buckets

@@ -4,14 +4,14 @@ using Fabric.History;
 
 namespace Fabric.Diagnosis;
 
-/// <summary>A reason why one route failed for a time.</summary>
-/// <param name="Reason">Follows "A can't reach B:". Findings with the same reason form one incident.</param>
-/// <param name="Leg">Null if it holds for all targets.</param>
+/// <summary>The reason why one <see cref="Route"/> failed during a period.</summary>
+/// <param name="Reason">Completes the sentence "A can't reach B: …". Findings with the same reason form one incident.</param>
+/// <param name="Leg">The affected target; null if all targets are affected.</param>
 internal sealed record Finding(Cause Cause, string Reason, Period Period, Leg? Leg = null)
 {
     public ImmutableArray<ObjectChange> Changes { get; init; } = [];
 
-    /// <summary>The journal's own words for the event that began it; null if <see cref="Changes"/> say that, or if it is not known.</summary>
+    /// <summary>The description of the journal event that started the failure; null if it is unknown or already covered by <see cref="Changes"/>.</summary>
     public string? Origin { get; init; }
 
     public ImmutableArray<string> Evidence { get; init; } = [];
@@ -24,7 +24,7 @@ internal sealed record Finding(Cause Cause, string Reason, Period Period, Leg? L
     /// <summary>Whether some packets pass despite it.</summary>
     public bool IsPartial => Cause is Cause.Mtu or Cause.ConntrackFull;
 
-    /// <summary>Whether it was over before a client's first retransmission, as the steps of one change are.</summary>
+    /// <summary>Whether it ended before a client's first retransmission, like the intermediate states of an update.</summary>
     public bool IsMomentary => Period.To - Period.From < TimeSpan.FromSeconds(1);
 
     public bool Concerns(Leg? leg) => Leg is null || leg is null || Leg == leg;

@@ -4,7 +4,9 @@ using Fabric.Policy;
 namespace Fabric.Diagnosis;
 
 /// <summary>Explains unanswered connections to a node's address, which the node may forward to a pod with a host port.</summary>
-/// <remarks>Another plugin may serve host ports, and Fabric can't replay its rules. So the two halves of the path are joined by their times.</remarks>
+/// <remarks>
+/// Another plugin may implement host ports, and Fabric can't replay its rules. So client-side failures and denials on the node are correlated by time.
+/// </remarks>
 internal static class HostPortFindings
 {
     public static async Task RefineAsync(EvidenceSource source, Route route)
@@ -30,7 +32,7 @@ internal static class HostPortFindings
         return Attempt.In(records, source.Range)
             .Where(a => a is { Outcome: null, Flow.Target.Pod: not null } && a.Flow.Target.Node == node && a.Protocol == route.Protocol
                 && (a.Flow.Source.Address == route.Source || NodeOf(source, a.Flow.Source) is { } sender && sender == route.Client.Node))
-            // What left the client's node with the pod's address did not use the host port.
+            // Packets that were already addressed to the pod when they left the client's node did not use the host port.
             .Where(a => !addressed.Contains((a.Flow.Source.Address, a.Flow.Target.Address, a.Flow.Port)))
             .GroupBy(a => (a.Flow.Target.Address, a.Flow.Port), (_, same) => same.ToList())
             .FirstOrDefault(same => (same[0].Time - first).Duration() < Attempt.Skew && (same[^1].Time - last).Duration() < 4 * Attempt.Skew)?[^1];
@@ -43,7 +45,7 @@ internal static class HostPortFindings
         {
             return silent with
             {
-                Evidence = silent.Evidence.Add($"{address}. Its firewall and its forwarding of host ports were not followed."),
+                Evidence = silent.Evidence.Add($"{address}. Its firewall and host port rules were not evaluated."),
                 Remedy = new Remedy($"On {node}, look for a rule that drops the port, or forwards it to a pod that is gone:",
                     $"(nft list ruleset; iptables-save) | grep -w {silent.Leg.Port}"),
             };
@@ -51,7 +53,7 @@ internal static class HostPortFindings
         return silent with
         {
             Cause = Cause.Policy,
-            Reason = $"it leads to a host port of {flow.Target}, and {flow.Decisive?.Reason}",
+            Reason = $"it is forwarded to a host port of {flow.Target}, and {flow.Decisive?.Reason}",
             Evidence = [$"{address}, which denied attempts from {flow.Source} to {flow.Target} ({flow.PortName}) at the same times."],
             Remedy = new Remedy($"Policies see the client as {flow.Source.Address}. This shows the change, and a rule for that address:",
                 $"kubectl fabric why {flow.Source.Address} {Wording.Quote($"{flow.Target}")} --proto {Names.Of(route.Protocol)} --port {flow.Port}"),

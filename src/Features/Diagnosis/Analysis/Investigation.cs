@@ -3,10 +3,10 @@ using Fabric.Messages;
 
 namespace Fabric.Diagnosis;
 
-/// <summary>Joins the rules with the observations for planned routes. It reads each node that they cross once.</summary>
+/// <summary>Correlates the replayed flow rules with the recorded traffic and faults for a set of routes. Each node on these routes is read once.</summary>
 internal static class Investigation
 {
-    /// <returns>A sentence for each time of which a node's evidence is missing.</returns>
+    /// <returns>A warning for each gap in a node's evidence.</returns>
     public static async Task<List<string>> RunAsync(EvidenceSource source, List<RoutePlan> plans)
     {
         var routes = plans.SelectMany(plan => plan.Routes).ToList();
@@ -37,7 +37,7 @@ internal static class Investigation
             .. await GapsAsync(source, journals.At(source.Range.Since))];
     }
 
-    /// <summary>The replay is repeated if it leads to further nodes, such as the one with an egress IP.</summary>
+    /// <summary>Replays the journals, and repeats that if packets reach additional nodes, such as an egress node.</summary>
     private static async Task<Dictionary<PacketQuery, List<RuleResult>>> ReplayAsync(
         IReadOnlyList<Route> routes, HashSet<NodeName> nodes, ReplayedJournals journals)
     {
@@ -74,7 +74,7 @@ internal static class Investigation
         {
             var node = leg.Target.Node!.Value;
             var arrivals = attempts[(node, leg.Packet.Source.Address, route.Protocol)].Where(attempt => route.LegOf(attempt) == leg);
-            // A masqueraded address stands for other clients too.
+            // A masqueraded address is shared with other clients.
             if (unobserved.Contains(route) && leg.Packet.Source.Address == route.Source)
                 route.Attempts.AddRange(arrivals.Select(attempt => (attempt, (Leg?)leg)));
             else

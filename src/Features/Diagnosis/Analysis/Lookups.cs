@@ -3,13 +3,13 @@ using Fabric.History;
 
 namespace Fabric.Diagnosis;
 
-/// <summary>The DNS lookup that comes before a connection.</summary>
+/// <summary>Diagnoses the DNS lookup that precedes a connection.</summary>
 internal static class Lookups
 {
     private const int MaxResolvers = 3, MaxLegs = 16;
 
-    /// <summary>The routes to the resolvers that the clients have asked, or else to the cluster's DNS Service.</summary>
-    /// <returns>None if the question has no name and no query has failed.</returns>
+    /// <summary>Plans routes to the resolvers that the clients queried, or else to the cluster's DNS Service.</summary>
+    /// <returns>Empty if the destination has no DNS name and no DNS query has failed.</returns>
     public static async Task<List<RoutePlan>> PlanAsync(EvidenceSource source, RoutePlan plan)
     {
         var (names, clients, target) = (new NameResolver(source), plan.Connection.Source, plan.Connection.Target);

@@ -21,7 +21,7 @@ internal sealed class NodeFindings(EvidenceSource source, IReadOnlyDictionary<No
                 var ofPaths = nodes.Zip(nodes.Skip(1)).SelectMany(hop => OfPath(hop.First, hop.Second, route.Source.IsV6, leg))
                     .Where(path => !own.Exists(fault =>
                         fault.Period.Contains(path.Period.From, s_detectionTime / 2) && fault.Period.Contains(path.Period.To, s_detectionTime / 2)));
-                foreach (var finding in own.Concat(ofPaths).Concat(nodes is [var alone] ? OfSilent(alone) : []))
+                foreach (var finding in own.Concat(ofPaths).Concat(nodes is [var alone] ? OfUnresponsive(alone) : []))
                 {
                     if (Fit(finding with { Leg = leg }, route) is { } fitted && fitted.Period.Overlaps(period))
                         route.Findings.Add(fitted with { Period = fitted.Period.Intersect(period) });
@@ -38,7 +38,7 @@ internal sealed class NodeFindings(EvidenceSource source, IReadOnlyDictionary<No
     private static Finding Make(Cause cause, string reason, NodeFault fault, Remedy remedy) =>
         new(cause, reason, fault.Period) { Evidence = [$"{fault.Detail}."], Remedy = remedy };
 
-    /// <summary>Moves a fault's start back to the first attempt that it hit, and its end to the next one that got through.</summary>
+    /// <summary>Extends a fault's period from the first attempt that it affected to the next successful one.</summary>
     /// <returns>Null if packets passed all the time.</returns>
     private static Finding? Fit(Finding finding, Route route)
     {
@@ -79,7 +79,7 @@ internal sealed class NodeFindings(EvidenceSource source, IReadOnlyDictionary<No
                 new Remedy("Look for a firewall that drops the tunnel's packets. This tests the ports:", check)),
             _ => Down(to, fault) ?? Down(from, fault) ?? Make(Cause.BrokenPath, $"no packets pass the underlay between {pair}", fault,
                 new Remedy("Check the links, routes and firewalls between the two nodes:", check)),
-        }).Concat(faults.Count == 0 ? OfSilent(from).Concat(OfSilent(to)) : []);
+        }).Concat(faults.Count == 0 ? OfUnresponsive(from).Concat(OfUnresponsive(to)) : []);
 
         // Packets to a node's own address don't take the tunnel.
         IEnumerable<NodeFault> Probed(NodeName observer, NodeName peer) => FaultsOf(observer).Where(fault => fault.Peer == peer
@@ -87,12 +87,14 @@ internal sealed class NodeFindings(EvidenceSource source, IReadOnlyDictionary<No
                 || fault.Kind is FaultKind.Overlay or FaultKind.Mtu && fault.IsV6 == isV6 && source.OwnerOf(leg.Address)?.Has(leg.Address) != true));
     }
 
-    /// <summary>What any other node has seen of a node that can't tell for itself.</summary>
-    private IEnumerable<Finding> OfSilent(NodeName node) => evidence.Values.SelectMany(other => other.Faults)
+    /// <summary>The faults of an unresponsive node, as observed by other nodes.</summary>
+    private IEnumerable<Finding> OfUnresponsive(NodeName node) => evidence.Values.SelectMany(other => other.Faults)
         .Where(fault => fault.Peer == node && fault.Kind == FaultKind.Underlay && (!evidence.ContainsKey(node) || source.EndOf(node) < fault.Period.To))
         .Select(fault => Down(node, fault)).OfType<Finding>();
 
-    /// <summary>An unreachable member alone is no failure, because pods outlive their agent. Together with a broken path it is.</summary>
+    /// <summary>
+    /// Reports a node as down only if its path is broken too. An unreachable member alone is not a failure, because pods work without their agent.
+    /// </summary>
     /// <returns>Null if the rest of the cluster still reached the node.</returns>
     private Finding? Down(NodeName node, NodeFault path)
     {

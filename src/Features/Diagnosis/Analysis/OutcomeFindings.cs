@@ -5,11 +5,13 @@ using Fabric.Policy;
 
 namespace Fabric.Diagnosis;
 
-/// <summary>Assigns each failed attempt to a finding, and describes those that rules and faults don't explain by where they were last seen.</summary>
+/// <summary>
+/// Assigns each failed attempt to a finding. Failures that no rule or node fault explains are classified by where their packets were last seen.
+/// </summary>
 /// <param name="recording">The nodes whose flow records were read.</param>
 internal sealed class OutcomeFindings(EvidenceSource source, IReadOnlyDictionary<NodeName, NodeEvidence> evidence, IReadOnlySet<NodeName> recording)
 {
-    /// <summary>Failures that are further apart are separate incidents, and one that is older is over.</summary>
+    /// <summary>The maximum gap between the failures of one incident. After this time without a failure, the incident has ended.</summary>
     public static TimeSpan MaxPause { get; } = TimeSpan.FromMinutes(5);
 
     private static readonly TimeSpan s_scanAge = TimeSpan.FromMinutes(1);
@@ -20,7 +22,7 @@ internal sealed class OutcomeFindings(EvidenceSource source, IReadOnlyDictionary
         var denied = route.Legs.SelectMany(leg => leg.Arrivals.Where(arrival => arrival.Outcome is null), (leg, arrival) => (Attempt: arrival, Leg: (Leg?)leg));
         foreach (var (attempt, leg) in route.Attempts.Where(p => !p.Attempt.IsSuccess).Concat(denied).OrderBy(p => p.Attempt.Time))
         {
-            // A packet that is lost on the way never meets the target's policies.
+            // A packet that is lost in transit never reaches the target's policies.
             if ((route.Findings.Find(f => f.Cause is Cause.NodeDown or Cause.BrokenPath && leg is not null && f.Explains(attempt, leg, default))
                 ?? route.Findings.Find(f => f.Explains(attempt, leg, default))
                 ?? route.Findings.Find(f => !f.IsMomentary && f.Explains(attempt, leg, Attempt.Skew))) is { } finding)
@@ -50,7 +52,7 @@ internal sealed class OutcomeFindings(EvidenceSource source, IReadOnlyDictionary
         yield return episode;
     }
 
-    /// <summary>An outage is not the continuation of single losses before it.</summary>
+    /// <summary>Separates a continuous outage from the sporadic losses before it.</summary>
     private static List<Attempt>[] SplitAtLastSuccess(Route route, Leg? leg, List<Attempt> failures)
     {
         var success = LastSuccessBefore(route, leg, failures[^1]);
@@ -62,12 +64,12 @@ internal sealed class OutcomeFindings(EvidenceSource source, IReadOnlyDictionary
     private static DateTimeOffset? LastSuccessBefore(Route route, Leg? leg, Attempt failure) =>
         route.Attempts.FindLast(p => (leg is null || p.Leg == leg) && p.Attempt.IsSuccess && p.Attempt.Time <= failure.Time).Attempt?.Time;
 
-    /// <summary>Attempts that were already failing have done so since the last success, or since another cause ended.</summary>
+    /// <summary>The start of a failure. If attempts were already failing, this is the last success or the end of the previous cause.</summary>
     private static DateTimeOffset StartOf(Route route, Leg? leg, Attempt first) => first.Previous is not { } previous ? first.Time
         : route.Findings.Where(other => other.Concerns(leg) && other.Period.To <= first.Time).Select(other => other.Period.To)
             .Append(previous).Append(LastSuccessBefore(route, leg, first) ?? previous).Max();
 
-    /// <summary>It ends with the next attempt that fares otherwise, or with its target.</summary>
+    /// <summary>The period of a failure, which ends at the next attempt with a different outcome, or when the target is removed.</summary>
     private Period PeriodOf(Route route, Leg? leg, List<Attempt> failures)
     {
         var last = failures[^1];
@@ -75,7 +77,7 @@ internal sealed class OutcomeFindings(EvidenceSource source, IReadOnlyDictionary
         // The last of a minute's successes says nothing about when they resumed.
         var resumed = next is { IsSuccess: true, Previous: not null } ? last.Time.AddSeconds(1) : next?.Time;
         var end = new[] { next?.Time, resumed, (leg?.Period ?? route.Client.Period).To }.Min()!.Value;
-        // The rules allow it again, or the denial would have been explained.
+        // The rules must allow the connection by now: otherwise a rule finding would already explain the denial.
         var isOver = (end < source.End ? end : source.End) - last.Time > MaxPause || end < last.Time || last.Outcome is null && leg?.IsFollowed == true;
         // A proxy follows new endpoints with a delay, which must not count as an outage until the client tries again.
         var isProxyDelay = leg is null && route.Legs.Exists(own => (failures[0].Time - own.Period.From).Duration() < Attempt.Skew
@@ -95,7 +97,7 @@ internal sealed class OutcomeFindings(EvidenceSource source, IReadOnlyDictionary
             : finding;
     }
 
-    /// <summary>That of the middle failure, because the first and the last may overlap with a change.</summary>
+    /// <summary>The exit in effect at the median failure, because the first and last failures may overlap with a change.</summary>
     private static Exit? ExitOf(Leg leg, List<Attempt> failures)
     {
         var middle = failures[0].Time + (failures[^1].Time - failures[0].Time) / 2;
@@ -198,7 +200,7 @@ internal sealed class OutcomeFindings(EvidenceSource source, IReadOnlyDictionary
                     $"tcpdump -ni any host {leg.Address}"),
             };
         }
-        // At another namespace's pod, a team's masqueraded attempts can't be told from those of others, and are hidden with them.
+        // At another namespace's pod, a team's masqueraded attempts are indistinguishable from other clients', so they are hidden too.
         var isHidden = source.Team?.Owns(pod) == false && leg.Packet.Source.Address != route.Source;
         if (leg.Target.Node is not { } node || isHidden || !recording.Contains(node) || source.EndOf(node) < failures[^1].Time)
             return silent with { Evidence = [$"The packets left {first}. Whether they arrived is not known."] };

@@ -12,7 +12,7 @@ namespace Fabric.Diagnosis;
 internal sealed class PolicyFindings(IReadOnlyDictionary<NodeName, NodeEvidence> evidence, TeamScope? team)
 {
     /// <param name="chain">The events that led to the dropping flow.</param>
-    /// <param name="atTarget">The target's denial, if the source's policies have dropped the packet before it got there.</param>
+    /// <param name="atTarget">The denial that would also apply at the target, if the source's policies dropped the packet first.</param>
     public Finding Describe(Route route, Leg? leg, Period period, PacketOutcome.Dropped dropped, CauseChain? chain, PolicyVerdict? atTarget)
     {
         var verdict = dropped.Ruling!;

@@ -12,7 +12,7 @@ internal sealed class PolicyRemedies(Func<NodeName?, string?, PodInfo?> labelsOf
     private const int MaxNameLength = 200;
 
     /// <param name="leg">Null if the connection was denied before it had an endpoint.</param>
-    /// <param name="atTarget">The target's denial, if the source's policies have dropped the packet before it got there.</param>
+    /// <param name="atTarget">The denial that would also apply at the target, if the source's policies dropped the packet first.</param>
     public Remedy For(Route route, Leg? leg, PacketOutcome.Dropped dropped, PolicyVerdict? atTarget)
     {
         var verdict = dropped.Ruling!;
@@ -57,10 +57,10 @@ internal sealed class PolicyRemedies(Func<NodeName?, string?, PodInfo?> labelsOf
         var address = isIngress ? verdict.Connection.Source : verdict.Connection.Target;
         if (leg is null && verdict.Outcome == PolicyOutcome.NoRule && new PolicyEvaluator(dropped.Node.State.Policies).LoadBalancers.Contains(address))
             return ForLoadBalancer(route, verdict, pod);
-        // Another feature knows better, as for a domain name.
+        // Another feature has more specific advice, for example for a domain name.
         if (advice != verdict.Remedy)
             return new Step(advice);
-        // Rules see a node port or an external IP as the address that it is.
+        // Rules match a node port or an external IP by its untranslated address.
         var peer = isIngress ? route.Client : leg?.Target ?? new ConnectionEnd(null, null, [address], Period.Always);
         return StepFor(verdict, pod, peer, dropped.Node.Bridge!.ClusterCidrs.Any(cidr => cidr.Contains(address)));
     }
@@ -105,7 +105,7 @@ internal sealed class PolicyRemedies(Func<NodeName?, string?, PodInfo?> labelsOf
         return string.Join('\n', lines);
     }
 
-    /// <summary>What allows the connection at one of its ends.</summary>
+    /// <summary>The remedy for one end of the connection.</summary>
     /// <param name="Advice">Applies if there is no manifest.</param>
     /// <param name="Edit">The command that opens the policy which the advice is about.</param>
     /// <param name="Warning">What the manifest allows besides the connection.</param>

@@ -14,7 +14,7 @@ internal sealed class ReplayedJournals(EvidenceSource source) : IAsyncDisposable
     public Dictionary<NodeName, NodeHistory> At(DateTimeOffset time) =>
         _nodes.ToDictionary(node => node.Key, node => node.Value.FindLast(journal => journal.From <= time).History);
 
-    /// <returns>Whether a further node's journal could be had.</returns>
+    /// <returns>Whether any additional journal was opened.</returns>
     public async Task<bool> AddAsync(IEnumerable<NodeName> nodes)
     {
         var further = await source.JournalsAsync(nodes.Except(Nodes));
@@ -28,7 +28,7 @@ internal sealed class ReplayedJournals(EvidenceSource source) : IAsyncDisposable
         return further.Count > 0;
     }
 
-    /// <summary>The replay begins again wherever a node's next journal does.</summary>
+    /// <summary>Replays the journals, restarting wherever a node switches to its next journal.</summary>
     /// <returns>For each packet its results, oldest first.</returns>
     public async Task<Dictionary<PacketQuery, List<RuleResult>>> ReplayAsync(IReadOnlyCollection<PacketQuery> packets)
     {

@@ -22,7 +22,7 @@ internal sealed class Route(ConnectionEnd client, IpAddress source, PacketProtoc
     /// <summary>The addresses at which a proxy translates the connections; empty if the client connects to the targets themselves.</summary>
     public ImmutableArray<IpAddress> Frontends { get; init; } = [];
 
-    /// <summary>The node that takes the connections into the pod network: as a rule the client's own. Null if it is not known.</summary>
+    /// <summary>The node at which the connections enter the pod network, usually the client's own; null if unknown.</summary>
     public NodeName? Entry { get; set; } = client.Node;
 
     /// <summary>The packet to a LoadBalancer IP, external IP or node port, which rules may stop before it has an endpoint.</summary>
@@ -30,13 +30,13 @@ internal sealed class Route(ConnectionEnd client, IpAddress source, PacketProtoc
 
     public List<Leg> Legs { get; } = [];
 
-    /// <summary>As the first node on the way recorded them, oldest first. Those without a leg got no endpoint, or an unexpected one.</summary>
+    /// <summary>The attempts as recorded by the first node on the path, oldest first. The leg is null if no endpoint or an unexpected one was chosen.</summary>
     public List<(Attempt Attempt, Leg? Leg)> Attempts { get; } = [];
 
     /// <summary>The client's attempts to any destination, oldest first.</summary>
     public List<Attempt> ClientAttempts { get; } = [];
 
-    /// <summary>Those that explain an attempt best come first.</summary>
+    /// <summary>Ordered by how well they explain a failed attempt, best first.</summary>
     public List<Finding> Findings { get; } = [];
 
     public IEnumerable<NodeName> Nodes => Legs.SelectMany(leg => leg.Nodes).Concat(new[] { client.Node, Entry }.OfType<NodeName>()).Distinct();
@@ -60,8 +60,8 @@ internal sealed class Route(ConnectionEnd client, IpAddress source, PacketProtoc
     public Leg? LegOf(Attempt attempt) => Legs.FindLast(leg => leg.Leads(attempt, default)) ?? Legs.Find(leg => leg.Leads(attempt, Attempt.Skew));
 }
 
-/// <summary>The part of a route that leads to one target, while the target is one.</summary>
-/// <param name="packet">As the target's node sees it.</param>
+/// <summary>The branch of a <see cref="Route"/> to one pod or endpoint, for the period in which that is a valid target.</summary>
+/// <param name="packet">The packet as it arrives at the target's node.</param>
 internal sealed class Leg(ConnectionEnd target, Period period, PacketQuery packet)
 {
     public ConnectionEnd Target { get; set; } = target;
@@ -92,6 +92,6 @@ internal sealed class Leg(ConnectionEnd target, Period period, PacketQuery packe
         attempt.Flow.Target.Address == Address && attempt.Flow.Port == Port && period.Contains(attempt.Time, margin);
 }
 
-/// <summary>How packets left the pod network from one time on.</summary>
+/// <summary>How packets left the pod network, starting at a given time.</summary>
 /// <param name="Origin">The event that changed it; null for the first.</param>
 internal sealed record Exit(DateTimeOffset From, PacketOutcome.ToHost Outcome, string? Origin);

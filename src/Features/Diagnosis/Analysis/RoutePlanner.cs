@@ -12,10 +12,10 @@ internal sealed record RoutePlan(Connection Connection, List<Route> Routes, List
 }
 
 /// <summary>Finds which clients would reach which targets, and when.</summary>
-/// <param name="maxLegs">Beyond this number, those with failed attempts are chosen, then those that still exist.</param>
+/// <param name="maxLegs">The maximum number of client-target pairs. Pairs with failed attempts are preferred, then pairs that still exist.</param>
 internal sealed class RoutePlanner(EvidenceSource source, int maxLegs)
 {
-    /// <summary>With more clients on a node, all its attempts are read, to keep the request short.</summary>
+    /// <summary>If a node has more clients, its attempts are read without an address filter, to keep the request short.</summary>
     private const int MaxAddresses = 40;
 
     private const ushort DefaultPort = 80;
@@ -90,7 +90,7 @@ internal sealed class RoutePlanner(EvidenceSource source, int maxLegs)
         return used.DefaultIfEmpty((protocol, protocol == PacketProtocol.Icmp ? (ushort)0 : DefaultPort));
     }
 
-    /// <summary>Of each pod, the interface on the default network, unless the target shares only a virtual network with it.</summary>
+    /// <summary>Selects each pod's interface on the default network, unless the pod shares only a virtual network with the target.</summary>
     private static IEnumerable<ConnectionEnd> InterfacesOf(List<ConnectionEnd> clients, Party target)
     {
         var networks = target.Ends.Select(end => end.Network).DefaultIfEmpty().ToHashSet();
@@ -98,7 +98,7 @@ internal sealed class RoutePlanner(EvidenceSource source, int maxLegs)
         return clients.Where(client => client.Network == best);
     }
 
-    /// <summary>The client's addresses in the families that any client has used, or else its first one in a family of the target.</summary>
+    /// <summary>The client's addresses in the IP families with recorded attempts; otherwise its first address in one of the target's families.</summary>
     private static IEnumerable<IpAddress> SourcesOf(ConnectionEnd client, HashSet<IpAddress> targets, List<Attempt> used)
     {
         var possible = client.Addresses.DistinctBy(own => own.IsV6).Where(own => targets.Count == 0 || targets.Any(other => other.IsV6 == own.IsV6)).ToList();
@@ -133,11 +133,11 @@ internal sealed class RoutePlanner(EvidenceSource source, int maxLegs)
         {
             Evidence = pods.Where(pod => pod.Period.To <= gap.From).MaxBy(pod => pod.Period.To) is { } last
                 ? [$"{last} was removed from {last.Node} at {Wording.Time(last.Period.To)}."] : [],
-            Remedy = target.Address is not null ? new Remedy("A pod's address does not outlive it. Let the client use a name, and look it up again.")
+            Remedy = target.Address is not null ? new Remedy("Pod addresses are not permanent. Let the client use a name, and look it up again.")
                 : new Remedy("See why no pod has started:", $"kubectl get pods,events -n {Wording.Quote(target.Ends[0].Namespace ?? "default")}"),
         };
 
-    /// <summary>The node whose node port is asked, or at which an external client's packets arrive.</summary>
+    /// <summary>The node whose node port is the destination, or at which an external client's packets arrive.</summary>
     private async Task<NodeName?> FindEntryAsync(Connection connection)
     {
         if (connection.Target is not { Service: { } service } target)
@@ -150,7 +150,7 @@ internal sealed class RoutePlanner(EvidenceSource source, int maxLegs)
             : null;
     }
 
-    /// <returns>Whether a leg that lasts was removed.</returns>
+    /// <returns>Whether a leg that still exists was omitted.</returns>
     private bool Limit(List<Route> routes, ILookup<IpAddress, IpAddress> failed)
     {
         // The rotation spreads the sample over all clients and all targets.

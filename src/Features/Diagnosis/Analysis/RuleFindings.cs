@@ -11,7 +11,7 @@ namespace Fabric.Diagnosis;
 internal sealed class RuleFindings(EvidenceSource source, IReadOnlyDictionary<PacketQuery, List<RuleResult>> results,
     ReplayedJournals journals, IReadOnlyDictionary<NodeName, NodeEvidence> evidence)
 {
-    /// <summary>Of a verdict that flaps, only the newest changes are looked up in the journals.</summary>
+    /// <summary>For a flapping verdict, only this many of the newest changes are looked up in the journals.</summary>
     private const int MaxExplained = 5;
 
     private const string WasHidden = "It would have been denied before too, but the packets did not get that far.";
@@ -21,7 +21,7 @@ internal sealed class RuleFindings(EvidenceSource source, IReadOnlyDictionary<Pa
 
     public async Task AddToAsync(Route route)
     {
-        // Its endpoints are legs of their own.
+        // This covers only the Service's address. Each endpoint is a separate leg.
         foreach (var (period, result) in PeriodsOf(route.FrontendPacket, route.Client.Period).Where(p => p.Result.Exchange.Service is null))
         {
             if (result.Exchange is { Destination: { Fault: not null, IsUntraceable: false } } or { Fault: PacketOutcome.Dropped }
@@ -63,8 +63,8 @@ internal sealed class RuleFindings(EvidenceSource source, IReadOnlyDictionary<Pa
         results.Select(result => (result.Exchange.Packet?.End as PacketOutcome.SentToPeer)?.Peer).OfType<NodeName>();
 
     /// <summary>
-    /// A drop hides those further along the path. One that reappears after such a drop has lasted meanwhile, and was not caused by the change that
-    /// revealed it.
+    /// Adds a finding. A drop masks later drops on the path, so one that reappears afterwards is treated as continuous, and is not attributed to the
+    /// change that unmasked it.
     /// </summary>
     private static void Add(List<Finding> findings, Finding finding)
     {
@@ -105,7 +105,7 @@ internal sealed class RuleFindings(EvidenceSource source, IReadOnlyDictionary<Pa
             leg.Paths.Add((period, nodes));
     }
 
-    /// <summary>What the host does with the packet may name any object, so a team learns only the node.</summary>
+    /// <summary>Where the packet is handed to the host. The details may name objects of any namespace, so a team sees only the node.</summary>
     private PacketOutcome.ToHost? ExitOf(Exchange exchange) => exchange.Packet?.End switch
     {
         PacketOutcome.ToHost exit => source.Team is null ? exit : new PacketOutcome.ToHost(exit.Node),
@@ -133,7 +133,7 @@ internal sealed class RuleFindings(EvidenceSource source, IReadOnlyDictionary<Pa
         }
         var chain = !isExplained ? null : result.Flip is { } flip ? await flip.FindCauseAsync(cancellationToken)
             : await new TraceReport(histories).CauseAsync(exchange, cancellationToken);
-        // The event that ends the period is no part of it.
+        // The period's end is exclusive.
         var last = period.IsOpen ? source.End : period.To.AddMilliseconds(-1);
         var atTarget = period.IsOpen && exchange.Fault is PacketOutcome.Dropped { Ruling: { } ruling }
             ? await DenialAtTargetAsync(leg, exchange, ruling)
@@ -171,7 +171,9 @@ internal sealed class RuleFindings(EvidenceSource source, IReadOnlyDictionary<Pa
     private string? OriginOf(CauseChain? chain) =>
         source.Team is null && chain?.Origin is { } link ? $"{Wording.Time(link.Time)}  {Words.ShortIds(link.Text)}" : null;
 
-    /// <summary>The denial, if the event has only removed a drop before it. That event may be a remedy, and must not be blamed.</summary>
+    /// <summary>
+    /// Returns the denial if the event only unmasked it by removing an earlier drop. Such an event may be a fix, and must not be reported as the cause.
+    /// </summary>
     private static PolicyVerdict? HiddenDenialOf(RuleResult result)
     {
         if (result.Flip?.Before.Fault is not PacketOutcome.Dropped { Ruling: { } before }
@@ -183,7 +185,7 @@ internal sealed class RuleFindings(EvidenceSource source, IReadOnlyDictionary<Pa
         return getsFurther ? now : null;
     }
 
-    /// <summary>A packet that its source's policies drop never meets the target's, which a remedy must satisfy too.</summary>
+    /// <summary>Evaluates the target's policies for a packet that the source's policies dropped, because a remedy must satisfy both.</summary>
     private async Task<PolicyVerdict?> DenialAtTargetAsync(Leg? leg, Exchange exchange, PolicyVerdict verdict)
     {
         if (verdict.Direction != PolicyDirection.Egress || exchange is not { HasArrived: false, Ends: { Target: not null } ends }

@@ -5,7 +5,7 @@ using Fabric.Services;
 
 namespace Fabric.Diagnosis;
 
-/// <summary>Describes the ways in which a Service itself fails a client.</summary>
+/// <summary>Describes failures that are caused by a Service's configuration or endpoints.</summary>
 internal sealed class ServiceFindings(ServiceTimeline timeline)
 {
     private string Key => timeline.Versions[^1].Service.Key;
@@ -19,7 +19,7 @@ internal sealed class ServiceFindings(ServiceTimeline timeline)
     {
         var ports = Wording.List(service.Ports.Select(port => Wording.Port((PacketProtocol)port.Protocol, port.Port)));
         var reason = route.Protocol == PacketProtocol.Icmp
-            ? $"a Service forwards no pings, and {Key} only {ports}"
+            ? $"Services don't forward pings, and {Key} has only {ports}"
             : $"Service {Key} has no port {route.PortName}, only {ports}";
         return Make(Cause.WrongPort, reason, period,
             new Remedy("Connect to one of its ports, or add this one:", $"kubectl edit service {Wording.Object(Key)}")) with
@@ -67,7 +67,7 @@ internal sealed class ServiceFindings(ServiceTimeline timeline)
         var pods = $"-n {Wording.Quote(service.Namespace)}";
         var (evidence, remedy) = (unready.Count, service.Selector) switch
         {
-            (0, null) => ("It has no endpoints that serve.", slices),
+            (0, null) => ("It has no serving endpoints.", slices),
             (0, var selector) => ($"Its EndpointSlices list no pod for its selector {selector}.",
                 new Remedy("Compare it with the running pods' labels:", $"kubectl get pods {pods} --show-labels")),
             (_, null) => ($"Not ready: {Wording.List(unready)}.", slices),

@@ -29,7 +29,7 @@ internal sealed class ServiceRoutes(EvidenceSource source, Connection connection
             .Where(IsAsked).OrderBy(p => p.Protocol).ToList();
         var byPort = attempts.Where(attempt => service.Addresses.IsEmpty || IsAddressed(attempt.Flow)).OrderBy(attempt => attempt.IsSuccess)
             .ToLookup(attempt => (attempt.Protocol, Port: attempt.RequestedPort), attempt => attempt.Time);
-        // Clients have given up a port that the Service lacks if they began to use one of its own afterwards.
+        // Ignore a port that the Service lacks if the clients later switched to a valid one.
         var switched = own.Where(byPort.Contains).Select(port => byPort[port].Min()).DefaultIfEmpty().Max();
         var used = byPort.Where(times => IsAsked(times.Key) && (own.Contains(times.Key) || switched - times.Max() < Attempt.Skew))
             .Select(times => times.Key).ToList();
@@ -84,7 +84,7 @@ internal sealed class ServiceRoutes(EvidenceSource source, Connection connection
         var policy = route.FrontendPacket is null ? service.InternalPolicy : isExternal ? service.ExternalPolicy : TrafficPolicy.Cluster;
         var ofFamily = timeline.Endpoints.Where(e => e.Address.IsV6 == route.Source.IsV6 && e.Period.Overlaps(period)).ToList();
         var ofPort = ofFamily.FindAll(e => isHeadless || (e.Port?.Name, e.Port?.Protocol) == (port!.Name, port.Protocol));
-        // An announcement moves with the endpoints, so only a node port or the client itself fixes the node.
+        // The announcing node follows the endpoints, so only a node port or an in-cluster client pins the entry node.
         var isLocal = policy == TrafficPolicy.Local && !isHeadless && (IsNodePort || !isExternal);
         var serving = Serving(ofPort.FindAll(e => !isLocal || OwnerOf(e)?.Name == route.Entry), period).DistinctBy(e => (e.Address, e.Period)).ToList();
         foreach (var endpoint in serving)
@@ -109,7 +109,7 @@ internal sealed class ServiceRoutes(EvidenceSource source, Connection connection
             .Where(address => address.IsV6 == route.Source.IsV6).Select(address => (IpAddress?)address).FirstOrDefault()
         : null;
 
-    /// <summary>The ready endpoints, and the terminating ones while there is none.</summary>
+    /// <summary>The ready endpoints, plus the terminating ones for periods without a ready endpoint.</summary>
     private static IEnumerable<EndpointPeriod> Serving(List<EndpointPeriod> endpoints, Period period)
     {
         var ready = endpoints.FindAll(e => e.State == EndpointState.Ready);

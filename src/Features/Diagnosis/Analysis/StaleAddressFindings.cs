@@ -7,8 +7,8 @@ namespace Fabric.Diagnosis;
 /// <summary>Finds addresses that outlived their pods: in a client's cache, or in an EndpointSlice.</summary>
 internal sealed class StaleAddressFindings(IReadOnlyDictionary<NodeName, NodeEvidence> evidence, DateTimeOffset end)
 {
-    /// <summary>When a client gave up an address: it reached a new one that may be of the same workload, or it stopped trying.</summary>
-    /// <returns>The largest time if it still tries.</returns>
+    /// <summary>When a client stopped using an address: it either connected to a likely replacement pod, or stopped trying.</summary>
+    /// <returns><see cref="DateTimeOffset.MaxValue"/> if the client is still trying.</returns>
     public static DateTimeOffset AbandonedAt(Route route, IReadOnlyList<Attempt> failures, DateTimeOffset end)
     {
         var (first, last) = (failures[0], failures[^1]);

@@ -26,7 +26,7 @@ public enum Cause
     [JsonStringEnumMemberName("sourceRange")]
     SourceRange,
 
-    /// <summary>The Service proxy does not do what the Service says.</summary>
+    /// <summary>The Service proxy's behavior does not match the Service.</summary>
     [JsonStringEnumMemberName("proxy")]
     Proxy,
 

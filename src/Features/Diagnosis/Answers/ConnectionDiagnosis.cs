@@ -18,9 +18,9 @@ internal sealed class ConnectionDiagnosis(EvidenceSource source, RoutePlan plan,
     private string To =>
         plan.Connection.Target.Name + (plan.Routes.Count == 0 ? "" : $" ({string.Join(", ", plan.Routes.Select(r => r.PortName).Distinct())})");
 
-    /// <param name="ns">For names without one. The destination's default is the source's namespace, unless this one was given explicitly.</param>
-    /// <exception cref="UnknownNameException">Nothing had one of the names.</exception>
-    /// <exception cref="CommandException">The words describe no connection.</exception>
+    /// <param name="ns">The default namespace. Unless it was given explicitly, the destination defaults to the source's namespace instead.</param>
+    /// <exception cref="UnknownNameException">A name matched nothing in the time range.</exception>
+    /// <exception cref="CommandException">The arguments don't describe a valid connection.</exception>
     public static async Task<DiagnosisAnswer> AskAsync(
         EvidenceSource source, string from, string to, (string Name, bool IsExplicit) ns, PacketProtocol? protocol, ushort? port, bool isEstablished = false)
     {
@@ -62,7 +62,7 @@ internal sealed class ConnectionDiagnosis(EvidenceSource source, RoutePlan plan,
     {
         var incidents = LookupIncidents().Concat(Incidents.Of([plan], source.Range.Since)).OrderByDescending(i => i.To ?? DateTimeOffset.MaxValue).ToList();
         var nodes = plan.Routes.SelectMany(route => route.Nodes).Distinct().ToImmutableArray();
-        // A team's route is left out without attempts, which may be on a missing node.
+        // A team sees a route only if it has recorded attempts, and those may be on a missing node.
         var needed = nodes.Union(lookups.SelectMany(lookup => lookup.Routes).SelectMany(route => route.Nodes))
             .Union(source.Team is null ? [] : plan.Connection.Source.Ends.Select(client => client.Node).OfType<NodeName>());
         ImmutableArray<SilentNode> missing = [.. needed.Where(source.Missing.ContainsKey).Order().Select(node => new SilentNode(node, source.Missing[node]))];
@@ -155,7 +155,7 @@ internal sealed class ConnectionDiagnosis(EvidenceSource source, RoutePlan plan,
         var unknown = !missing.IsEmpty ? $"the evidence of {Wording.List(missing.Select(node => node.Node.Value))} is missing"
             : legs.Count == 0 && source.Team is not null ? "no attempt to its present addresses was recorded"
             : legs.Count == 0 ? "the destination's addresses are not known"
-            : legs.Exists(leg => !leg.IsFollowed) ? "its packets could not be followed through the pod network" : null;
+            : legs.Exists(leg => !leg.IsFollowed) ? "its packets could not be traced through the pod network" : null;
         if (unknown is not null)
             return (DiagnosisStatus.Unknown, $"It is not known whether {From} reaches {To}: {unknown}.{earlier}");
         var recent = _lasting.SelectMany(route => route.Attempts.Where(p => p.Attempt.IsSuccess && Counts(route, p.Attempt, p.Leg)), (_, p) => p.Attempt)
@@ -165,7 +165,7 @@ internal sealed class ConnectionDiagnosis(EvidenceSource source, RoutePlan plan,
                 $"{From} is allowed to reach {To}, but no new connection was observed{(earlier.Length > 0 ? " since the failure" : "")}.{earlier}");
         var proof = $"{Wording.Count(Math.Max(1, recent.Sum(a => a.Count)), "attempt")} succeeded, the last at {Wording.Time(recent.Max(a => a.Time))}";
         return plan.IsSample || plan.Connection.Target.Domain is not null && lookups.Count == 0
-            ? (DiagnosisStatus.Allowed, $"No failure from {From} to {To} is known, and {proof}. Not every part was followed.{earlier}")
+            ? (DiagnosisStatus.Allowed, $"No failure from {From} to {To} is known, and {proof}. Parts of the path were not checked.{earlier}")
             : (DiagnosisStatus.Works, $"{From} reaches {To}{(earlier.Length > 0 ? " again" : "")}: {proof}.{earlier}");
 
         // A success proves nothing for a replaced target, or if a failure has come since.
@@ -182,7 +182,7 @@ internal sealed class ConnectionDiagnosis(EvidenceSource source, RoutePlan plan,
         if (status == DiagnosisStatus.Works && idle.Select(leg => $"{leg.Target}").ToList() is [_, ..] unused)
             yield return $"No attempt to {Wording.List(unused)} was observed. The rules allow it.";
         if (plan.Connection.Target.Domain is not null && lookups.Count == 0)
-            yield return "The DNS lookup was not followed, because the client's resolver is not known.";
+            yield return "The DNS lookup was not checked, because the client's resolver is not known.";
         var targets = plan.Connection.Target.Ends.SelectMany(end => end.Addresses).ToHashSet();
         var others = plan.Attempts.Where(a =>
             !a.IsSuccess && targets.Contains(a.Flow.Target.Address) && !plan.Routes.Exists(route => route.Port == a.Flow.Port));

@@ -8,9 +8,9 @@ namespace Fabric.Diagnosis;
 /// <summary>The answer of <c>fabric why</c> and of the web UI.</summary>
 /// <param name="Status">At the end of the time range.</param>
 /// <param name="Summary">The answer in one line.</param>
-/// <param name="Incidents">The lasting ones first. Then the newest for one connection, and otherwise the largest.</param>
-/// <param name="Notes">What limits the answer.</param>
-/// <param name="Missing">The nodes whose evidence it needs and lacks.</param>
+/// <param name="Incidents">Ongoing incidents first. The rest are ordered newest first for a single connection, and largest first otherwise.</param>
+/// <param name="Notes">Caveats about the answer's completeness.</param>
+/// <param name="Missing">The nodes whose evidence was needed but unavailable.</param>
 public sealed record DiagnosisAnswer(DiagnosisStatus Status, string Summary, DateTimeOffset Since, DateTimeOffset Until, ImmutableArray<Incident> Incidents,
     ImmutableArray<string> Notes, ImmutableArray<SilentNode> Missing)
 {
@@ -29,21 +29,21 @@ public sealed record DiagnosisAnswer(DiagnosisStatus Status, string Summary, Dat
     [JsonIgnore]
     public bool NamesFirstIncident { get; init; }
 
-    /// <summary>The packet whose chain of events is the most telling, and the nodes that it may cross.</summary>
+    /// <summary>The most relevant packet to trace, and the nodes that it may cross.</summary>
     [JsonIgnore]
     internal (PacketQuery? Packet, ImmutableArray<NodeName> Nodes) Trace { get; init; } = (null, []);
 }
 
-/// <summary>A time in which connections failed for one reason.</summary>
+/// <summary>A period in which connections failed for one reason.</summary>
 /// <param name="From">Null if it began before the time range.</param>
-/// <param name="To">Null if it lasts.</param>
+/// <param name="To">Null if it is ongoing.</param>
 /// <param name="Attempts">How many failed attempts were recorded.</param>
-/// <param name="Connections">Those that it affects, as <c>SOURCE → TARGET (PORT)</c>.</param>
+/// <param name="Connections">The affected connections, as <c>SOURCE → TARGET (PORT)</c>.</param>
 /// <param name="Evidence">A sentence for each observation.</param>
 public sealed record Incident(Cause Cause, string Reason, DateTimeOffset? From, DateTimeOffset? To, long Attempts, ImmutableArray<string> Connections,
     ImmutableArray<ObjectChange> Changes, ImmutableArray<string> Evidence, Remedy? Remedy)
 {
-    /// <summary>Whether it hit the DNS lookup before the connection.</summary>
+    /// <summary>Whether it affected the DNS lookup rather than the connection itself.</summary>
     public bool IsOfLookup { get; init; }
 
     /// <summary>Whether clients tried meanwhile, even if <see cref="Attempts"/> can't count them.</summary>
@@ -74,7 +74,7 @@ public enum DiagnosisStatus
     [JsonStringEnumMemberName("allowed")]
     Allowed,
 
-    /// <summary>A part could not be followed.</summary>
+    /// <summary>A part of the path could not be checked.</summary>
     [JsonStringEnumMemberName("unknown")]
     Unknown,
 

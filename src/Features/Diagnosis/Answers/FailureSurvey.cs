@@ -7,8 +7,8 @@ using Fabric.Policy;
 
 namespace Fabric.Diagnosis;
 
-/// <summary>Lists what failed for one end, a namespace or the cluster, by cause.</summary>
-/// <param name="scope">Follows "connections".</param>
+/// <summary>Lists the failed connections of one pod, workload or Service, a namespace or the cluster, grouped by cause.</summary>
+/// <param name="scope">Describes the scope in messages, as in "connections in the cluster".</param>
 /// <param name="concerns">Selects the flows.</param>
 internal sealed class FailureSurvey(EvidenceSource source, string scope, Func<Attempt, bool> concerns)
 {
@@ -39,7 +39,7 @@ internal sealed class FailureSurvey(EvidenceSource source, string scope, Func<At
             .AnswerAsync(pods.Select(pod => pod.Node).OfType<NodeName>());
     }
 
-    /// <exception cref="UnknownNameException">Nothing had the name.</exception>
+    /// <exception cref="UnknownNameException">A name matched nothing in the time range.</exception>
     public static async Task<DiagnosisAnswer> OfEndAsync(EvidenceSource source, EndName name, PacketProtocol? protocol, ushort? port)
     {
         var party = await new NameResolver(source).TargetAsync(name, port = name.PortWith(port), []);
@@ -70,8 +70,8 @@ internal sealed class FailureSurvey(EvidenceSource source, string scope, Func<At
         return a => periods[a.Flow.Source.Address].Concat(periods[a.Flow.Target.Address]).Any(period => period.Contains(a.Time, Attempt.Skew));
     }
 
-    /// <summary>Both nodes record a connection between them, and only the client's knows the Service.</summary>
-    private static IEnumerable<Attempt> WithoutDoubles(List<Attempt> attempts)
+    /// <summary>Removes duplicates. Both nodes record a connection between them, but only the client's node knows the Service.</summary>
+    private static IEnumerable<Attempt> WithoutDuplicates(List<Attempt> attempts)
     {
         var sent = attempts.Where(IsFirst).Select(KeyOf).ToHashSet();
         return attempts.Where(attempt => attempt.Flow.Lookup is not null || IsFirst(attempt) || !sent.Contains(KeyOf(attempt)));
@@ -87,10 +87,10 @@ internal sealed class FailureSurvey(EvidenceSource source, string scope, Func<At
     {
         // An attempt that never arrived is known only to its client's node, which may be any.
         var records = await source.AskAsync(source.Nodes.Select(node => node.Name), EvidenceRoutes.Attempts, _ => source.Range with { OnlyFailed = true });
-        var failed = WithoutDoubles([.. Attempt.In(records, source.Range)]).Where(concerns).ToList();
+        var failed = WithoutDuplicates([.. Attempt.In(records, source.Range)]).Where(concerns).ToList();
         var notes = records.SelectMany(node => node.Value.Gaps, (node, gap) => (node.Key.Value, gap)).GroupBy(p => p.gap, p => p.Value)
             .Select(same => $"{(same.Count() == 1 ? "Node" : "Each of the nodes")} {Wording.List(same)}: {same.Key}.").ToList();
-        var candidates = WithoutDoubles([.. failed.Where(attempt => attempt.Flow.Lookup is null), .. await AtRiskAsync(nodes, records, notes)])
+        var candidates = WithoutDuplicates([.. failed.Where(attempt => attempt.Flow.Lookup is null), .. await AtRiskAsync(nodes, records, notes)])
             .GroupBy(a => (a.Flow.Source.WorkloadName, a.Flow.Source.Address.IsV6,
                 Target: a.Flow.Service?.Name ?? $"{a.Flow.RequestedAddress}", a.Protocol, a.RequestedPort))
             .OrderByDescending(same => same.Where(attempt => !attempt.IsSuccess).Sum(attempt => attempt.Count)).ToList();
@@ -127,7 +127,7 @@ internal sealed class FailureSurvey(EvidenceSource source, string scope, Func<At
         }
     }
 
-    /// <summary>Some faults leave no failed attempt. They hit the connections that are otherwise made through the node.</summary>
+    /// <summary>Finds the connections that normally pass through faulty nodes, because some faults leave no record of failed attempts.</summary>
     private async Task<IEnumerable<Attempt>> AtRiskAsync(IEnumerable<NodeName> nodes, Dictionary<NodeName, NodeAttempts> records, List<string> notes)
     {
         var faulty = nodes.Distinct().Where(node => records.GetValueOrDefault(node)?.HasFaults == true).ToList();

@@ -10,7 +10,7 @@ internal static class Incidents
         var all = from plan in plans from route in plan.Routes from finding in route.Findings select new Part(plan, route, finding);
         return
         [
-            .. all.GroupBy(part => (part.Finding.Cause, part.Finding.Reason)).SelectMany(Overlapping).Where(IsWorthTelling).Select(parts => Merge(parts, since))
+            .. all.GroupBy(part => (part.Finding.Cause, part.Finding.Reason)).SelectMany(Overlapping).Where(IsReportable).Select(parts => Merge(parts, since))
                 .OrderByDescending(incident => (incident.To ?? DateTimeOffset.MaxValue, incident.Attempts)),
         ];
     }
@@ -31,8 +31,8 @@ internal static class Incidents
         yield return group;
     }
 
-    /// <summary>Every start of a pod or a Service has a moment in which it would fail. That matters only if a client tried.</summary>
-    private static bool IsWorthTelling(List<Part> parts) => parts.Exists(part => part.Finding is { Period.IsOpen: true } or { Failures.IsEmpty: false }
+    /// <summary>Filters out startup noise: every new pod or Service is briefly unreachable, which matters only if a client tried to connect.</summary>
+    private static bool IsReportable(List<Part> parts) => parts.Exists(part => part.Finding is { Period.IsOpen: true } or { Failures.IsEmpty: false }
         || part.Finding.Period.To - part.Finding.Period.From > Attempt.Skew && (part.Finding.Cause is not (Cause.NoPod or Cause.NoEndpoint)
             || part.Route.Legs.Exists(leg => leg.Period.From < part.Finding.Period.From)));
 
@@ -40,7 +40,7 @@ internal static class Incidents
     {
         var period = new Period(parts[0].Finding.Period.From, parts.Max(part => part.Finding.Period.To));
         var latest = parts.MaxBy(part => (part.Finding.Period.To, part.Finding.Failures.Count))!;
-        // The client's node counts as unanswered what the target's node counts as denied.
+        // The same attempt is recorded as unanswered on the client's node, and as denied on the target's.
         var attempts = parts.GroupBy(part => (part.Route.Source, part.Route.Protocol, part.Finding.Leg?.Address, part.Finding.Leg?.Port),
                 part => part.Finding.Failures)
             .Sum(same => same.SelectMany(failures => failures).GroupBy(a => a.Node).Select(Attempt.CountOf).DefaultIfEmpty().Max());
@@ -53,11 +53,13 @@ internal static class Incidents
         };
     }
 
-    /// <summary>Only the first and the last failure of a minute have times, so those of an incident between them are counted for its neighbors.</summary>
+    /// <summary>
+    /// Only a minute's first and last failures have timestamps. The attempts of an incident between them are counted with the adjacent incidents.
+    /// </summary>
     private static bool LiesBetweenFailures(List<Part> parts, Period period) => parts.Exists(part => !part.Finding.IsMomentary
         && part.Route.Attempts.Exists(p => p.Attempt is { IsSuccess: false, Count: > 1 } a && a.Previous < period.From && a.Time > period.To));
 
-    /// <returns>Null if it affects all of the question.</returns>
+    /// <returns>Null if all queried connections are affected.</returns>
     private static string? ScopeOf(List<Part> parts, Period period)
     {
         if (parts.Exists(part => part.Plan != parts[0].Plan))

@@ -10,7 +10,7 @@ public static class Wording
 {
     private const int MaxListed = 5;
 
-    /// <summary>In whole seconds, because observations are no more exact.</summary>
+    /// <summary>Formats a time in whole seconds, which is the precision of the observations.</summary>
     public static string Time(DateTimeOffset time) => Words.Time(time, DateTimeOffset.UtcNow).Split('.')[0];
 
     public static string Count(long count, string noun) => string.Create(CultureInfo.InvariantCulture, $"{count:N0} {noun}{(count == 1 ? "" : "s")}");
@@ -25,7 +25,7 @@ public static class Wording
 
     public static string Port(PacketProtocol protocol, ushort port) => protocol == PacketProtocol.Icmp ? "ping" : $"{Names.Of(protocol)}/{port}";
 
-    /// <summary>A command's name keeps its case.</summary>
+    /// <summary>Formats text as a sentence. A leading command name is not capitalized.</summary>
     public static string Sentence(string text) => text.Split(' ')[0] switch
     {
         "" => text,
@@ -33,7 +33,7 @@ public static class Wording
         _ => $"{char.ToUpperInvariant(text[0])}{text[1..]}.",
     };
 
-    /// <summary>One word for a shell, whatever the text contains.</summary>
+    /// <summary>Quotes text as a single shell argument.</summary>
     public static string Quote(string text) => text.Length > 0 && text.All(letter => char.IsAsciiLetterOrDigit(letter) || "-_./=,:".Contains(letter))
         ? text
         : $"'{text.Replace("'", @"'\''", StringComparison.Ordinal)}'";

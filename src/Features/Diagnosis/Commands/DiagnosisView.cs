@@ -1,6 +1,6 @@
 namespace Fabric.Diagnosis;
 
-/// <summary>Writes an answer for people: the answer first, then the change, the evidence and the remedy.</summary>
+/// <summary>Prints a diagnosis: the summary, then the causing change, the evidence and the remedy.</summary>
 internal static class DiagnosisView
 {
     private const int MaxIncidents = 10;

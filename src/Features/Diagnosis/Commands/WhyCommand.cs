@@ -29,7 +29,7 @@ internal sealed class WhyCommand(CommonOptions common)
 
     private readonly Option<string?> _namespace = new("--namespace", "-n")
     {
-        Description = "The namespace of names without one. Default: kubectl's current one, and for DST the source's", HelpName = "NAME",
+        Description = "The namespace of unqualified names. Default: kubectl's current one, and for DST the source's", HelpName = "NAME",
     };
 
     private readonly Option<bool> _all = new("--all-namespaces", "-A") { Description = "List what failed in the whole cluster" };
@@ -92,12 +92,12 @@ internal sealed class WhyCommand(CommonOptions common)
         }
         catch (UnknownNameException e)
         {
-            // Programs read this case from hasPacket.
+            // In JSON output, hasPacket reports this case.
             answer = common.IsJson(parsed) && packet is not null
                 ? new DiagnosisAnswer(DiagnosisStatus.Fails, e.Message, source.Range.Since, source.End, [], [], [])
                 : throw new CommandException(ExitCode.Wrong, e.Message, e);
         }
-        // The journals' events are of all namespaces.
+        // Journal events cover all namespaces, so teams can't see them.
         var events = to is not null && common.Team is null && (common.IsJson(parsed) || parsed.GetValue(common.Verbose))
             ? await EventsAsync(session, parsed, answer, since ?? new EventBound(null, source.Range.Since), until)
             : null;
@@ -131,8 +131,8 @@ internal sealed class WhyCommand(CommonOptions common)
         {
             named = await _history.FindAsync(parsed, cancellationToken, PacketIn(parsed) is { } packet ? Subject.Of(packet) : []);
             await using var journals = await JournalSet.OpenAsync(named, cancellationToken);
-            journals.DemandOneMoment(since);
-            journals.DemandOneMoment(until);
+            journals.RequireCommonTime(since);
+            journals.RequireCommonTime(until);
             first ??= since is null ? null : (await journals.Histories[0].MomentAsync(since, cancellationToken)).Time;
             last ??= until is null ? null : (await journals.Histories[0].MomentAsync(until, cancellationToken)).Time;
         }
@@ -174,7 +174,7 @@ internal sealed class WhyCommand(CommonOptions common)
             : null;
     }
 
-    /// <summary>The chain of events for the named packet or, if the flows alone can't follow that, for the most telling one.</summary>
+    /// <summary>The causal chain for the specified packet or, if the flows alone can't trace that, for the most relevant one.</summary>
     private async Task<WhyAnswer?> EventsAsync(WhySession session, ParseResult parsed, DiagnosisAnswer answer, EventBound since, EventBound? until)
     {
         var (named, telling, cancellationToken) = (PacketIn(parsed), answer.Trace.Packet, session.Source.Cancellation);
@@ -192,7 +192,7 @@ internal sealed class WhyCommand(CommonOptions common)
         if (events is null)
             return Answer.WriteAsync(common, parsed, new DiagnosisDocument(answer),
                 () => DiagnosisJson.Default.DiagnosisDocument, (_, output) => Write(output));
-        // The rules alone would call a refused connection answered.
+        // Judging by the flow rules alone, a refused connection would count as answered.
         var corrected = events.IsAnswered && answer.IsFailing ? events with { IsAnswered = false, Now = answer.Summary } : events;
         var property = new AnswerProperty<DiagnosisAnswer>("diagnosis", DiagnosisJson.Default.DiagnosisAnswer);
         return Answer.WriteAsync(common, parsed, property.AddTo(corrected, answer), () => DiagnosisJson.Default.WhyAnswer, (_, output) =>

@@ -6,11 +6,13 @@ using Fabric.Messages;
 
 namespace Fabric.Diagnosis;
 
-/// <summary>Which events made a packet pass or fail. The journals answer at once; an Open vSwitch can confirm it afterwards.</summary>
+/// <summary>
+/// Finds the events that made a packet pass or fail. The result comes from the journals, and can then be confirmed with a private Open vSwitch.
+/// </summary>
 internal sealed class WhyQuestion
 {
     // Confirm only the newest flips: a verdict that flaps all night need not be checked a thousand times.
-    private const int MostConfirmed = 5;
+    private const int MaxConfirmed = 5;
 
     private readonly VerdictHistory _story;
     private readonly EventBound _since;
@@ -20,38 +22,41 @@ internal sealed class WhyQuestion
     /// <param name="until">Null: the journals' end.</param>
     /// <param name="progress">Gets the time up to which the journals are read.</param>
     /// <exception cref="CommandException">An event's number was given for several journals.</exception>
-    /// <exception cref="HistoryException">The journals do not know that time.</exception>
+    /// <exception cref="HistoryException">The journals don't cover that time.</exception>
     public static async Task<WhyQuestion> AskAsync(JournalSet journals, PacketQuery question, EventBound since, EventBound? until,
         CancellationToken cancellationToken, Action<DateTimeOffset>? progress = null)
     {
-        journals.DemandOneMoment(since);
-        journals.DemandOneMoment(until);
+        journals.RequireCommonTime(since);
+        journals.RequireCommonTime(until);
         since = await ReachableAsync(since, journals.Histories, cancellationToken);
         if (until?.Time < since.Time || until?.Ordering < since.Ordering)
             throw new CommandException(ExitCode.Usage, $"the time range from {since} to {until} is empty: name a later end");
         return new WhyQuestion(await Verdicts.SinceAsync(journals.Histories, question, since, cancellationToken, until, progress), since);
     }
 
-    /// <summary>Whether the flows ever led the packet to a pod, through a Service, or towards this address.</summary>
+    /// <summary>Whether the flows ever forwarded the packet to a pod, through a Service, or towards this address.</summary>
     public bool Reaches(IpAddress address) => _story.Flips.Select(flip => flip.After).Append(_story.First).Append(_story.Last)
         .Any(exchange => exchange.Ends?.Target is not null || exchange.Ends?.Connection.Target == address || !exchange.Destination.Findings.IsEmpty);
 
-    /// <summary>What the journals say.</summary>
+    /// <summary>Answers from the journals alone.</summary>
     public Task<WhyAnswer> AnswerAsync(CancellationToken cancellationToken) =>
         WhyReport.OfAsync(_story, _since, ImmutableDictionary<VerdictFlip, bool>.Empty, cancellationToken);
 
-    /// <summary>The same answer, and whether a private Open vSwitch with the flows of that time agrees; where there is none, nothing is added.</summary>
-    /// <param name="tell">Gets the reason if there is none.</param>
+    /// <summary>
+    /// Returns the answer, and whether a private Open vSwitch with the historical flows confirms it. Without Open vSwitch, the answer stays
+    /// unconfirmed.
+    /// </summary>
+    /// <param name="tell">Receives the reason if Open vSwitch is unavailable.</param>
     public async Task<WhyAnswer> ConfirmAsync(Action<string> tell, CancellationToken cancellationToken)
     {
         var confirmed = ImmutableDictionary<VerdictFlip, bool>.Empty;
         if (!_story.Flips.IsEmpty)
         {
-            await using var judge = await PacketEvaluator.OfThePastAsync(tell, cancellationToken);
-            foreach (var flip in judge.IsSwitch ? _story.Flips.TakeLast(MostConfirmed) : [])
+            await using var evaluator = await PacketEvaluator.OfThePastAsync(tell, cancellationToken);
+            foreach (var flip in evaluator.IsSwitch ? _story.Flips.TakeLast(MaxConfirmed) : [])
             {
-                var before = await judge.AskAsync(flip.NodesBefore, _story.Question, cancellationToken);
-                var after = await judge.AskAsync(flip.NodesAfter, _story.Question, cancellationToken);
+                var before = await evaluator.AskAsync(flip.NodesBefore, _story.Question, cancellationToken);
+                var after = await evaluator.AskAsync(flip.NodesAfter, _story.Question, cancellationToken);
                 confirmed = confirmed.Add(flip, (before.IsAnswered, after.IsAnswered) == (flip.Before.IsAnswered, flip.After.IsAnswered));
             }
         }

@@ -15,8 +15,8 @@ internal sealed class WhySession(string adminSocket) : IDisposable
     public EvidenceSource Source { get; private set; } = null!;
 
     /// <param name="named">Null if the user has named no journal.</param>
-    /// <param name="mayBeLive">Whether the named journal may stand for its running agent, as it does in the agent's container.</param>
-    /// <param name="range">Gives the time range from the time of the newest evidence.</param>
+    /// <param name="mayBeLive">Whether the named journal's running agent may be queried instead, as in the agent's container.</param>
+    /// <param name="range">Computes the time range, given the time of the newest evidence.</param>
     public async Task OpenAsync(string[]? named, bool mayBeLive, Func<DateTimeOffset, EvidenceQuery> range, CancellationToken cancellationToken)
     {
         if (mayBeLive && await StatusAsync(cancellationToken) is { } status && (named is null || named.SequenceEqual([status.Journal.Path])))

@@ -5,12 +5,12 @@ using Fabric.Messages;
 
 namespace Fabric.Diagnosis;
 
-/// <summary>The events of a node's journal of evidence. A released line is never changed; see <see cref="EventCatalog"/>.</summary>
+/// <summary>The events of a node's evidence journal. Released declarations must not change; see <see cref="EventCatalog"/>.</summary>
 public sealed class EvidenceEvents : FeatureEvents
 {
     public const string Kind = "evidence";
 
-    /// <summary>A snapshot has the form of the event that leads to it from the empty state.</summary>
+    /// <summary>A snapshot is stored as the event that would build it from the empty state.</summary>
     public const string SnapshotManifest = "evidence-state/1";
 
     public override string StreamKind => Kind;

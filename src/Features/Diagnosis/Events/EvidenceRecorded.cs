@@ -5,8 +5,8 @@ using Fabric.Messages;
 namespace Fabric.Diagnosis;
 
 /// <summary>What a node has observed since its last such event.</summary>
-/// <param name="Services">New and changed ones.</param>
-/// <param name="Faults">Those that have begun or ended.</param>
+/// <param name="Services">New and changed Services.</param>
+/// <param name="Faults">The faults that began or ended.</param>
 /// <param name="HasServices">Whether the node records Services from now on, and has all of them; null if that is unchanged.</param>
 public sealed record EvidenceRecorded(
     ImmutableArray<ServiceRecord> Services, [property: Redact(Sensitive.Service)] ImmutableArray<string> RemovedServices,

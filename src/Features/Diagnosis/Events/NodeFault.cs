@@ -6,7 +6,7 @@ namespace Fabric.Diagnosis;
 
 /// <summary>A fault of a node, or of its path to another node.</summary>
 /// <param name="Peer">The other node; null for a fault of the observing node.</param>
-/// <param name="To">Null while it lasts.</param>
+/// <param name="To">Null if it is ongoing.</param>
 /// <param name="Detail">What was measured, as a sentence.</param>
 /// <param name="IsV6">For a path, the family of the pods' packets.</param>
 /// <param name="Command">A command that remedies it on the node.</param>
@@ -16,7 +16,7 @@ public sealed record NodeFault(
     [JsonIgnore]
     public Period Period => new(From, To ?? DateTimeOffset.MaxValue);
 
-    /// <summary>At most one fault with a key lasts at a time.</summary>
+    /// <summary>At most one fault per key is active at a time.</summary>
     [JsonIgnore]
     public string Key => KeyOf(Peer, IsV6);
 
@@ -26,15 +26,15 @@ public sealed record NodeFault(
 [JsonConverter(typeof(JsonStringEnumConverter<FaultKind>))]
 public enum FaultKind
 {
-    /// <summary>Neither the pod network nor the underlay carries a ping to the peer and back.</summary>
+    /// <summary>Pings to the peer fail on both the pod network and the underlay.</summary>
     [JsonStringEnumMemberName("underlay")]
     Underlay,
 
-    /// <summary>Only the underlay does.</summary>
+    /// <summary>Pings succeed on the underlay, but fail on the pod network.</summary>
     [JsonStringEnumMemberName("overlay")]
     Overlay,
 
-    /// <summary>The pod network carries only pings below its MTU.</summary>
+    /// <summary>Small pings succeed on the pod network, but MTU-sized ones fail.</summary>
     [JsonStringEnumMemberName("mtu")]
     Mtu,
 
@@ -56,7 +56,7 @@ public sealed record ListenerScan(DateTimeOffset At, IpAddress Pod, ImmutableArr
 
 public readonly record struct Listener(ushort Port, ListenerScope Scope);
 
-/// <summary>Which connections to the scanned address a socket gets.</summary>
+/// <summary>Whether a listening socket accepts connections to the scanned address.</summary>
 [JsonConverter(typeof(JsonStringEnumConverter<ListenerScope>))]
 public enum ListenerScope
 {
@@ -66,7 +66,7 @@ public enum ListenerScope
     [JsonStringEnumMemberName("loopback")]
     Loopback,
 
-    /// <summary>None, because it is bound to another address or IP family.</summary>
+    /// <summary>The socket is bound to another address or IP family.</summary>
     [JsonStringEnumMemberName("other")]
     Other,
 }

@@ -17,7 +17,7 @@ public sealed record EvidenceQuery(DateTimeOffset Since, DateTimeOffset? Until)
     /// <summary>A Service's name or a domain name. A query without name, address and port selects the cluster's DNS Service.</summary>
     public string? Name { get; init; }
 
-    /// <summary>Of the clients of attempts, or of a Service. Empty for all.</summary>
+    /// <summary>Filters by client addresses for attempts, or by a Service's addresses. Empty for all.</summary>
     public ImmutableArray<IpAddress> Addresses { get; init; } = [];
 
     /// <summary>A Service's port or, without an address, its node port.</summary>

@@ -3,7 +3,7 @@ using System.Text.Json.Serialization.Metadata;
 
 namespace Fabric.Diagnosis;
 
-/// <summary>A part of a node's evidence. Its agent and a reader of copied files use the same code.</summary>
+/// <summary>An admin route that returns one kind of a node's evidence. The agent and offline readers share its implementation.</summary>
 /// <param name="ReadAsync">Takes the path of the node's journal, and also reads the files beside it.</param>
 public sealed record EvidenceRoute<T>(string Path, JsonTypeInfo<T> Json, Func<string, EvidenceQuery, CancellationToken, Task<T>> ReadAsync);
 

@@ -6,7 +6,7 @@ using Fabric.Messages;
 namespace Fabric.Diagnosis;
 
 /// <summary>A feature journal's state at the start of a time range, and its events in the range.</summary>
-/// <param name="DroppedUntil">Null if retention has dropped nothing of the range. Otherwise the state is of this time.</param>
+/// <param name="DroppedUntil">Null if the whole range is retained. Otherwise the time of the oldest available state.</param>
 internal sealed record JournalExcerpt(IStateSlice First, List<(DateTimeOffset At, IEvent Event)> Events, DateTimeOffset? DroppedUntil)
 {
     /// <exception cref="JournalException">The journal is damaged.</exception>

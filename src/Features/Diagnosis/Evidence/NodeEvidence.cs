@@ -6,9 +6,9 @@ using Fabric.Policy;
 
 namespace Fabric.Diagnosis;
 
-/// <summary>One interface of a pod while it existed, or any other address.</summary>
+/// <summary>One end of a connection: a pod interface during its lifetime, or any other address.</summary>
 /// <param name="Node">The pod's node, or the node that has the address; null outside the cluster.</param>
-/// <param name="Pod">NAMESPACE/NAME; null if it is no pod.</param>
+/// <param name="Pod">NAMESPACE/NAME; null if the address is not a pod's.</param>
 /// <param name="Network">Null for the default network.</param>
 public sealed record ConnectionEnd(NodeName? Node, string? Pod, ImmutableArray<IpAddress> Addresses, Period Period, NetworkName? Network = null)
 {
@@ -25,7 +25,7 @@ public sealed record AddressList(ImmutableArray<IpAddress> Addresses);
 
 /// <summary>What happened on a node in a time range, apart from its traffic.</summary>
 /// <param name="Labels">The pods with their latest labels.</param>
-/// <param name="Gaps">A sentence for each part that is missing.</param>
+/// <param name="Gaps">A warning for each missing part.</param>
 public sealed record NodeEvidence(ImmutableArray<ConnectionEnd> Pods, ImmutableArray<RecordedPod> Labels, ImmutableArray<NodeFault> Faults,
     ImmutableArray<ObjectChange> Changes, ImmutableArray<ListenerScan> Scans, ImmutableArray<string> Gaps)
 {
@@ -33,7 +33,7 @@ public sealed record NodeEvidence(ImmutableArray<ConnectionEnd> Pods, ImmutableA
     public RecordedPod? FindPod(string? key) => Labels.Where(pod => $"{pod.Namespace}/{pod.Name}" == key).MaxBy(pod => pod.Last);
 }
 
-/// <param name="Gaps">A sentence for each part that is missing.</param>
+/// <param name="Gaps">A warning for each missing part.</param>
 public sealed record NodeAttempts(bool HasRecords, ImmutableArray<FlowAttempts> Flows, ImmutableArray<string> Gaps)
 {
     /// <summary>In an answer about failures, whether the node has also recorded a fault of its own or of a path.</summary>
@@ -47,5 +47,5 @@ public sealed record ContactList(ImmutableArray<TrafficRecord> Records);
 public sealed record ResolvedName(ImmutableArray<ResolvedAddress> Answers);
 
 /// <param name="Pod">NAMESPACE/NAME.</param>
-/// <param name="Period">From the first answer with the address until it expired. The newest answers last, because a pod may go on using them.</param>
+/// <param name="Period">From the first answer with the address until its expiry. The newest answers stay open-ended, because a pod may keep using them.</param>
 public sealed record ResolvedAddress(string Pod, IpAddress Address, Period Period);

@@ -14,7 +14,7 @@ internal sealed class PeriodLog<TKey, TValue>
 
     public bool Has(TKey key) => _open.ContainsKey(key);
 
-    /// <param name="values">What the key has from now on. The period of a value that it had before goes on.</param>
+    /// <param name="values">The key's values from now on. An unchanged value continues its period.</param>
     public void Set(TKey key, DateTimeOffset at, params IEnumerable<TValue> values)
     {
         _open.Remove(key, out var before);

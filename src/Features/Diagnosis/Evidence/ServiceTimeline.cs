@@ -7,7 +7,7 @@ namespace Fabric.Diagnosis;
 /// <summary>A Service and its endpoints over a time range.</summary>
 /// <param name="RecordedSince">Null if the node records no Services.</param>
 /// <param name="Versions">Oldest first; empty if there was no such Service.</param>
-/// <param name="Others">If there was none: the Services of the namespace, and those of that name in other namespaces.</param>
+/// <param name="Others">Suggestions if the Service was not found: the namespace's other Services, and those with the same name elsewhere.</param>
 public sealed record ServiceTimeline(DateTimeOffset? RecordedSince, ImmutableArray<ServiceVersion> Versions, ImmutableArray<EndpointPeriod> Endpoints,
     ImmutableArray<ObjectChange> Changes, ImmutableArray<string> Others)
 {

@@ -21,7 +21,7 @@ internal enum EndKind
     CronJob,
 }
 
-/// <summary>One end of a connection, as a person names it.</summary>
+/// <summary>A connection's source or destination, as the user wrote it.</summary>
 /// <param name="Namespace">For a domain name, the namespace that the client searches first.</param>
 internal sealed partial record EndName(EndKind Kind, string Namespace, string Name)
 {
@@ -93,7 +93,7 @@ internal sealed partial record EndName(EndKind Kind, string Namespace, string Na
         _ => null,
     };
 
-    /// <summary>As kubectl takes and prints them, also with their API group.</summary>
+    /// <summary>Parses a kind in any of kubectl's spellings, with or without its API group.</summary>
     private static EndKind? KindOf(string prefix) => prefix.Split('.')[0].ToLowerInvariant() switch
     {
         "po" or "pod" or "pods" => EndKind.Pod,

@@ -6,19 +6,19 @@ using Fabric.Policy;
 
 namespace Fabric.Diagnosis;
 
-/// <summary>Finds what names meant during the time range.</summary>
+/// <summary>Resolves names to the pods, workloads and Services that they referred to during the time range.</summary>
 internal sealed class NameResolver(EvidenceSource source)
 {
     private const int MaxAliases = 4;
 
-    /// <exception cref="UnknownNameException">Nothing had the name.</exception>
+    /// <exception cref="UnknownNameException">A name matched nothing in the time range.</exception>
     /// <exception cref="CommandException">It can't be a source.</exception>
     public async Task<Party> SourceAsync(EndName name) => name.Address is { } address ? await AddressAsync(address)
         : await PodOrWorkloadAsync(name) ?? throw (name.Kind is EndKind.Service or EndKind.Domain
             ? new CommandException(ExitCode.Usage, $"{name} can only be the destination: name a pod, a workload or an address as the source")
             : await UnknownAsync(name));
 
-    /// <exception cref="UnknownNameException">Nothing had the name.</exception>
+    /// <exception cref="UnknownNameException">A name matched nothing in the time range.</exception>
     public async Task<Party> TargetAsync(EndName name, ushort? port, ImmutableArray<ConnectionEnd> clients)
     {
         if (name.Address is { } address)
@@ -78,7 +78,7 @@ internal sealed class NameResolver(EvidenceSource source)
             ?? throw await UnknownAsync(name);
     }
 
-    /// <summary>In a large cluster, a name's other meanings come before a deleted pod, which takes a request to every node.</summary>
+    /// <summary>In a large cluster, searching for a deleted pod takes a request to every node, so other interpretations of the name are tried first.</summary>
     private async Task<bool> IsNoCurrentPodAsync(EndName name) => source.IsLarge && name.Kind == EndKind.Any
         && await source.CurrentPodsAsync(name.Namespace) is { IsEmpty: false } pods && pods.All(pod => pod.Pod != $"{name.Namespace}/{name.Name}");
 
@@ -108,7 +108,7 @@ internal sealed class NameResolver(EvidenceSource source)
             && (source.IsHidden(name.Namespace) ? own == name.Name : PodNames.BelongsTo(own, name.Kind, name.Name));
     }
 
-    /// <summary>Only the API knows the pods of silent nodes, those on the host network, and those that never started.</summary>
+    /// <summary>Only the API server knows the pods of unresponsive nodes, host-network pods, and pods that never started.</summary>
     private async Task<IEnumerable<ConnectionEnd>> CandidatesAsync(EndName name, bool asksApi, Func<ConnectionEnd, bool> isWanted)
     {
         var nodes = await NodesWithAsync(name, isWanted);
@@ -120,8 +120,8 @@ internal sealed class NameResolver(EvidenceSource source)
     }
 
     /// <summary>
-    /// In a large cluster, the archive's index names the nodes. Without it, those of the current pods suffice if none of these can have replaced another one
-    /// during the time range.
+    /// The nodes to search. A large cluster uses the archive's index. Without an archive, the current pods' nodes suffice, unless a pod may have been
+    /// replaced during the time range.
     /// </summary>
     private async Task<IEnumerable<NodeName>> NodesWithAsync(EndName name, Func<ConnectionEnd, bool> isWanted)
     {
@@ -138,7 +138,7 @@ internal sealed class NameResolver(EvidenceSource source)
 
     private async Task<Party?> ServiceAtAsync(IpAddress address, ushort? port)
     {
-        // A node port is also at a node's second NIC, and in its other IP family.
+        // A node port is also reachable on a node's other NICs, and in its other IP family.
         if (source.OwnerOf(address) is null && port is not null && AsParty(await TimelineAsync(source.Range with { Port = port })) is not null)
             await source.ReadAllAddressesAsync();
         var owner = source.OwnerOf(address);
@@ -202,7 +202,7 @@ internal sealed class NameResolver(EvidenceSource source)
 
     private Task<ServiceTimeline?> TimelineAsync(EndName name) => TimelineAsync(source.Range with { Namespaces = [name.Namespace], Name = name.Name });
 
-    /// <summary>From the nearest node if it covers the whole range, and otherwise from the recorder that reaches back furthest.</summary>
+    /// <summary>Reads a Service's history from the nearest node if that covers the whole range, and otherwise from the node with the longest history.</summary>
     private async Task<ServiceTimeline?> TimelineAsync(EvidenceQuery query)
     {
         var nearest = await source.AskAsync(source.Home, EvidenceRoutes.Service, query);

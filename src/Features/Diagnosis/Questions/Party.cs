@@ -4,25 +4,25 @@ using Fabric.Messages;
 
 namespace Fabric.Diagnosis;
 
-/// <summary>What a name has turned out to mean: pods or addresses, or a Service.</summary>
-/// <param name="Name">For the answer.</param>
+/// <summary>A resolved source or destination: a set of pods or addresses, or a Service.</summary>
+/// <param name="Name">The display name.</param>
 internal sealed record Party(string Name, ImmutableArray<ConnectionEnd> Ends)
 {
     public ServiceTimeline? Service { get; init; }
 
-    /// <summary>The address that was named. With a Service, it is one of its own, or a node's.</summary>
+    /// <summary>The address that the user specified. For a Service, it is one of the Service's addresses or a node's.</summary>
     public IpAddress? Address { get; init; }
 
     /// <summary>The name that a client looks up first.</summary>
     public string? Domain { get; init; }
 
-    /// <summary>Whether a question without a port means a ping, and not the ports that were used.</summary>
+    /// <summary>Whether a query without a port tests ping, rather than the recorded ports.</summary>
     public bool IsPinged { get; init; }
 
-    /// <summary>Says how certain the meaning is.</summary>
+    /// <summary>A caveat about how the name was resolved.</summary>
     public string? Note { get; init; }
 }
 
-/// <summary>The connections that are asked about.</summary>
+/// <summary>The connections to diagnose.</summary>
 /// <param name="Protocol">Null if none was named; the same for the port.</param>
 internal sealed record Connection(Party Source, Party Target, PacketProtocol? Protocol, ushort? Port, bool IsEstablished = false);

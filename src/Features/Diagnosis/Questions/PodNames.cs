@@ -3,7 +3,7 @@ using Fabric.Policy;
 
 namespace Fabric.Diagnosis;
 
-/// <summary>Tells a pod's workload by the name that its controller generates. Every journal has the names, also of pods that are gone.</summary>
+/// <summary>Infers a pod's workload from its generated name. Every journal has pod names, including those of deleted pods.</summary>
 internal static partial class PodNames
 {
     /// <summary>A longer prefix is cut to this length before five random characters are appended.</summary>

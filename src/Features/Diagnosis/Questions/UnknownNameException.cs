@@ -8,7 +8,7 @@ internal sealed class UnknownNameException(string message) : Exception(message)
     /// <summary>Whether the name is in a namespace that the user can't see, so that it may exist.</summary>
     public bool IsHidden { get; init; }
 
-    /// <summary>The known names that differ by a typing error, a missing end or the namespace, the closest first.</summary>
+    /// <summary>The known names that differ by a typo, a missing suffix or the namespace, closest first.</summary>
     /// <param name="known">As they can be typed, each ending with <c>/NAME</c>.</param>
     public static string[] Similar(string name, IEnumerable<string> known) =>
     [

@@ -150,7 +150,7 @@ internal sealed class AgentEvidence(AgentClient agent, ClusterHistory history, I
         }
     }
 
-    /// <returns>The path of its journal; null if its agent is to be asked.</returns>
+    /// <returns>The path of the restored journal; null if the node's agent should be queried instead.</returns>
     private async Task<string?> RestoreAsync(NodeName node)
     {
         if (await history.RestoreAsync(node) is not { } restored)

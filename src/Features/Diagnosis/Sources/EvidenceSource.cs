@@ -15,7 +15,7 @@ internal sealed record KnownNode(NodeName Name, ImmutableArray<IpAddress> Addres
     /// <summary>Set for a deleted node, whose addresses another one may have now.</summary>
     public DateTimeOffset? LeftAt { get; init; }
 
-    /// <summary>A node and its peers, as the end of its journal has them.</summary>
+    /// <summary>Reads a node and its peers from the final state of its journal.</summary>
     public static async Task<IEnumerable<KnownNode>> ReadAsync(NodeName node, NodeHistory history, CancellationToken cancellationToken)
     {
         var state = (await history.StateAsync(at: null, cancellationToken)).State;
@@ -32,8 +32,10 @@ internal sealed record KnownNode(NodeName Name, ImmutableArray<IpAddress> Addres
         PodCidrs.Where(cidr => cidr.IsV6 == isV6 && cidr.Size > 2).Select(cidr => (IpAddress?)cidr.At(1)).FirstOrDefault();
 }
 
-/// <summary>The nodes' evidence for one question. It asks for nothing twice, and remembers the nodes that did not answer.</summary>
-/// <param name="nodes">The one that is cheapest to ask comes first.</param>
+/// <summary>
+/// Provides the nodes' evidence (pods, connection attempts, faults and Services) for one query. It caches responses, and tracks unresponsive nodes.
+/// </summary>
+/// <param name="nodes">The cheapest node to query comes first.</param>
 /// <param name="now">The time of the newest evidence.</param>
 internal abstract class EvidenceSource(ImmutableArray<KnownNode> nodes, EvidenceQuery range, DateTimeOffset now, CancellationToken cancellationToken)
 {
@@ -53,13 +55,13 @@ internal abstract class EvidenceSource(ImmutableArray<KnownNode> nodes, Evidence
 
     public DateTimeOffset End => range.Until ?? now;
 
-    /// <summary>Whether running agents answer.</summary>
+    /// <summary>Whether the evidence comes from running agents.</summary>
     public virtual bool IsLive => false;
 
     /// <summary>Null if the answer may show the whole cluster.</summary>
     public TeamScope? Team => _team?.Scope;
 
-    /// <summary>Null unless the question is a team's.</summary>
+    /// <summary>Null unless the query is limited to a team's namespace.</summary>
     public TeamContacts? Contacts => _team?.Contacts;
 
     /// <summary>Whether there are too many nodes to ask all for a name.</summary>
@@ -67,16 +69,16 @@ internal abstract class EvidenceSource(ImmutableArray<KnownNode> nodes, Evidence
 
     public CancellationToken Cancellation => cancellationToken;
 
-    /// <summary>The nodes that were asked in vain, or whose newest evidence is missing, each with the reason.</summary>
+    /// <summary>The nodes that did not respond, or whose newest evidence is missing, each with the reason.</summary>
     public IReadOnlyDictionary<NodeName, string> Missing => _missing;
 
-    /// <summary>A sentence for each time that is missing of a deleted, reinstalled or archived node.</summary>
+    /// <summary>A warning for each gap in the history of a deleted, reinstalled or archived node.</summary>
     public virtual IEnumerable<string> Gaps => [];
 
-    /// <summary>Of the nodes that have had an address one after another, the one at a time.</summary>
+    /// <summary>Selects, from an address's successive owners, the node that had it at a given time.</summary>
     public static KnownNode? OwnerAt(List<KnownNode> owners, DateTimeOffset time) => owners.Find(node => !(node.LeftAt < time)) ?? owners.LastOrDefault();
 
-    /// <summary>The node that has an address at the end of the range, or whose pods get it.</summary>
+    /// <summary>The node whose own addresses or pod CIDRs include the address at the end of the range.</summary>
     public KnownNode? OwnerOf(IpAddress address) => OwnerAt(OwnersOf(address), End);
 
     /// <summary>The nodes that have had an address, oldest first.</summary>
@@ -96,7 +98,7 @@ internal abstract class EvidenceSource(ImmutableArray<KnownNode> nodes, Evidence
     public async Task<ImmutableArray<NodeName>?> FindPodsAsync(string ns, string prefix) =>
         IsHidden(ns) ? [.. _team!.Contacts.Nodes] : await SearchIndexAsync(ns, prefix);
 
-    /// <summary>Whether the question is a team's, and this is another namespace.</summary>
+    /// <summary>Whether the query is limited to a team, and the namespace is not the team's.</summary>
     public bool IsHidden(string ns) => Team is { } team && team.Namespace != ns;
 
     /// <summary>Limits all evidence to what a team may see. Call it before anything is asked.</summary>
@@ -121,7 +123,7 @@ internal abstract class EvidenceSource(ImmutableArray<KnownNode> nodes, Evidence
         where T : class => Once(node, $"{route.Path}?{query.ToQueryString()}",
             async () => _team is null ? await ReadAsync(node, route, query) : _team.Of(await ReadAsync(node, route, query), query));
 
-    /// <summary>The answers of those nodes that give one.</summary>
+    /// <summary>Queries several nodes, and omits those that don't respond.</summary>
     public async Task<Dictionary<NodeName, T>> AskAsync<T>(IEnumerable<NodeName> asked, EvidenceRoute<T> route, Func<NodeName, EvidenceQuery> query)
         where T : class
     {
@@ -130,7 +132,7 @@ internal abstract class EvidenceSource(ImmutableArray<KnownNode> nodes, Evidence
         return answers.Where(a => a.Answer is not null).ToDictionary(a => a.Node, a => a.Answer!);
     }
 
-    /// <summary>The paths of the journals that can be had.</summary>
+    /// <summary>The paths of the available journals.</summary>
     public async Task<Dictionary<NodeName, string>> JournalsAsync(IEnumerable<NodeName> wanted)
     {
         var paths = await NodeQuery.ForEachAsync(

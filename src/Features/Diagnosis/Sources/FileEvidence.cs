@@ -10,7 +10,7 @@ namespace Fabric.Diagnosis;
 internal sealed class FileEvidence(Dictionary<NodeName, string> journals, ImmutableArray<KnownNode> nodes, EvidenceQuery range, DateTimeOffset now,
     CancellationToken cancellationToken) : EvidenceSource(nodes, range, now, cancellationToken)
 {
-    /// <param name="range">Gives the time range from the time of the newest evidence.</param>
+    /// <param name="range">Computes the time range, given the time of the newest evidence.</param>
     public static async Task<FileEvidence> OpenAsync(
         IReadOnlyList<(NodeName Node, string Journal)> journals, Func<DateTimeOffset, EvidenceQuery> range, CancellationToken cancellationToken)
     {

@@ -3,9 +3,9 @@ using Fabric.CommandLine.Sources;
 
 namespace Fabric.Diagnosis;
 
-/// <summary>Reads the evidence of an archived node as one, across its reinstallations and gaps.</summary>
+/// <summary>Merges an archived node's evidence across reinstallations and gaps.</summary>
 /// <param name="leftAt">When the node last left the cluster; null if it has not. Its journal does not say that its pods ended then.</param>
-/// <param name="isGone">Whether it has not returned.</param>
+/// <param name="isGone">Whether the node has not rejoined.</param>
 internal sealed class RestoredEvidence(RestoredNode node, DateTimeOffset? leftAt, bool isGone)
 {
     public async Task<T> ReadAsync<T>(EvidenceRoute<T> route, EvidenceQuery query, CancellationToken cancellationToken)
@@ -43,7 +43,7 @@ internal sealed class RestoredEvidence(RestoredNode node, DateTimeOffset? leftAt
             [.. pods.Select(pod => pod.Period.IsOpen ? pod with { Period = pod.Period with { To = end } } : pod)];
     }
 
-    /// <param name="start">Of the later journal.</param>
+    /// <param name="start">The start of the later journal.</param>
     private static T Join<T>(T earlier, T later, DateTimeOffset start) => (earlier, later) switch
     {
         (PodList first, PodList second) => (T)(object)new PodList(JoinPods(first.Pods, second.Pods, start)),
@@ -53,7 +53,7 @@ internal sealed class RestoredEvidence(RestoredNode node, DateTimeOffset? leftAt
         _ => later,
     };
 
-    /// <summary>A pod that both journals have has outlived the gap between them.</summary>
+    /// <summary>Merges two journals' pods. A pod that appears in both also existed during the gap between them.</summary>
     private static ImmutableArray<ConnectionEnd> JoinPods(ImmutableArray<ConnectionEnd> earlier, ImmutableArray<ConnectionEnd> later, DateTimeOffset start)
     {
         var pods = earlier.ToList();

@@ -26,7 +26,7 @@ internal sealed class TeamEvidence(TeamScope team, TeamContacts contacts)
         _ => throw new UnreachableException($"{typeof(T).Name} has no view for teams"),
     });
 
-    /// <summary>Keeps what routing needs. The Service has its name only if the team has asked for it by that name.</summary>
+    /// <summary>Reduces another namespace's Service to what route planning needs. Its name is kept only if the team's query used it.</summary>
     private static ServiceTimeline PeerServiceOf(ServiceTimeline timeline, string? askedName)
     {
         var name = askedName ?? timeline.Versions[^1].Service.Addresses.Select(own => $"{own.Address}").FirstOrDefault("(headless)");
@@ -44,7 +44,7 @@ internal sealed class TeamEvidence(TeamScope team, TeamContacts contacts)
 
     private ImmutableArray<ConnectionEnd> PodsOf(ImmutableArray<ConnectionEnd> pods, EvidenceQuery query)
     {
-        // A pod that was there when the namespace was created is its predecessor's.
+        // A pod that predates the namespace belongs to an earlier namespace with the same name.
         var own = pods.Where(pod => team.Owns(pod.Pod) && (pod.Period.From >= team.Since || query.Since > team.Since));
         var peers = from pod in pods
                     where pod.Pod is not null && !team.Owns(pod.Pod)

@@ -2,10 +2,10 @@ using Fabric.CommandLine;
 
 namespace Fabric.Diagnosis;
 
-/// <summary>Limits investigated routes to a team's connections, and points it to those who can repair what it can't.</summary>
+/// <summary>Limits routes to a team's own connections. Remedies that the team can't apply are replaced by whom to contact.</summary>
 /// <remarks>
-/// A route from another namespace, or to anything outside the team's, needs a recorded attempt. Otherwise questions could map other namespaces' rules,
-/// because any address may lead to one of their Services.
+/// A route that crosses the namespace boundary is shown only if it has a recorded attempt. Otherwise a team could probe other namespaces' rules,
+/// because any address may forward to one of their Services.
 /// </remarks>
 internal sealed class TeamRoutes(EvidenceSource source, TeamScope team, TeamContacts contacts)
 {

@@ -6,12 +6,14 @@ using Fabric.Policy;
 
 namespace Fabric.Diagnosis;
 
-/// <summary>Describes a dropped packet to a team. Replayed journals have all namespaces, so only a verdict of its own pod keeps its text.</summary>
+/// <summary>
+/// Describes a dropped packet to a team. Replayed journals cover all namespaces, so only verdicts at the team's own pods are shown in detail.
+/// </summary>
 internal sealed class TeamRuleFindings(
     TeamScope team, PolicyFindings policies, IReadOnlyDictionary<NodeName, NodeHistory> histories, CancellationToken cancellationToken)
 {
-    /// <param name="chain">It only selects among the team's own changes.</param>
-    /// <param name="atTarget">The target's denial, if the source's policies have dropped the packet before it got there.</param>
+    /// <param name="chain">Used only to select among the team's own changes.</param>
+    /// <param name="atTarget">The denial that would also apply at the target, if the source's policies dropped the packet first.</param>
     /// <param name="last">The last moment of the period.</param>
     public async Task<Finding> DescribeAsync(
         Route route, Leg? leg, Period period, Exchange exchange, CauseChain? chain, PolicyVerdict? atTarget, DateTimeOffset last)

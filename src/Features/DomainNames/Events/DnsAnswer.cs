@@ -52,7 +52,7 @@ public enum DnsAnswerStatus
     [JsonStringEnumMemberName("valid")]
     Valid,
 
-    /// <summary>It allows only existing connections, and names them.</summary>
+    /// <summary>The answer allows only existing connections, and still supplies their domain name.</summary>
     [JsonStringEnumMemberName("expired")]
     Expired,
 

@@ -4,7 +4,7 @@ using Fabric.Messages;
 
 namespace Fabric.DomainNames;
 
-/// <summary>A change of the DNS answers that a node knows of its pods.</summary>
+/// <summary>A change of the DNS answers recorded for a node's pods.</summary>
 /// <param name="Gone">The attachments whose answers are all forgotten. They are applied first.</param>
 public sealed record DnsAnswersChanged(ImmutableArray<PodAnswersChanged> Pods, ImmutableArray<AttachmentId> Gone) : IPodEvent
 {

@@ -6,7 +6,7 @@ using Fabric.Policy;
 
 namespace Fabric.DomainNames;
 
-/// <summary><c>/v1/domains</c>: the DNS answers that a node knows of its pods.</summary>
+/// <summary><c>/v1/domains</c>: the DNS answers recorded for a node's pods.</summary>
 /// <param name="Resolvers">The trusted resolvers; null for a past moment.</param>
 public sealed record DomainsAnswer(
     DateTimeOffset At, NodeName Node, ImmutableArray<IpAddress>? Resolvers, ImmutableArray<DomainEntry> Answers, AsOfAnswer? AsOf) : IMomentAnswer

@@ -7,11 +7,11 @@ using Fabric.Policy;
 namespace Fabric.DomainNames;
 
 /// <summary>What a pod's DNS answers mean for a traced connection.</summary>
-/// <param name="Verdict">Of the pod's egress policies; null if none selects it.</param>
+/// <param name="Verdict">The verdict of the pod's egress policies; null if none selects it.</param>
 /// <param name="Answers">The pod's answers with the target's address or its LoadBalancer IPs, the newest first.</param>
 internal sealed record TracedName(PastNode Node, AttachmentId Pod, ConnectionTuple Connection, PolicyVerdict? Verdict, ImmutableArray<DnsAnswer> Answers)
 {
-    /// <summary>What to change so that the connection is allowed; null if names have no part in it.</summary>
+    /// <summary>How to allow the connection; null if domain names are irrelevant to it.</summary>
     public string? Remedy => Answers.FirstOrDefault(WouldAllow) switch
     {
         { Status: DnsAnswerStatus.Expired } => "if the client caches addresses longer than their TTL, raise --dns-grace-period",
@@ -30,7 +30,7 @@ internal sealed record TracedName(PastNode Node, AttachmentId Pod, ConnectionTup
         ends.Source is { } pod && AnswersFor(node, pod, ends.Connection) is var answers && (ends.Target is null || !answers.IsEmpty)
             ? new TracedName(node, pod, ends.Connection, ends.Ask(node.State, PolicyDirection.Egress), [.. answers.OrderByDescending(a => a.At)]) : null;
 
-    /// <returns>Null if names have no part in the connection.</returns>
+    /// <returns>Null if domain names are irrelevant to the connection.</returns>
     public async Task<string?> DescribeAsync(NodeHistory history, DateTimeOffset at, CancellationToken cancellationToken)
     {
         if (Verdict is { Rule.Domain: { } pattern }
@@ -86,7 +86,7 @@ internal sealed record TracedName(PastNode Node, AttachmentId Pod, ConnectionTup
         && new ServiceEvaluator(new PolicyEvaluator(Node.State.Policies) { NamesOf = namesOf }, Node.State.Bridge.Configured)
             .Evaluate(Verdict.Pod, PolicyDirection.Egress, Connection).IsAllowed;
 
-    /// <summary>The state has dropped the answer if there was one, but the journal may still have it.</summary>
+    /// <summary>Searches the journal for an answer that is no longer in the state.</summary>
     private async Task<string> FindForgottenAsync(NodeHistory history, DateTimeOffset at, CancellationToken cancellationToken)
     {
         var never = $"no DNS answer with {Connection.Target} was seen for this pod";

@@ -89,7 +89,7 @@ internal sealed class EncryptionCommand(CommandTree tree)
         if (hasFiles)
             return await _history.FindAsync(parsed, since, cancellationToken);
         using var agent = new AgentClient(parsed.GetValue(tree.Common.AdminSocket)!);
-        // The report takes a fetched journal to hold until now, which a dead node's does not.
+        // The report assumes that a fetched journal is complete up to now, which is false for a dead node's archived journal.
         return await FetchedJournals.FetchAsync(agent, FetchedJournals.NodesIn(parsed), new HistoryRange(since) { UsesArchive = false }, cancellationToken);
     }
 

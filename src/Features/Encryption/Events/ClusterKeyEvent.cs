@@ -33,11 +33,11 @@ public abstract record ClusterKeyEvent : IEvent
         public override string Describe() => $"node {Node} has no WireGuard key any more: {Reason}";
     }
 
-    /// <summary>The node is to replace its newest key, now or when its agent returns.</summary>
+    /// <summary>Requests that the node replace its newest key, now or when its agent is back.</summary>
     /// <param name="Node">Null: every node.</param>
     public sealed record KeyRotationRequested(string Reason, NodeName? Node = null) : ClusterKeyEvent
     {
-        public override string Describe() => $"a new WireGuard key is requested of {(Node is { } node ? $"node {node}" : "all nodes")} {Reason}";
+        public override string Describe() => $"a new WireGuard key is requested for {(Node is { } node ? $"node {node}" : "all nodes")} {Reason}";
     }
 
     /// <summary>All nodes change their pods' MTU now. A pod with the smaller one would drop the full-size packets of the others.</summary>

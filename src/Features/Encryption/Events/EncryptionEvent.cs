@@ -5,7 +5,9 @@ using Fabric.Messages;
 namespace Fabric.Encryption;
 
 /// <summary>What this node's kernel encrypts and refuses. No event has a private key.</summary>
-/// <remarks>They are evidence: more protection is journalled after the kernel has it, and less protection before.</remarks>
+/// <remarks>
+/// The events serve as audit evidence, so they never overstate protection: an increase is journalled after the kernel applies it, a decrease before.
+/// </remarks>
 public abstract record EncryptionEvent : FeatureEvent
 {
     public const string StreamKind = "node-encryption";
@@ -23,11 +25,11 @@ public sealed record EncryptionChanged(
     public DateTimeOffset? StrictSince { get; init; }
 
     public override string Summarize() => !Peers.IsEmpty ? Some(Peers, "; ")
-        : !RemovedPeers.IsEmpty ? $"no WireGuard key is accepted of {Some(RemovedPeers, ", ")}"
+        : !RemovedPeers.IsEmpty ? $"no WireGuard key is accepted from {Some(RemovedPeers, ", ")}"
         : $"encryption is {Names.Of(Mode)}, with {(Keys.IsEmpty ? "no key" : $"the key {string.Join(" and ", Keys)}")}";
 }
 
-/// <summary>The kernel did not have the routes or rules that the journal says.</summary>
+/// <summary>Routes or rules that the journal records were missing from the kernel.</summary>
 /// <param name="Since">When they were last known to be in place.</param>
 /// <param name="AffectedPeers">Empty: all.</param>
 public sealed record EncryptionInterrupted(string Finding, DateTimeOffset Since, ImmutableArray<NodeName> AffectedPeers) : EncryptionEvent

@@ -27,7 +27,7 @@ public enum PeerProtection
     [JsonStringEnumMemberName("encrypted")]
     Encrypted,
 
-    /// <summary>Strict mode lacks a key of one of the two nodes, or the host would route them past WireGuard.</summary>
+    /// <summary>Dropped in strict mode, because one of the nodes has no key or the host's route would bypass WireGuard.</summary>
     [JsonStringEnumMemberName("dropped")]
     Dropped,
 }

@@ -26,7 +26,7 @@ public sealed class EncryptionEvidence
     public DateTimeOffset ForgottenUntil { get; private set; }
 
     /// <param name="isCurrent">Whether the journal is known to be complete until now. Otherwise it proves nothing after its last event.</param>
-    /// <exception cref="HistoryException">The journal has no state, or does not say whose it is.</exception>
+    /// <exception cref="HistoryException">The journal has no state, or does not identify its node.</exception>
     public static async Task<EncryptionEvidence> ReadAsync(
         NodeHistory history, DateTimeOffset from, DateTimeOffset to, bool isCurrent, CancellationToken cancellationToken)
     {
@@ -41,7 +41,7 @@ public sealed class EncryptionEvidence
         if (!isCurrent || last.StoppedAt is not null)
         {
             evidence._ends = last.State.Hlc.Time;
-            evidence._doubts.Add((evidence._ends, DateTimeOffset.MaxValue, $"the journal of {evidence.Node} ends before", []));
+            evidence._doubts.Add((evidence._ends, DateTimeOffset.MaxValue, $"the journal of {evidence.Node} ends before that time", []));
         }
         foreach (var gap in await history.GapsAsync(cancellationToken))
             evidence._doubts.Add((gap.From, gap.To, $"the journal of {evidence.Node} could not be written", []));
@@ -49,7 +49,7 @@ public sealed class EncryptionEvidence
         return evidence;
     }
 
-    /// <summary>From when this journal has ended and the others show that the node is no member; null if they don't show that.</summary>
+    /// <summary>The time from which this journal has ended and other journals show the node as removed; null if they don't.</summary>
     /// <remarks>The journal of a removed node usually ends with all its tunnels open.</remarks>
     internal DateTimeOffset? RemovedAt(IEnumerable<EncryptionEvidence> journals)
     {
@@ -67,7 +67,7 @@ public sealed class EncryptionEvidence
     internal NodeProtection? With(NodeName peer, DateTimeOffset at) =>
         _byPeer.GetValueOrDefault(peer)?.FindLast(step => step.From <= at).Protection;
 
-    /// <summary>Why the journal proves nothing about that time; null if it does.</summary>
+    /// <summary>Why the journal is inconclusive for that time; null if it is conclusive.</summary>
     internal string? DoubtAbout(NodeName peer, DateTimeOffset at) => DoubtsOf(peer).FirstOrDefault(doubt => doubt.From <= at && at < doubt.To).Reason;
 
     private IEnumerable<(DateTimeOffset From, DateTimeOffset To, string Reason, ImmutableArray<NodeName> Peers)> DoubtsOf(NodeName peer) =>
@@ -137,5 +137,5 @@ public sealed class EncryptionEvidence
 }
 
 /// <summary>How one node treats its traffic with a peer.</summary>
-/// <param name="Session">The keys that it sends with; null if it sends plaintext, or in strict mode nothing.</param>
+/// <param name="Session">The keys used for sending; null if the node sends plaintext or, in strict mode, drops the traffic.</param>
 internal sealed record NodeProtection(bool IsStrict, SessionKeys? Session);

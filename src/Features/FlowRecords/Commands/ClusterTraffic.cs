@@ -15,7 +15,7 @@ internal sealed record ClusterTraffic(ImmutableArray<TrafficRecord> Records, int
 {
     public ImmutableArray<(NodeName Node, DeniedMinute Minute)> Denials { get; private init; } = [];
 
-    /// <summary>The times that are missing of stopped, deleted and reinstalled nodes.</summary>
+    /// <summary>The gaps in the history of stopped, deleted and reinstalled nodes.</summary>
     public ImmutableArray<string> Gaps { get; private init; } = [];
 
     /// <summary>How many nodes have answered.</summary>

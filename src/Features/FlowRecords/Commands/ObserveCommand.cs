@@ -25,7 +25,7 @@ internal sealed class ObserveCommand(CommonOptions common)
         new("--failed") { Description = "Only flows with denied, refused, unanswered or unreachable attempts, or DNS errors" };
 
     private readonly Option<bool> _why = new("--why") { Description = "Show the events that led to the verdict of the newest matching record" };
-    private readonly Option<int?> _limit = new("--limit") { Description = $"The most rows to show. Default: {DefaultRows} in a table, all in JSON", HelpName = "N" };
+    private readonly Option<int?> _limit = new("--limit") { Description = $"The row limit. Default: {DefaultRows} in a table, all in JSON", HelpName = "N" };
 
     private readonly Option<string[]> _journals = new("--journal")
     {

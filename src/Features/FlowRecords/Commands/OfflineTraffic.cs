@@ -43,7 +43,7 @@ public sealed class OfflineTraffic : IDisposable
             .Select(node => new SilentNode(node.Node, $"there is no {TrafficFile.Name} beside its journal")));
         return traffic.Answered > 0 ? traffic with { Silent = silent }
             : throw new CommandException(ExitCode.Wrong, silent is [var first, ..] ? $"no flow records of node {first.Node}: {first.Error}"
-                : $"none of the journals is of node {only}");
+                : $"none of the journals belongs to node {only}");
     }
 
     public void Dispose()

@@ -112,7 +112,10 @@ internal sealed record PolicySuggestion(ImmutableArray<JsonObject> Policies, Imm
         JsonObject Select(string inNamespace, string labels) => selectors.Select(inNamespace, labels, note => notes.Add(note));
     }
 
-    /// <summary>A Service gets its name beside a rule for the recorded endpoints, because the name covers the other endpoints too.</summary>
+    /// <summary>
+    /// Whether only a domain name is allowed. A Service gets both its name and a rule for the recorded endpoints, because the name also covers the
+    /// others.
+    /// </summary>
     private static bool IsByName(Side side) => side is { Flow.Service: null, Peer.Kind: TrafficEndKind.External } && HasName(side);
 
     private static bool HasName(Side side) => side is { Direction: PolicyDirection.Egress, Flow.Port: > 0 } && side.Peer.Questions.Any(DomainPattern.IsName);
@@ -157,14 +160,14 @@ internal sealed record PolicySuggestion(ImmutableArray<JsonObject> Policies, Imm
             if (pod.Namespace is null)
                 note($"the name of the pod at {pod.Address} is not known, so it is not allowed");
             else if (pod.Labels is null)
-                note($"{pod.WorkloadName} has no lasting label, so it is not allowed: give it one");
+                note($"{pod.WorkloadName} has no stable label, so it is not allowed: give it one");
             else if (pod.Labels == AllPods)
                 note($"for {pod.WorkloadName}, {PolicyRemedy.WarningFor(PolicyRemedy.AnyPodOf(pod.Namespace))}");
         }
         var pods = sides.Select(s => s.Peer).Where(end => end is { Namespace: not null, Labels: not null })
             .Select(end => new Peer(end.Namespace, end.Labels, null));
         var addresses = sides.Select(s => s.Peer).Where(end => end.Kind != TrafficEndKind.Pod).Select(end => end.Address).Distinct().ToArray();
-        // A node sums the addresses beyond its limit as the unspecified one.
+        // A node aggregates addresses beyond its limit under the unspecified address.
         var areSummed = addresses.Any(address => address.Bits == 0);
         var (isIngress, areMany) = (sides[0].Direction == PolicyDirection.Ingress, areSummed || addresses.Length > FewAddresses);
         var isOpen = isIngress && (areSummed || addresses.Length > MaxAddresses);
@@ -195,7 +198,7 @@ internal sealed record PolicySuggestion(ImmutableArray<JsonObject> Policies, Imm
 
     private static string ProtocolOf(byte protocol) => protocol switch { PortRange.Tcp => "TCP", PortRange.Udp => "UDP", _ => "SCTP" };
 
-    /// <summary>A flow as one of its pods sees it.</summary>
+    /// <summary>A flow from the perspective of one of its pods.</summary>
     private sealed record Side(TrafficEnd Pod, TrafficEnd Peer, PolicyDirection Direction, TrafficFlow Flow, bool IsMasqueraded = false);
 
     private sealed record Peer(string? Namespace, string? Labels, Cidr? Block)

@@ -51,7 +51,7 @@ internal sealed class WorkloadSelectors
             }
             else
             {
-                note($"the selector {labels} also selects {ns}/{other.Workload}, and no lasting label tells them apart: give each a label of its own");
+                note($"the selector {labels} also selects {ns}/{other.Workload}, and no stable label tells them apart: give each a label of its own");
             }
         }
         var selector = MatchLabels(labels);

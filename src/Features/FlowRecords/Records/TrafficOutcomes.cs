@@ -2,7 +2,7 @@ using System.Text.Json.Serialization;
 
 namespace Fabric.FlowRecords;
 
-/// <summary>What became of an attempt that policies allowed. The numbers are a storage format.</summary>
+/// <summary>The outcome of a connection attempt that policies allowed. The numbers are a storage format.</summary>
 [JsonConverter(typeof(JsonStringEnumConverter<TrafficOutcome>))]
 public enum TrafficOutcome
 {

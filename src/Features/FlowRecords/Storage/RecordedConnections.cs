@@ -53,7 +53,7 @@ public static class RecordedConnections
         return services.IsEmpty ? null : services;
     }
 
-    /// <summary>Only the answers of the address's present pod keep an open connection allowed. The records may also be of earlier pods.</summary>
+    /// <summary>Only the DNS answers of the address's current pod keep an open connection allowed. The records may also include earlier pods.</summary>
     private static TrafficFlow[] NamedForms(TrafficRecord[] records, Func<TrafficFlow, bool> isOpen, DnsIndex? dns)
     {
         var newest = records.MaxBy(record => record.Last)!.Flow;

@@ -44,7 +44,7 @@ public sealed class TrafficChangeReader(string path)
         foreach (var table in HasOutcomes(connection) ? [TrafficTable.Total, TrafficTable.Outcome] : new[] { TrafficTable.Total })
         {
             ReadNumbers(connection, table, $"width = {Minute} AND {minutes}", add);
-            // An hour's sums follow from its minutes, unless the size limit has deleted those.
+            // Hourly sums can be recomputed from the minutes, unless the size limit has deleted those.
             if (hour < connection.Query("SELECT minutes_from FROM meta"))
                 ReadNumbers(connection, table, $"width = {Hour} AND start = {hour}", add);
         }

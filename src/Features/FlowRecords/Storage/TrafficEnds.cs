@@ -2,7 +2,7 @@ using Fabric.Policy;
 
 namespace Fabric.FlowRecords;
 
-/// <summary>Corrects the ends of one node's records by what the other nodes have recorded.</summary>
+/// <summary>Corrects the sources and targets in one node's records, using the other nodes' records.</summary>
 internal static class TrafficEnds
 {
     /// <summary>Conntrack reports a connection's end up to this long after its last packet.</summary>
@@ -15,7 +15,7 @@ internal static class TrafficEnds
             .Where(seen => seen.End.Pod is not null && seen.End.Node == seen.Record.Node).GroupBy(seen => (seen.Record.Flow.Network, seen.End.Address))
             .Where(same => same.DistinctBy(seen => $"{seen.End}").Count() == 1)
             .ToDictionary(same => same.Key, same => (same.Last().End, First: same.Min(seen => seen.Record.First), Last: same.Max(seen => seen.Record.Last)));
-        // If conntrack picks up a running connection at a reply, it takes the Service for the client.
+        // If conntrack picks up an existing connection from a reply packet, it mistakes the Service for the client.
         return records.Where(record => record.Flow is not { Source.Kind: TrafficEndKind.External, Verdict: TrafficVerdict.Allowed, Service: null }
                 || !services.Contains(record.Flow.Source.Address))
             .Select(record => record.Flow is var flow && (flow.Source.IsUnnamed || flow.Target.IsUnnamed)

@@ -9,7 +9,7 @@ namespace Fabric.Policy;
 internal static class PolicyTestQuestion
 {
     /// <summary>Longer than the agent waits for the other agents.</summary>
-    private static readonly TimeSpan s_within = TimeSpan.FromMinutes(2);
+    private static readonly TimeSpan s_timeout = TimeSpan.FromMinutes(2);
 
     /// <param name="deleted">Names of policies that would be deleted.</param>
     /// <param name="ns">The namespace of policies that specify none.</param>
@@ -23,6 +23,6 @@ internal static class PolicyTestQuestion
             query += $"&teamSince={Rfc3339TimeConverter.Text(team.Since)}";
         using var body = new ByteArrayContent(files.Policies.IsEmpty ? [] : files.ToJson());
         body.Headers.ContentType = new MediaTypeHeaderValue("application/json");
-        return await agent.PostAsync($"{PolicyPaths.TestPolicies}?{query}", PolicyAnswerJson.Default.PolicyTestAnswer, cancellationToken, s_within, body);
+        return await agent.PostAsync($"{PolicyPaths.TestPolicies}?{query}", PolicyAnswerJson.Default.PolicyTestAnswer, cancellationToken, s_timeout, body);
     }
 }

@@ -30,7 +30,7 @@ internal static class PolicyTestView
         else if (a.Undecided is null)
             output.Write("✓ none would be cut\n");
         if (a.Undecided is { } undecided)
-            Connections($"? {undecided.Length} can't be evaluated, because the records don't tell which domain names were used:", undecided, a.At, output);
+            Connections($"? {undecided.Length} can't be evaluated, because the records don't show which domain names were used:", undecided, a.At, output);
         if (!a.Allowed.IsEmpty)
             Connections($"+ {a.Allowed.Length} would be allowed again:", a.Allowed, a.At, output);
         foreach (var opened in a.Opened.GroupBy(o => o.Direction))

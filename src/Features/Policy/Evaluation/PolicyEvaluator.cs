@@ -54,7 +54,7 @@ public sealed class PolicyEvaluator(PolicyState state)
             : (PolicyOutcome.NotSelected, null);
     }
 
-    /// <summary>Whether an egress rule applies to a LoadBalancer IP and port, or an earlier rule for that address keeps the pod from it.</summary>
+    /// <summary>Whether evaluation reaches an egress rule for a LoadBalancer IP and port. An earlier rule for that address may prevent it.</summary>
     public bool IsReached(PolicyRule rule, PodPolicies pod, PolicyPeer service) => IsReached(rule, FirstByAddress(pod, service));
 
     /// <summary>The first egress rule of the tier Admin that matches an address and port without a domain name.</summary>
@@ -104,7 +104,7 @@ public sealed class PolicyEvaluator(PolicyState state)
     private PolicyRule? FirstByAddress(ImmutableArray<(PolicyRule Rule, AppliedRule Applied)> rules, ConnectionTuple connection) =>
         rules.FirstOrDefault(r => r.Rule is { Tier: PolicyTier.Admin, Domain: null } && Matches(r.Rule, r.Applied, connection)).Rule;
 
-    /// <summary>Whether a rule has its turn although this rule of the tier Admin matches too.</summary>
+    /// <summary>Whether evaluation reaches a rule, given that this Admin-tier rule matches too.</summary>
     private static bool IsReached(PolicyRule rule, PolicyRule? admin) => admin is null or { Action: PolicyAction.Accept }
         || (rule.Tier == PolicyTier.Admin ? rule.Order < admin.Order : admin.Action == PolicyAction.Pass);
 

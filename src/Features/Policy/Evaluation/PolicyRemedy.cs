@@ -7,7 +7,7 @@ namespace Fabric.Policy;
 /// <remarks>It never advises extending a rule: a further port would be open to all the rule's peers, and a further peer would get all its ports.</remarks>
 public static class PolicyRemedy
 {
-    /// <summary>Stands for a peer whose labels the reader may not see. A rule for it selects its whole namespace.</summary>
+    /// <summary>A placeholder for a peer whose labels the user may not see. A rule for it selects its whole namespace.</summary>
     public static PodInfo AnyPodOf(string ns) => new(ns, "", Workloads.Parse(null), [], []);
 
     /// <returns>Null unless the peer is from <see cref="AnyPodOf"/>.</returns>
@@ -21,7 +21,7 @@ public static class PolicyRemedy
         var traffic = $"only {verdict.Connection.Service} {PeerField(verdict)} {PeerOf(verdict)}";
         var byLabels = verdict.Direction == PolicyDirection.Ingress
             ? "select a pod by its labels, not by its address"
-            : "select a pod by its labels, and of a Service all endpoints";
+            : "select a pod by its labels, and for a Service select all its endpoints";
         return verdict.Outcome switch
         {
             PolicyOutcome.Closed => "wait until the agent has read the pod's labels from the Kubernetes API: fabric status says whether it answers",
@@ -33,8 +33,8 @@ public static class PolicyRemedy
         };
     }
 
-    /// <summary>With a rule that can be pasted.</summary>
-    /// <param name="peer">Null if the other end is no pod.</param>
+    /// <summary>A remedy that includes a rule to paste.</summary>
+    /// <param name="peer">Null if the peer is not a pod.</param>
     public static string? ForPeer(PolicyVerdict verdict, PodInfo? peer)
     {
         if (!NeedsRule(verdict) || verdict.Service is not null)
@@ -45,7 +45,7 @@ public static class PolicyRemedy
     }
 
     /// <summary>For a cluster-wide rule that denies a pod. An exception concerns all subjects of that policy, so its administrator must decide.</summary>
-    /// <returns>Null for other denials, or if the peer has no lasting label.</returns>
+    /// <returns>Null for other denials, or if the peer has no stable label.</returns>
     public static string? ForDenyRule(PolicyVerdict verdict, PodInfo? peer) =>
         verdict is { Outcome: PolicyOutcome.Denied, Connection.Port: > 0 } && peer is not null && Workloads.SelectorOf(peer.Labels) is { } labels
             ? $"before {verdict.Rule}, put a rule that accepts only {verdict.Connection.Service} {PeerField(verdict)} pods {labels} in namespace "
@@ -54,8 +54,8 @@ public static class PolicyRemedy
 
     /// <summary>The <c>spec</c> of a further NetworkPolicy that allows the connection, as lines of YAML.</summary>
     /// <param name="pod">The pod whose policies deny it.</param>
-    /// <param name="peer">Null if the other end is no pod.</param>
-    /// <returns>Null if no such policy can allow it, or if a pod has no lasting label.</returns>
+    /// <param name="peer">Null if the peer is not a pod.</param>
+    /// <returns>Null if no such policy can allow it, or if a pod has no stable label.</returns>
     public static string[]? SpecFor(PolicyVerdict verdict, PodInfo pod, PodInfo? peer) =>
         NeedsRule(verdict) && verdict.Pod.Network is null && Workloads.SelectorOf(pod.Labels) is { } labels && RuleFor(verdict, peer) is { } rule
             ? [$"podSelector: {MatchLabels(labels)}", $"policyTypes: [{verdict.Direction}]", $"{Names.Of(verdict.Direction)}: [{rule}]"]
@@ -79,7 +79,7 @@ public static class PolicyRemedy
     /// <summary>An entry of the annotation <see cref="PolicyReader.EgressDomains"/>.</summary>
     public static string EntryOf(string name, byte protocol, ushort port) => $"{name}:{port}{(protocol == PortRange.Tcp ? "" : $"/{PortRange.All(protocol)}")}";
 
-    /// <returns>Null if the peer has no lasting label.</returns>
+    /// <returns>Null if the peer has no stable label.</returns>
     private static string? RuleFor(PolicyVerdict verdict, PodInfo? peer)
     {
         var selector = $"ipBlock: {{cidr: \"{new Cidr(PeerOf(verdict), PeerOf(verdict).Width)}\"}}";

@@ -6,8 +6,8 @@ namespace Fabric.Policy;
 
 /// <summary>Evaluates connections from pods to Services before kube-proxy has chosen an endpoint. One is allowed if all endpoints are.</summary>
 /// <remarks>
-/// A packet for a ClusterIP's pod returns to the bridge, and is evaluated then. One for another endpoint does not, and one for a LoadBalancer IP
-/// may return masqueraded.
+/// A packet to a ClusterIP with a pod endpoint returns to the bridge after DNAT, and is evaluated then. A packet to any other endpoint does not return,
+/// and one to a LoadBalancer IP may return masqueraded.
 /// </remarks>
 /// <param name="node">The addresses of the pods' own node, which NetworkPolicies never block.</param>
 /// <param name="serviceCidrs">The bridge forwards connections to other Services in these ranges to the host.</param>
@@ -27,7 +27,7 @@ public sealed class ServiceEvaluator(PolicyEvaluator evaluator, ImmutableArray<I
             : serviceCidrs.SelectMany(given => real.Select(r => r.Block).Where(given.Overlaps).Select(r => given.Contains(r) ? r : given)).Distinct();
     }
 
-    /// <summary>The Services that have such endpoints, by address and port, as far as the endpoints are known.</summary>
+    /// <summary>The addresses and ports of the Services that must be evaluated before DNAT, if their endpoints are known.</summary>
     public static IEnumerable<PolicyPeer> ServicesIn(PolicyState state) =>
         state.Sets.GetValueOrDefault(ServiceSets.Outside, []).Union(state.Sets.GetValueOrDefault(ServiceSets.LoadBalancers, []))
             .Where(service => !EndpointsIn(state, service).IsEmpty);
@@ -35,7 +35,7 @@ public sealed class ServiceEvaluator(PolicyEvaluator evaluator, ImmutableArray<I
     public static ImmutableSortedSet<PolicyPeer> EndpointsIn(PolicyState state, PolicyPeer service) =>
         state.Sets.GetValueOrDefault(ServiceSets.EndpointsOf(service), []);
 
-    /// <summary>The verdict for a Service. If the endpoints don't decide on a LoadBalancer IP, there is none, and rules apply to the address.</summary>
+    /// <summary>The verdict for a Service. If a LoadBalancer IP's endpoints yield no verdict, the rules apply to the address itself.</summary>
     /// <param name="service">One of <see cref="ServicesIn"/>.</param>
     public (PolicyOutcome Outcome, PolicyRule? Rule, PolicyPeer Endpoint) Decide(PodPolicies pod, PolicyPeer service)
     {

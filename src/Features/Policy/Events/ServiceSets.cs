@@ -19,7 +19,7 @@ public static class ServiceSets
     /// <param name="service">A member of <see cref="Outside"/> or <see cref="LoadBalancers"/>.</param>
     public static string EndpointsOf(PolicyPeer service) => $"{Endpoints}{service}";
 
-    /// <summary>A set's name for people.</summary>
+    /// <summary>A set's display name.</summary>
     public static string Title(string set) => set == LoadBalancers ? "LoadBalancer IPs" : set;
 
     /// <summary>Whether it is one of these sets.</summary>

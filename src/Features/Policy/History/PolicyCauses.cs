@@ -7,7 +7,7 @@ namespace Fabric.Policy;
 internal sealed class PolicyCauses(NodeHistory history)
 {
     /// <summary>Each check loads a state from the journal. A connection that was blocked before this many changes has been blocked for a long time.</summary>
-    private const int MaxLooks = 20;
+    private const int MaxChecks = 20;
 
     /// <summary>
     /// For a blocked connection, the change that started blocking it. For an allowed one, the newest change up to the state that affects the pod's
@@ -27,7 +27,7 @@ internal sealed class PolicyCauses(NodeHistory history)
                 if (e.Event is not PoliciesChanged change || !Decides(change))
                     continue;
                 found = e;
-                if (verdict.IsAllowed || ++looks == MaxLooks || !await WasRefusedBeforeAsync(e, verdict, cancellationToken))
+                if (verdict.IsAllowed || ++looks == MaxChecks || !await WasRefusedBeforeAsync(e, verdict, cancellationToken))
                     return await new Causes(history).OfEventAsync(e, cancellationToken);
             }
         }

@@ -12,7 +12,9 @@ internal sealed record ServiceEndpoints(PeerSelector List, PolicyPeer Service, I
 internal readonly record struct ServiceChange(PeerSelector List, PolicyPeer Service, ImmutableArray<PolicyPeer> Old, ImmutableArray<PolicyPeer> New);
 
 /// <summary>Joins Services and EndpointSlices, which arrive in any order. Each setter returns the resulting changes.</summary>
-/// <remarks>Of a ClusterIP, only the endpoints outside the pod network count. Of a LoadBalancer IP all do, because kube-proxy masquerades clients.</remarks>
+/// <remarks>
+/// For a ClusterIP, only endpoints outside the pod network are indexed. For a LoadBalancer IP all are, because kube-proxy masquerades clients.
+/// </remarks>
 internal sealed class ServiceIndex
 {
     private readonly Dictionary<(string Namespace, string Name), Entry> _services = [];

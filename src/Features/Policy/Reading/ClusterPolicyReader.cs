@@ -93,7 +93,7 @@ internal static class ClusterPolicyReader
             if (NewerPart(rule, peersName, direction) is { } part)
             {
                 var isDenied = action is PolicyAction.Deny or PolicyAction.Pass;
-                part.Wrong($"Fabric does not know what this says, so the rule {(isDenied ? "denies everything" : "matches nothing")}");
+                part.Wrong($"Fabric does not support this, so the rule {(isDenied ? "denies everything" : "matches nothing")}");
                 if (isDenied)
                     yield return new RuleDefinition($"{kind}[{place}]", direction, place, PolicyAction.Deny, null, null);
                 continue;

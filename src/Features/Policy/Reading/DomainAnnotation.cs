@@ -5,8 +5,8 @@ namespace Fabric.Policy;
 /// <summary>Splits the annotation <see cref="PolicyReader.EgressDomains"/> into entries, so that no comment or mistyped port allows more than meant.</summary>
 internal static partial class DomainAnnotation
 {
-    private const string NotAComment = "is no comment: begin one with # after a space, or at the start of a line";
-    private const string DetachedPort = "has a port apart from its name: write NAME:443 or NAME:53/udp, and repeat the name for each port";
+    private const string NotAComment = "is not a comment: begin one with # after a space, or at the start of a line";
+    private const string DetachedPort = "has a port that is not attached to a name: write NAME:443 or NAME:53/udp, and repeat the name for each port";
 
     /// <returns>Each entry, with a problem if its context makes it invalid.</returns>
     public static List<(string Entry, string? Problem)> Split(string annotation)

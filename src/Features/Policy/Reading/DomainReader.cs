@@ -12,7 +12,7 @@ internal sealed class DomainReader(ProblemList problems)
 
     private const string Field = $"metadata.annotations[{PolicyReader.EgressDomains}]";
 
-    private const string TooMany = "a policy may have at most 1000 domain names: use wildcards, or make several policies of it";
+    private const string TooMany = "a policy may have at most 1000 domain names: use wildcards, or split the policy";
 
     private int _count;
 

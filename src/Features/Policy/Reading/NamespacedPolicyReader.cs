@@ -91,7 +91,7 @@ internal sealed class NamespacedPolicyReader
             if (pods.IsMissing && namespaces.IsMissing && block.IsMissing)
                 item.Wrong("must have podSelector, namespaceSelector or ipBlock; it matches nothing");
             else if (!block.IsMissing && !(pods.IsMissing && namespaces.IsMissing))
-                item.Wrong("must not have ipBlock beside a selector: make two peers of it; it matches nothing");
+                item.Wrong("must not have ipBlock together with a selector: use two peers; it matches nothing");
             else if (!block.IsMissing && Block(block) is { } read)
                 blocks.Add(read);
             else if (block.IsMissing && Scope(pods, namespaces) is { } scope)
@@ -108,7 +108,7 @@ internal sealed class NamespacedPolicyReader
         _exceptions += block.Except.Length;
         if (_exceptions <= MaxExceptions)
             return block;
-        field["except"].Wrong($"a policy may have at most {MaxExceptions} exceptions: make several policies of it; this block matches nothing");
+        field["except"].Wrong($"a policy may have at most {MaxExceptions} exceptions: split the policy; this block matches nothing");
         return null;
     }
 
@@ -135,7 +135,7 @@ internal sealed class NamespacedPolicyReader
                 continue;
             var (port, end) = (item["port"], item["endPort"]);
             if (!end.IsMissing && (port.IsMissing || port.IsText))
-                end.Wrong("needs a port with a number, at which the range begins; the port matches nothing");
+                end.Wrong("requires a numeric port as the start of the range; the port matches nothing");
             else if (port.IsMissing)
                 numbers.Add(PortRange.All(protocol));
             else if (port.IsText)

@@ -55,7 +55,7 @@ internal sealed class ObjectField(string path, JsonElement value, ProblemList pr
         }
         var length = value.GetArrayLength();
         if (length > most)
-            problems.Add(new PolicyProblem(path, $"a list of {length}", $"Fabric takes the first {most}: make several policies of it"));
+            problems.Add(new PolicyProblem(path, $"a list of {length}", $"Fabric takes the first {most}: split the policy"));
         return [.. value.EnumerateArray().Take(most).Select((item, index) => new ObjectField($"{path}[{index}]", item, problems))];
     }
 
@@ -100,7 +100,7 @@ internal sealed class ObjectField(string path, JsonElement value, ProblemList pr
         {
             if (field.Value.ValueKind == JsonValueKind.Null || known.Contains(field.Name))
                 continue;
-            this[field.Name].Wrong($"Fabric does not know this field, {effect}; known are {string.Join(", ", known!)}");
+            this[field.Name].Wrong($"Fabric does not know this field, {effect}; known fields are {string.Join(", ", known!)}");
             isKnown = false;
         }
         return isKnown;

@@ -21,11 +21,11 @@ public static partial class PolicyManifest
         if (Text(o, "apiVersion") is var version && version != kind.ApiVersion)
             problems.Add(new PolicyProblem("apiVersion", version, $"must be {kind.ApiVersion}, which is the {kind.Kind} that Fabric enforces"));
         foreach (var unknown in o.EnumerateObject().Select(f => f.Name).Except(["apiVersion", "kind", "metadata", "spec", "status"]))
-            problems.Add(new PolicyProblem(unknown, "there", "there is no such field, perhaps it belongs into spec: known are apiVersion, kind, metadata, spec"));
+            problems.Add(new PolicyProblem(unknown, "there", "there is no such field; it may belong in spec. Known fields: apiVersion, kind, metadata, spec"));
         var metadata = Metadata(new ObjectField("metadata", Field(o, "metadata"), problems), kind.IsNamespaced ? ns : null);
         JsonElement? spec = Field(o, "spec") is { ValueKind: not JsonValueKind.Undefined } given ? given : null;
         if (spec is null)
-            problems.Add(new PolicyProblem("spec", "", "it has the policy's selector and rules"));
+            problems.Add(new PolicyProblem("spec", "", "it must contain the policy's selector and rules"));
         var policy = kind == NetworkPolicyObject.Resource ? PolicyReader.Read(new NetworkPolicyObject(metadata, spec))
             : kind == ClusterNetworkPolicyObject.Resource ? PolicyReader.Read(new ClusterNetworkPolicyObject(metadata, spec))
             : PolicyReader.Read(new MultiNetworkPolicyObject(metadata, spec));

@@ -84,7 +84,7 @@ public static partial class PolicyReader
         var text = metadata.Annotations?.GetValueOrDefault(PolicyFor) ?? "";
         var names = text.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
         if (names.Length == 0)
-            problems.Add(new PolicyProblem(field, text, "must name the network attachments, as NAMESPACE/NAME or NAME; the policy is for none"));
+            problems.Add(new PolicyProblem(field, text, "must name the network attachments, as NAMESPACE/NAME or NAME; the policy applies to no network"));
         var attachments = new SortedSet<string>(StringComparer.Ordinal);
         foreach (var name in names)
         {
@@ -92,7 +92,7 @@ public static partial class PolicyReader
             if (Attachment().IsMatch(full))
                 attachments.Add(full);
             else
-                problems.Add(new PolicyProblem(field, name, "must be a network attachment's NAMESPACE/NAME or NAME; the policy is not for it"));
+                problems.Add(new PolicyProblem(field, name, "must be a network attachment's NAMESPACE/NAME or NAME; this entry is ignored"));
         }
         return [.. attachments];
     }

@@ -24,7 +24,7 @@ internal static partial class PortSets
     /// <summary>A container port's name (IANA_SVC_NAME, RFC 6335, section 5.1).</summary>
     public static string? ReadName(ObjectField field)
     {
-        const string what = "a port's name: up to 15 lower-case letters, digits and '-', with a letter; a number stands without quotes";
+        const string what = "a port's name: up to 15 lower-case letters, digits and '-', with a letter; write a port number without quotes";
         if (field.Text(what) is not { } name)
             return null;
         if (NameForm().IsMatch(name))

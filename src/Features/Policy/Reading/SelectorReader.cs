@@ -68,7 +68,7 @@ internal static partial class SelectorReader
     {
         if (KeyForm().IsMatch(key))
             return true;
-        at.Wrong($"'{key}' is not a valid label key: that is a name of up to 63 letters, digits, '-', '_' and '.', perhaps behind a domain and '/'");
+        at.Wrong($"'{key}' is not a valid label key: that is a name of up to 63 letters, digits, '-', '_' and '.', with an optional DOMAIN/ prefix");
         return false;
     }
 

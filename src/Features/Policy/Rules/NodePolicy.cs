@@ -14,10 +14,10 @@ internal sealed class NodePolicy(PolicyDefinition definition, IReadOnlyDictionar
     public PolicyDefinition Definition => definition;
 
     /// <summary>The number of order slots that its ingress rules use, including rules that match nothing.</summary>
-    public int IngressPlaces { get; } = PlacesOf(definition, PolicyDirection.Ingress);
+    public int IngressSlots { get; } = SlotsOf(definition, PolicyDirection.Ingress);
 
-    /// <inheritdoc cref="IngressPlaces"/>
-    public int EgressPlaces { get; } = PlacesOf(definition, PolicyDirection.Egress);
+    /// <inheritdoc cref="IngressSlots"/>
+    public int EgressSlots { get; } = SlotsOf(definition, PolicyDirection.Egress);
 
     /// <summary>Compiled when the first pod needs them: most of a cluster's policies select no pod of this node.</summary>
     public ImmutableArray<PolicyNetwork> Networks
@@ -48,7 +48,7 @@ internal sealed class NodePolicy(PolicyDefinition definition, IReadOnlyDictionar
 
     private ImmutableArray<string> AllTo(NetworkName network) => [.. attachmentNetworks.Where(a => a.Value == network).Select(a => a.Key)];
 
-    private static int PlacesOf(PolicyDefinition policy, PolicyDirection direction) =>
+    private static int SlotsOf(PolicyDefinition policy, PolicyDirection direction) =>
         policy.Tier == PolicyTier.NetworkPolicy ? 0 : policy.Rules.Where(r => r.Direction == direction).Select(r => r.Place + 1).DefaultIfEmpty().Max();
 
     private bool Reorder(ImmutableArray<PolicyNetwork> networks)

@@ -55,7 +55,7 @@ public sealed record RuleDefinition(
 /// <summary>The peers of a rule, any of which may match.</summary>
 public sealed record RulePeers(ImmutableArray<PeerSelector> Selectors, ImmutableArray<IpBlock> Blocks)
 {
-    /// <summary>Of an egress rule that accepts; see <see cref="DomainPattern"/>.</summary>
+    /// <summary>The domain names of an egress Accept rule; see <see cref="DomainPattern"/>.</summary>
     public ImmutableArray<string> Domains { get; init; } = [];
 }
 

@@ -2,13 +2,13 @@ namespace Fabric.Policy;
 
 /// <summary>Gives the rules of ClusterNetworkPolicies their order within the tier.</summary>
 /// <remarks>
-/// Each priority has <see cref="Room"/> slots for rules in each direction, so a new policy moves only rules of its own priority. Policies of one priority
+/// Each priority has <see cref="SlotsPerPriority"/> rule slots per direction, so a new policy moves only rules of its own priority. Policies of one priority
 /// are ordered by name. If they need more slots, the next policy wraps around to the priority's first slot: the API does not define which of them wins, and
 /// the order within each policy is preserved.
 /// </remarks>
 internal sealed class PriorityAllocator
 {
-    private const int Room = ClusterPolicyReader.MaxRules;
+    private const int SlotsPerPriority = ClusterPolicyReader.MaxRules;
 
     private readonly Dictionary<(PolicyTier, int), SortedList<string, NodePolicy>> _policies = [];
 
@@ -39,12 +39,12 @@ internal sealed class PriorityAllocator
         var (ingress, egress, hasMoved) = (0, 0, false);
         foreach (var policy in policies)
         {
-            ingress = ingress + policy.IngressPlaces > Room ? 0 : ingress;
-            egress = egress + policy.EgressPlaces > Room ? 0 : egress;
-            var first = policy.Definition.Priority * Room;
+            ingress = ingress + policy.IngressSlots > SlotsPerPriority ? 0 : ingress;
+            egress = egress + policy.EgressSlots > SlotsPerPriority ? 0 : egress;
+            var first = policy.Definition.Priority * SlotsPerPriority;
             hasMoved |= policy.MoveTo(first + ingress, first + egress);
-            ingress += policy.IngressPlaces;
-            egress += policy.EgressPlaces;
+            ingress += policy.IngressSlots;
+            egress += policy.EgressSlots;
         }
         return hasMoved;
     }

@@ -44,9 +44,9 @@ internal sealed class RuleSets
     /// <summary>Members of a set that no rule names any more are ignored.</summary>
     public void SetMembers(PeerSelector selector, ImmutableSortedSet<PolicyPeer> members)
     {
-        if (!_sets.TryGetValue(selector.ToString(), out var set) || ReferenceEquals(set.Told, members))
+        if (!_sets.TryGetValue(selector.ToString(), out var set) || ReferenceEquals(set.Received, members))
             return;
-        set.Told = members;
+        set.Received = members;
         Fill(set);
     }
 
@@ -54,7 +54,7 @@ internal sealed class RuleSets
     public void SetNodes(ImmutableArray<PeerNode> nodes)
     {
         _nodes = nodes;
-        foreach (var set in _sets.Values.Where(set => set.Block is not null || set is { Selector.NodeLabels: not null, Told: not null }))
+        foreach (var set in _sets.Values.Where(set => set.Block is not null || set is { Selector.NodeLabels: not null, Received: not null }))
             Fill(set);
     }
 
@@ -101,7 +101,7 @@ internal sealed class RuleSets
 
     private void Fill(RuleSet set)
     {
-        set.Members = set.Block?.PeersAmong(_nodes) ?? (set.Selector!.NodeLabels is null ? set.Told : WithNodes(set.Told!));
+        set.Members = set.Block?.PeersAmong(_nodes) ?? (set.Selector!.NodeLabels is null ? set.Received : WithNodes(set.Received!));
         (set.Equal, _equal) = (null, null);
     }
 
@@ -148,7 +148,7 @@ internal sealed class RuleSets
         public RuleBlock? Block => block;
 
         /// <summary>The selector's members as received; null if none have arrived yet.</summary>
-        public ImmutableSortedSet<PolicyPeer>? Told { get; set; }
+        public ImmutableSortedSet<PolicyPeer>? Received { get; set; }
 
         /// <summary>Null: not known yet.</summary>
         public ImmutableSortedSet<PolicyPeer>? Members { get; set; }

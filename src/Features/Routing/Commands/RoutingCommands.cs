@@ -11,7 +11,7 @@ internal sealed class RoutingCommands : IMeshView, IConditionCheck
 
     // Only a warning, because the pods still reach each other through the tunnel.
     public CheckResult Evaluate(string node, bool isTrue, string message) => isTrue
-        ? CheckResult.Pass("direct-routing", "all paths that should be direct are")
+        ? CheckResult.Pass("direct-routing", "all eligible paths use direct routing")
         : CheckResult.Warn("direct-routing", message, $"kubectl fabric --node {node} mesh");
 
     public TableColumn<PeerEntry>? ColumnOf(MeshAnswer mesh) => mesh.Peers.All(peer => peer.Paths is null) ? null

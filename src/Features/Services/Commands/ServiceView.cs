@@ -38,7 +38,7 @@ internal static class ServiceView
         if (a.Frontends.IsEmpty)
         {
             output.Write(asked is null ? $"{a.Node} knows no Service\n"
-                : $"{a.Node} serves no Service '{asked}'; it serves none that is headless, an ExternalName or another program's\n");
+                : $"{a.Node} serves no Service '{asked}'; headless and ExternalName Services, and those of other proxies, are ignored\n");
             return;
         }
         var table = new Table("SERVICE", "PORT", "ADDRESSES", "NODE PORT", "ENDPOINTS");

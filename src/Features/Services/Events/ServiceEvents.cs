@@ -5,7 +5,7 @@ using Fabric.Messages;
 
 namespace Fabric.Services;
 
-/// <summary>The events of a node's Services journal and their manifests. A released line is never changed; see <see cref="EventCatalog"/>.</summary>
+/// <summary>The events of a node's Services journal. Released declarations must not change; see <see cref="EventCatalog"/>.</summary>
 public sealed class ServiceEvents : FeatureEvents
 {
     public static EventCatalog Catalog { get; } = new EventCatalog.Builder()

@@ -16,16 +16,17 @@ internal sealed class ServiceGroupOwner : IGroupOwner
 
     public bool MayOwn(GroupDescription group, NodeState state) => state.ProxyScope == ServiceScope.Off && ServiceGroups.IsServiceGroup(group);
 
-    public async Task<IReadOnlyDictionary<Because,
-        EventEntry>> FindCausesAsync(NodeHistory node, IEnumerable<Because> causes, CancellationToken cancellationToken)
+    public async Task<IReadOnlyDictionary<EventReference, EventEntry>> FindCausesAsync(
+        NodeHistory node, IEnumerable<EventReference> causes, CancellationToken cancellationToken)
     {
         HashSet<uint> frontends = [.. causes.OfType<FrontendChanged>().Select(cause => cause.Id)];
         await using var services = frontends.Count == 0 ? null : await ServiceHistory.Instance.OpenBesideAsync(node.Path, cancellationToken);
         var changes = services is null ? [] : await ServiceHistory.LastChangesAsync(services, services.Horizon.LastOrdering, frontends, cancellationToken);
         return changes.ToDictionary(
-            Because (change) => new FrontendChanged(change.Key), change => EventEntries.Of(change.Value.Envelope, ServiceEvents.Catalog, withPayload: false));
+            EventReference (change) => new FrontendChanged(change.Key),
+            change => EventEntries.Of(change.Value.Envelope, ServiceEvents.Catalog, withPayload: false));
     }
 }
 
 /// <summary>The last event that changed a Service's port.</summary>
-internal sealed record FrontendChanged(uint Id) : Because;
+internal sealed record FrontendChanged(uint Id) : EventReference;

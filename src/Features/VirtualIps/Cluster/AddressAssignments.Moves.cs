@@ -10,7 +10,7 @@ public sealed partial class AddressAssignments
     /// <summary>Keeps a commit below <see cref="ClusterStoreLimits.MaxCommitBytes"/>. The next <see cref="Command.Sync"/> handles the rest.</summary>
     private const int MaxMoves = 2_000;
 
-    /// <summary>The same for the lists of nodes, interfaces and ports that the addresses carry.</summary>
+    /// <summary>Limits the size of the addresses' node, interface and port lists in one commit.</summary>
     private const int MaxListBytes = ClusterStoreLimits.MaxCommitBytes / 4;
 
     private const int MaxNamed = 5;

@@ -23,12 +23,12 @@ public sealed partial class AddressAssignments : IReplicatedEntity<AddressAssign
     /// The longest time that two nodes with running agents may both announce an address. The node that loses it is notified immediately, or detects that it may
     /// have been cut off. If it has lost only the store, the time counts from when its store client notices that.
     /// </summary>
-    public static TimeSpan SharedAtMost { get; } = TimeSpan.FromSeconds(5);
+    public static TimeSpan MaxOverlap { get; } = TimeSpan.FromSeconds(5);
 
     /// <summary>
     /// How soon another node announces the addresses of a dead host, provided that the store is available and the other nodes' agents are running.
     /// </summary>
-    public static TimeSpan MovedWithin { get; } = TimeSpan.FromSeconds(5);
+    public static TimeSpan MaxFailoverTime { get; } = TimeSpan.FromSeconds(5);
 
     public static ClusterStream<State> Stream { get; } = new(new AddressAssignments(), IsShared: true, ClusterAddresses.FirstEventLevel);
 
@@ -62,8 +62,8 @@ public sealed partial class AddressAssignments : IReplicatedEntity<AddressAssign
 
     public sealed record Done : IReply;
 
-    /// <param name="WhyNotHere">Why its present node may not keep the address, if the Service's endpoints are not the reason.</param>
-    /// <param name="WhyNowhere">Why no node may have it, likewise.</param>
+    /// <param name="WhyNotHere">Why the current node is no longer eligible, if the Service's endpoints are not the reason.</param>
+    /// <param name="WhyNowhere">Why no node is eligible, if the Service's endpoints are not the reason.</param>
     public sealed record Details(AddressBinding? Binding, string? WhyNotHere = null, string? WhyNowhere = null);
 
     /// <param name="Reason">Why the address is assigned to this node, or to none.</param>

@@ -37,8 +37,8 @@ public sealed class ClusterAddresses : IReplicatedEntity<ClusterAddresses.State>
 
         /// <summary>Allocates an address of one family. An owner keeps its current address, unless it requests another that is free.</summary>
         /// <param name="Pools">The matching pools, in order of preference.</param>
-        /// <param name="Wished">This address and no other; null: any.</param>
-        /// <param name="Known">The address that its clients know, which it gets if that is free.</param>
+        /// <param name="Wished">The specific address that the owner requests; null for any.</param>
+        /// <param name="Known">The owner's previously published address, which is preferred if it is free.</param>
         /// <param name="Sharing">Null: it does not share its address.</param>
         public sealed record Give(AddressOwner Holder, bool IsV6, ImmutableArray<string> Pools, IpAddress? Wished = null, IpAddress? Known = null,
             AddressSharing? Sharing = null) : Command
@@ -165,7 +165,7 @@ public sealed class ClusterAddresses : IReplicatedEntity<ClusterAddresses.State>
         _ => throw new UnreachableException(e.ToString()),
     };
 
-    /// <remarks>An allocation since the loss wins, because it is in its owner's status by now.</remarks>
+    /// <remarks>An allocation made after the store lost its data wins, because it is already in its owner's status.</remarks>
     public State Merge(StateMerge<State> merge)
     {
         var allocated = merge.Stored.Held.Where(h => !merge.Base.Held.ContainsKey(h.Key)).ToList();

@@ -32,7 +32,7 @@ internal static class AddressesView
             WriteNodes(a, output);
         else
             WriteOthers(a, output);
-        output.Write(a.AsOf is null ? $"as {a.Node} knows them; store: {Words.Cluster(a.Cluster, a.At)}\n" : $"as {a.Node} knew them\n");
+        output.Write(a.AsOf is null ? $"as seen by {a.Node}; store: {Words.Cluster(a.Cluster, a.At)}\n" : $"as seen by {a.Node}\n");
     }
 
     private static void WriteNodes(AddressesAnswer a, TextWriter output)

@@ -15,7 +15,7 @@ public abstract record AssignmentEvent : IEvent
 
     public abstract string Describe();
 
-    /// <summary>Thousands may move at once, and each node keeps the description.</summary>
+    /// <summary>Abbreviates the list, because thousands of addresses may move at once, and every node stores the description.</summary>
     private static string Names(ImmutableArray<IpAddress> addresses) =>
         $"{string.Join(", ", addresses.Take(MaxNamed))}{(addresses.Length > MaxNamed ? $" and {addresses.Length - MaxNamed} more" : "")}";
 

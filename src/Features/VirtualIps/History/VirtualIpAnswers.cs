@@ -43,7 +43,7 @@ public static class VirtualIpAnswers
     public static async Task<AddressesAnswer> AddressesAsync(this PastAnswers answers, CancellationToken cancellationToken)
     {
         var addresses = await PastStreams.ReadAsync(answers.History.Journal, VirtualIpStreams.Addresses, answers.At.State.Ordering, cancellationToken)
-            ?? throw new HistoryException($"the journal at {answers.History.Path} does not tell who had which address of the cluster at #{answers.At.State.Ordering}: "
+            ?? throw new HistoryException($"the journal at {answers.History.Path} has no record of the virtual IPs' owners at #{answers.At.State.Ordering}: "
                 + "this node had not received it yet, or retention has dropped it; fabric events --kind observed shows what is left");
         var assignments =
             await PastStreams.ReadAsync(answers.History.Journal, VirtualIpStreams.AddressAssignments, answers.At.State.Ordering, cancellationToken);

@@ -23,7 +23,7 @@ internal sealed class VirtualIpCauses(NodeHistory history)
             var where = assignments?.State.Places.GetValueOrDefault(address) is not { } place ? "; its announcing node is not known"
                 : place.Node is { } node ? $", and node {node} announces it: {place.Reason}" : $", and no node announces it: {place.Reason}";
             foreach (var use in uses)
-                found.Add(new AddressFinding($"{address} is {use.Holder}'s{where}",
+                found.Add(new AddressFinding($"{address} belongs to {use.Holder}{where}",
                     await ChainAsync(address, use.Pool, use.Holder, moment, cancellationToken)));
         }
         else if (state.Resting.TryGetValue(address, out var rest))
@@ -39,7 +39,7 @@ internal sealed class VirtualIpCauses(NodeHistory history)
         return found.ToImmutable();
     }
 
-    /// <summary>The newest event of each kind about the address, the newest kind first. Each was possible only after the next.</summary>
+    /// <summary>The newest event of each kind about the address, ordered from effect to cause.</summary>
     /// <param name="holder">Null: the address is free and has no recorded owner.</param>
     private async Task<CauseChain> ChainAsync(
         IpAddress address, string pool, AddressOwner? holder, Moment moment, CancellationToken cancellationToken)

@@ -77,7 +77,7 @@ public sealed class EncryptionReportTests : IAsyncLifetime
         await _b.BeStrictFromTheStartAsync();
         _b.IsCurrent = false;
 
-        Assert.Equal(["10-12 Refused / ", "12-100 Unknown / the journal of b ends before"], await SpansAsync(_a, _b));
+        Assert.Equal(["10-12 Refused / ", "12-100 Unknown / the journal of b ends before that time"], await SpansAsync(_a, _b));
     }
 
     [Fact]
@@ -88,7 +88,7 @@ public sealed class EncryptionReportTests : IAsyncLifetime
         _b.IsCurrent = false;
         await _a.CloseTunnelAsync(20, "b");
 
-        Assert.Equal(["10-12 Refused / ", "12-20 Unknown / the journal of b ends before"], await SpansAsync(_a, _b));
+        Assert.Equal(["10-12 Refused / ", "12-20 Unknown / the journal of b ends before that time"], await SpansAsync(_a, _b));
     }
 
     [Fact]
@@ -106,12 +106,12 @@ public sealed class EncryptionReportTests : IAsyncLifetime
         await _a.BeStrictFromTheStartAsync();
         (_a.IsCurrent, _b.IsCurrent) = (false, false);
 
-        Assert.Equal(["50-100 Unknown / the journal of a ends before"], await SpansAsync(since: 50, _a, _b));
+        Assert.Equal(["50-100 Unknown / the journal of a ends before that time"], await SpansAsync(since: 50, _a, _b));
     }
 
     [Theory]
-    [InlineData(false, "12-20 Unknown / the journal of b ends before")]
-    [InlineData(true, "12-100 Unknown / the journal of b ends before")]
+    [InlineData(false, "12-20 Unknown / the journal of b ends before that time")]
+    [InlineData(true, "12-100 Unknown / the journal of b ends before that time")]
     public async Task A_node_counts_as_removed_only_if_no_later_journal_has_a_tunnel_to_it(bool isThirdCurrent, string lastSpanOfBAndC)
     {
         var c = new TestNode("c", "b") { IsCurrent = isThirdCurrent };

@@ -76,7 +76,7 @@ internal sealed class RandomCluster(Random random)
             isV6 ? "IPv6" : "IPv4", [.. endpoints], [.. ports]);
     }
 
-    private ImmutableArray<HintedPlace>? Hints() => random.Next(8) == 0 ? null : [.. Places.Where(_ => random.Next(2) == 0).Select(p => new HintedPlace(p))];
+    private ImmutableArray<TopologyHint>? Hints() => random.Next(8) == 0 ? null : [.. Places.Where(_ => random.Next(2) == 0).Select(p => new TopologyHint(p))];
 
     private string? Policy() => Pick(null, "Cluster", "Local");
 

@@ -42,7 +42,7 @@ internal static class ServiceOracle
         return new SortedSet<string>(ready.Select(e => e.Text), StringComparer.Ordinal);
     }
 
-    private static List<T>? Nearest<T>(List<T> all, Func<T, IEnumerable<HintedPlace>?> hints, string here)
+    private static List<T>? Nearest<T>(List<T> all, Func<T, IEnumerable<TopologyHint>?> hints, string here)
     {
         if (!all.TrueForAll(e => hints(e)?.Any() == true))
             return null;

@@ -217,7 +217,7 @@ public sealed class VirtualIpTests(FloatingAddressLab lab) : IClassFixture<Float
 
         Assert.Matches($@"{Address} +Service default/shop +{first.Lab.Name} ", await AskAsync("addresses", "--at", before));
         var why = await AskAsync("why", Address);
-        Assert.Contains($"{Address} is Service default/shop's, and node {now} announces it", why, StringComparison.Ordinal);
+        Assert.Contains($"{Address} belongs to Service default/shop, and node {now} announces it", why, StringComparison.Ordinal);
         Assert.Contains("address pool public has ", why, StringComparison.Ordinal);
         var trace = await AskAsync(
             ["trace", ServiceLab.Outside, Address, "--port", "80", .. lab.Nodes.SelectMany(n => new[] { "--journal", n.JournalPath })]);

@@ -64,7 +64,7 @@ public sealed class VirtualIpTraceTests : IAsyncLifetime
         await using var history = await NodeHistory.OpenAsync(_a.Path, default);
         var past = await history.StateAsync((EventBound?)null, default);
         var finding = Assert.Single(await new AddressCauses(history).ExplainAsync(s_address, past, default));
-        Assert.Equal("198.51.100.65 is Service default/shop's, and no node announces it: no node may announce virtual IPs", finding.Text);
+        Assert.Equal("198.51.100.65 belongs to Service default/shop, and no node announces it: no node may announce virtual IPs", finding.Text);
         Assert.Equal(
         [
             "no node announces 198.51.100.65: no node may announce virtual IPs",

@@ -57,7 +57,7 @@ public sealed class AddressWatchTests
     public void A_node_that_reaches_neither_its_guards_nor_the_store_may_not_answer_soon_after() => AddressWorld.Play("a b c", async world =>
     {
         (world.CanAsk, world.HasStore) = (false, false);
-        Assert.InRange(await world.UntilAsync(() => world.Watch.Trouble is not null), TimeSpan.Zero, AddressAssignments.SharedAtMost);
+        Assert.InRange(await world.UntilAsync(() => world.Watch.Trouble is not null), TimeSpan.Zero, AddressAssignments.MaxOverlap);
         Assert.Empty(world.Told);
         (world.CanAsk, world.HasStore) = (true, true);
         await world.UntilAsync(() => world.Watch.Trouble is null);
@@ -94,7 +94,7 @@ public sealed class AddressWatchTests
         await world.PassAsync(10);
         world.Place("192.0.2.1", "a");
         Assert.Single(world.State!.At(Self));
-        Assert.InRange(await world.UntilAsync(() => world.State.At(Self).IsEmpty), TimeSpan.Zero, AddressAssignments.SharedAtMost);
+        Assert.InRange(await world.UntilAsync(() => world.State.At(Self).IsEmpty), TimeSpan.Zero, AddressAssignments.MaxOverlap);
     });
 
     [Fact]
@@ -129,6 +129,6 @@ public sealed class AddressWatchTests
         await world.PassAsync(10);
         Assert.Null(world.Watch.Trouble);
         (world.CanAsk, world.HasAgents) = (false, false);
-        Assert.InRange(await world.UntilAsync(() => world.Watch.Trouble is not null), TimeSpan.Zero, AddressAssignments.SharedAtMost);
+        Assert.InRange(await world.UntilAsync(() => world.Watch.Trouble is not null), TimeSpan.Zero, AddressAssignments.MaxOverlap);
     });
 }

@@ -25,7 +25,7 @@ internal sealed class ConvertCommand(CommonOptions common, Kubectl kubectl)
     {
         var metalLb = new Command("metallb",
             $"Prints Fabric's objects for MetalLB's pools{string.Concat(InstalledFeatures.Of<IMetalLbConverter>().Select(f => f.Description))}, "
-            + "and changes nothing. Exit code 1: one can't be converted, and is left out.") { _files };
+            + "and changes nothing. Exit code 1: an object can't be converted, and is omitted.") { _files };
         metalLb.SetAction(RunAsync);
         var convert = new Command(Name, "Converts another project's objects into Fabric's.") { metalLb };
         string[] lines = ["fabric convert metallb >pools.yaml", "fabric convert metallb -f metallb.yaml | kubectl apply -f -"];

@@ -6,7 +6,7 @@ namespace Fabric.VirtualIps;
 /// <summary>Converts MetalLB's objects for an announcement protocol other than ARP and NDP.</summary>
 public interface IMetalLbConverter : IContribution
 {
-    /// <summary>As kubectl names them.</summary>
+    /// <summary>The resource names in kubectl's format.</summary>
     IEnumerable<string> Resources { get; }
 
     /// <summary>Names the converted objects in the command's help, after "MetalLB's pools".</summary>
