@@ -37,7 +37,7 @@ internal static class KubectlPlugin
         args = WithNamespaceLast(args);
         var isPage = args is [UiCommand.Name, ..];
         if (isPage && page is null)
-            throw UiCommand.TakeOver();
+            throw UiCommand.ExecUiProgram();
         // Files are on this machine, and --help needs no cluster.
         if (isPage && NeedsNoCluster(args))
             return await FabricCommand.InvokeAsync(args, page);
