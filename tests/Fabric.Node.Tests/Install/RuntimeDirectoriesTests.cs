@@ -174,7 +174,7 @@ public sealed class RuntimeDirectoriesTests : IDisposable
         Write("/etc/cni/net.d/some", "");
         var found = new RuntimeDirectories("containerd", "/usr/lib/cni", "/etc/cni/net.d");
         var failure = Assert.Throws<IOException>(() => new RuntimeLinks($"{_root}/state").Write(found, new HostTree(_root.FullName), "", _ => { }));
-        Assert.StartsWith("/usr/lib/cni is not there", failure.Message, StringComparison.Ordinal);
+        Assert.StartsWith("/usr/lib/cni does not exist", failure.Message, StringComparison.Ordinal);
     }
 
     [Theory]

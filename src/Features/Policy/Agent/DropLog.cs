@@ -27,7 +27,7 @@ internal sealed class DropLog(Func<NodeState> now, TimeProvider time, ILogger<Dr
         ?? throw new InvalidOperationException("a log of drops must be created on the event loop that it runs on");
 
     private readonly Dictionary<Kind, Seen> _seen = [];
-    private (PolicyState State, PolicyEvaluator DropReason)? _evaluator;
+    private (PolicyState State, PolicyEvaluator Evaluator)? _evaluator;
     private AddressMap? _addresses;
     private CancellationToken _running;
     private int _suppressed;
@@ -108,7 +108,7 @@ internal sealed class DropLog(Func<NodeState> now, TimeProvider time, ILogger<Dr
         // An evaluator caches the sets that it has indexed.
         if (_evaluator is not { } evaluator || !ReferenceEquals(evaluator.State, state.Policies))
             _evaluator = evaluator = (state.Policies, new PolicyEvaluator(state.Policies));
-        return new ServiceEvaluator(evaluator.Judge, state.Bridge.Configured).Evaluate(policies, kind.Direction, kind.Connection);
+        return new ServiceEvaluator(evaluator.Evaluator, state.Bridge.Configured).Evaluate(policies, kind.Direction, kind.Connection);
     }
 
     private async Task<string> NameOfAsync(IpAddress address, uint vni, CancellationToken cancellationToken)
