@@ -298,8 +298,9 @@ spec:
                   - ExternalIP
                   - ClusterIP
                   - EgressIP
+                  - PodIPPool
                   type: string
-                maxItems: 5
+                maxItems: 6
                 minItems: 1
                 type: array
               asPathPrepend:
@@ -399,6 +400,14 @@ spec:
                       type: string
                     type: object
                 type: object
+              podIPPools:
+                description: The PodIPPools whose blocks and fixed addresses are advertised.
+                  The default is all, if advertise lists PodIPPool.
+                items:
+                  maxLength: 253
+                  type: string
+                maxItems: 64
+                type: array
               serviceSelector:
                 description: Selects the Services whose addresses are advertised.
                   The default is all Services.
@@ -1888,6 +1897,412 @@ spec:
     subresources:
       status: {}
 ---
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata:
+  annotations:
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    helm.sh/resource-policy: keep
+  name: podipclaims.fabric.cni.dev
+spec:
+  group: fabric.cni.dev
+  names:
+    categories:
+    - fabric
+    kind: PodIPClaim
+    listKind: PodIPClaimList
+    plural: podipclaims
+    shortNames:
+    - fipclaim
+    singular: podipclaim
+  scope: Namespaced
+  versions:
+  - additionalPrinterColumns:
+    - jsonPath: .spec.pool
+      name: Pool
+      type: string
+    - jsonPath: .status.addresses
+      name: Addresses
+      type: string
+    - jsonPath: .status.pod
+      name: Pod
+      type: string
+    - jsonPath: .status.node
+      name: Node
+      type: string
+    - jsonPath: .status.conditions[?(@.type=="Ready")].status
+      name: Ready
+      type: string
+    - jsonPath: .status.conditions[?(@.type=="Ready")].reason
+      name: Reason
+      type: string
+    - jsonPath: .metadata.creationTimestamp
+      name: Age
+      type: date
+    name: v1alpha1
+    schema:
+      openAPIV3Schema:
+        description: Fixed addresses and a MAC, which one pod at a time has on any
+          node.
+        properties:
+          spec:
+            description: The requested addresses. Changes have no effect once they
+              are assigned.
+            properties:
+              addresses:
+                description: At most one address of each IP family. The default is
+                  any free address of each of the pool's families.
+                items:
+                  maxLength: 45
+                  type: string
+                maxItems: 2
+                type: array
+              pool:
+                description: A PodIPPool with spec.allocation Persistent.
+                maxLength: 253
+                minLength: 1
+                type: string
+            required:
+            - pool
+            type: object
+          status:
+            description: The observed state, written by Fabric.
+            properties:
+              addresses:
+                description: The assigned addresses.
+                items:
+                  type: string
+                type: array
+              conditions:
+                description: The condition Ready. If it is False, its message names
+                  the cause and the remedy.
+                items:
+                  properties:
+                    lastTransitionTime:
+                      format: date-time
+                      type: string
+                    message:
+                      type: string
+                    reason:
+                      type: string
+                    status:
+                      enum:
+                      - "True"
+                      - "False"
+                      - Unknown
+                      type: string
+                    type:
+                      type: string
+                  required:
+                  - type
+                  - status
+                  type: object
+                type: array
+                x-kubernetes-list-map-keys:
+                - type
+                x-kubernetes-list-type: map
+              mac:
+                description: The MAC of the pod's interface.
+                type: string
+              node:
+                description: That pod's node.
+                type: string
+              observedGeneration:
+                format: int64
+                type: integer
+              pod:
+                description: The pod that has the addresses now.
+                type: string
+            type: object
+        required:
+        - spec
+        type: object
+    served: true
+    storage: true
+    subresources:
+      status: {}
+---
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata:
+  annotations:
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    helm.sh/resource-policy: keep
+  name: podippools.fabric.cni.dev
+spec:
+  group: fabric.cni.dev
+  names:
+    categories:
+    - fabric
+    kind: PodIPPool
+    listKind: PodIPPoolList
+    plural: podippools
+    shortNames:
+    - fippool
+    singular: podippool
+  scope: Cluster
+  versions:
+  - additionalPrinterColumns:
+    - jsonPath: .spec.allocation
+      name: Allocation
+      type: string
+    - jsonPath: .status.subnets
+      name: Subnets
+      type: string
+    - jsonPath: .status.used
+      name: Used
+      type: integer
+    - jsonPath: .status.free
+      name: Free
+      type: integer
+    - jsonPath: .status.conditions[?(@.type=="Ready")].status
+      name: Ready
+      type: string
+    - jsonPath: .status.conditions[?(@.type=="Ready")].reason
+      name: Reason
+      type: string
+    - jsonPath: .metadata.creationTimestamp
+      name: Age
+      type: date
+    name: v1alpha1
+    schema:
+      openAPIV3Schema:
+        description: A range of addresses for the selected pods, instead of their
+          nodes' pod CIDRs.
+        properties:
+          spec:
+            description: The addresses, and the pods that get them.
+            properties:
+              allocation:
+                default: Blocks
+                description: With Blocks (the default), nodes take blocks of addresses.
+                  With Persistent, each address belongs to a PodIPClaim and follows
+                  its pod. It can't change.
+                enum:
+                - Blocks
+                - Persistent
+                type: string
+              autoAssign:
+                default: true
+                description: Whether selected pods get the pool without asking for
+                  it by an annotation or a claim. The default is true.
+                type: boolean
+              masquerade:
+                default: true
+                description: Whether traffic that leaves the cluster gets the node's
+                  address, as it does by default. If not, your network must route
+                  the replies.
+                type: boolean
+              namespaceSelector:
+                description: Selects the namespaces whose pods and claims may use
+                  the pool. The default is all.
+                properties:
+                  matchExpressions:
+                    items:
+                      properties:
+                        key:
+                          maxLength: 317
+                          pattern: ^[A-Za-z0-9][A-Za-z0-9_./-]*$
+                          type: string
+                        operator:
+                          enum:
+                          - In
+                          - NotIn
+                          - Exists
+                          - DoesNotExist
+                          type: string
+                        values:
+                          items:
+                            maxLength: 63
+                            pattern: ^[A-Za-z0-9_.-]*$
+                            type: string
+                          maxItems: 256
+                          type: array
+                      required:
+                      - key
+                      - operator
+                      type: object
+                    maxItems: 64
+                    type: array
+                  matchLabels:
+                    additionalProperties:
+                      maxLength: 63
+                      pattern: ^[A-Za-z0-9_.-]*$
+                      type: string
+                    type: object
+                type: object
+              nodeSelector:
+                description: Selects the nodes on which pods may use the pool. It
+                  does not affect scheduling. The default is all.
+                properties:
+                  matchExpressions:
+                    items:
+                      properties:
+                        key:
+                          maxLength: 317
+                          pattern: ^[A-Za-z0-9][A-Za-z0-9_./-]*$
+                          type: string
+                        operator:
+                          enum:
+                          - In
+                          - NotIn
+                          - Exists
+                          - DoesNotExist
+                          type: string
+                        values:
+                          items:
+                            maxLength: 63
+                            pattern: ^[A-Za-z0-9_.-]*$
+                            type: string
+                          maxItems: 256
+                          type: array
+                      required:
+                      - key
+                      - operator
+                      type: object
+                    maxItems: 64
+                    type: array
+                  matchLabels:
+                    additionalProperties:
+                      maxLength: 63
+                      pattern: ^[A-Za-z0-9_.-]*$
+                      type: string
+                    type: object
+                type: object
+              overflow:
+                default: false
+                description: Whether selected pods get the pool automatically only
+                  when their node's pod CIDR is full. It needs spec.allocation Blocks.
+                type: boolean
+              podSelector:
+                description: Selects the pods that may use the pool. The default is
+                  all.
+                properties:
+                  matchExpressions:
+                    items:
+                      properties:
+                        key:
+                          maxLength: 317
+                          pattern: ^[A-Za-z0-9][A-Za-z0-9_./-]*$
+                          type: string
+                        operator:
+                          enum:
+                          - In
+                          - NotIn
+                          - Exists
+                          - DoesNotExist
+                          type: string
+                        values:
+                          items:
+                            maxLength: 63
+                            pattern: ^[A-Za-z0-9_.-]*$
+                            type: string
+                          maxItems: 256
+                          type: array
+                      required:
+                      - key
+                      - operator
+                      type: object
+                    maxItems: 64
+                    type: array
+                  matchLabels:
+                    additionalProperties:
+                      maxLength: 63
+                      pattern: ^[A-Za-z0-9_.-]*$
+                      type: string
+                    type: object
+                type: object
+              priority:
+                default: 0
+                description: Of several pools that select a pod, the one with the
+                  highest priority wins, and then the first by name.
+                maximum: 1000000
+                minimum: -1000000
+                type: integer
+              subnets:
+                description: The pool's subnets. A pod gets one address of each IP
+                  family that is listed. Subnets can be appended, but not changed
+                  or removed.
+                items:
+                  properties:
+                    blockPrefixLength:
+                      description: The prefix length of the blocks that nodes take.
+                        The default is 26, or 120 for IPv6, and longer if that gives
+                        fewer than 16 blocks.
+                      maximum: 126
+                      minimum: 1
+                      type: integer
+                    cidr:
+                      description: The subnet. Its first two addresses, and the last
+                        one in IPv4, are reserved.
+                      maxLength: 49
+                      type: string
+                  required:
+                  - cidr
+                  type: object
+                maxItems: 128
+                minItems: 1
+                type: array
+            required:
+            - subnets
+            type: object
+          status:
+            description: The observed state, written by Fabric.
+            properties:
+              conditions:
+                description: The condition Ready. If it is False, its message names
+                  the cause and the remedy.
+                items:
+                  properties:
+                    lastTransitionTime:
+                      format: date-time
+                      type: string
+                    message:
+                      type: string
+                    reason:
+                      type: string
+                    status:
+                      enum:
+                      - "True"
+                      - "False"
+                      - Unknown
+                      type: string
+                    type:
+                      type: string
+                  required:
+                  - type
+                  - status
+                  type: object
+                type: array
+                x-kubernetes-list-map-keys:
+                - type
+                x-kubernetes-list-type: map
+              free:
+                description: The remaining blocks or addresses of that family.
+                format: int64
+                type: integer
+              observedGeneration:
+                format: int64
+                type: integer
+              subnets:
+                description: The subnets that are in effect.
+                items:
+                  type: string
+                type: array
+              used:
+                description: The blocks that nodes have, or in a Persistent pool the
+                  claimed addresses. It counts the IP family that has fewer left.
+                format: int64
+                type: integer
+            type: object
+        required:
+        - spec
+        type: object
+    served: true
+    storage: true
+    subresources:
+      status: {}
+---
 apiVersion: v1
 kind: ServiceAccount
 metadata:
@@ -2092,6 +2507,32 @@ rules:
   - fabric.cni.dev
   resources:
   - egressaddresses/status
+  verbs:
+  - patch
+- apiGroups:
+  - fabric.cni.dev
+  resources:
+  - podippools
+  verbs:
+  - list
+  - watch
+  - patch
+- apiGroups:
+  - fabric.cni.dev
+  resources:
+  - podipclaims
+  verbs:
+  - get
+  - list
+  - watch
+  - create
+  - patch
+  - delete
+- apiGroups:
+  - fabric.cni.dev
+  resources:
+  - podippools/status
+  - podipclaims/status
   verbs:
   - patch
 - apiGroups:

@@ -59,11 +59,16 @@ internal sealed partial class KubernetesCluster : IAsyncDisposable
         ]);
     }
 
-    /// <summary>Creates a pod in <see cref="Namespace"/> and attaches it, as a scheduler and a kubelet would.</summary>
-    public (LabNamespace Sandbox, IPAddress Address) AddPod(FabricNode node, string name, string app)
+    public void CreatePod(FabricNode node, string name, string app)
     {
         Server.Apply(ObjectManifests.Pod(Namespace, name, NameOf(node), app));
         node.Cni.PodUids[name] = Server.Kubectl("get", "pod", name, "-n", Namespace, "-o", "jsonpath={.metadata.uid}");
+    }
+
+    /// <summary>Creates a pod in <see cref="Namespace"/> and attaches it, as a scheduler and a kubelet would.</summary>
+    public (LabNamespace Sandbox, IPAddress Address) AddPod(FabricNode node, string name, string app)
+    {
+        CreatePod(node, name, app);
         var sandbox = _sandboxes.Take();
         node.Cni.Add(name, sandbox);
         var address = PodAddress().Match(sandbox.Ip("-4", "address", "show", "eth0")).Groups[1].Value;

@@ -103,7 +103,7 @@ internal sealed class MadeUpHistory : IAsyncDisposable
         await AppendAsync(BridgeId, [(new BridgeEvent.BridgeConfigured("br-fabric", "system", 1, new InterfaceName("fabric-gw"),
             MacAddress.Parse("0a:fa:b0:00:00:02"), new OfPort(2), new InterfaceName("fabric-tunnel"), new OfPort(1), OverlayKind.Geneve, 6081,
             new Vni(7000), 1450, NodeNetworks.DefaultZone, [Cidr.Parse("10.244.0.0/16")], [Block], [IpAddress.Parse("192.0.2.10")]), null)]);
-        await AppendAsync(Pool, [(new PoolEvent.PoolOpened(Block, AddressPool.ReservedAddresses), null)]);
+        await AppendAsync(Pool, [(new PoolEvent.PoolOpened(Block, PoolBlock.ReservedInPodCidr), null)]);
         await AppendAsync(Flows, [(Changed(BridgeId, [], (await PlanAsync())[BridgeId]), null)]);
     }
 

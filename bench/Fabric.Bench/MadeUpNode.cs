@@ -92,7 +92,7 @@ internal sealed class MadeUpNode : IAsyncDisposable
         var block = MadeUpCluster.PodCidrOf(_number);
         var started = await HappenAsync(Life, new NodeEvent.AgentStarted(Name, MadeUpCluster.UidOf(_number), 1, "0.1.0", "boot-1", true));
         await HappenAsync(Life, new NodeEvent.PodCidrsAdopted([block]), started);
-        await HappenAsync(s_pool, new PoolEvent.PoolOpened(block, AddressPool.ReservedAddresses), started);
+        await HappenAsync(s_pool, new PoolEvent.PoolOpened(block, PoolBlock.ReservedInPodCidr), started);
         var configured = await HappenAsync(s_bridge, new BridgeEvent.BridgeConfigured("br-fabric", "system", 1, new InterfaceName("fabric-gw"),
             MacAddress.Parse("0a:fa:b0:00:00:02"), new OfPort(2), new InterfaceName("fabric-tunnel"), new OfPort(1), OverlayKind.Geneve, 6081, new Vni(7000),
             1450, NodeNetworks.DefaultZone, [Cidr.Parse("10.244.0.0/16")], [block], [MadeUpCluster.VtepOf(_number)]), started);

@@ -29,7 +29,7 @@ internal static class NodeObjectsBenchmark
         {
             var kubeconfig = Path.Combine(folder.FullName, "kubeconfig");
             await File.WriteAllTextAsync(kubeconfig, Kubeconfig.Of(server, "any"));
-            using var api = Fabric.Kubernetes.KubernetesApi.Open(new KubernetesPlace(Kubeconfig: kubeconfig), TimeProvider.System);
+            using var api = Fabric.Kubernetes.KubernetesApi.Open(new KubernetesTarget(Kubeconfig: kubeconfig), TimeProvider.System);
             // The second follower finds the code compiled and the server's answers made once before.
             for (var run = 0; run < 2; run++)
                 await FollowAsync(results, api, isFirst: run == 0);

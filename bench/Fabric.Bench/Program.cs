@@ -39,6 +39,7 @@ var benchmarks = new (string Name, bool NeedsLab, Func<Results, Task> Run)[]
     ("linux", true, results => LinuxBenchmark.RunAsync(results, rounds)),
     ("attach", true, results => AttachBenchmark.RunAsync(results, pods, rounds)),
     ("burst", true, results => BurstBenchmark.RunAsync(results, Math.Max(1, rounds / 12))),
+    ("pools", true, results => IpPoolBenchmark.RunAsync(results, rounds)),
     ("flows", true, results => FlowBenchmark.RunAsync(results, Math.Max(1, rounds / 6))),
     ("policies", true, results => PolicyBenchmark.RunAsync(results, rounds)),
     ("dns", true, results => DnsBenchmark.RunAsync(results, Math.Max(1, rounds / 4))),

@@ -5,6 +5,8 @@ resources:
   - crds/networks.yaml
   - crds/addresspools.yaml
   - crds/egressaddresses.yaml
+  - crds/podippools.yaml
+  - crds/podipclaims.yaml
   - crds/bgppeers.yaml
   - crds/bgpadvertisements.yaml
   - crds/nodenetworks.yaml

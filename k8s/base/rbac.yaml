@@ -88,6 +88,16 @@ rules:
   - apiGroups: [fabric.cni.dev]
     resources: [egressaddresses/status]
     verbs: [patch]
+  # Pod address pools and fixed addresses. The patch is of the finalizer, and the leader creates the claims of StatefulSets.
+  - apiGroups: [fabric.cni.dev]
+    resources: [podippools]
+    verbs: [list, watch, patch]
+  - apiGroups: [fabric.cni.dev]
+    resources: [podipclaims]
+    verbs: [get, list, watch, create, patch, delete]
+  - apiGroups: [fabric.cni.dev]
+    resources: [podippools/status, podipclaims/status]
+    verbs: [patch]
   # BGP sessions and routes.
   - apiGroups: [fabric.cni.dev]
     resources: [bgppeers, bgpadvertisements]

@@ -6,6 +6,7 @@ using Fabric.DomainNames;
 using Fabric.Egress;
 using Fabric.Encryption;
 using Fabric.FlowRecords;
+using Fabric.IpPools;
 using Fabric.Messages;
 using Fabric.Policy;
 using Fabric.Routing;
@@ -25,6 +26,7 @@ public static class CliFeatures
         VirtualIpsFeature.ForCommandLine(),
         ServicesFeature.ForCommandLine(),
         EgressFeature.ForCommandLine(),
+        IpPoolsFeature.ForJournals(),
         RoutingFeature.ForCommandLine(),
         BgpFeature.ForCommandLine(),
         EncryptionFeature.ForCommandLine(),

@@ -1,6 +1,7 @@
+using System.Collections.Immutable;
 using System.Diagnostics;
-using System.Text.Json.Serialization.Metadata;
 using System.Text.Json.Serialization;
+using System.Text.Json.Serialization.Metadata;
 using Fabric.Actors;
 using Fabric.Messages;
 
@@ -11,9 +12,6 @@ public sealed class AddressPool : IEntity<AddressPool.State>
 {
     public const string PersistenceKind = "pool";
 
-    /// <summary>The network address, the gateway, and the host identity, which is the host's source address towards pods.</summary>
-    public const int ReservedAddresses = 3;
-
     public static PersistenceId Id(string network, bool isV6) => new(PersistenceKind, $"{network}-{(isV6 ? "v6" : "v4")}");
 
     public abstract record Command : ICommand
@@ -22,11 +20,17 @@ public sealed class AddressPool : IEntity<AddressPool.State>
         {
         }
 
-        /// <summary>Allocates addresses from this block from now on.</summary>
+        /// <summary>Sets or replaces the first block.</summary>
         /// <param name="Subnet">The subnet that the block is part of, in a virtual network; null in the default one.</param>
         public sealed record Open(Cidr Cidr, NetworkSubnet? Subnet = null) : Command;
 
-        /// <summary>Closes the pool if no address is allocated, so that the block can be returned to the cluster.</summary>
+        public sealed record AddBlock(PoolBlock Block) : Command;
+
+        /// <summary>Removes an added block if none of its addresses is allocated.</summary>
+        /// <param name="IsLost">The node no longer owns the block, so it is removed even if it is in use.</param>
+        public sealed record RemoveBlock(Cidr Cidr, string Reason, bool IsLost = false) : Command;
+
+        /// <summary>Closes the pool if no address is allocated, so that its blocks can be returned to the cluster.</summary>
         public sealed record Close(string Reason) : Command;
 
         /// <param name="Requested">A static address, or null for any.</param>
@@ -51,8 +55,41 @@ public sealed class AddressPool : IEntity<AddressPool.State>
         public sealed record Closed : Reply;
     }
 
+    /// <param name="Cidr">The first block; null if the pool is closed, or has only added blocks.</param>
     /// <param name="Subnet">Null in the default network, where each block has its own gateway and host identity.</param>
-    public sealed record State(Cidr? Cidr, [property: JsonPropertyName("lending")] Allocator<IpAddress> Allocator, NetworkSubnet? Subnet = null);
+    public sealed record State(Cidr? Cidr, [property: JsonPropertyName("lending")] Allocator<IpAddress> Allocator, NetworkSubnet? Subnet = null)
+    {
+        /// <summary>The stored form of <see cref="Added"/>.</summary>
+        public ImmutableArray<PoolBlock>? AddedBlocks { get; init; }
+
+        [JsonIgnore]
+        public ImmutableArray<PoolBlock> Added => AddedBlocks ?? [];
+
+        /// <summary>Oldest first.</summary>
+        [JsonIgnore]
+        public ImmutableArray<PoolBlock> Blocks => Cidr is { } first ? [new PoolBlock(first, Subnet), .. Added] : Added;
+
+        public PoolBlock? BlockOf(IpAddress address) => Blocks.FirstOrDefault(block => block.Cidr.Contains(address));
+
+        public IEnumerable<AttachmentId> HoldersIn(Cidr block) => Allocator.Holders.Where(held => block.Contains(held.Key)).Select(held => held.Value);
+
+        public UInt128 CountUsable() => Blocks.Aggregate(UInt128.Zero, (sum, block) => sum + block.CountUsable());
+
+        /// <summary>The number of unallocated addresses, at most <see cref="long.MaxValue"/>.</summary>
+        /// <param name="at">If set, the addresses that are quarantined at this time do not count.</param>
+        public long CountFree(DateTimeOffset? at = null)
+        {
+            var taken = at is { } time ? Allocator.Holders.Keys.Concat(Allocator.QuarantinedAt(time)) : Allocator.Holders.Keys;
+            var usable = CountUsable();
+            // A pod may still have an address of a former block.
+            var used = (UInt128)Blocks.Sum(block => taken.Count(block.Cidr.Contains));
+            return long.CreateSaturating(usable - UInt128.Min(usable, used));
+        }
+
+        public string ListBlocks() => string.Join(", ", Blocks.Select(block => block.Cidr));
+
+        internal State Without(Cidr cidr) => this with { AddedBlocks = Added.RemoveAll(block => block.Cidr == cidr) is [_, ..] left ? left : null };
+    }
 
     public string Kind => PersistenceKind;
 
@@ -68,7 +105,10 @@ public sealed class AddressPool : IEntity<AddressPool.State>
     {
         Command.Open open when state.Cidr == open.Cidr && Equals(state.Subnet, open.Subnet) => Decision.AcceptAndReply(new Reply.Opened()),
         Command.Open open => Decision.AcceptAndReply(new Reply.Opened(),
-            new PoolEvent.PoolOpened(open.Cidr, open.Subnet is null ? ReservedAddresses : 0, open.Subnet)),
+            new PoolEvent.PoolOpened(open.Cidr, open.Subnet is null ? PoolBlock.ReservedInPodCidr : 0, open.Subnet)),
+        Command.AddBlock add when state.Blocks.Contains(add.Block) => Decision.AcceptAndReply(new Reply.Opened()),
+        Command.AddBlock add => Decision.AcceptAndReply(new Reply.Opened(), new PoolEvent.BlockAdded(add.Block)),
+        Command.RemoveBlock remove => RemoveBlock(state, remove),
         Command.Close when state.Cidr is null => Decision.AcceptAndReply(new Reply.Closed()),
         Command.Close when state.Allocator.Held.Count > 0 => Decision.Reject(RejectionCode.AddressesHeld,
             $"{state.Allocator.Held.Count} addresses of {state.Cidr} are held, the first by {state.Allocator.Held.Keys.First()}"),
@@ -82,8 +122,10 @@ public sealed class AddressPool : IEntity<AddressPool.State>
 
     public State Evolve(State state, IEvent e) => e switch
     {
-        PoolEvent.PoolOpened opened => state with { Cidr = opened.Cidr, Subnet = opened.Subnet },
-        PoolEvent.PoolClosed => state with { Cidr = null },
+        PoolEvent.PoolOpened opened => state.Without(opened.Cidr) with { Cidr = opened.Cidr, Subnet = opened.Subnet },
+        PoolEvent.PoolClosed => state with { Cidr = null, AddedBlocks = null },
+        PoolEvent.BlockAdded added => state with { AddedBlocks = state.Without(added.Block.Cidr).Added.Add(added.Block) },
+        PoolEvent.BlockRemoved removed => state.Without(removed.Cidr),
         PoolEvent.AddressAllocated taken => state with { Allocator = state.Allocator.Assign(taken.Attachment, taken.Address) },
         PoolEvent.AddressReleased released => state with { Allocator = state.Allocator.Release(released.Attachment, released.Address, released.At) },
         _ => throw new UnreachableException(e.ToString()),
@@ -93,105 +135,59 @@ public sealed class AddressPool : IEntity<AddressPool.State>
 
     public IEnumerable<Effect> Resume(State state) => [];
 
+    private static Decision RemoveBlock(State state, Command.RemoveBlock remove)
+    {
+        if (!state.Added.Any(block => block.Cidr == remove.Cidr))
+            return Decision.AcceptAndReply(new Reply.Closed());
+        return !remove.IsLost && state.HoldersIn(remove.Cidr).Any()
+            ? Decision.Reject(RejectionCode.AddressesHeld, $"an address of {remove.Cidr} is held by {state.HoldersIn(remove.Cidr).First()}")
+            : Decision.AcceptAndReply(new Reply.Closed(), new PoolEvent.BlockRemoved(remove.Cidr, remove.Reason));
+    }
+
     private static Decision Allocate(State state, Command.Allocate command, DateTimeOffset at)
     {
-        if (state.Cidr is not { } cidr)
+        var (blocks, allocator) = (state.Blocks, state.Allocator);
+        if (blocks.IsEmpty)
             return Decision.Reject(RejectionCode.PoolClosed, "this node has no pod CIDR yet");
-        if (state.Allocator.Held.TryGetValue(command.Attachment, out var held))
+        if (allocator.Held.TryGetValue(command.Attachment, out var held))
         {
             return command.Requested is { } other && other != held
                 ? Decision.Reject(RejectionCode.AddressDiffers, $"{command.Attachment} already holds {held}, not {other}")
-                : Decision.AcceptAndReply(ReplyFor(state, cidr, held));
+                : Decision.AcceptAndReply(ReplyFor(state, held));
         }
         if (command.Requested is { } requested)
-            return AllocateRequested(state, cidr, command, requested, at);
-        if ((state.Subnet is { } subnet ? NextFit(state.Allocator, cidr, subnet, at) : NextFit(state.Allocator, cidr, at)) is { } next)
-            return Assign(state, cidr, command.Attachment, next, wasQuarantined: false);
+            return AllocateRequested(state, command, requested, at);
+        // Older blocks are filled first, so that the newer ones become empty and can be returned.
+        foreach (var block in blocks)
+        {
+            if (block.NextFit(allocator.Last, address => allocator.IsHeld(address) || allocator.IsQuarantined(address, at)) is { } next)
+                return Assign(state, command.Attachment, next, wasQuarantined: false);
+        }
         // Assign a quarantined address rather than refuse the pod. The event records that.
-        return state.Allocator.OldestQuarantined(address => cidr.Contains(address) && !IsReserved(state, cidr, address)) is { } quarantined
-            ? Assign(state, cidr, command.Attachment, quarantined, wasQuarantined: true)
-            : Decision.Reject(RejectionCode.PoolExhausted, $"all {cidr.Size - CountUnusable(state)} addresses of {cidr} are held");
+        return allocator.OldestQuarantined(address => state.BlockOf(address)?.IsReserved(address) == false) is { } quarantined
+            ? Assign(state, command.Attachment, quarantined, wasQuarantined: true)
+            : Decision.Reject(RejectionCode.PoolExhausted, $"all {state.CountUsable()} addresses of {state.ListBlocks()} are held");
     }
 
-    private static Decision AllocateRequested(State state, Cidr cidr, Command.Allocate command, IpAddress address, DateTimeOffset at)
+    private static Decision AllocateRequested(State state, Command.Allocate command, IpAddress address, DateTimeOffset at)
     {
-        if (!cidr.Contains(address) && !(command.IsClaimed && state.Subnet is { } subnet && subnet.Cidr.Contains(address)))
-            return Decision.Reject(RejectionCode.AddressOutside, $"{address} is not in this node's pod CIDR {cidr}");
-        if (IsReserved(state, cidr, address))
-            return Decision.Reject(RejectionCode.AddressReserved, $"{address} is reserved in {cidr}");
+        var isClaimed = command.IsClaimed && state.Subnet?.Cidr.Contains(address) == true;
+        if ((isClaimed ? state.Blocks[0] : state.BlockOf(address)) is not { } block)
+            return Decision.Reject(RejectionCode.AddressOutside, $"{address} is not in this node's pod CIDR {state.ListBlocks()}");
+        if (block.IsReserved(address))
+            return Decision.Reject(RejectionCode.AddressReserved, $"{address} is reserved in {block.Cidr}");
         return state.Allocator.Holders.TryGetValue(address, out var holder)
             ? Decision.Reject(RejectionCode.AddressHeld, $"{address} is held by {holder}")
-            : Assign(state, cidr, command.Attachment, address, wasQuarantined: state.Allocator.IsQuarantined(address, at));
+            : Assign(state, command.Attachment, address, wasQuarantined: block.Claim is null && state.Allocator.IsQuarantined(address, at));
     }
 
-    private static Decision Assign(State state, Cidr cidr, AttachmentId attachment, IpAddress address, bool wasQuarantined) =>
-        Decision.AcceptAndReply(ReplyFor(state, cidr, address), new PoolEvent.AddressAllocated(attachment, address, wasQuarantined));
+    private static Decision Assign(State state, AttachmentId attachment, IpAddress address, bool wasQuarantined) =>
+        Decision.AcceptAndReply(ReplyFor(state, address), new PoolEvent.AddressAllocated(attachment, address, wasQuarantined));
 
-    // In a virtual network the prefix is the whole subnet's: the ARP and ND responder answers for all of it.
-    private static Reply.Allocated ReplyFor(State state, Cidr cidr, IpAddress address) => state.Subnet is { } subnet
-        ? new(new AddressPrefix(address, subnet.Cidr.PrefixLength), subnet.Gateway)
-        : new(new AddressPrefix(address, cidr.PrefixLength), cidr.At(1));
-
-    /// <summary>The number of reserved and excluded addresses in the block.</summary>
-    public static UInt128 CountUnusable(State state)
+    // A pod gets the prefix length of the whole subnet, because the ARP and ND responder answers for all of it.
+    private static Reply.Allocated ReplyFor(State state, IpAddress address)
     {
-        if (state.Cidr is not { } cidr)
-            return 0;
-        if (state.Subnet is not { } subnet)
-            return cidr.Size - CountUsable(cidr);
-        // Count each excluded address once: of nested ranges only the widest, and single addresses only outside the ranges.
-        var excluded = subnet.Excluded.Where(e => e.Overlaps(cidr) && !subnet.Excluded.Any(o => o != e && o.Contains(e)))
-            .Select(e => e.Contains(cidr) ? cidr : e).Distinct().ToList();
-        IpAddress[] single = [subnet.Cidr.Network, subnet.Gateway, .. subnet.Cidr.IsV6 ? [] : (IpAddress[])[subnet.Cidr.Last]];
-        return excluded.Aggregate((UInt128)0, (sum, e) => sum + e.Size)
-            + (UInt128)single.Distinct().Count(a => cidr.Contains(a) && !excluded.Any(e => e.Contains(a)));
-    }
-
-    private static bool IsReserved(State state, Cidr cidr, IpAddress address) => state.Subnet?.IsReserved(address) ?? IsReserved(cidr, address);
-
-    private static bool IsReserved(Cidr cidr, IpAddress address) =>
-        address.Bits - cidr.Network.Bits < ReservedAddresses || !cidr.IsV6 && address == cidr.Last;
-
-    /// <summary>The broadcast address of an IPv4 block is not usable; IPv6 has none (RFC 4291, section 2).</summary>
-    private static UInt128 CountUsable(Cidr cidr)
-    {
-        var unusable = (UInt128)(ReservedAddresses + (cidr.IsV6 ? 0 : 1));
-        return cidr.Size > unusable ? cidr.Size - unusable : 0;
-    }
-
-    private static IpAddress? NextFit(Allocator<IpAddress> allocator, Cidr cidr, NetworkSubnet subnet, DateTimeOffset at)
-    {
-        var start = allocator.Last is { } last && cidr.Contains(last) ? (last.Bits - cidr.Network.Bits + 1) % cidr.Size : 0;
-        for (UInt128 i = 0; i < cidr.Size;)
-        {
-            var index = (start + i) % cidr.Size;
-            var candidate = cidr.At(index);
-            if (!subnet.IsReserved(candidate) && !allocator.IsHeld(candidate) && !allocator.IsQuarantined(candidate, at))
-                return candidate;
-            // Skip an excluded range as a whole: a search through an IPv6 block address by address would not end.
-            i += subnet.Excluded.FirstOrDefault(e => e.Contains(candidate)) is { PrefixLength: > 0 } excluded
-                ? UInt128.Min(excluded.Last.Bits, cidr.Last.Bits) - candidate.Bits + 1
-                : 1;
-        }
-        return null;
-    }
-
-    private static IpAddress? NextFit(Allocator<IpAddress> allocator, Cidr cidr, DateTimeOffset at)
-    {
-        var usable = CountUsable(cidr);
-        if (usable == 0)
-            return null;
-        var start = allocator.Last is { } last && cidr.Contains(last) && last.Bits - cidr.Network.Bits >= ReservedAddresses
-            ? (last.Bits - cidr.Network.Bits - ReservedAddresses + 1) % usable
-            : 0;
-        // Only allocated and quarantined addresses are skipped, so this many tries are enough, even in a large IPv6 block.
-        var tries = UInt128.Min(usable, (UInt128)(allocator.Holders.Count + allocator.Resting.Count + 1));
-        for (UInt128 i = 0; i < tries; i++)
-        {
-            var candidate = cidr.At(ReservedAddresses + (start + i) % usable);
-            if (!allocator.IsHeld(candidate) && !allocator.IsQuarantined(candidate, at))
-                return candidate;
-        }
-        return null;
+        var block = state.BlockOf(address) ?? state.Blocks[0];
+        return new(new AddressPrefix(address, (block.Subnet?.Cidr ?? block.Cidr).PrefixLength), block.Subnet?.Gateway ?? block.Cidr.At(1));
     }
 }

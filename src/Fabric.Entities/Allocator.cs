@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Text.Json.Serialization;
 using Fabric.Messages;
 
 namespace Fabric.Entities;
@@ -6,13 +7,13 @@ namespace Fabric.Entities;
 /// <summary>Assigns addresses or port numbers to attachments. An attachment has at most one number, and a number at most one owner.</summary>
 /// <remarks>
 /// Allocation is next-fit. A released number is quarantined for <see cref="Quarantine"/>, so that its previous owner's neighbor entries, connections and
-/// packets in flight are gone before it is reused (docs/reference/pod-network.md). <see cref="Resting"/> maps each quarantined number to the
+/// packets in flight are gone before it is reused (docs/reference/pod-network.md). <see cref="Quarantined"/> maps each quarantined number to the
 /// time of its release.
 /// </remarks>
 public sealed record Allocator<T>(
     ImmutableSortedDictionary<AttachmentId, T> Held,
     ImmutableSortedDictionary<T, AttachmentId> Holders,
-    ImmutableSortedDictionary<T, DateTimeOffset> Resting,
+    [property: JsonPropertyName("resting")] ImmutableSortedDictionary<T, DateTimeOffset> Quarantined,
     T? Last)
     where T : struct, IComparable<T>
 {
@@ -25,27 +26,29 @@ public sealed record Allocator<T>(
         null);
 
     public Allocator<T> Assign(AttachmentId attachment, T number) => new(
-        Held.SetItem(attachment, number), Holders.SetItem(number, attachment), Resting.Remove(number), number);
+        Held.SetItem(attachment, number), Holders.SetItem(number, attachment), Quarantined.Remove(number), number);
 
     public Allocator<T> Release(AttachmentId attachment, T number, DateTimeOffset at) => this with
     {
         Held = Held.Remove(attachment),
         Holders = Holders.Remove(number),
         // Drop expired quarantine entries. They would pile up in an IPv6 block, where an address is seldom reused.
-        Resting = Resting.RemoveRange(Resting.Where(r => at - r.Value >= Quarantine).Select(r => r.Key)).SetItem(number, at),
+        Quarantined = Quarantined.RemoveRange(Quarantined.Where(r => at - r.Value >= Quarantine).Select(r => r.Key)).SetItem(number, at),
     };
 
     public bool IsHeld(T number) => Holders.ContainsKey(number);
 
     /// <summary>Whether the number was released less than <see cref="Quarantine"/> ago. Setting the clock back does not end a quarantine.</summary>
-    public bool IsQuarantined(T number, DateTimeOffset at) => Resting.TryGetValue(number, out var since) && at - since < Quarantine;
+    public bool IsQuarantined(T number, DateTimeOffset at) => Quarantined.TryGetValue(number, out var since) && at - since < Quarantine;
+
+    public IEnumerable<T> QuarantinedAt(DateTimeOffset at) => Quarantined.Where(entry => at - entry.Value < Quarantine).Select(entry => entry.Key);
 
     /// <summary>The number that has been quarantined longest among those that satisfy <paramref name="isEligible"/>; null if there is none.</summary>
     public T? OldestQuarantined(Predicate<T> isEligible)
     {
         T? best = null;
         var since = DateTimeOffset.MaxValue;
-        foreach (var (number, at) in Resting)
+        foreach (var (number, at) in Quarantined)
         {
             if (at < since && isEligible(number))
                 (best, since) = (number, at);

@@ -26,11 +26,14 @@ public sealed class Bridge : IEntity<Bridge.State>
         {
         }
 
-        /// <remarks>The node's own addresses, the direct MTU and the reserved bytes stay as they are.</remarks>
+        /// <remarks>The node's own addresses, the routed CIDRs, the direct MTU and the reserved bytes stay as they are.</remarks>
         public sealed record Configure(BridgeEvent.BridgeConfigured Wanted) : Command;
 
         /// <param name="Addresses">As <see cref="BridgeEvent.BridgeConfigured.NodeAddresses"/>.</param>
         public sealed record SetNodeAddresses(ImmutableArray<IpAddress> Addresses) : Command;
+
+        /// <param name="Cidrs">As <see cref="BridgeEvent.BridgeConfigured.RoutedCidrs"/>.</param>
+        public sealed record SetRoutedCidrs(ImmutableArray<Cidr> Cidrs) : Command;
 
         /// <param name="MtuBytes">As <see cref="BridgeEvent.BridgeConfigured.DirectMtuBytes"/>.</param>
         public sealed record SetDirectMtu(int? MtuBytes) : Command;
@@ -72,8 +75,12 @@ public sealed class Bridge : IEntity<Bridge.State>
     public Decision Decide(State state, ICommand command, DateTimeOffset at) => command switch
     {
         Command.Configure configure => Configure(state, WithReserve(
-            configure.Wanted with { NodeAddresses = state.Configured?.NodeAddresses, DirectMtuBytes = state.Configured?.DirectMtuBytes },
+            WithRouted(configure.Wanted, state.Configured?.RoutedCidrs ?? []) with
+            {
+                NodeAddresses = state.Configured?.NodeAddresses, DirectMtuBytes = state.Configured?.DirectMtuBytes,
+            },
             state.Configured?.ReservedBytes ?? 0)),
+        Command.SetRoutedCidrs set => Configure(state, state.Configured is { } bridge ? WithRouted(bridge, set.Cidrs) : null),
         Command.ReserveBytes set => Configure(state, state.Configured is { } bridge ? WithReserve(bridge, set.Bytes) : null),
         Command.SetDirectMtu set => Configure(state, state.Configured is { } bridge ? bridge with { DirectMtuBytes = set.MtuBytes } : null),
         Command.SetNodeAddresses set => Configure(state, state.Configured is { } configured
@@ -109,6 +116,9 @@ public sealed class Bridge : IEntity<Bridge.State>
 
     private static BridgeEvent.BridgeConfigured WithReserve(BridgeEvent.BridgeConfigured bridge, int bytes) =>
         bridge with { MtuBytes = bridge.MtuBytes + bridge.ReservedBytes - bytes, ReservedBytes = bytes };
+
+    private static BridgeEvent.BridgeConfigured WithRouted(BridgeEvent.BridgeConfigured bridge, ImmutableArray<Cidr> cidrs) =>
+        bridge with { ClusterCidrs = bridge.PodCidrRanges.AddRange(cidrs), RoutedCidrs = cidrs.IsEmpty ? null : cidrs };
 
     private static Decision AssignNext(Allocator<OfPort> allocator, AttachmentId attachment, DateTimeOffset at)
     {

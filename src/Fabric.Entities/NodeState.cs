@@ -63,6 +63,16 @@ public sealed record NodeState(
     [JsonIgnore]
     public IOutboundAddresses? Outbound => Slices.OfType<IOutboundAddresses>().FirstOrDefault();
 
+    [JsonIgnore]
+    public RoutedPrefixes Prefixes => s_prefixSlice < 0 ? RoutedPrefixes.Empty : ((IRoutedPrefixSource)Slices[s_prefixSlice]).Prefixes;
+
+    /// <summary>The prefixes that are routed to this node.</summary>
+    [JsonIgnore]
+    public ImmutableSortedSet<Cidr> OwnPrefixes => Agent is { } agent ? Prefixes.Of(agent.Node) : [];
+
+    // Looked up once, because several planners read the prefixes after each event.
+    private static readonly int s_prefixSlice = InstalledFeatures.Of<IStateSlice>().ToList().FindIndex(slice => slice is IRoutedPrefixSource);
+
     private static readonly AddressPool PoolEntity = new();
     private static readonly Bridge BridgeEntity = new();
     private static readonly FlowRecorder FlowEntity = new();
@@ -88,6 +98,18 @@ public sealed record NodeState(
     public NodeState With(IStateSlice slice) =>
         IndexOf(slice.GetType()) is var at && ReferenceEquals(Slices[at], slice) ? this : this with { Slices = Slices.SetItem(at, slice) };
 
+    /// <summary>Whether an address of the default network is in this node's pod CIDRs or routed prefixes.</summary>
+    public bool IsRoutedHere(IpAddress address) =>
+        PodCidrs.Any(cidr => cidr.Contains(address)) || Prefixes.Find(address) is { } route && route.Node == Agent?.Node;
+
+    /// <summary>Whether an address is in a routed CIDR, but in no node's prefix.</summary>
+    public bool IsUnrouted(IpAddress address) => Bridge.Configured?.RoutedCidrs?.Any(cidr => cidr.Contains(address)) == true && Prefixes.Find(address) is null;
+
+    /// <summary>The tunnel to the peer that an address of the default network is routed to; null if there is none.</summary>
+    public TunnelEvent.TunnelOpened? PeerOf(IpAddress address) => Prefixes.Find(address) is { } route
+        ? Tunnels.GetValueOrDefault(route.Node)
+        : Tunnels.Values.FirstOrDefault(tunnel => tunnel.PodCidrs.Any(cidr => cidr.Contains(address)));
+
     /// <summary>The conntrack zone of a port's network; null if the node has left the network.</summary>
     public int? ZoneOf(PortState port, BridgeEvent.BridgeConfigured bridge) => port.Request?.Virtual is { } v
         ? Networks.GetValueOrDefault(v.Network)?.ConntrackZone
@@ -104,12 +126,16 @@ public sealed record NodeState(
     public ImmutableArray<StrandedAttachment> StrandedBy(ImmutableArray<Cidr> cidrs) =>
         [.. Ports.Where(p => IsStranded(p.Value, cidrs)).Select(p => new StrandedAttachment(p.Key, p.Value.Request?.Pod))];
 
+    /// <summary>The block that an address came from; null if that is its pool's first.</summary>
+    internal PoolBlock? AddedBlockOf(PortEvent.AddressAssigned assigned) =>
+        PoolAt(assigned.Pool).Added.FirstOrDefault(block => block.Cidr.Contains(assigned.Address.Address));
+
     private bool IsStranded(PortState port, ImmutableArray<Cidr> cidrs)
     {
         var claimed = ImmutableArray<IpAddress>.Empty;
         if (port.Request?.Virtual is { } v)
             (cidrs, claimed) = (Networks.GetValueOrDefault(v.Network)?.Blocks ?? [], v.Claimed);
-        return !cidrs.IsEmpty && port.Assigned.Values.Select(a => a.Address.Address)
+        return !cidrs.IsEmpty && port.Assigned.Values.Where(a => AddedBlockOf(a) is null).Select(a => a.Address.Address)
             .Any(a => !cidrs.Any(c => c.Contains(a)) && !claimed.Contains(a));
     }
 

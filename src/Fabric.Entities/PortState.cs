@@ -123,9 +123,17 @@ public sealed record PortRecord(
     PortEvent.AttachmentRequested Request, ImmutableArray<PortEvent.AddressAssigned> Assigned, OfPort OfPort,
     NetworkEvent.NetworkJoined? Network = null)
 {
+    /// <summary>The blocks of its addresses, unless they are their pools' first ones.</summary>
+    public ImmutableArray<PoolBlock>? Blocks { get; init; }
+
+    public PoolBlock? BlockOf(PortEvent.AddressAssigned assigned) => Blocks?.FirstOrDefault(block => block.Cidr.Contains(assigned.Address.Address));
+
     /// <summary>The record of a port whose addresses and ofport are allocated.</summary>
     public static PortRecord Of(PortState port, NodeState state) => new(port.Request!, [.. port.Assigned.Values], port.OfPort!.Value,
-        port.Request!.Virtual is { } v ? state.Networks.GetValueOrDefault(v.Network) : null);
+        port.Request!.Virtual is { } v ? state.Networks.GetValueOrDefault(v.Network) : null)
+    {
+        Blocks = port.Assigned.Values.Select(state.AddedBlockOf).OfType<PoolBlock>().ToImmutableArray() is [_, ..] added ? added : null,
+    };
 
     public string Encode() => JsonSerializer.Serialize(this, NodeStateJson.Default.PortRecord);
 

@@ -115,7 +115,7 @@ internal sealed class ServerCommand
         if (!Retention.TryParseAge(parsed.GetRequiredValue(_range), out var range) || range < TimeSpan.FromHours(1) || range > TimeSpan.FromDays(3650))
             throw Invalid(parsed, _range, $"{Retention.AgeRule}, from an hour to ten years");
         var agent = IPAddress.TryParse(parsed.GetValue(_agent), out var address) ? address : throw Invalid(parsed, _agent, "an IP address");
-        return new UserOptions(new KubernetesPlace(Kubeconfig: cluster == "in-cluster" ? null : Path.GetFullPath(cluster)), AddressIn(parsed, _api),
+        return new UserOptions(new KubernetesTarget(Kubeconfig: cluster == "in-cluster" ? null : Path.GetFullPath(cluster)), AddressIn(parsed, _api),
             new IPEndPoint(agent, NumberIn(parsed, _agentPort)), Path.Combine(Path.GetDirectoryName(Environment.ProcessPath)!, "fabric"),
             new QuestionLimits(range, NumberIn(parsed, _rate), NumberIn(parsed, _parallel)));
     }

@@ -6,7 +6,7 @@ namespace Fabric.Kubernetes;
 /// <remarks>
 /// <para>
 /// All members may be called from any thread, and fail with <see cref="KubernetesException"/>. Each ends within the implementation's deadline,
-/// watches excepted. No member repeats a change by itself: after a failure that is not <see cref="KubernetesException.IsSurelyUndone"/> the caller
+/// watches excepted. No member repeats a change by itself: after a failure that is not <see cref="KubernetesException.HadNoEffect"/> the caller
 /// reads the present state.
 /// </para>
 /// <para>The contract is KubernetesApiContract in the tests; it runs against a real API server too.</para>

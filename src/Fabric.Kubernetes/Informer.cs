@@ -54,7 +54,7 @@ public sealed class Informer<T, TKept>(IKubernetesApi api, ResourceKind<T> kind,
     /// <summary>
     /// Called with the cached value of each added or updated object, and with the default value for a deleted one. A relist reports all objects again.
     /// </summary>
-    public Action<ObjectKey, TKept?>? Told { get; init; }
+    public Action<ObjectKey, TKept?>? OnChanged { get; init; }
 
     /// <summary>
     /// Whether the kind is optional. While its CRD is missing, the informer is empty, reports no fault, and waits for the CRD. If the kind disappears
@@ -150,7 +150,7 @@ public sealed class Informer<T, TKept>(IKubernetesApi api, ResourceKind<T> kind,
             if (version is null)
             {
                 foreach (var key in all.Keys.Where(key => !Objects.ContainsKey(key)))
-                    Told?.Invoke(key, default);
+                    OnChanged?.Invoke(key, default);
             }
         }
         if (version is null)
@@ -179,7 +179,7 @@ public sealed class Informer<T, TKept>(IKubernetesApi api, ResourceKind<T> kind,
         var before = Objects;
         Objects = all;
         HasSynced = true;
-        if (Told is { } told)
+        if (OnChanged is { } told)
         {
             foreach (var gone in before.Keys.Where(key => !all.ContainsKey(key)))
                 told(gone, default);
@@ -225,11 +225,11 @@ public sealed class Informer<T, TKept>(IKubernetesApi api, ResourceKind<T> kind,
                 var kept = keep(put.Object);
                 // This returns the same dictionary if it has an equal value.
                 Objects = Objects.SetItem(ObjectKey.Of(put.Object), kept);
-                Told?.Invoke(ObjectKey.Of(put.Object), kept);
+                OnChanged?.Invoke(ObjectKey.Of(put.Object), kept);
                 break;
             case WatchEvent<T>.Deleted deleted:
                 Objects = Objects.Remove(ObjectKey.Of(deleted.Object));
-                Told?.Invoke(ObjectKey.Of(deleted.Object), default);
+                OnChanged?.Invoke(ObjectKey.Of(deleted.Object), default);
                 break;
         }
         if (!ReferenceEquals(before, Objects))

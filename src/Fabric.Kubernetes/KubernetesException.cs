@@ -2,10 +2,10 @@ namespace Fabric.Kubernetes;
 
 /// <summary>One request to the Kubernetes API failed. The message names the request, and what to do if that is known.</summary>
 /// <param name="request">The verb and the resource, as in <c>GET nodes/a</c>.</param>
-/// <param name="isSurelyUndone">The request has not been carried out and never will be.</param>
+/// <param name="hadNoEffect">The request has not been carried out and never will be.</param>
 /// <param name="retryAfter">How long the server asks to wait before the next attempt.</param>
 public sealed class KubernetesException(
-    string request, ApiFault fault, string message, bool isSurelyUndone, TimeSpan? retryAfter = null, Exception? inner = null)
+    string request, ApiFault fault, string message, bool hadNoEffect, TimeSpan? retryAfter = null, Exception? inner = null)
     : Exception($"{request}: {message}", inner)
 {
     public string Request { get; } = request;
@@ -15,7 +15,7 @@ public sealed class KubernetesException(
 
     public ApiFault Fault { get; } = fault;
 
-    public bool IsSurelyUndone { get; } = isSurelyUndone;
+    public bool HadNoEffect { get; } = hadNoEffect;
 
     public TimeSpan? RetryAfter { get; } = retryAfter;
 

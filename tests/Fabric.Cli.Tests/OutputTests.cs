@@ -212,7 +212,7 @@ public sealed partial class OutputTests
         using var process = CliBinary.Start(admin.SocketPath, "members", "--watch");
         try
         {
-            await LineAsync(process, "as node-a", deadline.Token);
+            await LineAsync(process, "as seen by node-a", deadline.Token);
             admin.Node.ClusterChanges.Raise();
             admin.Node.SecondState = MemberState.Leaving;
             admin.Node.ClusterChanges.Raise();

@@ -25,7 +25,7 @@ public abstract partial class KubernetesApiContract
         await Widget("a");
         var failure = await Fails(ApiFault.Invalid, () => Operations("a", $$$"""[{"op":"replace","path":"/spec","value":{{{spec}}}}]"""));
         Assert.Contains(field + ":", failure.Message, StringComparison.Ordinal);
-        Assert.True(failure.IsSurelyUndone);
+        Assert.True(failure.HadNoEffect);
     }
 
     [SkippableFact]

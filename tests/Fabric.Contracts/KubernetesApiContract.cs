@@ -79,7 +79,7 @@ public abstract partial class KubernetesApiContract : IAsyncLifetime
     {
         var lost = new WidgetObject(new ObjectMeta("a", Namespace + "-not"), new WidgetSpec(3));
         var failure = await Fails(ApiFault.NotFound, () => Api.CreateAsync(WidgetObject.Resource, lost, default));
-        Assert.True(failure.IsSurelyUndone);
+        Assert.True(failure.HadNoEffect);
         Assert.Empty((await Api.ListAsync(WidgetObject.Resource, new ObjectQuery(Namespace + "-not"), 0, null, null, default)).Items);
     }
 
@@ -103,7 +103,7 @@ public abstract partial class KubernetesApiContract : IAsyncLifetime
         var first = await Widget("a");
         var second = await Put(first with { Spec = new WidgetSpec(4) });
         var failure = await Fails(ApiFault.Conflict, () => Put(first with { Spec = new WidgetSpec(5) }));
-        Assert.True(failure.IsSurelyUndone);
+        Assert.True(failure.HadNoEffect);
         var now = await Get("a");
         Assert.Equal((second.Metadata.ResourceVersion, 4), (now.Metadata.ResourceVersion, now.Spec!.Size));
     }

@@ -21,7 +21,7 @@ public sealed class TraceTests(TraceLab lab) : IClassFixture<TraceLab>
     private static readonly CancellationToken s_none = CancellationToken.None;
 
     private readonly Random _random = new(Seed);
-    private readonly List<AskedPacket> _asked = [];
+    private readonly List<PacketDescription> _asked = [];
     private readonly List<Pod> _pods = [];
 
     [SkippableFact]
@@ -91,23 +91,23 @@ public sealed class TraceTests(TraceLab lab) : IClassFixture<TraceLab>
             var question = questions.Next(_pods);
             var at = DateTimeOffset.UtcNow;
             var answer = await new ExchangeSimulator(tracer).SendAsync(nodes, question, s_none);
-            _asked.Add(new AskedPacket(at, DateTimeOffset.UtcNow, question, answer));
+            _asked.Add(new PacketDescription(at, DateTimeOffset.UtcNow, question, answer));
         }
     }
 
-    private static async Task MustAgreeAsync(IEnumerable<AskedPacket> packets, PastNodes past, IPacketTracer tracer)
+    private static async Task MustAgreeAsync(IEnumerable<PacketDescription> packets, PastNodes past, IPacketTracer tracer)
     {
         foreach (var asked in packets)
         {
             var nodes = await past.AtAsync(new EventBound(null, asked.At));
             var then = await new ExchangeSimulator(tracer).SendAsync(nodes, asked.Question, s_none);
             var what = $"{asked.At:O} {asked.Question}\n";
-            Assert.Equal(what + AskedPacket.WayOf(asked.Live), what + AskedPacket.WayOf(then));
+            Assert.Equal(what + PacketDescription.WayOf(asked.Live), what + PacketDescription.WayOf(then));
         }
     }
 
     /// <summary>The same by the command, for one packet of each fate.</summary>
-    private async Task CommandMustAgreeAsync(IEnumerable<AskedPacket> packets)
+    private async Task CommandMustAgreeAsync(IEnumerable<PacketDescription> packets)
     {
         foreach (var asked in packets.DistinctBy(a => (a.Live.Missing is null, a.Live.HasArrived, a.Live.IsAnswered)))
         {

@@ -16,8 +16,8 @@ public sealed class EventNameTests
     public void An_event_is_found_by_its_current_and_its_legacy_name(string sample)
     {
         var e = NodeEventSamples.All[sample];
-        var expected = Levels.Select(level => NameOf(NodeEvents.Catalog.ManifestOf(e, level))).Distinct().Order(StringComparer.Ordinal);
-        foreach (var level in Levels)
+        var expected = LevelsOf(e).Select(level => NameOf(NodeEvents.Catalog.ManifestOf(e, level))).Distinct().Order(StringComparer.Ordinal);
+        foreach (var level in LevelsOf(e))
         {
             var written = new EventEnvelope
             {
@@ -29,7 +29,7 @@ public sealed class EventNameTests
         }
     }
 
-    private static IEnumerable<int> Levels => Enumerable.Range(FormatLevel.First, FormatLevel.Newest);
+    private static IEnumerable<int> LevelsOf(IEvent e) => Enumerable.Sequence(NodeEvents.Catalog.LevelOf(e), FormatLevel.Newest, 1);
 
     private static string NameOf(string manifest) => manifest.Split('/')[0];
 }

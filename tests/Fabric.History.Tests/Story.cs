@@ -67,7 +67,7 @@ internal sealed class Story : IAsyncDisposable
         var up = await CopyAsync(Members, 4, "member-up/1", 10, null, "node node-a is up: its lease is held", Node("node-a", "1c2d"));
         var assigned = await CopyAsync(Blocks, 3, "pod-cidr-assigned/1", 12, up, $"node node-a was assigned {cidr}", null);
         await HappenAsync(NodeLife.Id(Name), 13, null, assigned, new NodeEvent.PodCidrsAdopted([cidr]));
-        await HappenAsync(Pool, 14, null, assigned, new PoolEvent.PoolOpened(cidr, AddressPool.ReservedAddresses));
+        await HappenAsync(Pool, 14, null, assigned, new PoolEvent.PoolOpened(cidr, PoolBlock.ReservedInPodCidr));
         await HappenAsync(BridgeId, 15, null, assigned, new BridgeEvent.BridgeConfigured("br-fabric", "system", 1, new InterfaceName("fabgw0"),
             MacAddress.Parse("0a:fa:b0:00:00:02"), new OfPort(2), new InterfaceName("fabtun0"), new OfPort(1), OverlayKind.Vxlan, 4789,
             new Vni(1), 1450, NodeNetworks.DefaultZone, [Cidr.Parse("10.244.0.0/16")], [cidr], [IpAddress.Parse("192.0.2.10")]));

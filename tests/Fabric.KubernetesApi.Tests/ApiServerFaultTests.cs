@@ -151,7 +151,7 @@ public sealed class ApiServerFaultTests : IAsyncLifetime
     {
         var kubeconfig = Path.Combine(_folder.FullName, "kubeconfig");
         File.WriteAllText(kubeconfig, Kubeconfig.Of(_server, "any"));
-        return Fabric.Kubernetes.KubernetesApi.Open(new KubernetesPlace(Kubeconfig: kubeconfig), TimeProvider.System);
+        return Fabric.Kubernetes.KubernetesApi.Open(new KubernetesTarget(Kubeconfig: kubeconfig), TimeProvider.System);
     }
 
     private async Task<Task<bool>> Watching()

@@ -27,7 +27,7 @@ public sealed class ApiServerTests : KubernetesApiContract
         _server = await ApiServer.StartAsync(_state, options, TimeProvider.System);
         var kubeconfig = Path.Combine(_folder.FullName, "kubeconfig");
         await File.WriteAllTextAsync(kubeconfig, Kubeconfig.Of(_server, "any"));
-        return _client = Fabric.Kubernetes.KubernetesApi.Open(new KubernetesPlace(Kubeconfig: kubeconfig), TimeProvider.System);
+        return _client = Fabric.Kubernetes.KubernetesApi.Open(new KubernetesTarget(Kubeconfig: kubeconfig), TimeProvider.System);
     }
 
     protected override Task CompactAsync()

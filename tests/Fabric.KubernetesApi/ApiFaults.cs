@@ -6,7 +6,7 @@ namespace Fabric.KubernetesApi;
 internal static class ApiFaults
 {
     public static KubernetesException Thrown(string request, ApiStatusException answer) => new(
-        request, Of(answer), answer.Message, isSurelyUndone: answer.Code is >= 400 and < 500,
+        request, Of(answer), answer.Message, hadNoEffect: answer.Code is >= 400 and < 500,
         answer.Details?["retryAfterSeconds"] is { } seconds ? TimeSpan.FromSeconds(seconds.GetValue<int>()) : null, answer);
 
     private static ApiFault Of(ApiStatusException answer) => answer.Code switch

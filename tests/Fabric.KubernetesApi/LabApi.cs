@@ -25,7 +25,7 @@ public sealed class LabApi : IDisposable
         _folder = Directory.CreateTempSubdirectory("fab-t-api-");
         standIn?.SetTokens(_issued);
         AdminKubeconfig = real?.AdminKubeconfig ?? Write("admin", standIn!.Url, StandingCredentials);
-        _admin = Fabric.Kubernetes.KubernetesApi.Open(new KubernetesPlace(Kubeconfig: AdminKubeconfig), TimeProvider.System);
+        _admin = Fabric.Kubernetes.KubernetesApi.Open(new KubernetesTarget(Kubeconfig: AdminKubeconfig), TimeProvider.System);
         Apply(string.Join("\n---\n", [
             .. Directory.GetFiles(definitions, "*.yaml").Select(File.ReadAllText),
             "apiVersion: v1\nkind: Namespace\nmetadata: {name: fabric-system}",

@@ -38,7 +38,7 @@ public sealed class SimulatedKubernetesApi(ApiState state, string fieldManager =
         foreach (var watch in _watches.ToList())
         {
             watch.Close(fault is { } f
-                ? new KubernetesException($"WATCH {watch.Kind}", f, "the connection broke", isSurelyUndone: false)
+                ? new KubernetesException($"WATCH {watch.Kind}", f, "the connection broke", hadNoEffect: false)
                 : null);
         }
     }

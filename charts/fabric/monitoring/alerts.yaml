@@ -78,12 +78,22 @@ groups:
           summary: "Flow records of {{ $labels.instance }} have not reached {{ $labels.destination }}."
           runbook_url: docs/guides/flow-records.md#export
       - alert: FabricPodAddressesLow
-        expr: sum without (state) (fabric_pool_addresses{state="used"}) / sum without (state) (fabric_pool_addresses) > 0.9
+        expr: sum without (state) (fabric_pool_addresses{state="used",pool!~"ippool/.*"}) / sum without (state) (fabric_pool_addresses) > 0.9
         for: 15m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of the addresses of {{ $labels.pool }}."
           runbook_url: docs/operate/troubleshooting.md#a-node-is-not-ready
+      - alert: FabricIPPoolLow
+        expr: |-
+          max without (instance, pod) (
+            sum without (state) (fabric_ip_pool_allocations{state="used"}) / sum without (state) (fabric_ip_pool_allocations)
+          ) > 0.8
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value | humanizePercentage }} of the {{ $labels.family }} range of PodIPPool {{ $labels.pool }} is in use. Append a subnet."
+          runbook_url: docs/guides/ip-pools.md#troubleshooting
       - alert: FabricPodCidrsLow
         expr: |-
           max without (instance, pod) (

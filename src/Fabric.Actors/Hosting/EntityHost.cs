@@ -104,6 +104,19 @@ public sealed partial class EntityHost : IEntityHost, IDisposable
 
     public void Activate(PersistenceId id) => Deliver(id, Request.Wake, ActorRefs.Nobody);
 
+    /// <summary>Lets a passivated entity recover from this state instead of its stored snapshot. Call it right before a command.</summary>
+    /// <param name="hlc">Of the state's last event.</param>
+    internal void Seed(PersistenceId id, object state, long sequenceNr, Hlc hlc)
+    {
+        if (sequenceNr == 0 || _slots.ContainsKey(id))
+            return;
+        Observe(id, hlc);
+        var slot = SlotOf(id);
+        slot.Cached = new CachedState(state, sequenceNr, CorrelationId.None);
+        // The stored snapshot is not known. This way, the writer that passes the next multiple saves one.
+        slot.SnapshotSequenceNr = sequenceNr - sequenceNr % Options.SnapshotEvery;
+    }
+
     /// <param name="command">Null to recover the entity without a command.</param>
     internal AskerRef Ask(PersistenceId to, ICommand? command, AskContext context, Action<AskResult> onResult)
     {

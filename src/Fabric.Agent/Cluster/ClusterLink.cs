@@ -51,7 +51,10 @@ public sealed class ClusterLink(
 
     /// <summary>The cluster operations that this agent offers to operators.</summary>
     public ClusterOperations Operations => new(
-        node, () => _store is { } store && _part?.Operations is { } entities ? (store, entities) : null, () => StoreFault);
+        node, () => _store is { } store && _part?.Operations is { } entities ? (store, entities) : null, () => StoreFault)
+    {
+        RoutedCidrs = () => here.Fold.State.Bridge.Configured?.RoutedCidrs ?? [],
+    };
 
     /// <summary>
     /// Whether the meshes of all this node's networks have been read to their ends since the start, and their tunnels are in the journal.

@@ -33,12 +33,13 @@ public sealed partial class ClusterOperations
             : new OperationOutcome.Done($"network {network} is deleted");
 
     /// <returns><see cref="VirtualNetworks.Reply.Taken"/>; rejected as <c>unknown-network</c> or <c>blocks-exhausted</c>.</returns>
-    public Task<AskResult> TakeBlocksAsync(NetworkName network, bool isDoubtful, CancellationToken cancellationToken) =>
-        AskNetworksAsync(new VirtualNetworks.Command.TakeBlocks(network, Self, isDoubtful), cancellationToken);
+    public Task<AskResult> TakeBlocksAsync(
+        NetworkName network, ImmutableArray<Cidr> inUse, bool? needsMoreV6, bool mayBeReleasing, CancellationToken cancellationToken) =>
+        AskNetworksAsync(new VirtualNetworks.Command.TakeBlocks(network, Self, mayBeReleasing) { InUse = inUse, NeedsMoreV6 = needsMoreV6 }, cancellationToken);
 
     /// <summary>Returns this node's blocks. Call it only once a synced event in this node's journal records that they are no longer used here.</summary>
-    public Task<AskResult> ReturnBlocksAsync(NetworkName network, string reason, CancellationToken cancellationToken) =>
-        AskNetworksAsync(new VirtualNetworks.Command.ReturnBlocks(network, Self, reason), cancellationToken);
+    public Task<AskResult> ReturnBlocksAsync(NetworkName network, ImmutableArray<Cidr>? only, string reason, CancellationToken cancellationToken) =>
+        AskNetworksAsync(new VirtualNetworks.Command.ReturnBlocks(network, Self, reason, only), cancellationToken);
 
     public Task<AskResult> ClaimAsync(
         NetworkName network, AttachmentId attachment, IpAddress address, CancellationToken cancellationToken) =>

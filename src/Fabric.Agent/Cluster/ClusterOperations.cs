@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using Fabric.Actors;
 using Fabric.Agent.Options;
 using Fabric.Cluster;
@@ -15,6 +16,9 @@ public sealed partial class ClusterOperations(
     NodeParameters node, Func<(IClusterStore Store, ClusterEntities Entities)?> access, Func<string?> storeFault)
     : IClusterOperations
 {
+    /// <summary>The ranges of routed prefixes, which a new cluster CIDR must not overlap.</summary>
+    public Func<ImmutableArray<Cidr>> RoutedCidrs { get; init; } = () => [];
+
     private string By => $"by the operator, on node {node.Options.NodeName}";
 
     public async Task<OperationOutcome> DrainAsync(NodeName name, bool isDrained, CancellationToken cancellationToken)
@@ -77,6 +81,8 @@ public sealed partial class ClusterOperations(
     {
         if (access() is not { } cluster)
             return NotJoined();
+        if (RoutedCidrs().Where(range.Cidr.Overlaps).ToList() is [var used, ..])
+            return new OperationOutcome.Refused(RejectionCode.ClusterCidrInvalid, $"{range.Cidr} overlaps {used}, a pool of pod addresses: choose another range");
         var answer = await ReadMembersAsync(cluster.Entities, cancellationToken)
             ?? await cluster.Entities.PodCidr.AskAsync(new PodCidr.Command.Add(range), cancellationToken);
         return answer is AskResult.Replied ? new OperationOutcome.Done($"{range} is a cluster CIDR") : NotDone(answer);

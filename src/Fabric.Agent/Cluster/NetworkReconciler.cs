@@ -19,19 +19,12 @@ namespace Fabric.Agent.Cluster;
 /// returns any blocks that the cluster still assigns to this node.
 /// </remarks>
 public sealed class NetworkReconciler(
-    NodeParameters node, NodeFold fold, IEntityHost host, Func<long> lastOrdering, TimeProvider time, ILogger<NetworkReconciler> log)
+    NodeParameters node, NodeFold fold, IEntityHost host, LocalBlocks blocks, TimeProvider time, ILogger<NetworkReconciler> log)
 {
     /// <summary>Keeps the node in the mesh while a pod is replaced by the next one.</summary>
-    public static TimeSpan LeaveAfter { get; } = TimeSpan.FromSeconds(10);
+    public static TimeSpan LeaveAfter => LocalBlocks.IdleTime;
 
-    private static readonly TimeSpan LookEvery = TimeSpan.FromSeconds(2);
-
-    /// <summary>How long an ADD waits for the cluster store.</summary>
-    private static readonly TimeSpan StoreTimeout = TimeSpan.FromSeconds(8);
-
-    private static readonly TimeSpan AskTimeout = TimeSpan.FromSeconds(10);
-
-    private static readonly TimeSpan FoldsTimeout = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(2), AskTimeout = TimeSpan.FromSeconds(10);
 
     private readonly Dictionary<NetworkName, long> _idleSince = [];
     private readonly Dictionary<NetworkName, int> _uses = [];
@@ -39,10 +32,11 @@ public sealed class NetworkReconciler(
     /// <summary>The networks for which no request to return blocks is still in flight: the store has answered this node's latest request.</summary>
     private readonly HashSet<NetworkName> _settled = [];
 
-    private readonly Dictionary<NetworkName, TaskCompletionSource> _turns = [];
+    /// <summary>Without it, a claim could be released just after an ADD has acquired it again.</summary>
+    private readonly KeyedLock<NetworkName> _locks = new();
     private ClusterOperations? _cluster;
     private NetworksFollower? _known;
-    private string? _trouble;
+    private string? _failure;
 
     /// <summary>Finds the uplink that connects a network to machines outside the cluster; null if there is none.</summary>
     public Func<Vni, NetworkUplink?>? UplinkOf { get; set; }
@@ -53,11 +47,11 @@ public sealed class NetworkReconciler(
 
     /// <summary>The pools that a pod on the network gets its addresses from.</summary>
     public static ImmutableArray<PersistenceId> PoolsOf(NetworkEvent.NetworkJoined network) =>
-        [.. network.Blocks.Select(b => AddressPool.Id(network.Network.Value, b.IsV6))];
+        [.. network.FirstBlocks().Select(b => AddressPool.Id(network.Network.Value, b.IsV6))];
 
     /// <summary>
     /// Makes the network usable for an attachment, and keeps it so until the use is disposed of. Contacts the cluster store only for a network that this node
-    /// is not in, or for an address outside its block.
+    /// is not in, for an address outside its blocks, or when they are full.
     /// </summary>
     /// <param name="pod">The pod behind the request, if it is known.</param>
     /// <returns>Either the use, or the failure: rejected by the cluster's decision, or unavailable.</returns>
@@ -66,9 +60,9 @@ public sealed class NetworkReconciler(
     {
         _uses[network] = _uses.GetValueOrDefault(network) + 1;
         var use = new Use(() => _uses[network]--);
-        var failure = await InTurnAsync(network, async () =>
+        var failure = await _locks.RunAsync(network, async () =>
         {
-            if (!IsUsable(network) && await TakeAsync(network, correlation, pod, cancellationToken) is { } refused)
+            if (!IsUsable(network) && await TakeAsync(network, needsMoreV6: null, correlation, pod, cancellationToken) is { } refused)
                 return refused;
             use.Joined = fold.State.Networks[network];
             foreach (var address in addresses.Where(a => !use.Joined.Blocks.Any(b => b.Contains(a))))
@@ -78,6 +72,12 @@ public sealed class NetworkReconciler(
                         is not AskResult.Replied and var denied)
                     return denied;
                 use.Claimed = use.Claimed.Add(address);
+            }
+            foreach (var isV6 in blocks.CanGrow ? use.Joined.Blocks.Select(b => b.IsV6).Except(addresses.Select(a => a.IsV6)) : [])
+            {
+                var pool = AddressPool.Id(network.Value, isV6);
+                if (await blocks.ReserveAsync(pool, attachment, () => TakeAsync(network, isV6, correlation, pod, cancellationToken)) is { } full)
+                    return full;
             }
             return null;
         });
@@ -91,8 +91,8 @@ public sealed class NetworkReconciler(
     {
         while (true)
         {
-            await Task.Delay(LookEvery, time, cancellationToken);
-            await LookAsync(cancellationToken);
+            await Task.Delay(PollInterval, time, cancellationToken);
+            await ReconcileAsync(cancellationToken);
         }
     }
 
@@ -112,29 +112,12 @@ public sealed class NetworkReconciler(
         }
         if (!await AskAsync(NodeNetworks.Id(node.Options.NodeName), new NodeNetworks.Command.Leave(network, reason)))
             return false;
-        await WhenFoldedAsync(CancellationToken.None);
+        await blocks.WhenFoldedAsync();
         CloseTunnels();
         return true;
     }
 
-    /// <summary>
-    /// Waits for the fold with a timeout, because nothing is folded once the agent is stopping. Acknowledged events are in the journal anyway.
-    /// </summary>
-    private async Task WhenFoldedAsync(CancellationToken cancellationToken)
-    {
-        using var late = new CancellationTokenSource(FoldsTimeout, time);
-        using var ended = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancellationToken);
-        try
-        {
-            await fold.WhenFoldedAsync(lastOrdering(), ended.Token);
-        }
-        catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
-        {
-            log.LogWarning("the newest events of virtual networks are not folded yet");
-        }
-    }
-
-    private async Task LookAsync(CancellationToken cancellationToken)
+    private async Task ReconcileAsync(CancellationToken cancellationToken)
     {
         CloseTunnels();
         foreach (var network in fold.State.Networks.Keys.ToList())
@@ -144,7 +127,7 @@ public sealed class NetworkReconciler(
             else if (!_idleSince.TryGetValue(network, out var since))
                 _idleSince[network] = time.GetTimestamp();
             else if (time.GetElapsedTime(since) >= LeaveAfter)
-                await InTurnAsync(network, () => LeaveAsync(network, "its last pod is gone"));
+                await _locks.RunAsync(network, () => LeaveAsync(network, "its last pod is gone"));
         }
         foreach (var gone in _idleSince.Keys.Where(n => !fold.State.Networks.ContainsKey(n)).ToList())
             _idleSince.Remove(gone);
@@ -152,14 +135,14 @@ public sealed class NetworkReconciler(
         if (fold.State.Removal is not null)
             return;
         foreach (var network in _known?.State?.Networks.Values ?? [])
-            await InTurnAsync(network.Name, () => MakeTrueAsync(network, cancellationToken));
+            await _locks.RunAsync(network.Name, () => SyncWithClusterAsync(network, cancellationToken));
     }
 
     /// <summary>
     /// Compares the blocks and claims that the cluster records for this node with those in use here. The followed state may be some events old. The command is
     /// decided on the newest state, and changes nothing if the work is already done.
     /// </summary>
-    private async Task<bool> MakeTrueAsync(VirtualNetworks.Network network, CancellationToken cancellationToken)
+    private async Task<bool> SyncWithClusterAsync(VirtualNetworks.Network network, CancellationToken cancellationToken)
     {
         var held = network.Holdings.GetValueOrDefault(node.NodeUid);
         foreach (var (address, claim) in network.Claims.Where(c => c.Value.Uid == node.NodeUid))
@@ -173,18 +156,16 @@ public sealed class NetworkReconciler(
         if (!fold.State.Networks.TryGetValue(network.Name, out var joined))
         {
             if (held is not null && _uses.GetValueOrDefault(network.Name) == 0)
-            {
-                _settled.Remove(network.Name);
-                var answer = await StoreAsync((c, t) => c.ReturnBlocksAsync(network.Name, "its last pod is gone", t), cancellationToken);
-                if (answer is AskResult.Replied)
-                    _settled.Add(network.Name);
-                Report(answer);
-            }
+                await ReturnAsync(network.Name, only: null, "its last pod is gone", cancellationToken);
         }
         else if (IsUsed(network.Name) && joined.Vni == network.Vni
             && (held is null || !held.Blocks.SequenceEqual(joined.Blocks) || joined.IsRouted != network.IsRouted || !IsUsable(network.Name)))
         {
-            Report(await TakeAsync(network.Name, CorrelationId.None, null, cancellationToken));
+            Report(await TakeAsync(network.Name, needsMoreV6: null, CorrelationId.None, null, cancellationToken));
+        }
+        else if (_uses.GetValueOrDefault(network.Name) == 0 && IsUsable(network.Name))
+        {
+            await ShrinkAsync(joined, cancellationToken);
         }
         return true;
     }
@@ -194,7 +175,7 @@ public sealed class NetworkReconciler(
 
     private bool IsUsable(NetworkName network) => fold.State.Networks.TryGetValue(network, out var joined)
         && !fold.State.DoubtfulNetworks.Contains(network)
-        && joined.Blocks.All(b => fold.State.Pools.GetValueOrDefault(AddressPool.Id(network.Value, b.IsV6))?.Cidr == b);
+        && PoolsOf(joined).SelectMany(pool => blocks.StateOf(pool).Blocks, (_, block) => block.Cidr).Order().SequenceEqual(joined.Blocks.Order());
 
     private bool IsAttachedWith(NetworkName network, AttachmentId attachment, IpAddress address) =>
         fold.State.Ports.TryGetValue(attachment, out var port) && port.IsWanted
@@ -202,9 +183,11 @@ public sealed class NetworkReconciler(
 
     /// <returns>Null once the network is usable; otherwise the failure.</returns>
     private async Task<AskResult?> TakeAsync(
-        NetworkName network, CorrelationId correlation, ObjectRef? pod, CancellationToken cancellationToken)
+        NetworkName network, bool? needsMoreV6, CorrelationId correlation, ObjectRef? pod, CancellationToken cancellationToken)
     {
-        var answer = await StoreAsync((c, t) => c.TakeBlocksAsync(network, isDoubtful: !_settled.Contains(network), t), cancellationToken);
+        var inUse = fold.State.Networks.GetValueOrDefault(network)?.Blocks ?? [];
+        var answer =
+            await StoreAsync((c, t) => c.TakeBlocksAsync(network, inUse, needsMoreV6, mayBeReleasing: !_settled.Contains(network), t), cancellationToken);
         if (answer is not AskResult.Replied { Reply: VirtualNetworks.Reply.Taken taken })
             return answer;
         _settled.Add(network);
@@ -213,52 +196,56 @@ public sealed class NetworkReconciler(
         var context = new AskContext(correlation, AskTimeout, _known?.CauseOf(network.Value), pod);
         if (await host.AskAsync(NodeNetworks.Id(node.Options.NodeName), join, context) is not AskResult.Replied and var refused)
             return refused;
-        foreach (var block in taken.Blocks)
+        foreach (var (pool, command) in PoolCommands(network, taken))
         {
-            var open = new AddressPool.Command.Open(block, taken.Subnets.First(s => s.Cidr.Contains(block)));
-            if (await host.AskAsync(AddressPool.Id(network.Value, block.IsV6), open, context) is not AskResult.Replied and var closed)
+            if (await host.AskAsync(pool, command, context) is not AskResult.Replied and var closed)
                 return closed;
         }
-        await WhenFoldedAsync(cancellationToken);
+        await blocks.WhenFoldedAsync();
         if (!IsUsable(network))
             return new AskResult.Unavailable($"network {network} is being joined");
         log.LogInformation("network {Network}: {Blocks}", network, string.Join(", ", taken.Blocks));
         return null;
     }
 
-    private async Task<AskResult> StoreAsync(
-        Func<ClusterOperations, CancellationToken, Task<AskResult>> ask, CancellationToken cancellationToken)
+    /// <summary>The commands that give the pools exactly these blocks. Each changes nothing if it is repeated.</summary>
+    private IEnumerable<(PersistenceId Pool, AddressPool.Command Command)> PoolCommands(NetworkName network, VirtualNetworks.Reply.Taken taken)
     {
-        if (_cluster is not { } cluster)
-            return new AskResult.Unavailable("the cluster store has not been reached since the agent's start");
-        using var late = new CancellationTokenSource(StoreTimeout, time);
-        using var ended = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancellationToken);
-        try
+        foreach (var family in taken.Blocks.GroupBy(block => block.IsV6))
         {
-            return await ask(cluster, ended.Token);
-        }
-        catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
-        {
-            return new AskResult.Unavailable($"the cluster store did not answer within {StoreTimeout.TotalSeconds:0} s");
+            var (pool, subnet) = (AddressPool.Id(network.Value, family.Key), taken.Subnets.First(s => s.Cidr.IsV6 == family.Key));
+            foreach (var lost in blocks.StateOf(pool).Added.Select(block => block.Cidr).Except(family))
+                yield return (pool, new AddressPool.Command.RemoveBlock(lost, "the cluster no longer assigns it to this node", IsLost: true));
+            yield return (pool, new AddressPool.Command.Open(family.First(), subnet));
+            foreach (var block in blocks.CanGrow ? family.Skip(1) : [])
+                yield return (pool, new AddressPool.Command.AddBlock(new PoolBlock(block, subnet)));
         }
     }
 
-    /// <summary>Runs one piece of work at a time for each network. Otherwise a claim could be released just after an ADD has acquired it again.</summary>
-    private async Task<T> InTurnAsync<T>(NetworkName network, Func<Task<T>> work)
+    /// <summary>Returns the added blocks that have become empty. If that is interrupted, the node adopts them again, and repeats it later.</summary>
+    private async Task ShrinkAsync(NetworkEvent.NetworkJoined joined, CancellationToken cancellationToken)
     {
-        while (_turns.TryGetValue(network, out var other))
-            await other.Task;
-        var turn = _turns[network] = new TaskCompletionSource();
-        try
-        {
-            return await work();
-        }
-        finally
-        {
-            _turns.Remove(network);
-            turn.SetResult();
-        }
+        ImmutableArray<Cidr> removed = [];
+        foreach (var pool in PoolsOf(joined))
+            removed = removed.AddRange(await blocks.ShrinkAsync(pool, minSpare: 0));
+        if (removed.IsEmpty)
+            return;
+        var join = new NodeNetworks.Command.Join(joined.Network, joined.Vni, joined.Subnets, joined.Blocks.RemoveRange(removed), IsRouted: joined.IsRouted);
+        if (await blocks.AskAsync(NodeNetworks.Id(node.Options.NodeName), join) is null)
+            await ReturnAsync(joined.Network, removed, "it is empty", cancellationToken);
     }
+
+    private async Task ReturnAsync(NetworkName network, ImmutableArray<Cidr>? only, string reason, CancellationToken cancellationToken)
+    {
+        _settled.Remove(network);
+        var answer = await StoreAsync((c, t) => c.ReturnBlocksAsync(network, only, reason, t), cancellationToken);
+        if (answer is AskResult.Replied)
+            _settled.Add(network);
+        Report(answer);
+    }
+
+    private Task<AskResult> StoreAsync(Func<ClusterOperations, CancellationToken, Task<AskResult>> ask, CancellationToken cancellationToken) =>
+        _cluster is { } cluster ? StoreRequest.RunAsync(token => ask(cluster, token), time, cancellationToken) : Task.FromResult(StoreRequest.NotConnected);
 
     private void CloseTunnels()
     {
@@ -285,15 +272,10 @@ public sealed class NetworkReconciler(
     /// <summary>Logs a failure once. Each pass retries.</summary>
     private void Report(AskResult? answer)
     {
-        var trouble = answer switch
-        {
-            AskResult.Rejected rejected => rejected.Reason.Message,
-            AskResult.Unavailable unavailable => unavailable.Reason,
-            _ => null,
-        };
-        if (trouble is not null && trouble != _trouble)
-            log.LogWarning("a virtual network's addresses: {Reason}; tried again", trouble);
-        _trouble = trouble;
+        var failure = StoreRequest.FailureOf(answer);
+        if (failure is not null && failure != _failure)
+            log.LogWarning("this node's addresses in a virtual network can't be updated, which is retried: {Reason}", failure);
+        _failure = failure;
     }
 
     /// <summary>An ADD that is in progress on a network.</summary>

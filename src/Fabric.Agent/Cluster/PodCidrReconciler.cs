@@ -23,7 +23,7 @@ public sealed class PodCidrReconciler(
     /// <summary>The CIDRs of all pods. They come from the cluster; until it has answered, from the journal; and at the first start, from the options.</summary>
     public ImmutableArray<Cidr> ClusterCidrs
     {
-        get => _clusterCidrs ?? fold.State.Bridge.Configured?.ClusterCidrs ?? node.Options.ClusterCidrs;
+        get => _clusterCidrs ?? fold.State.Bridge.Configured?.PodCidrRanges ?? node.Options.ClusterCidrs;
         set => _clusterCidrs = value;
     }
 
@@ -110,7 +110,7 @@ public sealed class PodCidrReconciler(
         var state = fold.State;
         if (state.PodCidrs.SequenceEqual(adopting.Cidrs)
             && state.Bridge.Configured is { } bridge && bridge.PodCidrs.SequenceEqual(adopting.Cidrs)
-            && bridge.ClusterCidrs.SequenceEqual(ClusterCidrs)
+            && bridge.PodCidrRanges.SequenceEqual(ClusterCidrs)
             && adopting.Cidrs.All(c => state.Pools.GetValueOrDefault(AddressPool.Id(node.Network, c.IsV6))?.Cidr == c))
             _adopting = null;
         else

@@ -17,7 +17,7 @@ internal static class StateInUse
         return new PodCidr().Initial with
         {
             Source = node.Options.PodCidrSource,
-            ClusterCidrs = [.. bridge.ClusterCidrs.Select(range => new ClusterCidr(range, BlockPrefixLength(range)))],
+            ClusterCidrs = [.. bridge.PodCidrRanges.Select(range => new ClusterCidr(range, BlockPrefixLength(range)))],
             Assigned = mesh.Joined.Values.DistinctBy(m => m.NodeUid)
                 .ToImmutableSortedDictionary(m => m.NodeUid, m => new PodCidr.Assignment(m.Node, m.NodeUid, m.PodCidrs), StringComparer.Ordinal),
         };

@@ -45,6 +45,9 @@ public class StreamFollower<TState>(
     /// <summary>The sequence number of the last event that was read.</summary>
     public long SequenceNr { get; private set; }
 
+    /// <summary>The clock reading of that event.</summary>
+    protected Hlc Hlc { get; private set; }
+
     public override async Task RunAsync(FollowContext context, CancellationToken cancellationToken)
     {
         _record = history is null ? null : new(history, context.Fold, context.Time, context.Log);
@@ -69,7 +72,7 @@ public class StreamFollower<TState>(
             {
                 case FoldStep<TState>.Folded folded:
                     context.Contact.Reached(Id.ToString());
-                    SequenceNr = folded.Envelope.SequenceNr;
+                    (SequenceNr, Hlc) = (folded.Envelope.SequenceNr, folded.Envelope.Hlc);
                     if (Concerns(folded.Envelope.Event!))
                     {
                         await context.Copies.CopyAsync(folded.Envelope);
@@ -84,7 +87,7 @@ public class StreamFollower<TState>(
                     await TakeAsync(up.State, context.Contact);
                     break;
                 case FoldStep<TState>.SnapshotLoaded jumped:
-                    SequenceNr = jumped.SequenceNr;
+                    (SequenceNr, Hlc) = (jumped.SequenceNr, jumped.Hlc);
                     if (jumped.Rebuilt is { } rebuilt)
                         await context.Copies.CopyAsync(Id, jumped.SequenceNr, jumped.Hlc, rebuilt);
                     // A snapshot does not show which events caused its state, only that the state was reached by then.

@@ -12,9 +12,23 @@ namespace Fabric.Agent.CniServer;
 /// <remarks>Lives on the event loop.</remarks>
 internal sealed class Attacher(
     IEntityHost host, NodeFold fold, IKernel kernel, Func<CniSettings> settings, NetworkReconciler networks, DelegatedAddresses delegated,
-    PendingAdds pending, AttachmentCheck check, IEnumerable<IAddStep> steps)
+    PendingAdds pending, AttachmentCheck check, IEnumerable<IAddStep> steps, LocalBlocks blocks, IPodAddressSource? addresses = null)
 {
     public async Task<(CniResult? Result, CniError? Error)> AttachAsync(
+        CniRequest request, Sandbox sandbox, IpamRounds? ipam, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await PrepareAndAttachAsync(request, sandbox, ipam, cancellationToken);
+        }
+        finally
+        {
+            blocks.EndReservations(request.Attachment!.Value);
+            addresses?.AddEnded(request.Attachment.Value);
+        }
+    }
+
+    private async Task<(CniResult? Result, CniError? Error)> PrepareAndAttachAsync(
         CniRequest request, Sandbox sandbox, IpamRounds? ipam, CancellationToken cancellationToken)
     {
         var attachment = request.Attachment!.Value;
@@ -43,8 +57,18 @@ internal sealed class Attacher(
         var wanted = Wanted(request, sandbox, node, use);
         if ((MissingFamily(wanted, request) ?? CniOutcomes.MtuFault(wanted, request)) is { } unfit)
             return (null, unfit);
-        if (await steps.PrepareAsync(request, cancellationToken) is { } unprepared)
+        var (grant, denied) = addresses is null ? default : await addresses.GrantAsync(request, wanted, cancellationToken);
+        if (grant is not null)
+            wanted = wanted with { Pools = grant.Pools, RequestedAddresses = grant.Addresses, Mac = request.Configuration.Mac ?? grant.Mac ?? wanted.Mac };
+        if ((denied ?? await steps.PrepareAsync(request, cancellationToken)) is { } unprepared)
             return (null, unprepared);
+        return await AskPortAsync(request, wanted, sandbox, ipam, cancellationToken);
+    }
+
+    private async Task<(CniResult? Result, CniError? Error)> AskPortAsync(
+        CniRequest request, PortEvent.AttachmentRequested wanted, Sandbox sandbox, IpamRounds? ipam, CancellationToken cancellationToken)
+    {
+        var attachment = wanted.Attachment;
         // A retry while the first attempt's plugin runs waits for that attempt, and then finds it attached.
         using var turn = ipam is null ? null : await pending.TakeAsync(attachment, cancellationToken);
         var known = fold.State.Ports.GetValueOrDefault(attachment, PortState.Absent);

@@ -148,7 +148,7 @@ internal sealed class PodInterfaces(
     private static CniRequest RequestOf(FurtherInterface further, CniRequest request) => request with
     {
         Attachment = request.Attachment!.Value with { IfName = further.Name },
-        SecondariesOf = request.Attachment.Value.IfName,
+        MadeWith = request.Attachment.Value.IfName,
         Routes = further.AllRoutes,
         Configuration = request.Configuration with
         {

@@ -76,7 +76,7 @@ public static class CniErrors
     public static CniError PoolExhausted(NetworkName network, string cause, CorrelationId correlation) => Make(
         CniErrorCode.PoolExhausted,
         $"network {network} has no free address left on this node, {cause}; "
-            + "delete pods or give the network larger blocks",
+            + "delete pods, or create a PodIPPool with overflow: true (a virtual network grows after fabric upgrade finalize)",
         correlation);
 
     /// <summary>101: the bridge has no working port for the pod.</summary>

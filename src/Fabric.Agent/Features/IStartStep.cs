@@ -9,10 +9,10 @@ namespace Fabric.Agent.Features;
 public interface IStartStep : IContribution
 {
     /// <summary>Locates the Kubernetes API, with the features' adjustments. The uninstaller uses it too.</summary>
-    static KubernetesPlace Locate(KubernetesPlace place, RawOptions raw, TimeProvider time) =>
+    static KubernetesTarget Locate(KubernetesTarget place, RawOptions raw, TimeProvider time) =>
         InstalledFeatures.Of<IStartStep>().Aggregate(place, (known, step) => step.Adjust(known, raw, time));
 
-    KubernetesPlace Adjust(KubernetesPlace place, RawOptions raw, TimeProvider time) => place;
+    KubernetesTarget Adjust(KubernetesTarget place, RawOptions raw, TimeProvider time) => place;
 
     /// <summary>Whether <see cref="CompleteAsync"/> needs the Kubernetes API.</summary>
     bool UsesApi(RawOptions raw) => false;

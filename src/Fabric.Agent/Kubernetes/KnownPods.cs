@@ -19,7 +19,7 @@ public sealed class KnownPods : IKnownPods
         {
             // Otherwise each agent start would make etcd read all pods of the cluster. A pod that is missing here is fetched at its ADD.
             TakesCached = true,
-            Told = (key, note) =>
+            OnChanged = (key, note) =>
             {
                 if (note is null)
                     Gone?.Invoke(key.Namespace!, key.Name);
@@ -81,6 +81,14 @@ public sealed record PodSummary(string Namespace, string Name, string Uid, strin
     /// <summary>Whether its containers have terminated permanently.</summary>
     public bool HasEnded { get; init; }
 
+    public bool IsTerminating { get; init; }
+
+    /// <summary>The workload that manages it; null for a bare pod.</summary>
+    public OwnerReference? Controller { get; init; }
+
+    /// <summary>Its annotations with the prefix <c>fabric.cni.dev/</c>, for features.</summary>
+    private ImmutableArray<KeyValuePair<string, string>> OwnAnnotations { get; init; } = [];
+
     /// <summary>The pod's data for network policies; null in tests that don't need it.</summary>
     public PodInfo? Seen { get; init; }
 
@@ -93,9 +101,15 @@ public sealed record PodSummary(string Namespace, string Name, string Uid, strin
             Version = metadata.ResourceVersion ?? "",
             HasPodNetwork = pod.Spec?.HostNetwork != true && pod.Status is { Phase: "Running", PodIP.Length: > 0 } && metadata.DeletionTimestamp is null,
             HasEnded = PodInfoReader.HasEnded(pod),
+            IsTerminating = metadata.DeletionTimestamp is not null,
+            Controller = metadata.OwnerReferences?.FirstOrDefault(owner => owner.Controller == true),
+            OwnAnnotations = [.. annotations?.Where(entry => entry.Key.StartsWith("fabric.cni.dev/", StringComparison.Ordinal)) ?? []],
             Seen = PodInfoReader.Read(pod),
         };
     }
+
+    /// <summary>One of Fabric's annotations. An empty one counts as missing.</summary>
+    public string? Annotation(string key) => OwnAnnotations.FirstOrDefault(entry => entry.Key == key).Value?.Trim() is [_, ..] text ? text : null;
 
     /// <summary>The summary of a container's pod that does not exist in the API.</summary>
     public static PodSummary Without(PodRef pod) => new(pod.Namespace, pod.Name, pod.Uid, null, PodAnnotations.None)

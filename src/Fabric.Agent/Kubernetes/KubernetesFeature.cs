@@ -33,7 +33,7 @@ internal static class KubernetesFeature
             var pods = s.GetRequiredService<KnownPods>();
             return new PodsLeftBehind(() => pods.All, s.GetLogger<PodsLeftBehind>());
         }).AddStatus<PodsLeftBehind>()
-        .AddPart<KubernetesReports>()
+        .AddPart<KubernetesReports>().AddPart<KnownNamespaces>()
         .AddSingleton(RefusableKind.Of(PodObject.Resource)).AddSingleton(RefusableKind.Of(NetworkObject.Resource))
         .AddPart(s =>
         {

@@ -44,6 +44,9 @@ public sealed class KubernetesLink : IKubernetesPart, IAgentPart
     /// <summary>The ADD step that reads pod annotations.</summary>
     public IAddStep Annotations => _annotations;
 
+    /// <inheritdoc cref="PodAnnotationReader.Find"/>
+    public PodSummary? FindPod(PodRef pod) => _annotations.Find(pod);
+
     /// <summary>This node's Node object.</summary>
     public OwnNode Own => _own;
 

@@ -26,7 +26,7 @@ public static class NodeNetworkReport
             node.Version,
             new PeerCounts(Count(MemberState.Up), Count(MemberState.Leaving), Count(MemberState.Joining), Count(MemberState.Unreachable),
                 Count(MemberState.Down), failing.Count),
-            [.. failing.Take(NodeNetworkStatus.MostFailingPeers)],
+            [.. failing.Take(NodeNetworkStatus.MaxFailingPeers)],
             [
                 .. ((ObjectCondition[])
                     [Ready(facts, before), Store(facts, before), .. Agents(facts, before),

@@ -18,14 +18,15 @@ public sealed class PodAnnotationReader(
     /// <summary>How long an ADD waits for the annotations of a pod that the watch does not know.</summary>
     public static TimeSpan AskWithin { get; } = TimeSpan.FromSeconds(1);
 
-    /// <summary>How many pods that were attached without their annotations are remembered. The oldest are forgotten first.</summary>
-    private const int MaxUnread = 256;
+    /// <summary>How many fetched pods are remembered, and how many that were attached without their annotations.</summary>
+    private const int MaxRemembered = 256;
 
     private readonly OrderedDictionary<(string, string), (PodRef Pod, CniConfiguration Configuration)> _unread = [];
+    private readonly OrderedDictionary<PodRef, PodSummary> _fetched = [];
     private string? _fault;
 
     /// <summary>Subscribes to the watch.</summary>
-    public void Start() => pods.Changed += Heard;
+    public void Start() => pods.Changed += OnPodChanged;
 
     public async ValueTask<CniRequest> CompleteAsync(CniRequest request, CancellationToken cancellationToken) =>
         request.Args.Pod is { } pod
@@ -48,16 +49,19 @@ public sealed class PodAnnotationReader(
             ? new ValueTask<PodAnnotations>(known.Annotations)
             : new ValueTask<PodAnnotations>(AskAsync(pod, cancellationToken));
 
+    /// <summary>The pod of an ADD in progress, from the watch or as it was fetched for that ADD; null if it could not be read.</summary>
+    public PodSummary? Find(PodRef pod) => pods.Find(pod.Namespace, pod.Name) is { } known && known.IsFor(pod) ? known : _fetched.GetValueOrDefault(pod);
+
     /// <summary>Called when a pod was attached without its annotations, because they could not be read.</summary>
     public void AttachedUnread(PodRef pod, CniConfiguration configuration)
     {
         _unread.Remove((pod.Namespace, pod.Name));
-        if (_unread.Count == MaxUnread)
+        if (_unread.Count == MaxRemembered)
             _unread.RemoveAt(0);
         _unread.Add((pod.Namespace, pod.Name), (pod, configuration));
         // The watch may have reported the pod while it was being attached.
         if (pods.Find(pod.Namespace, pod.Name) is { } known)
-            Heard(known);
+            OnPodChanged(known);
     }
 
     private async Task<PodAnnotations> AskAsync(PodRef pod, CancellationToken cancellationToken)
@@ -69,12 +73,12 @@ public sealed class PodAnnotationReader(
             var found = PodSummary.Of(await api.GetAsync(PodObject.Resource, pod.Namespace, pod.Name, either.Token));
             _fault = null;
             // With another uid, the pod of this ADD is gone, and the annotations are its successor's.
-            return found.IsFor(pod) ? found.Annotations : PodAnnotations.None;
+            return Fetched(pod, found.IsFor(pod) ? found : PodSummary.Without(pod));
         }
         catch (KubernetesException e) when (e.Fault == ApiFault.NotFound)
         {
             _fault = null;
-            return PodAnnotations.None;
+            return Fetched(pod, PodSummary.Without(pod));
         }
         catch (KubernetesException e)
         {
@@ -86,15 +90,24 @@ public sealed class PodAnnotationReader(
         }
     }
 
+    private PodAnnotations Fetched(PodRef pod, PodSummary summary)
+    {
+        if (!_fetched.Remove(pod) && _fetched.Count == MaxRemembered)
+            _fetched.RemoveAt(0);
+        _fetched.Add(pod, summary);
+        return summary.Annotations;
+    }
+
     private PodAnnotations Unread(PodRef pod, string reason)
     {
+        _fetched.Remove(pod);
         if (_fault is null)
             log.LogWarning("pod {Pod} is attached without its annotations, and so are others until the Kubernetes API answers: {Reason}", pod, reason);
         _fault = reason;
         return PodAnnotations.Unread;
     }
 
-    private void Heard(PodSummary note)
+    private void OnPodChanged(PodSummary note)
     {
         var key = (note.Namespace, note.Name);
         if (_unread.Count == 0 || !_unread.TryGetValue(key, out var attached))

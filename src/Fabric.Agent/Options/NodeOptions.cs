@@ -52,7 +52,7 @@ public sealed record NodeOptions
     public required ImmutableArray<Cidr> NoMasqueradeCidrs { get; init; }
 
     /// <summary>Where the Kubernetes API is; null without Kubernetes.</summary>
-    public required KubernetesPlace? Kubernetes { get; init; }
+    public required KubernetesTarget? Kubernetes { get; init; }
 
     /// <summary>The key of the taint to remove; null removes none.</summary>
     public required string? StartupTaint { get; init; }

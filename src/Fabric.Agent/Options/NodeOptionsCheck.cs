@@ -74,7 +74,7 @@ public sealed class NodeOptionsCheck(RawOptions raw, ICollection<string> errors)
     }
 
     /// <summary>The Kubernetes API that other options may come from; null if there is none, or its options are wrong.</summary>
-    public static KubernetesPlace? KubernetesOf(RawOptions raw)
+    public static KubernetesTarget? KubernetesOf(RawOptions raw)
     {
         var errors = new List<string>();
         var check = new NodeOptionsCheck(raw, errors);
@@ -111,7 +111,7 @@ public sealed class NodeOptionsCheck(RawOptions raw, ICollection<string> errors)
             errors.Add($"{raw.Source("underlay-address")}: at most one IPv4 and one IPv6 address");
     }
 
-    private KubernetesPlace? Kubernetes(ClusterStoreUri store)
+    private KubernetesTarget? Kubernetes(ClusterStoreUri store)
     {
         var text = raw.Text("kubernetes")!;
         switch (text)
@@ -123,9 +123,9 @@ public sealed class NodeOptionsCheck(RawOptions raw, ICollection<string> errors)
                     errors.Add($"{raw.Source("kubernetes")}: it can't be off with --cluster-store {store}; leave it at auto");
                 return null;
             case "in-cluster":
-                return new KubernetesPlace();
+                return new KubernetesTarget();
             case ['/', ..]:
-                return new KubernetesPlace(Kubeconfig: text);
+                return new KubernetesTarget(Kubeconfig: text);
             default:
                 errors.Add($"{raw.Source("kubernetes")}: '{text}' is not one of auto, off, in-cluster and the absolute path of a kubeconfig");
                 return null;

@@ -32,7 +32,7 @@ public sealed record OptionReview(NodeOptions Effective, ImmutableArray<string> 
     /// <summary>The bridge always has the cluster's CIDRs, but features also use the option to tell pods from other addresses.</summary>
     public static string? ClusterCidrFault(NodeOptions options, NodeState state)
     {
-        var used = state.Bridge.Configured?.ClusterCidrs ?? [];
+        var used = state.Bridge.Configured?.PodCidrRanges ?? [];
         Cidr[] foreign = [.. options.ClusterCidrs.Where(c => used.Any(u => u.IsV6 == c.IsV6) && !used.Any(c.Overlaps))];
         return foreign.Length == 0 ? null
             : $"cluster-cidr={string.Join(',', foreign)} is not this cluster's pod network, which is {string.Join(',', used)}: "

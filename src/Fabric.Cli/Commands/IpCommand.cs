@@ -46,20 +46,21 @@ internal static class IpCommand
         CommonOptions common, HistoryOptions options, ParseResult parsed, IpAddress address, CancellationToken cancellationToken)
     {
         if (parsed.GetValue(options.Journals) is not [_, ..] && parsed.GetValue(common.Node) is null
-            && await OfArchiveAsync(parsed.GetValue(common.AdminSocket)!, address, cancellationToken) is { } archived)
-            return archived;
+            && await OfClusterAsync(parsed.GetValue(common.AdminSocket)!, parsed, address, cancellationToken) is { } found)
+            return found;
         return parsed.GetValue(common.AllNodes) || options.NamedIn(parsed) is [_, _, ..]
             ? await AddressQuestion.OfJournalsAsync(address, await options.FindAsync(parsed, AddressQuestion.Range.Since, cancellationToken), cancellationToken)
             : null;
     }
 
-    private static async Task<AddressHeld?> OfArchiveAsync(string socket, IpAddress address, CancellationToken cancellationToken)
+    private static async Task<AddressHeld?> OfClusterAsync(string socket, ParseResult parsed, IpAddress address, CancellationToken cancellationToken)
     {
         try
         {
             using var agent = new AgentClient(socket);
             using var history = await ClusterHistory.OpenAsync(agent, AddressQuestion.Range, cancellationToken);
-            var answer = await AddressQuestion.OfClusterAsync(address, agent, history, cancellationToken);
+            var ownJournal = await HistoryOptions.OfAgentAsync(parsed, cancellationToken);
+            var answer = await AddressQuestion.OfClusterAsync(address, ownJournal, agent, history, cancellationToken);
             FetchedJournals.ReportGaps(history.Gaps);
             return answer;
         }

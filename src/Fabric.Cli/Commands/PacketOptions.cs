@@ -36,7 +36,7 @@ internal sealed class PacketOptions
     {
         if (parsed.GetValue(_new) && parsed.GetValue(_established))
             throw new CommandException(ExitCode.Usage, "--new and --established exclude each other");
-        return AskedPacket.Of(parsed.GetValue(_source)!, parsed.GetValue(_target)!, parsed.GetValue(_protocol), parsed.GetValue(_port),
+        return PacketDescription.Of(parsed.GetValue(_source)!, parsed.GetValue(_target)!, parsed.GetValue(_protocol), parsed.GetValue(_port),
             parsed.GetValue(_established));
     }
 }

@@ -14,14 +14,17 @@ internal static class AddressQuestion
     public static async Task<AddressHeld> OfJournalsAsync(IpAddress address, IEnumerable<string> journals, CancellationToken cancellationToken) =>
         Merge(address, await Task.WhenAll(journals.Select(journal => ReadAsync(address, journal, null, cancellationToken))));
 
-    /// <summary>Reads the nodes that the archive names, and the one whose pod CIDR has the address now.</summary>
-    /// <returns>Null if there is no archive, or it has no such node.</returns>
-    public static async Task<AddressHeld?> OfClusterAsync(IpAddress address, AgentClient agent, ClusterHistory history, CancellationToken cancellationToken)
+    /// <summary>Reads the nodes that the archive names, those that the address was routed to, and the one whose pod CIDR has it now.</summary>
+    /// <returns>Null if only the last of these can know the address.</returns>
+    public static async Task<AddressHeld?> OfClusterAsync(
+        IpAddress address, string? ownJournal, AgentClient agent, ClusterHistory history, CancellationToken cancellationToken)
     {
-        if (await history.SearchAsync(archive => archive.FindAddressAsync(address, cancellationToken)) is not [_, ..] archived)
+        var archived = await history.SearchAsync(archive => archive.FindAddressAsync(address, cancellationToken)) ?? [];
+        var owners = history.Members.Members.Where(m => !m.IsFormer && m.PodCidrs.Any(cidr => cidr.Contains(address))).Select(m => m.Node).ToList();
+        var routed = owners.Count == 0 && File.Exists(ownJournal) ? await FindRoutedAsync(address, ownJournal, cancellationToken) : [];
+        if (archived.IsEmpty && routed.Count == 0)
             return null;
-        var owners = history.Members.Members.Where(m => !m.IsFormer && m.PodCidrs.Any(cidr => cidr.Contains(address))).Select(m => m.Node);
-        var parts = await NodeQuery.ForEachAsync(archived.Union(owners), ReadNodeAsync, cancellationToken);
+        var parts = await NodeQuery.ForEachAsync(archived.Union(owners).Union(routed), ReadNodeAsync, cancellationToken);
         return parts.SelectMany(own => own).ToArray() is [_, ..] all ? Merge(address, all) : null;
 
         async Task<AddressHeld[]> ReadNodeAsync(NodeName node)
@@ -35,6 +38,13 @@ internal static class AddressQuestion
             return await Task.WhenAll(restored.Periods.Select(period =>
                 ReadAsync(address, period.Journal, period == restored.Periods[^1] && history.IsMember(node) ? null : period.To, cancellationToken)));
         }
+    }
+
+    private static async Task<List<NodeName>> FindRoutedAsync(IpAddress address, string path, CancellationToken cancellationToken)
+    {
+        await using var journal = await NodeHistory.OpenAsync(path, cancellationToken);
+        var owners = await PrefixHistory.ReadAsync(journal, DateTimeOffset.MinValue, cancellationToken);
+        return [.. owners.Where(owner => owner.Prefix.Contains(address)).Select(owner => owner.Node)];
     }
 
     private static AddressHeld Merge(IpAddress address, AddressHeld[] parts) =>

@@ -9,10 +9,9 @@ public abstract class ClusterEntity
     /// <summary>An older command is probably obsolete. Each store call times out much sooner.</summary>
     private static readonly TimeSpan AskTimeout = TimeSpan.FromMinutes(2);
 
-    private readonly EntityHost _host;
     private readonly bool _readsFirst;
 
-    private protected ClusterEntity(EntityHost host, PersistenceId id, bool readsFirst) => (_host, Id, _readsFirst) = (host, id, readsFirst);
+    private protected ClusterEntity(EntityHost host, PersistenceId id, bool readsFirst) => (Host, Id, _readsFirst) = (host, id, readsFirst);
 
     public PersistenceId Id { get; }
 
@@ -21,6 +20,8 @@ public abstract class ClusterEntity
 
     /// <summary>Whether the entity has received a command or a refresh.</summary>
     internal bool IsUsed { get; private set; }
+
+    private protected EntityHost Host { get; }
 
     /// <summary>Why the rest of the stream needs a newer release; null if this release can read it.</summary>
     public string? StallReason { get; private set; }
@@ -42,7 +43,7 @@ public abstract class ClusterEntity
         IsUsed = true;
         var answer = new TaskCompletionSource<AskResult>(TaskCreationOptions.RunContinuationsAsynchronously);
         var context = new AskContext(CorrelationId.None, AskTimeout, null, objectRef) { RefreshFirst = catchUp };
-        var asker = _host.Ask(Id, command, context, result => answer.TrySetResult(result));
+        var asker = Host.Ask(Id, command, context, result => answer.TrySetResult(result));
         using var cancelled = cancellationToken.Register(() => asker.Cancel());
         var result = await answer.Task;
         cancellationToken.ThrowIfCancellationRequested();
@@ -60,6 +61,9 @@ public sealed class ClusterEntity<TState> : ClusterEntity
 
     /// <summary>The actor's latest state.</summary>
     public TState State { get; private set; }
+
+    /// <summary>Offers a follower's state for the next command, so that the actor need not download a large snapshot.</summary>
+    public void Seed(TState state, long sequenceNr, Hlc hlc) => Host.Seed(Id, state, sequenceNr, hlc);
 
     internal void SetState(TState state, long sequenceNr) => (State, SequenceNr) = (state, sequenceNr);
 }

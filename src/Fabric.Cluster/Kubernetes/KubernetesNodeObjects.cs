@@ -102,6 +102,7 @@ public sealed class KubernetesNodeObjects(IKubernetesApi api, TimeProvider time,
         {
             Addresses = node.AddressesOfNode(),
             Labels = node.Metadata.Labels,
+            IsOutOfService = node.HasTaint(NodeObject.OutOfServiceTaint),
         };
     }
 }

@@ -23,6 +23,8 @@ public sealed class ClusterInterfaces
     /// <summary>Whether a running agent is of a release that publishes no interfaces.</summary>
     public bool HasEarlierAgent { get; }
 
+    public IEnumerable<Cidr> Subnets => _subnets.Order();
+
     /// <summary>The network and IPv4 broadcast addresses of the subnets. Point-to-point subnets have neither (RFC 3021, RFC 6164).</summary>
     public ImmutableSortedSet<IpAddress> Reserved =>
         [.. _subnets.Where(s => s.Size > 2).SelectMany(s => s.IsV6 ? [s.Network] : new[] { s.Network, s.Last })];

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Fabric.Actors;
+using Fabric.Kubernetes;
 using Fabric.Messages;
 
 namespace Fabric.Cluster;
@@ -37,13 +38,16 @@ public sealed record NodeObservation(NodeName Node, string ObjectUid, ImmutableA
 
     public ImmutableSortedDictionary<string, string>? Labels { get; init; }
 
+    /// <inheritdoc cref="NodeObject.OutOfServiceTaint"/>
+    public bool IsOutOfService { get; init; }
+
     public bool IsExcludedFromLoadBalancing => Labels?.ContainsKey(ExcludeLabel) == true;
 
     /// <summary>The addresses by which network policies can match the node.</summary>
     public ImmutableArray<IpAddress> Addresses { get; init; } = [];
 
     /// <summary>Compares by value, so that a kubelet's status update does not trigger reconciliation.</summary>
-    public bool Equals(NodeObservation? other) => other is not null && (Node, ObjectUid) == (other.Node, other.ObjectUid)
+    public bool Equals(NodeObservation? other) => other is not null && (Node, ObjectUid, IsOutOfService) == (other.Node, other.ObjectUid, other.IsOutOfService)
         && PodCidrs.SequenceEqual(other.PodCidrs) && Addresses.SequenceEqual(other.Addresses)
         && (Labels ?? Enumerable.Empty<KeyValuePair<string, string>>()).SequenceEqual(other.Labels ?? Enumerable.Empty<KeyValuePair<string, string>>());
 

@@ -38,12 +38,14 @@ internal sealed class MembershipController(SingletonTerm term, SingletonLeaseRec
         if (_readByAll?.Reached != reached)
             _readByAll = (reached, term.Time.GetTimestamp());
         var (wallElapsed, termElapsed) = (term.Time.GetUtcNow() - reached.Since, term.Time.GetElapsedTime(_readByAll.Value.Since));
-        if (after - (wallElapsed > termElapsed ? wallElapsed : termElapsed) is var left && left > TimeSpan.Zero)
+        var isNeeded = members.IsNew && term.NeedsNewestFormat;
+        if (!isNeeded && after - (wallElapsed > termElapsed ? wallElapsed : termElapsed) is var left && left > TimeSpan.Zero)
             return left;
         // An unreachable member may come back with the previous release.
         if (members.LaggingBehind(reached.Level).Any())
             return null;
-        var finalize = new Membership.Command.FinalizeUpgrade(self.Node, reached.Level, $"all nodes have run its release for {after.TotalHours:0.##} h");
+        var reason = isNeeded ? "the cluster is new, and uses a feature that needs this format" : $"all nodes have run its release for {after.TotalHours:0.##} h";
+        var finalize = new Membership.Command.FinalizeUpgrade(self.Node, reached.Level, reason);
         return term.RetryIfFailed(await term.Entities.Membership.AskAsync(finalize, cancellationToken));
     }
 

@@ -1,34 +1,41 @@
 using System.Collections.Immutable;
-using System.Globalization;
 using Fabric.Actors;
 using Fabric.Messages;
 using static Fabric.Cluster.VirtualNetworks;
 
 namespace Fabric.Cluster;
 
-/// <summary>Allocates a virtual network's blocks and single addresses. A node gets its previous block, or else the lowest free one of each family.</summary>
+/// <summary>Assigns a virtual network's blocks and single addresses.</summary>
 internal static class NetworkBlockAllocator
 {
     public static Decision Take(Network network, Command.TakeBlocks take)
     {
-        var node = take.Node;
-        if (network.Holdings.TryGetValue(node.Uid, out var held))
+        var (node, space) = (take.Node, SpaceOf(network));
+        var held = network.Holdings.GetValueOrDefault(node.Uid)?.Blocks ?? [];
+        var blocks = held.AddRange(take.InUse.Where(block => space.IsFreeFor(node.Uid, block)));
+        foreach (var isV6 in network.Subnets.Select(subnet => subnet.Cidr.IsV6).Order())
         {
-            var taken = new Reply.Taken(network.Vni, network.Subnets, held.Blocks, network.IsRouted);
-            return take.MayBeReleasing
-                ? Decision.AcceptAndReply(taken, new VirtualNetworkEvent.BlocksTaken(network.Name, held.Node, held.Uid, held.Blocks))
-                : Decision.AcceptAndReply(taken);
-        }
-        var blocks = ImmutableArray.CreateBuilder<Cidr>();
-        foreach (var subnet in network.Subnets.OrderBy(s => s.Cidr))
-        {
+            // A block that the node does not use yet answers an earlier request for more, whose reply was lost.
+            if (blocks.Any(block => block.IsV6 == isV6 && !(take.NeedsMoreV6 == isV6 && take.InUse.Contains(block))))
+                continue;
             // Allocate all families or none. Otherwise pods would start with only one of their addresses, and never get the other.
-            if ((PreviousBlock(network, subnet, node.Uid) ?? LowestFreeBlock(network, subnet)) is not { } block)
-                return Decision.Reject(RejectionCode.BlocksExhausted, ExhaustedMessage(network, subnet));
-            blocks.Add(block);
+            if (space.FreeBlocks(node.Uid, isV6).Except(blocks).Take(1).ToList() is not [var free])
+                return Decision.Reject(RejectionCode.BlocksExhausted, $"network {network.Name}: {space.DescribeExhausted(isV6)}");
+            blocks = blocks.Add(free);
         }
-        return Decision.AcceptAndReply(new Reply.Taken(network.Vni, network.Subnets, blocks.ToImmutable(), network.IsRouted),
-            new VirtualNetworkEvent.BlocksTaken(network.Name, node.Node, node.Uid, blocks.ToImmutable()));
+        blocks = [.. blocks.DistinctBy(block => block.IsV6).Order().Union(blocks)];
+        var taken = new Reply.Taken(network.Vni, network.Subnets, blocks, network.IsRouted);
+        return take.MayBeReleasing || !blocks.SequenceEqual(held)
+            ? Decision.AcceptAndReply(taken, new VirtualNetworkEvent.BlocksTaken(network.Name, node.Node, node.Uid, blocks))
+            : Decision.AcceptAndReply(taken);
+    }
+
+    public static Decision Return(Network? network, Command.ReturnBlocks request, DateTimeOffset at)
+    {
+        if (network?.Holdings.GetValueOrDefault(request.Node.Uid) is not { } held)
+            return Done([]);
+        ImmutableArray<Cidr> blocks = [.. held.Blocks.Intersect(request.Only ?? held.Blocks)];
+        return Done(blocks.IsEmpty ? [] : [new VirtualNetworkEvent.BlocksReturned(network.Name, held.Node, held.Uid, blocks, request.Reason, at)]);
     }
 
     public static Decision ClaimAddress(Network network, Command.ClaimAddress claim)
@@ -40,61 +47,11 @@ internal static class NetworkBlockAllocator
                 ? Done([])
                 : Decision.Reject(RejectionCode.AddressHeld, $"it is claimed by {existing.Attachment} on node {existing.Node}");
         }
-        if (network.Subnets.FirstOrDefault(s => s.Cidr.Contains(address)) is not { } subnet)
-            return Decision.Reject(RejectionCode.AddressOutside, $"it is not in {string.Join(", ", network.Subnets.Select(s => s.Cidr))}");
-        if (subnet.IsReserved(address))
-            return Decision.Reject(RejectionCode.AddressReserved, $"it is the gateway, excluded, or the first or last of {subnet.Cidr}");
-        if (network.Holdings.Values.FirstOrDefault(h => h.Blocks.Any(b => b.Contains(address))) is { } owner)
-            return Decision.Reject(RejectionCode.AddressHeld, $"it is in {owner.Blocks.First(b => b.Contains(address))}, node {owner.Node}'s block");
-        // A quarantined block may belong to a removed node whose pods still run.
-        return network.Resting.FirstOrDefault(r => r.Key.Contains(address) && r.Value.Uid != claim.Node.Uid) is { Value: not null } quarantined
-            ? Decision.Reject(RejectionCode.AddressHeld, $"it is in {quarantined.Key}, which another node released and is still quarantined: try again later")
+        return SpaceOf(network).CheckClaim(address, claim.Node.Uid) is { } rejection
+            ? new Decision.Rejected(rejection)
             : Done([new VirtualNetworkEvent.AddressClaimed(network.Name, address, claim.Node.Node, claim.Node.Uid, claim.Attachment)]);
     }
 
-    // A node may get its previous block back during the quarantine, because any addresses still in use are its own.
-    private static Cidr? PreviousBlock(Network network, NetworkSubnet subnet, string uid) => network.Resting
-        .Where(r => r.Value.Uid == uid && IsBlockOf(subnet, r.Key) && !HasClaim(network, r.Key))
-        .Select(r => (Cidr?)r.Key).FirstOrDefault();
-
-    private static Cidr? LowestFreeBlock(Network network, NetworkSubnet subnet)
-    {
-        var taken = network.Holdings.Values.SelectMany(h => h.Blocks).Concat(network.Resting.Keys)
-            // Skip blocks that contain an address which a pod has claimed, or had until recently.
-            .Concat(network.Claims.Keys.Concat(network.Resting.Keys.Select(r => r.Network))
-                .Where(subnet.Cidr.Contains).Select(a => new Cidr(a, subnet.BlockPrefixLength)))
-            .ToHashSet();
-        // Excluded ranges are skipped as a whole, so the search ends long before the end of an IPv6 subnet.
-        for (UInt128 i = 0; i < subnet.Blocks();)
-        {
-            var block = subnet.Cidr.Subnet(subnet.BlockPrefixLength, i);
-            if (subnet.Excluded.FirstOrDefault(e => e.Contains(block)) is { PrefixLength: > 0 } excluded)
-                i = ((excluded.Last.Bits - subnet.Cidr.Network.Bits) >> (block.Network.Width - subnet.BlockPrefixLength)) + 1;
-            else if (taken.Contains(block))
-                i++;
-            else
-                return block;
-        }
-        return null;
-    }
-
-    private static bool IsBlockOf(NetworkSubnet subnet, Cidr quarantined) =>
-        quarantined.PrefixLength == subnet.BlockPrefixLength && subnet.Cidr.Contains(quarantined);
-
-    private static bool HasClaim(Network network, Cidr block) => network.Claims.Keys.Any(block.Contains);
-
-    private static string ExhaustedMessage(Network network, NetworkSubnet subnet)
-    {
-        var owners = network.Holdings.Values.Where(h => h.Blocks.Any(subnet.Cidr.Contains)).Select(h => h.Node).Order().ToList();
-        var quarantined = network.Resting.Keys.Count(r => IsBlockOf(subnet, r));
-        var claimed = network.Claims.Keys.Where(subnet.Cidr.Contains)
-            .Select(a => new Cidr(a, subnet.BlockPrefixLength)).Distinct()
-            .Count(b => !network.Resting.ContainsKey(b) && !network.Holdings.Values.Any(h => h.Blocks.Contains(b)));
-        return string.Create(CultureInfo.InvariantCulture,
-                $"network {network.Name}: no free /{subnet.BlockPrefixLength} in {subnet.Cidr}: {owners.Count} of {subnet.Blocks()} blocks at ")
-            + (owners.Count == 0 ? "no node" : Names(owners))
-            + (quarantined == 0 ? "" : string.Create(CultureInfo.InvariantCulture, $", {quarantined} are quarantined"))
-            + (claimed == 0 ? "" : string.Create(CultureInfo.InvariantCulture, $", {claimed} have claimed addresses"))
-            + (subnet.Excluded.IsEmpty ? "" : $", {string.Join(", ", subnet.Excluded)} excluded");
-    }
+    private static AddressSpace SpaceOf(Network network) => new(
+        network.Subnets, network.Holdings.Values.SelectMany(held => held.Blocks, (held, block) => (block, held.Node)), network.Resting, network.Claims.Keys);
 }

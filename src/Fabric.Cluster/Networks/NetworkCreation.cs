@@ -63,28 +63,6 @@ internal static class NetworkCreation
             return "it needs a subnet";
         if (subnets.GroupBy(s => s.Cidr.IsV6).FirstOrDefault(g => g.Count() > 1) is { } sameFamily)
             return $"it can have one subnet of a family, not {string.Join(" and ", sameFamily.Select(s => s.Cidr))}";
-        return subnets.Select(Validate).FirstOrDefault(f => f is not null);
+        return subnets.Select(SubnetRules.Validate).FirstOrDefault(f => f is not null);
     }
-
-    private static string? Validate(NetworkSubnet subnet)
-    {
-        var cidr = subnet.Cidr;
-        // A block needs room for pods in addition to the network address and the gateway.
-        var longest = cidr.Network.Width - 2;
-        var length = subnet.BlockPrefixLength;
-        if (Special.FirstOrDefault(s => s.Overlaps(cidr)) is { PrefixLength: > 0 } special)
-            return $"{cidr} overlaps {special}, which is not for pods' addresses (RFC 6890)";
-        if (length < cidr.PrefixLength || length > longest)
-            return $"the block prefix length in {cidr} must be {cidr.PrefixLength} to {longest}, not {length}";
-        if (!cidr.Contains(subnet.Gateway) || subnet.Gateway == cidr.Network || !cidr.IsV6 && subnet.Gateway == cidr.Last)
-            return $"the gateway {subnet.Gateway} is not a host address in {cidr}";
-        return subnet.Excluded.Where(e => !cidr.Contains(e)).Select(e => $"excluded addresses must be in {cidr}, not {e}").FirstOrDefault();
-    }
-
-    /// <summary>Special-purpose ranges: "this network", loopback, link-local and multicast.</summary>
-    private static ImmutableArray<Cidr> Special { get; } =
-    [
-        Cidr.Parse("0.0.0.0/8"), Cidr.Parse("127.0.0.0/8"), Cidr.Parse("169.254.0.0/16"), Cidr.Parse("224.0.0.0/3"),
-        Cidr.Parse("::/8"), Cidr.Parse("fe80::/10"), Cidr.Parse("ff00::/8"),
-    ];
 }

@@ -11,7 +11,7 @@ namespace Fabric.Cluster;
 public sealed class VirtualNetworkController(SingletonTerm term, INetworkObjects? source) : ISingletonController
 {
     private readonly ClusterEntity<VirtualNetworks.State> _networks = term.Entities.Of(VirtualNetworks.Stream);
-    private readonly QuarantineTimer<VirtualNetworks.QuarantinedBlock, VirtualNetworks.BlockRest> _quarantine = new(term.Time);
+    private readonly QuarantineTimer<VirtualNetworks.QuarantinedBlock, BlockRelease> _quarantine = new(term.Time);
 
     // By the object's uid.
     private readonly Dictionary<string, Vni> _createdVnis = new(StringComparer.Ordinal);

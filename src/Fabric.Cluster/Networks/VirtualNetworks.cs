@@ -48,10 +48,18 @@ public sealed class VirtualNetworks : IReplicatedEntity<VirtualNetworks.State>
         /// Whether the node's last request to release its blocks may still be in flight. The blocks are then assigned again by a new event, so that the
         /// delayed release conflicts with it.
         /// </param>
-        public sealed record TakeBlocks(NetworkName Network, NodeRef Node, bool MayBeReleasing = false) : Command;
+        public sealed record TakeBlocks(NetworkName Network, NodeRef Node, bool MayBeReleasing = false) : Command
+        {
+            /// <summary>The blocks that the node assigns addresses from. It gets back those that it has lost and that are still free.</summary>
+            public ImmutableArray<Cidr> InUse { get; init; } = [];
 
-        /// <summary>Releases a node's blocks. The node sends this when it has no pod left in the network.</summary>
-        public sealed record ReturnBlocks(NetworkName Network, NodeRef Node, string Reason) : Command;
+            /// <summary>Requests another IPv6 block if true, and another IPv4 block if false.</summary>
+            public bool? NeedsMoreV6 { get; init; }
+        }
+
+        /// <summary>Releases blocks in which the node has no pod.</summary>
+        /// <param name="Only">Null for all of them.</param>
+        public sealed record ReturnBlocks(NetworkName Network, NodeRef Node, string Reason, ImmutableArray<Cidr>? Only = null) : Command;
 
         /// <summary>Claims an address outside the node's block for one attachment.</summary>
         public sealed record ClaimAddress(NetworkName Network, NodeRef Node, AttachmentId Attachment, IpAddress Address) : Command;
@@ -63,7 +71,7 @@ public sealed class VirtualNetworks : IReplicatedEntity<VirtualNetworks.State>
         public sealed record FreeNodes(ImmutableArray<NodeRef> Nodes, string Reason) : Command;
 
         /// <summary>Ends the quarantines that have elapsed by the leader's clock. Blocks that were assigned or released again since then are skipped.</summary>
-        public sealed record EndQuarantine(ImmutableSortedDictionary<QuarantinedBlock, BlockRest> Expired) : Command;
+        public sealed record EndQuarantine(ImmutableSortedDictionary<QuarantinedBlock, BlockRelease> Expired) : Command;
 
         /// <summary>Forgets a deleted network, because its mesh is empty.</summary>
         public sealed record Forget(DeletedNetwork Network) : Command;
@@ -83,11 +91,8 @@ public sealed class VirtualNetworks : IReplicatedEntity<VirtualNetworks.State>
         public sealed record Done : Reply;
     }
 
-    /// <param name="Blocks">One of each of the network's families, IPv4 first.</param>
+    /// <param name="Blocks">One of each of the network's families, IPv4 first, and then those added later.</param>
     public sealed record Holding(NodeName Node, string Uid, ImmutableArray<Cidr> Blocks);
-
-    /// <param name="Uid">The previous owner, which may get the block back during the quarantine.</param>
-    public sealed record BlockRest(DateTimeOffset Since, string Uid);
 
     public sealed record Claim(NodeName Node, string Uid, AttachmentId Attachment);
 
@@ -113,7 +118,7 @@ public sealed class VirtualNetworks : IReplicatedEntity<VirtualNetworks.State>
         Vni Vni,
         ImmutableArray<NetworkSubnet> Subnets,
         ImmutableSortedDictionary<string, Holding> Holdings,
-        ImmutableSortedDictionary<Cidr, BlockRest> Resting,
+        ImmutableSortedDictionary<Cidr, BlockRelease> Resting,
         ImmutableSortedDictionary<IpAddress, Claim> Claims)
     {
         // Restores the ordinal comparer after deserialization. A culture-dependent order could differ between nodes.
@@ -147,7 +152,7 @@ public sealed class VirtualNetworks : IReplicatedEntity<VirtualNetworks.State>
         ImmutableSortedSet<Vni> ChosenVnis,
         ImmutableSortedSet<DeletedNetwork> Deleted)
     {
-        public IEnumerable<KeyValuePair<QuarantinedBlock, BlockRest>> Resting() => Networks.Values.SelectMany(
+        public IEnumerable<KeyValuePair<QuarantinedBlock, BlockRelease>> Resting() => Networks.Values.SelectMany(
             n => n.Resting.Select(r => KeyValuePair.Create(new QuarantinedBlock(n.Name, r.Key), r.Value)));
 
         public bool Holds(string uid) => Networks.Values.Any(n => !n.CidrsOf(uid).IsEmpty);
@@ -172,9 +177,7 @@ public sealed class VirtualNetworks : IReplicatedEntity<VirtualNetworks.State>
         Command.Create create => NetworkCreation.Create(state, create),
         Command.Delete delete => Delete(state, delete.Network),
         Command.TakeBlocks take => Find(state, take.Network) is { } network ? NetworkBlockAllocator.Take(network, take) : Unknown(state, take.Network),
-        Command.ReturnBlocks request => Done(state.Networks.GetValueOrDefault(request.Network)?.Holdings.GetValueOrDefault(request.Node.Uid) is { } held
-            ? [new VirtualNetworkEvent.BlocksReturned(request.Network, held.Node, held.Uid, held.Blocks, request.Reason, at)]
-            : []),
+        Command.ReturnBlocks request => NetworkBlockAllocator.Return(Find(state, request.Network), request, at),
         Command.ClaimAddress claim => Find(state, claim.Network) is { } network
             ? NetworkBlockAllocator.ClaimAddress(network, claim)
             : Unknown(state, claim.Network),
@@ -197,7 +200,7 @@ public sealed class VirtualNetworks : IReplicatedEntity<VirtualNetworks.State>
         VirtualNetworkEvent.NetworkCreated x => state with
         {
             Networks = state.Networks.SetItem(x.Network, new Network(x.Network, x.Vni, x.Subnets,
-                ImmutableSortedDictionary<string, Holding>.Empty, ImmutableSortedDictionary<Cidr, BlockRest>.Empty,
+                ImmutableSortedDictionary<string, Holding>.Empty, ImmutableSortedDictionary<Cidr, BlockRelease>.Empty,
                 ImmutableSortedDictionary<IpAddress, Claim>.Empty) { IsRouted = x.IsRouted }),
             LastVni = x.IsVniChosen ? state.LastVni : x.Vni.Value,
             ChosenVnis = x.IsVniChosen ? state.ChosenVnis.Add(x.Vni) : state.ChosenVnis,
@@ -216,8 +219,10 @@ public sealed class VirtualNetworks : IReplicatedEntity<VirtualNetworks.State>
         }),
         VirtualNetworkEvent.BlocksReturned x => With(state, x, n => n with
         {
-            Holdings = n.Holdings.Remove(x.NodeUid),
-            Resting = n.Resting.SetItems(x.Blocks.Select(b => KeyValuePair.Create(b, new BlockRest(x.At, x.NodeUid)))),
+            Holdings = n.Holdings.GetValueOrDefault(x.NodeUid)?.Blocks.RemoveRange(x.Blocks) is [_, ..] left
+                ? n.Holdings.SetItem(x.NodeUid, new Holding(x.Node, x.NodeUid, left))
+                : n.Holdings.Remove(x.NodeUid),
+            Resting = n.Resting.SetItems(x.Blocks.Select(b => KeyValuePair.Create(b, new BlockRelease(x.At, x.NodeUid)))),
         }),
         VirtualNetworkEvent.BlocksRested x => With(state, x, n => n with { Resting = n.Resting.RemoveRange(x.Blocks) }),
         VirtualNetworkEvent.AddressClaimed x => With(state, x, n => n with
@@ -228,7 +233,7 @@ public sealed class VirtualNetworks : IReplicatedEntity<VirtualNetworks.State>
         VirtualNetworkEvent.ClaimReleased x => With(state, x, n => n with
         {
             Claims = n.Claims.Remove(x.Address),
-            Resting = x.RestsSince is { } since ? n.Resting.SetItem(HostCidr(x.Address), new BlockRest(since, x.NodeUid)) : n.Resting,
+            Resting = x.RestsSince is { } since ? n.Resting.SetItem(HostCidr(x.Address), new BlockRelease(since, x.NodeUid)) : n.Resting,
         }),
         _ => throw new UnreachableException(e.ToString()),
     };
@@ -259,7 +264,7 @@ public sealed class VirtualNetworks : IReplicatedEntity<VirtualNetworks.State>
         var nodes = network.Nodes();
         return nodes.IsEmpty
             ? Done([new VirtualNetworkEvent.NetworkDeleted(name, network.Vni)])
-            : Decision.Reject(RejectionCode.NetworkInUse, $"network {name} is in use on {Names(nodes)}: delete its pods there first "
+            : Decision.Reject(RejectionCode.NetworkInUse, $"network {name} is in use on {AddressSpace.ListNodes(nodes)}: delete its pods there first "
                 + "(a node releases its block shortly after its last pod is gone)");
     }
 
@@ -286,11 +291,4 @@ public sealed class VirtualNetworks : IReplicatedEntity<VirtualNetworks.State>
             .Select(g => new VirtualNetworkEvent.BlocksRested(g.Key, [.. g.Select(r => r.Key.Block)]))
             .Take(PodCidr.MaxEventsPerCommit),
     ]);
-
-    internal static string Names(IReadOnlyCollection<NodeName> nodes)
-    {
-        const int MaxShown = 10;
-        var names = string.Join(", ", nodes.Take(MaxShown));
-        return $"node{(nodes.Count == 1 ? "" : "s")} {names}{(nodes.Count > MaxShown ? $" and {nodes.Count - MaxShown} more" : "")}";
-    }
 }

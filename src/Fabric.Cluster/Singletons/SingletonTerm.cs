@@ -36,8 +36,15 @@ public sealed class SingletonTerm
 
     public ClusterInterfaces Interfaces { get; set; } = new([]);
 
+    /// <summary>
+    /// Set by a controller that waits for the newest format. A cluster that was never upgraded has nothing to roll back to, and gets it at once.
+    /// </summary>
+    public bool NeedsNewestFormat { get; set; }
+
     /// <summary>Why the store rejected this round's events. It blocks all controllers, so it is kept apart from the other errors.</summary>
     internal string? StoreFault { get; private set; }
+
+    internal IEnumerable<IRangeOwner> RangeOwners { get; set; } = [];
 
     internal ImmutableArray<string> Faults => [.. _faults];
 

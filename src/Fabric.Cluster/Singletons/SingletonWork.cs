@@ -43,6 +43,7 @@ internal sealed class SingletonWork
         _meshes = [.. term.Settings.Meshes.Select(m => new MeshController(term, m, VtepMesh.Id(m.Network)))];
         _leases = new LeaseCleaner(term, store, leases, self.Node, reachability);
         Controllers = [.. controllers.Select(create => create(term))];
+        term.RangeOwners = Controllers.OfType<IRangeOwner>();
         _outdated.UnionWith(term.Entities.Shared);
         _repeats = new RepeatLimiter(term.Time);
         // Cluster events have a time, which their descriptions lack.

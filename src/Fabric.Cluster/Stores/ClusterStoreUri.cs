@@ -92,7 +92,7 @@ public abstract partial record ClusterStoreUri
         public override string ToString() => Options.ToString();
     }
 
-    public sealed record Kubernetes(KubernetesPlace Place) : ClusterStoreUri
+    public sealed record Kubernetes(KubernetesTarget Place) : ClusterStoreUri
     {
         public override IClusterStore Open(string cluster, TimeProvider time, EventLoop? loop = null)
         {

@@ -116,7 +116,8 @@ public sealed class HistoryOptions
         : Environment.GetEnvironmentVariable(JournalVariable) is { Length: > 0 } variable ? variable.Split(':')
         : null;
 
-    private static async Task<string?> OfAgentAsync(ParseResult parsed, CancellationToken cancellationToken)
+    /// <summary>The journal of the admin socket's agent; null if it can't be had.</summary>
+    public static async Task<string?> OfAgentAsync(ParseResult parsed, CancellationToken cancellationToken)
     {
         try
         {

@@ -32,7 +32,7 @@ internal sealed class KubectlReader(Kubectl kubectl) : IKubernetesReader
         {
             (0, var json, _) => JsonElement.Parse(json),
             (_, _, var error) when error.Contains("(NotFound)", StringComparison.Ordinal) =>
-                throw new KubernetesException($"GET {path}", ApiFault.NotFound, error, isSurelyUndone: true),
+                throw new KubernetesException($"GET {path}", ApiFault.NotFound, error, hadNoEffect: true),
             (_, _, var error) => throw new CommandException(ExitCode.Unreachable, error),
         };
 }

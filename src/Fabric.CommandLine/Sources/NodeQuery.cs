@@ -75,7 +75,7 @@ public static class NodeQuery
         if (common.IsJson(parsed))
         {
             await using var stdout = new AnswerStream();
-            var line = JsonSerializer.SerializeToUtf8Bytes(new SilentNode(node, fault), AdminJson.Default.SilentNode);
+            var line = JsonSerializer.SerializeToUtf8Bytes(new UnresponsiveNode(node, fault), AdminJson.Default.UnresponsiveNode);
             await stdout.WriteAsync((byte[])[.. line, (byte)'\n'], cancellationToken);
         }
         await Console.Error.WriteLineAsync($"fabric: node {node} did not answer: {fault}");

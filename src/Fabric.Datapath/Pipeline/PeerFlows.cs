@@ -29,32 +29,27 @@ public static class PeerFlows
             })).OrderBy(flow => flow.Table)];
         }
         var cookie = new Cookie(FlowKind.Peer, peer.CauseSet);
-        var key = peer.Key ?? network.Vni.Value;
         var flows = ImmutableArray.CreateBuilder<Flow>();
-        var reachable = VtepPairs(network, peer);
-        foreach (var (vtep, own) in Inbound(network, peer))
-        {
-            foreach (var block in peer.PodCidrs)
-            {
-                flows.Add(Flow(cookie, PipelineTable.Classifier, FlowPriority.Classifier.KnownSource,
-                    MatchOuter(Match.Any.From(network.TunnelPort).TunId(key), vtep, own).From(block),
-                    [.. Enter(network, PacketSource.Tunnel, PipelineTable.Conntrack)]));
-            }
-        }
-
+        flows.AddRange(peer.PodCidrs.SelectMany(block => From(network, peer, block, cookie)));
         OverlayGuard.AddTo(flows, cookie, network, peer.Vteps);
-        if (reachable.Count == 0)
-            return flows.ToImmutable();
-        foreach (var block in peer.PodCidrs)
-        {
-            // Packets from a tunnel must not be relayed to another peer. Routed networks therefore match only local pods' packets. Within a single
-            // network, the FromTunnel flow drops them.
-            var senders = network.IsRouted ? Match.Any.OfSource(PacketSource.Pod).OfRouted(network) : Match.Any.OfNetwork(network);
-            flows.Add(Flow(cookie, PipelineTable.Forward, FlowPriority.Forward.Peer, senders.To(block),
-                [.. ToPeer(network, reachable[0], key, peer.VtepMacs?[0])]));
-        }
-
+        flows.AddRange(peer.PodCidrs.SelectMany(block => To(network, peer, block, cookie)));
         return flows.ToImmutable();
+    }
+
+    /// <summary>Accepts a peer's tunnel packets with an inner source in this block.</summary>
+    public static IEnumerable<Flow> From(NetworkParameters network, Peer peer, Cidr block, Cookie cookie) => Inbound(network, peer).Select(pair =>
+        Flow(cookie, PipelineTable.Classifier, FlowPriority.Classifier.KnownSource,
+            MatchOuter(Match.Any.From(network.TunnelPort).TunId(peer.Key ?? network.Vni.Value), pair.Vtep, pair.Own).From(block),
+            [.. Enter(network, PacketSource.Tunnel, PipelineTable.Conntrack)]));
+
+    /// <summary>Tunnels the packets for this block to a peer.</summary>
+    public static IEnumerable<Flow> To(NetworkParameters network, Peer peer, Cidr block, Cookie cookie)
+    {
+        // Packets from a tunnel must not be relayed to another peer. Routed networks therefore match only local pods' packets. Within a single
+        // network, the FromTunnel flow drops them.
+        var senders = network.IsRouted ? Match.Any.OfSource(PacketSource.Pod).OfRouted(network) : Match.Any.OfNetwork(network);
+        return VtepPairs(network, peer).Take(1).Select(pair => Flow(cookie, PipelineTable.Forward, FlowPriority.Forward.Peer, senders.To(block),
+            [.. ToPeer(network, pair, peer.Key ?? network.Vni.Value, peer.VtepMacs?[0])]));
     }
 
     /// <summary>The peer's reachable VTEPs, each paired with the local VTEP of the same IP family.</summary>

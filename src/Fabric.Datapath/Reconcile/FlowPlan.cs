@@ -15,6 +15,9 @@ namespace Fabric.Datapath.Reconcile;
 /// </remarks>
 public sealed class FlowPlan(IEnumerable<IFlowSource> sources)
 {
+    /// <summary>The kind of the owners of the flows for routed prefixes.</summary>
+    public const string PrefixesKind = "prefixes";
+
     internal const string NetworkKind = "network";
 
     private readonly Dictionary<AttachmentId, (PortEvent.AttachmentRequested Request, PersistenceId Owner)> _ports = [];

@@ -23,21 +23,15 @@ public static class PortAnswers
         StateAt at, PersistenceId id, AddressPool.State pool, IReadOnlyDictionary<AttachmentId, PortTimes> times)
     {
         var allocator = pool.Allocator;
-        var quarantined = allocator.Resting.Where(r => allocator.IsQuarantined(r.Key, at.At)).ToArray();
+        var quarantined = allocator.Quarantined.Where(r => allocator.IsQuarantined(r.Key, at.At)).ToArray();
         var used = allocator.Holders.Select(h => new AddressEntry(
             h.Key, "used", h.Value, at.State.Ports.GetValueOrDefault(h.Value)?.Request?.Pod,
             times.GetValueOrDefault(h.Value)?.AddressSince.TryGetValue(h.Key, out var since) == true ? since : null));
         var entries = used.Concat(quarantined.Select(r => new AddressEntry(r.Key, "resting", null, null, r.Value)));
-        var unavailable = allocator.Holders.Keys.Concat(quarantined.Select(r => r.Key)).Count(a => pool.Cidr?.Contains(a) == true);
-        return new PoolEntry(id, pool.Cidr, allocator.Holders.Count, CountFree(pool, unavailable), quarantined.Length,
-            [.. entries.OrderBy(e => e.Address)]);
-    }
-
-    private static long CountFree(AddressPool.State pool, int taken)
-    {
-        if (pool.Cidr is not { } cidr)
-            return 0;
-        var unusable = AddressPool.CountUnusable(pool) + (UInt128)taken;
-        return cidr.Size <= unusable ? 0 : (long)UInt128.Min(long.MaxValue, cidr.Size - unusable);
+        return new PoolEntry(id, pool.Blocks.FirstOrDefault()?.Cidr, allocator.Holders.Count, pool.CountFree(at.At), quarantined.Length,
+            [.. entries.OrderBy(e => e.Address)])
+        {
+            Blocks = pool.Blocks.Length > 1 ? [.. pool.Blocks.Select(block => block.Cidr)] : null,
+        };
     }
 }

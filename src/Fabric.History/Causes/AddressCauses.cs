@@ -40,10 +40,10 @@ public sealed class AddressCauses(NodeHistory history)
         }
         foreach (var (pool, state) in past.State.Pools)
         {
-            if (!state.Allocator.IsQuarantined(address, past.Moment.Time))
+            if (!state.Allocator.IsQuarantined(address, past.Moment.Time) || state.Cidr is null && state.BlockOf(address) is not { Claim: null })
                 continue;
             var released = await LastAsync(pool, past.Moment, e => e is PoolEvent.AddressReleased r && r.Address == address, cancellationToken);
-            found.Add(new AddressFinding($"{address} is quarantined in {pool} until {FormatTime(state.Allocator.Resting[address] + Allocator<IpAddress>.Quarantine)}: "
+            found.Add(new AddressFinding($"{address} is quarantined in {pool} until {FormatTime(state.Allocator.Quarantined[address] + Allocator<IpAddress>.Quarantine)}: "
                 + "no pod has it, and no pod gets it before then", await ChainAsync(released, cancellationToken)));
         }
         return found;
@@ -93,16 +93,18 @@ public sealed class AddressCauses(NodeHistory history)
     private async Task<List<AddressFinding>> FindFreeAsync(IpAddress address, PastState past, CancellationToken cancellationToken)
     {
         var found = new List<AddressFinding>();
-        foreach (var (pool, state) in past.State.Pools.Where(p => p.Value.Cidr is { } cidr && cidr.Contains(address)))
+        foreach (var (pool, state) in past.State.Pools.Where(p => p.Value.BlockOf(address) is { Claim: null }))
         {
+            var block = state.BlockOf(address)!;
             string text;
             if (state.Allocator.Holders.TryGetValue(address, out var owner))
                 text = $"{address} is held in {pool} for {owner}, which is not attached";
-            else if (state.Subnet?.IsReserved(address) == true)
-                text = $"{address} is reserved in {state.Subnet}";
+            else if (block.Subnet?.IsReserved(address) == true)
+                text = $"{address} is reserved in {block.Subnet}";
             else
-                text = $"{address} is free: it is in this node's block {state.Cidr}, and no pod has it";
-            var opened = await LastAsync(pool, past.Moment, e => e is PoolEvent.PoolOpened, cancellationToken);
+                text = $"{address} is free: it is in this node's block {block.Cidr}, and no pod has it";
+            var opened = await LastAsync(pool, past.Moment,
+                e => e is PoolEvent.PoolOpened || e is PoolEvent.BlockAdded added && added.Block == block, cancellationToken);
             found.Add(new AddressFinding(text, await ChainAsync(opened, cancellationToken)));
         }
         return found;

@@ -41,9 +41,11 @@ public static class StateChanges
         var (previous, current) = (before.Pools.GetValueOrDefault(pool), after.Pools.GetValueOrDefault(pool));
         return
         [
-            .. Changed($"{pool}: block", previous?.Cidr, current?.Cidr),
+            .. Changed($"{pool}: block", BlocksOf(previous), BlocksOf(current)),
             .. CountChanged($"{pool}: addresses held", previous?.Allocator.Held.Count ?? 0, current?.Allocator.Held.Count ?? 0),
         ];
+
+        static string? BlocksOf(AddressPool.State? state) => state is { Blocks.IsEmpty: false } ? state.ListBlocks() : null;
     }
 
     private static IEnumerable<string> OfBridge(NodeState before, NodeState after) => ReferenceEquals(before.Bridge, after.Bridge) ? [] :

@@ -61,10 +61,10 @@ public static class PacketLocator
     }
 
     /// <summary>
-    /// Whether the address is in a pod CIDR and is not one of the two that are reserved for the gateway (docs/reference/pod-network.md).
+    /// Whether the address is routed to a node and is not one of the two that are reserved for the gateway (docs/reference/pod-network.md).
     /// </summary>
-    private static bool IsFree(ImmutableArray<PastNode> nodes, IpAddress address) => nodes.Any(n => n.State.PodCidrs.Any(
-        c => c.Contains(address) && address != c.At(1) && address != c.At(2)));
+    private static bool IsFree(ImmutableArray<PastNode> nodes, IpAddress address) => nodes.Any(n =>
+        n.State.IsRoutedHere(address) && !GatewayLayout.Addresses(n.State.PodCidrs).Any(own => own.Value == address));
 
     private static bool SameNetwork(End one, End other) => one.Port is null || other.Port is null
         || one.Port.Request!.Virtual?.Network == other.Port.Request!.Virtual?.Network;
@@ -79,10 +79,10 @@ public static class PacketLocator
         {
             return new PacketLocation(source.Node!, port.OfPort!.Value.Value, port.Request!.Mac, source.Id, DisplayNameOf(source.Id!.Value, port));
         }
-        var host = nodes.FirstOrDefault(n => n.State.PodCidrs.Any(c => c.Contains(source.Address))) ?? target.Node;
+        var host = nodes.FirstOrDefault(n => n.State.IsRoutedHere(source.Address)) ?? target.Node;
         if (host?.Bridge is not { } bridge)
             return null;
-        var peer = host.State.Tunnels.Values.FirstOrDefault(t => t.PodCidrs.Any(c => c.Contains(source.Address)));
+        var peer = host.State.PeerOf(source.Address);
         if (peer is null)
             return new PacketLocation(host, bridge.GatewayOfPort.Value, bridge.GatewayMac, null, "the host");
         return new PacketLocation(host, bridge.TunnelOfPort.Value, VirtualMac.Value, null, $"the tunnel from {peer.Peer}")

@@ -80,7 +80,7 @@ internal sealed partial class ApiRegistration(IKubernetesApi api, ServerOptions 
               version: {{HistoryApi.Version}}
               groupPriorityMinimum: 100
               versionPriority: 100
-              service: {namespace: {{KubernetesPlace.DefaultNamespace}}, name: {{name}}, port: {{HistoryApi.Port}} }
+              service: {namespace: {{KubernetesTarget.DefaultNamespace}}, name: {{name}}, port: {{HistoryApi.Port}} }
               caBundle: "{{authority}}"
             """;
         await api.PatchAsync(ApiServiceObject.Resource, null, HistoryApi.ServiceName,

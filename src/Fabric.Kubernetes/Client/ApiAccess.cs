@@ -9,13 +9,13 @@ namespace Fabric.Kubernetes;
 /// <summary>A client for one API server, with the CA certificates and credentials from one load of the configuration.</summary>
 internal sealed class ApiAccess : IDisposable
 {
-    private readonly KubernetesPlace _place;
+    private readonly KubernetesTarget _place;
     private readonly string _digest;
 
     /// <summary>The in-cluster DNS name, which every API server's certificate includes regardless of its address.</summary>
     private const string NameForPods = "kubernetes.default.svc";
 
-    private ApiAccess(KubernetesPlace place, IPEndPoint? server, TimeProvider time)
+    private ApiAccess(KubernetesTarget place, IPEndPoint? server, TimeProvider time)
     {
         Server = server;
         // Compute the digest before loading, so that a concurrent change of the files is detected later.
@@ -46,7 +46,7 @@ internal sealed class ApiAccess : IDisposable
         }
         catch (Exception e) when (e is KubeConfigException or IOException or UnauthorizedAccessException or CryptographicException or FormatException)
         {
-            throw new KubernetesException($"open the Kubernetes API as {Source}", ApiFault.Unreachable, e.Message, isSurelyUndone: true, null, e);
+            throw new KubernetesException($"open the Kubernetes API as {Source}", ApiFault.Unreachable, e.Message, hadNoEffect: true, null, e);
         }
     }
 
@@ -85,7 +85,7 @@ internal sealed class ApiAccess : IDisposable
 
     /// <param name="server">The failover server; null for the configured one.</param>
     /// <exception cref="KubernetesException">The configuration can't be used.</exception>
-    public static ApiAccess Read(KubernetesPlace place, IPEndPoint? server, TimeProvider time) => new(place, server, time);
+    public static ApiAccess Read(KubernetesTarget place, IPEndPoint? server, TimeProvider time) => new(place, server, time);
 
     public void Dispose() => Client.Dispose();
 

@@ -24,7 +24,7 @@ internal sealed class ApiConnection : IDisposable
     private static readonly TimeSpan MaxRetryAfter = TimeSpan.FromSeconds(60);
 
     private readonly Lock _gate = new();
-    private readonly KubernetesPlace _place;
+    private readonly KubernetesTarget _place;
     private readonly TimeProvider _time;
     private readonly RequestBackoff _backoff;
     private volatile ApiAccess _access;
@@ -38,7 +38,7 @@ internal sealed class ApiConnection : IDisposable
     private IPEndPoint? _healthyServer;
 
     /// <exception cref="KubernetesException">The configuration can't be used.</exception>
-    public ApiConnection(KubernetesPlace place, TimeProvider time, Func<double> jitter)
+    public ApiConnection(KubernetesTarget place, TimeProvider time, Func<double> jitter)
     {
         (_place, _time) = (place, time);
         _backoff = new RequestBackoff(time, jitter);
@@ -77,15 +77,15 @@ internal sealed class ApiConnection : IDisposable
             {
                 var needsCredentials = e.Fault == ApiFault.Unauthorized;
                 var mayRenew = needsCredentials || e.Fault == ApiFault.Unreachable || answers == _consistentAnswers && SuggestsLostStorage(call, e.Fault);
-                if (mayRenew && !isRepeat && await RenewAsync(access, needsCredentials, cancellationToken) && e.IsSurelyUndone)
+                if (mayRenew && !isRepeat && await RenewAsync(access, needsCredentials, cancellationToken) && e.HadNoEffect)
                     continue;
-                var failure = mayRenew && _unreadable is { } more ? new(call.Name, e.Fault, e.Reason + more, e.IsSurelyUndone, e.RetryAfter, e) : e;
+                var failure = mayRenew && _unreadable is { } more ? new(call.Name, e.Fault, e.Reason + more, e.HadNoEffect, e.RetryAfter, e) : e;
                 _backoff.Record(call, failure);
                 throw failure;
             }
             catch (OperationCanceledException) when (_time.GetElapsedTime(began) >= StallTimeout && answers == _consistentAnswers)
             {
-                _backoff.Record(call, new KubernetesException(call.Name, ApiFault.Timeout, "the API server does not answer in time", isSurelyUndone: false));
+                _backoff.Record(call, new KubernetesException(call.Name, ApiFault.Timeout, "the API server does not answer in time", hadNoEffect: false));
                 _ = RenewAsync(access, needsCredentials: false, CancellationToken.None);
                 throw;
             }

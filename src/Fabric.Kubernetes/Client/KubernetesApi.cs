@@ -39,7 +39,7 @@ public sealed class KubernetesApi : IKubernetesApi, IDisposable, IAsyncDisposabl
     private readonly TimeProvider _time;
     private readonly Func<double> _draw;
 
-    private KubernetesApi(KubernetesPlace place, TimeProvider time, Func<double> draw)
+    private KubernetesApi(KubernetesTarget place, TimeProvider time, Func<double> draw)
     {
         (_connections, _time, _draw) = (place.Connections ?? new(), time, draw);
         _budget = new RequestBudget(RequestsPerSecond, Burst, time);
@@ -49,7 +49,7 @@ public sealed class KubernetesApi : IKubernetesApi, IDisposable, IAsyncDisposabl
 
     /// <param name="draw">Returns a random number from 0 to 1. If null, the clock's last digits are used.</param>
     /// <exception cref="KubernetesException">The configuration can't be used; the message says what is missing. Transient.</exception>
-    public static KubernetesApi Open(KubernetesPlace place, TimeProvider time, Func<double>? draw = null) =>
+    public static KubernetesApi Open(KubernetesTarget place, TimeProvider time, Func<double>? draw = null) =>
         new(place, time, draw ?? (() => time.GetTimestamp() % 1_000 / 1_000.0));
 
     /// <summary>The SHA-256 fingerprints of the cluster's certificate authorities. Empty if the system's are trusted.</summary>
@@ -171,7 +171,7 @@ public sealed class KubernetesApi : IKubernetesApi, IDisposable, IAsyncDisposabl
             }
             catch (Exception x) when (x is IOException or HttpRequestException or JsonException or InvalidOperationException or KeyNotFoundException)
             {
-                throw new KubernetesException(request, ApiFault.Unreachable, $"the watch was interrupted: {x.Message}", isSurelyUndone: true, null, x);
+                throw new KubernetesException(request, ApiFault.Unreachable, $"the watch was interrupted: {x.Message}", hadNoEffect: true, null, x);
             }
             last = e.Version ?? last;
             yield return e;

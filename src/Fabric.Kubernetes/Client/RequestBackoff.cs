@@ -90,7 +90,7 @@ internal sealed class RequestBackoff(TimeProvider time, Func<double> jitter)
     }
 
     private static KubernetesException HeldBack(ApiCall call, KubernetesException cause, TimeSpan retryAfter) =>
-        new(call.Name, cause.Fault, cause.Reason, isSurelyUndone: true, retryAfter) { IsHeldBack = true };
+        new(call.Name, cause.Fault, cause.Reason, hadNoEffect: true, retryAfter) { IsHeldBack = true };
 
     private void ScheduleProbe() => _nextProbe = Now + Delays.Delay(++_probes) * (1 + jitter());
 }

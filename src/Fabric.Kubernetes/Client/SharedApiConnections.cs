@@ -5,9 +5,9 @@ namespace Fabric.Kubernetes;
 public sealed class SharedApiConnections
 {
     private readonly Lock _gate = new();
-    private readonly List<(KubernetesApi Client, KubernetesPlace Place, ApiConnection Connection)> _users = [];
+    private readonly List<(KubernetesApi Client, KubernetesTarget Place, ApiConnection Connection)> _users = [];
 
-    internal ApiConnection Acquire(KubernetesApi client, KubernetesPlace place, TimeProvider time, Func<double> jitter)
+    internal ApiConnection Acquire(KubernetesApi client, KubernetesTarget place, TimeProvider time, Func<double> jitter)
     {
         lock (_gate)
         {

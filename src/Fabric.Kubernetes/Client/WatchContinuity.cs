@@ -34,12 +34,12 @@ internal sealed class WatchContinuity(IKubernetesReader api)
         }
         catch (KubernetesException e) when (e.IsTransient && e.Fault != ApiFault.TooManyRequests)
         {
-            throw new KubernetesException($"WATCH {kind}", ApiFault.Expired, e.Reason, isSurelyUndone: true, null, e);
+            throw new KubernetesException($"WATCH {kind}", ApiFault.Expired, e.Reason, hadNoEffect: true, null, e);
         }
         if (Number(current) < Number(version))
         {
             throw new KubernetesException($"WATCH {kind}", ApiFault.Expired,
-                $"the resource version went back from {version} to {current}, as after a restore of etcd", isSurelyUndone: true);
+                $"the resource version went back from {version} to {current}, as after a restore of etcd", hadNoEffect: true);
         }
     }
 

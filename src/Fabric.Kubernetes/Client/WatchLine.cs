@@ -24,6 +24,6 @@ internal sealed record WatchLine(string Type, JsonElement Object)
     {
         var status = ApiStatus.Parse(System.Text.Encoding.UTF8.GetBytes(Object.GetRawText()));
         return new KubernetesException(
-            request, status.FaultFor((System.Net.HttpStatusCode)status.Code), status.Message ?? "the watch failed", isSurelyUndone: true);
+            request, status.FaultFor((System.Net.HttpStatusCode)status.Code), status.Message ?? "the watch failed", hadNoEffect: true);
     }
 }

@@ -29,7 +29,7 @@ internal sealed record KubernetesConfiguration(KubernetesClientConfiguration Cli
     public ImmutableArray<(string Name, string Value)> Headers { get; init; } = [];
 
     /// <exception cref="KubernetesException">The configuration is missing or invalid.</exception>
-    public static KubernetesConfiguration Read(KubernetesPlace place, TimeProvider time)
+    public static KubernetesConfiguration Read(KubernetesTarget place, TimeProvider time)
     {
         try
         {
@@ -44,7 +44,7 @@ internal sealed record KubernetesConfiguration(KubernetesClientConfiguration Cli
 
     /// <summary>A digest of all files of the configuration, for detecting changes.</summary>
     /// <exception cref="KubernetesException">It can't be read.</exception>
-    public static string Digest(KubernetesPlace place)
+    public static string Digest(KubernetesTarget place)
     {
         try
         {
@@ -59,8 +59,8 @@ internal sealed record KubernetesConfiguration(KubernetesClientConfiguration Cli
         }
     }
 
-    private static KubernetesException Unusable(KubernetesPlace place, Exception e) => new("open the Kubernetes API", ApiFault.Unreachable,
-        $"{place.Kubeconfig ?? ServiceAccount} can't be used: {e.Message}", isSurelyUndone: true, null, e);
+    private static KubernetesException Unusable(KubernetesTarget place, Exception e) => new("open the Kubernetes API", ApiFault.Unreachable,
+        $"{place.Kubeconfig ?? ServiceAccount} can't be used: {e.Message}", hadNoEffect: true, null, e);
 
     private static KubernetesClientConfiguration InCluster(string folder, TimeProvider time)
     {

@@ -11,7 +11,7 @@ public sealed record NodeNetworkObject(ObjectMeta Metadata, NodeNetworkStatus? S
 
 /// <param name="Overlay">vxlan, geneve or gre.</param>
 /// <param name="Mtu">The pods' MTU in bytes.</param>
-/// <param name="FailingPeers">At most <see cref="MostFailingPeers"/>, the first by name.</param>
+/// <param name="FailingPeers">At most <see cref="MaxFailingPeers"/>, the first by name.</param>
 public sealed record NodeNetworkStatus(
     ImmutableArray<string> PodCIDRs,
     ImmutableArray<string> Vteps,
@@ -24,7 +24,7 @@ public sealed record NodeNetworkStatus(
     ImmutableArray<ObjectCondition> Conditions,
     DateTimeOffset LastUpdated)
 {
-    public const int MostFailingPeers = 20;
+    public const int MaxFailingPeers = 20;
 }
 
 /// <summary>The other nodes, by their state in the cluster's membership.</summary>

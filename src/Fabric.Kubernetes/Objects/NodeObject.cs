@@ -17,6 +17,11 @@ public sealed record NodeObject(ObjectMeta Metadata, NodeSpec? Spec = null, Node
             .Select(a => IpAddress.TryParse(a.Address, CultureInfo.InvariantCulture, out var address) ? address : (IpAddress?)null).OfType<IpAddress>(),
     ];
 
+    /// <summary>With this taint an operator confirms that a node is shut down (Kubernetes, "Non-graceful node shutdown handling").</summary>
+    public const string OutOfServiceTaint = "node.kubernetes.io/out-of-service";
+
+    public bool HasTaint(string key) => Spec?.Taints?.Any(taint => taint.Key == key) == true;
+
     /// <summary>The cluster autoscaler puts it on a node that it is about to delete.</summary>
     public const string DeletionTaint = "ToBeDeletedByClusterAutoscaler";
 }

@@ -15,4 +15,4 @@ public sealed record AdminError(string Error, string? Parameter, string? Value, 
 public sealed record OperationAnswer(DateTimeOffset At, NodeName Node, string Done);
 
 /// <summary>Replaces the answer of a node that did not respond.</summary>
-public sealed record SilentNode(NodeName Node, string Error);
+public sealed record UnresponsiveNode(NodeName Node, string Error);

@@ -23,7 +23,7 @@ namespace Fabric.Messages;
 [JsonSerializable(typeof(EventEntry))]
 [JsonSerializable(typeof(OperationAnswer))]
 [JsonSerializable(typeof(AdminError))]
-[JsonSerializable(typeof(SilentNode))]
+[JsonSerializable(typeof(UnresponsiveNode))]
 [JsonSerializable(typeof(string))]
 public sealed partial class AdminJson : JsonSerializerContext;
 

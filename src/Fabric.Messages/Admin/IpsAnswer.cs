@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Text.Json.Serialization;
 
 namespace Fabric.Messages;
 
@@ -14,7 +15,12 @@ public sealed record IpsAnswer(DateTimeOffset At, NodeName Node, long Ordering, 
 /// <param name="Resting">The number of quarantined addresses. They were released recently, so the pool prefers others.</param>
 /// <param name="Addresses">The allocated and quarantined addresses, sorted.</param>
 public sealed record PoolEntry(
-    PersistenceId Pool, Cidr? Cidr, int Used, long Free, int Resting, ImmutableArray<AddressEntry> Addresses);
+    PersistenceId Pool, Cidr? Cidr, int Used, long Free, int Resting, ImmutableArray<AddressEntry> Addresses)
+{
+    /// <summary>All blocks; null unless there are several.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public ImmutableArray<Cidr>? Blocks { get; init; }
+}
 
 /// <summary>One address of a pool.</summary>
 /// <param name="State"><c>used</c>, or <c>resting</c> for a quarantined address.</param>

@@ -28,6 +28,7 @@ public static class ClusterEvents
         // Its version is the level that is final, so that every release which lacks that one stops here, and names it.
         .Add("upgrade-finalized/2", ClusterEventJson.Default.UpgradeFinalized, level: 2)
         .Add("upgrade-finalized/3", ClusterEventJson.Default.UpgradeFinalized, level: 3)
+        .Add("upgrade-finalized/4", ClusterEventJson.Default.UpgradeFinalized, level: 4)
         .Add("pod-cidr-source-chosen/1", ClusterEventJson.Default.SourceChosen)
         .Add("cluster-cidr-added/1", ClusterEventJson.Default.ClusterCidrAdded)
         .Add("pod-cidr-assigned/1", ClusterEventJson.Default.PodCidrAssigned)

@@ -41,7 +41,7 @@ public abstract record VirtualNetworkEvent : IEvent
         public override string Describe() => $"every node has left the deleted network {Network}, VNI {Vni}";
     }
 
-    /// <summary>A node takes part: its pods get addresses of these blocks, one of each family.</summary>
+    /// <summary>Lists all blocks that a node has from now on, at least one of each family.</summary>
     public sealed record BlocksTaken(NetworkName Network, NodeName Node, [property: Redact(Sensitive.Uid)] string NodeUid, ImmutableArray<Cidr> Blocks)
         : VirtualNetworkEvent
     {
@@ -50,7 +50,7 @@ public abstract record VirtualNetworkEvent : IEvent
         public override string Describe() => $"node {Node} took {string.Join(", ", Blocks)} of network {Network}";
     }
 
-    /// <summary>The blocks rest until the quarantine has passed. Until then only the node that held them may take them.</summary>
+    /// <summary>During the quarantine, only the node that had the blocks may take them.</summary>
     public sealed record BlocksReturned(
         NetworkName Network, NodeName Node, [property: Redact(Sensitive.Uid)] string NodeUid, ImmutableArray<Cidr> Blocks, string Reason, DateTimeOffset At)
         : VirtualNetworkEvent
@@ -79,7 +79,7 @@ public abstract record VirtualNetworkEvent : IEvent
     }
 
     /// <param name="RestsSince">
-    /// Set when the node was removed and could not return the address itself. The pod may still run, so the address rests as blocks do.
+    /// Set when the node was removed and could not return the address itself. The pod may still run, so the address is quarantined.
     /// </param>
     public sealed record ClaimReleased(
         NetworkName Network, IpAddress Address, NodeName Node, [property: Redact(Sensitive.Uid)] string NodeUid, AttachmentId Attachment, string Reason,

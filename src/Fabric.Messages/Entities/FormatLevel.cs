@@ -10,5 +10,5 @@ public static class FormatLevel
     public const int First = 1;
 
     /// <summary>The highest that this version reads.</summary>
-    public const int Newest = 3;
+    public const int Newest = 4;
 }

@@ -27,6 +27,8 @@ namespace Fabric.Messages;
 [JsonSerializable(typeof(PortEvent.Detached))]
 [JsonSerializable(typeof(PoolEvent.PoolOpened))]
 [JsonSerializable(typeof(PoolEvent.PoolClosed))]
+[JsonSerializable(typeof(PoolEvent.BlockAdded))]
+[JsonSerializable(typeof(PoolEvent.BlockRemoved))]
 [JsonSerializable(typeof(PoolEvent.AddressAllocated))]
 [JsonSerializable(typeof(PoolEvent.AddressReleased))]
 [JsonSerializable(typeof(BridgeEvent.BridgeConfigured))]

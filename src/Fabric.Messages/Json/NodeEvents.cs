@@ -34,6 +34,8 @@ public static class NodeEvents
         .Add("detached/1", NodeEventJson.Default.Detached)
         .Add("pool-opened/1", NodeEventJson.Default.PoolOpened)
         .Add("pool-closed/1", NodeEventJson.Default.PoolClosed)
+        .Add("pool-block-added/1", NodeEventJson.Default.BlockAdded, PoolBlock.Level)
+        .Add("pool-block-removed/1", NodeEventJson.Default.BlockRemoved, PoolBlock.Level)
         .Add("address-allocated/1", NodeEventJson.Default.AddressAllocated, isDetail: true)
         .Add("address-released/1", NodeEventJson.Default.AddressReleased, isDetail: true)
         .Add("bridge-configured/1", NodeEventJson.Default.BridgeConfigured)

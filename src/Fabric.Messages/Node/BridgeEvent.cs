@@ -26,6 +26,14 @@ public abstract record BridgeEvent : IEvent
         [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
         public ImmutableArray<IpAddress>? NodeAddresses { get; init; }
 
+        /// <summary>Those of <see cref="ClusterCidrs"/> that are divided into routed prefixes, and not into pod CIDRs; null if there are none.</summary>
+        [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+        public ImmutableArray<Cidr>? RoutedCidrs { get; init; }
+
+        /// <summary>The ranges from which nodes get their pod CIDRs.</summary>
+        [JsonIgnore]
+        public ImmutableArray<Cidr> PodCidrRanges => ClusterCidrs.RemoveRange(RoutedCidrs ?? []);
+
         /// <summary>Whether flows set the tunnel source address, because the host's routes would select a different one.</summary>
         [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
         public bool SetsTunnelSource { get; init; }
@@ -65,6 +73,7 @@ public abstract record BridgeEvent : IEvent
                 == (other.TunnelOfPort, other.Overlay, other.OverlayPort, other.Vni, other.MtuBytes, other.ConntrackZone, other.SetsTunnelSource)
             && (HasTunnelChecksums, DirectMtuBytes, ReservedBytes) == (other.HasTunnelChecksums, other.DirectMtuBytes, other.ReservedBytes)
             && ClusterCidrs.SequenceEqual(other.ClusterCidrs) && PodCidrs.SequenceEqual(other.PodCidrs) && Vteps.SequenceEqual(other.Vteps)
+            && (RoutedCidrs ?? []).SequenceEqual(other.RoutedCidrs ?? [])
             && (ServiceCidrs ?? []).SequenceEqual(other.ServiceCidrs ?? []) && (NodeAddresses ?? []).SequenceEqual(other.NodeAddresses ?? []);
 
         public override int GetHashCode() => HashCode.Combine(Bridge, Vni, MtuBytes);

@@ -16,7 +16,7 @@ public abstract record NetworkEvent : IEvent
 
     /// <summary>The node takes part in the network. The event replaces what was known of the network on this node.</summary>
     /// <param name="ConntrackZone">The network's zone on this node, 1–65535. Routed networks share one; others have one of their own.</param>
-    /// <param name="Blocks">The blocks that this node's pods get addresses from; one for each subnet, IPv4 first.</param>
+    /// <param name="Blocks">The blocks that this node's pods get addresses from; one for each subnet, IPv4 first, and then those added later.</param>
     /// <param name="Uplink">Where the network's machines outside of the cluster are; null if this node does not join them.</param>
     /// <param name="IsRouted">The cluster's router joins the network with all others that are routed.</param>
     /// <param name="Transits">The pods that pass on packets of others there, on any node; null: none.</param>
@@ -38,6 +38,9 @@ public abstract record NetworkEvent : IEvent
                 return [(cause.Id, cause.Text)];
             }
         }
+
+        /// <summary>The block of each family that the node keeps until it leaves the network.</summary>
+        public IEnumerable<Cidr> FirstBlocks() => Blocks.DistinctBy(block => block.IsV6);
 
         public override string Describe() => $"network {Network} joined: VNI {Vni}, conntrack zone {ConntrackZone}, "
             + $"{string.Join(", ", Blocks)} of {string.Join(", ", Subnets.Select(s => s.Cidr))}{(Uplink is null ? "" : $", joined with {Uplink}")}{(IsRouted ? ", routed" : "")}"

@@ -2,7 +2,7 @@ using System.Text.Json.Serialization;
 
 namespace Fabric.Messages;
 
-/// <summary>The stream <c>pool/NETWORK-FAMILY</c>: which attachment holds which address of a node's block.</summary>
+/// <summary>The stream <c>pool/NETWORK-FAMILY</c>: the node's blocks, and the attachments that have their addresses.</summary>
 public abstract record PoolEvent : IEvent
 {
     private PoolEvent()
@@ -11,7 +11,7 @@ public abstract record PoolEvent : IEvent
 
     public abstract string Describe();
 
-    /// <summary>The pool gives addresses of this block from now on; holders of addresses outside it keep them.</summary>
+    /// <summary>Sets the pool's first block. Attachments keep their addresses of the block that it replaces.</summary>
     /// <param name="Reserved">How many addresses at the block's start are the node's own (network, gateway, host identity).</param>
     /// <param name="Subnet">The subnet of the virtual network that the block belongs to; null in the default network.</param>
     public sealed record PoolOpened(Cidr Cidr, int Reserved,
@@ -22,13 +22,24 @@ public abstract record PoolEvent : IEvent
             : $"pool opened on {Cidr} of {Subnet}";
     }
 
-    /// <summary>The pool gives no more addresses, and nobody holds one of it. Next the node returns its block to the cluster.</summary>
+    /// <summary>The pool is empty, and has no blocks any more. Next the node returns them to the cluster.</summary>
     public sealed record PoolClosed(Cidr Cidr, string Reason) : PoolEvent, ISyncedEvent
     {
         public override string Describe() => $"pool on {Cidr} closed: {Reason}";
     }
 
-    /// <param name="EndedRest">The pool was otherwise empty, so an address was taken before its rest was over.</param>
+    public sealed record BlockAdded(PoolBlock Block) : PoolEvent
+    {
+        public override string Describe() => $"{Block.Cidr} added to the pool";
+    }
+
+    /// <summary>Synced, because the node returns the block to the cluster next.</summary>
+    public sealed record BlockRemoved(Cidr Cidr, string Reason) : PoolEvent, ISyncedEvent
+    {
+        public override string Describe() => $"{Cidr} removed from the pool: {Reason}";
+    }
+
+    /// <param name="EndedRest">Whether the address was still quarantined.</param>
     public sealed record AddressAllocated(AttachmentId Attachment, IpAddress Address, bool EndedRest) : PoolEvent
     {
         public override string Describe() =>

@@ -13,6 +13,7 @@ using Fabric.DomainNames.Agent;
 using Fabric.Egress.Agent;
 using Fabric.Encryption.Agent;
 using Fabric.FlowRecords.Agent;
+using Fabric.IpPools.Agent;
 using Fabric.Messages;
 using Fabric.Node.Install;
 using Fabric.Policy.Agent;
@@ -34,6 +35,7 @@ public static class AgentFeatures
         VirtualIpsAgentFeature.ForAgent(),
         ServicesAgentFeature.ForAgent(),
         EgressAgentFeature.ForAgent(),
+        IpPoolsAgentFeature.ForAgent(),
         RoutingAgentFeature.ForAgent(),
         BgpAgentFeature.ForAgent(),
         EncryptionAgentFeature.ForAgent(),

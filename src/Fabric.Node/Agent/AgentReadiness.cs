@@ -76,9 +76,8 @@ public sealed class AgentReadiness(
                 return NotAvailable($"pool {pool} is not open yet");
             if (standing.AssignedCidrs?.Contains(cidr) is false)
                 return NotAvailable($"pool {pool} still has {cidr}, which is no longer this node's");
-            var unusable = (UInt128)(AddressPool.ReservedAddresses + (cidr.IsV6 ? 0 : 1));
-            // Count only addresses of this block: a pod may still hold one of an earlier block.
-            if ((UInt128)held.Allocator.Holders.Keys.Count(cidr.Contains) + unusable >= cidr.Size)
+            // A node that is not ready would also refuse the pods that get their addresses from other ranges.
+            if (state.Bridge.Configured!.RoutedCidrs is null && held.CountFree() == 0)
                 return NotAvailable($"all addresses of {cidr} are held") with { IsFull = true };
         }
         return null;

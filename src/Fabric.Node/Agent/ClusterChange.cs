@@ -22,7 +22,8 @@ internal static class ClusterChange
         if (state.Agent?.BootId != node.BootId)
             return;
         var names = state.Ports.Values.Where(port => port is { IsWanted: true, IsOrphaned: false, Request.Virtual: null })
-            .SelectMany(port => port.Request!.Pools).Select(pool => pool.Key[..pool.Key.LastIndexOf('-')]);
+            .SelectMany(port => port.Request!.Pools).Where(pool => state.Pools.GetValueOrDefault(pool)?.Cidr is not null)
+            .Select(pool => pool.Key[..pool.Key.LastIndexOf('-')]);
         if (names.FirstOrDefault(name => name != node.Network) is { } previous)
         {
             throw new AgentException($"--cluster-name {node.Network}: this node has running pods of the cluster {previous}, whose addresses would be "

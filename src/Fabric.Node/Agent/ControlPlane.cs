@@ -135,7 +135,7 @@ internal static class ControlPlane
                 options.NoMasqueradeCidrs, options.ServiceCidrs, [.. AgentFeature.All.Select(feature => feature.NewHostSetup(options)).OfType<HostFeature>()],
                 s.GetRequiredService<TimeProvider>(), s.GetLogger<GatewayReconciler>());
         })
-        .AddSingleton(s => s.Make<NetworkReconciler>((Func<long>)(() => s.GetRequiredService<NodeFold>().Journal.LastOrdering)))
+        .AddSingleton<LocalBlocks>().AddSingleton<NetworkReconciler>()
         .AddSingleton<LinkReconciler>().AddSingleton<PodMtuReconciler>().AddSingleton<HostNetworkWatch>()
         .AddSingleton<SolicitNeighbors>(s => s.GetRequiredService<IKernel>().SolicitNeighborsAsync)
         .AddSingleton<NeighborWarmer>().AddSingleton<NodeReconcilers>()

@@ -3,6 +3,7 @@ using Fabric.Actors;
 using Fabric.Agent.Base;
 using Fabric.Agent.Options;
 using Fabric.Datapath.Drivers;
+using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
 using Fabric.Messages;
 using Microsoft.Extensions.Logging;
@@ -14,7 +15,7 @@ namespace Fabric.Node.Agent;
 /// Running pods keep running. Their addresses, port numbers and ports are taken into the new journal before the reconciler's first pass, which would
 /// otherwise remove what it does not know. Lives on the event loop.
 /// </remarks>
-public sealed class Rebuild(IEnumerable<PortRecordReader> readers, IKernel kernel, IEntityHost host, NodeParameters node, TimeProvider time,
+public sealed class Rebuild(IEnumerable<PortRecordReader> readers, IKernel kernel, NodeFold fold, IEntityHost host, NodeParameters node, TimeProvider time,
     ILogger<Rebuild> log)
 {
     private static readonly TimeSpan AskWithin = TimeSpan.FromSeconds(10);
@@ -27,9 +28,16 @@ public sealed class Rebuild(IEnumerable<PortRecordReader> readers, IKernel kerne
         var records = await ReadAsync(cancellationToken);
         var links = (await kernel.ListAsync(cancellationToken)).ToDictionary(l => l.Attachment);
         var alive = records.Where(r => links.ContainsKey(r.Request.Attachment) && r.Request.BootId == node.BootId).ToArray();
-        foreach (var network in alive.Select(r => r.Network).OfType<NetworkEvent.NetworkJoined>().DistinctBy(n => n.Network))
-            await JoinAsync(network);
-        var blocks = alive.Where(r => r.Request.Virtual is null).SelectMany(r => r.Assigned)
+        // Such a record was written after the upgrade was finalized, which a new journal does not know yet.
+        if (alive.Any(r => r.Blocks is not null))
+            await fold.Journal.RaiseLevelAsync(PoolBlock.Level, cancellationToken);
+        foreach (var ports in alive.Where(r => r.Network is not null).GroupBy(r => r.Network!.Network))
+        {
+            // An added block without a pod may have been returned since the record was written.
+            var network = ports.First().Network!;
+            await JoinAsync(network with { Blocks = [.. network.FirstBlocks().Union(ports.SelectMany(r => r.Blocks ?? []).Select(block => block.Cidr))] });
+        }
+        var blocks = alive.Where(r => r.Request.Virtual is null).SelectMany(r => r.Assigned.Where(a => r.BlockOf(a) is null))
             .GroupBy(a => a.Pool).ToDictionary(g => g.Key, g => g.First().Address.Subnet);
         foreach (var (pool, block) in blocks)
             await AskAsync(pool, new AddressPool.Command.Open(block));
@@ -72,7 +80,7 @@ public sealed class Rebuild(IEnumerable<PortRecordReader> readers, IKernel kerne
     {
         await AskAsync(NodeNetworks.Id(node.Options.NodeName), new NodeNetworks.Command.Join(
             network.Network, network.Vni, network.Subnets, network.Blocks, network.ConntrackZone, IsRouted: network.IsRouted));
-        foreach (var block in network.Blocks)
+        foreach (var block in network.FirstBlocks())
         {
             await AskAsync(AddressPool.Id(network.Network.Value, block.IsV6),
                 new AddressPool.Command.Open(block, network.Subnets.First(s => s.Cidr.Contains(block))));
@@ -84,6 +92,8 @@ public sealed class Rebuild(IEnumerable<PortRecordReader> readers, IKernel kerne
         var attachment = record.Request.Attachment;
         foreach (var assigned in record.Assigned)
         {
+            if (record.BlockOf(assigned) is { } block && !await AskAsync(assigned.Pool, new AddressPool.Command.AddBlock(block)))
+                return false;
             if (!await AskAsync(assigned.Pool, new AddressPool.Command.Allocate(attachment, assigned.Address.Address,
                     IsClaimed: record.Request.Virtual?.Claimed.Contains(assigned.Address.Address) == true)))
                 return false;

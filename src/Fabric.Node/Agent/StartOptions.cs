@@ -44,12 +44,12 @@ internal static class StartOptions
                 ? new ClusterStoreUri.Kubernetes(Locate(store.Place)) : options.ClusterStore,
         };
 
-        KubernetesPlace Locate(KubernetesPlace given) => IStartStep.Locate(given, raw, time) with { Connections = connections };
+        KubernetesTarget Locate(KubernetesTarget given) => IStartStep.Locate(given, raw, time) with { Connections = connections };
     }
 
     /// <summary>Reads the configuration. It does not contact the server.</summary>
     /// <param name="isOfStore">Whether the API's location came from --cluster-store; used in the error message.</param>
-    public static KubernetesApi OpenApi(KubernetesPlace place, bool isOfStore, TimeProvider time)
+    public static KubernetesApi OpenApi(KubernetesTarget place, bool isOfStore, TimeProvider time)
     {
         try
         {

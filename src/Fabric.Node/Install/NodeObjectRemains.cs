@@ -6,7 +6,7 @@ using Fabric.Messages;
 namespace Fabric.Node.Install;
 
 /// <summary>Removes the agent's changes from the Node object.</summary>
-internal sealed class NodeObjectRemains(KubernetesPlace place, NodeName node, IEnumerable<HostCleanup> features, TimeProvider time) : IDisposable
+internal sealed class NodeObjectRemains(KubernetesTarget place, NodeName node, IEnumerable<HostCleanup> features, TimeProvider time) : IDisposable
 {
     // Kept between attempts, so that each one tries the next of the API server's endpoints.
     private KubernetesApi? _api;

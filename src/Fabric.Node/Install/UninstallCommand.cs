@@ -121,11 +121,11 @@ internal static class UninstallCommand
         }
     }
 
-    private static KubernetesPlace? PlaceOf(string text) => text switch
+    private static KubernetesTarget? PlaceOf(string text) => text switch
     {
         "off" or "auto" => null,
-        "in-cluster" => new KubernetesPlace(),
-        _ => new KubernetesPlace(Kubeconfig: text),
+        "in-cluster" => new KubernetesTarget(),
+        _ => new KubernetesTarget(Kubeconfig: text),
     };
 
     private static NodeObjectRemains? RemainsOf(RawOptions raw, HostCleanup[] features, List<string> errors, TimeProvider time)

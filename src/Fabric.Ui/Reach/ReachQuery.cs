@@ -41,7 +41,7 @@ internal sealed record ReachQuery(string From, string To, string? Protocol, usho
     public static string ProtocolIn(ViewState state) => state[ProtocolParameter] ?? (PortOf(state[PortParameter]) is null ? Ping : "tcp");
 
     /// <exception cref="CommandException">The parameters don't describe a valid packet.</exception>
-    public PacketQuery Packet() => AskedPacket.Of(From, To, Protocol, Protocol == Ping ? null : Port, names: ("From", "To"));
+    public PacketQuery Packet() => PacketDescription.Of(From, To, Protocol, Protocol == Ping ? null : Port, names: ("From", "To"));
 
     private static bool NeedsDiagnosis(string end) => EndName.Parse(end, "") is not { Kind: EndKind.Any or EndKind.Address, Port: null };
 

@@ -21,13 +21,13 @@ internal static class RelevantNodes
             return [.. nodes.Take(1).Select(n => n.Node.Journal)];
         var endpoints = await EndpointsAsync(found[0], at, query, cancellationToken);
         return endpoints.Length == 0 ? found
-            : [.. nodes.Where(n => found.Contains(n.Node.Journal) || n.State is { } s && endpoints.Any(e => s.State.PodCidrs.Any(c => c.Contains(e))))
+            : [.. nodes.Where(n => found.Contains(n.Node.Journal) || n.State is { } s && endpoints.Any(s.State.IsRoutedHere))
                 .Select(n => n.Node.Journal)];
     }
 
     private static async Task<bool> HostsAsync(NodeIndex node, PastState? state, PacketEnd end, CancellationToken cancellationToken) =>
         state?.State.Ports.Values.Any(end.Matches) == true
-        || end.Address is { } address && state?.State.PodCidrs.Any(c => c.Contains(address)) == true
+        || end.Address is { } address && state?.State.IsRoutedHere(address) == true
         // The pod may have run on this node at an earlier or later time.
         || end.Pod is { } pod && !(await new AttachmentFinder(node.Journal.History).FindAsync(pod, cancellationToken)).IsEmpty;
 

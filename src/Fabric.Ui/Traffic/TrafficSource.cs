@@ -55,7 +55,7 @@ internal sealed class TrafficSource(JournalSource journals)
         }
         catch (CommandException e)
         {
-            return ClusterTraffic.Of([], [new SilentNode(journals.Nodes[0].Node, e.Message)], query.Filter);
+            return ClusterTraffic.Of([], [new UnresponsiveNode(journals.Nodes[0].Node, e.Message)], query.Filter);
         }
     }
 

@@ -58,7 +58,7 @@ internal sealed class PendingDiagnosis(JournalSource journals, ReachQuery? query
     }
 
     private Task<DiagnosisAnswer> AskAsync(EvidenceSource source) => query is null ? FailureSurvey.OfClusterAsync(source)
-        : ConnectionDiagnosis.AskAsync(source, query.From, query.To, ("default", false), query.Protocol is { } name ? AskedPacket.Kind(name) : null,
+        : ConnectionDiagnosis.AskAsync(source, query.From, query.To, ("default", false), query.Protocol is { } name ? PacketDescription.Kind(name) : null,
             query.Protocol == ReachQuery.Ping ? null : query.Port);
 
     private EvidenceQuery RangeBefore(DateTimeOffset newest)

@@ -29,6 +29,10 @@ public sealed record RoutingChanged(RoutingMode Mode, ImmutableArray<PeerRoute> 
 /// <param name="Reason">Why it is not direct; null if it is.</param>
 public sealed record PeerRoute(NodeName Peer, Cidr PodCidr, PathKind Kind, string? Reason)
 {
+    /// <summary>Whether routed prefixes take the direct path too. The peer must be in this node's subnet, because routers may not know them.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool CarriesPrefixes { get; init; }
+
     public override string ToString() =>
         $"{PodCidr} of node {Peer} is {(Kind == PathKind.Direct ? "routed directly" : $"tunneled: {Reason}")}";
 }

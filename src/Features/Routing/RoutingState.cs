@@ -24,6 +24,10 @@ public sealed record RoutingState(RoutingMode Mode, ImmutableSortedDictionary<Ci
     public PeerRoute? PathTo(NodeName peer, Cidr podCidr) => Paths.GetValueOrDefault(podCidr) is { } path && path.Peer == peer ? path : null;
 
     public bool IsDirect(NodeName peer, Cidr podCidr) => PathTo(peer, podCidr)?.Kind == PathKind.Direct;
+
+    /// <inheritdoc cref="PeerRoute.CarriesPrefixes"/>
+    public bool CarriesPrefixes(TunnelEvent.TunnelOpened peer, bool isV6) =>
+        peer.PodCidrs.Any(cidr => cidr.IsV6 == isV6 && PathTo(peer.Peer, cidr)?.CarriesPrefixes == true);
 }
 
 public static class RoutingStateSlice

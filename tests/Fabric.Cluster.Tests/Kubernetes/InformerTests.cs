@@ -49,7 +49,7 @@ public sealed class InformerTests
         var informer = new Informer<NodeObject, bool>(
             api, NodeObject.Resource, ObjectQuery.All, n => index.Add(n.Metadata.Name!), TimeProvider.System, NullLogger.Instance, () => -1)
         {
-            Told = (key, isThere) => index.RemoveWhere(name => name == key.Name && !isThere),
+            OnChanged = (key, isThere) => index.RemoveWhere(name => name == key.Name && !isThere),
         };
         using var stop = new CancellationTokenSource(TimeSpan.FromSeconds(30));
         var running = informer.RunAsync(stop.Token);

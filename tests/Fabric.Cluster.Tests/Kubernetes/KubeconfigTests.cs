@@ -133,6 +133,6 @@ public sealed class KubeconfigTests : IDisposable
             contexts: [{name: c, context: {cluster: c, user: u} }]
             users: [{name: u, user: {{user}}}]
             """);
-        return Fabric.Kubernetes.KubernetesApi.Open(new KubernetesPlace(Kubeconfig: file), _time);
+        return Fabric.Kubernetes.KubernetesApi.Open(new KubernetesTarget(Kubeconfig: file), _time);
     }
 }

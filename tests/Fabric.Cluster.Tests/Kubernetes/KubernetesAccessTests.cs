@@ -41,7 +41,7 @@ public sealed class KubernetesAccessTests
     {
         using var api = Open("nobody", $"{{\"token\": \"{LabKubernetes.NobodyToken}\"}}");
         var failure = await Fails(api);
-        Assert.Equal((ApiFault.Forbidden, true), (failure.Fault, failure.IsSurelyUndone));
+        Assert.Equal((ApiFault.Forbidden, true), (failure.Fault, failure.HadNoEffect));
         Assert.Contains("nobody", failure.Message, StringComparison.Ordinal);
         Assert.Contains("RBAC", failure.Message, StringComparison.Ordinal);
     }
@@ -53,9 +53,9 @@ public sealed class KubernetesAccessTests
         try
         {
             var file = Server().WriteKubeconfig("wrong-ca", "{\"token\": \"x\"}", new LabAuthority(folder.FullName).CaFile);
-            using var api = Fabric.Kubernetes.KubernetesApi.Open(new KubernetesPlace(Kubeconfig: file), TimeProvider.System);
+            using var api = Fabric.Kubernetes.KubernetesApi.Open(new KubernetesTarget(Kubeconfig: file), TimeProvider.System);
             var failure = await Fails(api);
-            Assert.Equal((ApiFault.Unreachable, true), (failure.Fault, failure.IsSurelyUndone));
+            Assert.Equal((ApiFault.Unreachable, true), (failure.Fault, failure.HadNoEffect));
         }
         finally
         {
@@ -80,7 +80,7 @@ public sealed class KubernetesAccessTests
     }
 
     private static Fabric.Kubernetes.KubernetesApi Open(string name, string credentials) =>
-        Fabric.Kubernetes.KubernetesApi.Open(new KubernetesPlace(Kubeconfig: Server().WriteKubeconfig(name, credentials)), TimeProvider.System);
+        Fabric.Kubernetes.KubernetesApi.Open(new KubernetesTarget(Kubeconfig: Server().WriteKubeconfig(name, credentials)), TimeProvider.System);
 
     private static Task<KubernetesException> Fails(Fabric.Kubernetes.KubernetesApi api) =>
         Assert.ThrowsAsync<KubernetesException>(() => MakeAsync(api));

@@ -24,7 +24,7 @@ public sealed class KubernetesApiTests : KubernetesApiContract
 
     protected override ValueTask<IKubernetesApi> OpenAsync()
     {
-        _api = Fabric.Kubernetes.KubernetesApi.Open(new KubernetesPlace(Kubeconfig: SharedKubernetes.Server.AdminKubeconfig), TimeProvider.System, () => 0.5);
+        _api = Fabric.Kubernetes.KubernetesApi.Open(new KubernetesTarget(Kubeconfig: SharedKubernetes.Server.AdminKubeconfig), TimeProvider.System, () => 0.5);
         return ValueTask.FromResult<IKubernetesApi>(_api);
     }
 

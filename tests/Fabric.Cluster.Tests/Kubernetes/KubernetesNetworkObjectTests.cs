@@ -317,18 +317,18 @@ public sealed class KubernetesNetworkObjectTests
             if (request.Verb is "PUT" or "PATCH")
                 Writes.Add(request.ToString());
             if (_lost.Remove(request.Verb))
-                throw new KubernetesException(request.ToString(), ApiFault.Unreachable, "the connection broke", isSurelyUndone: false);
+                throw new KubernetesException(request.ToString(), ApiFault.Unreachable, "the connection broke", hadNoEffect: false);
             return Task.CompletedTask;
         }
 
         private void Reach(ApiRequest request)
         {
             if (!IsReachable)
-                throw new KubernetesException(request.ToString(), ApiFault.Unreachable, "connection refused", isSurelyUndone: true);
+                throw new KubernetesException(request.ToString(), ApiFault.Unreachable, "connection refused", hadNoEffect: true);
             if (Declines is null || request.Name != Declines)
                 return;
             Attempts++;
-            throw new KubernetesException(request.ToString(), ApiFault.Forbidden, "a policy says no", isSurelyUndone: true);
+            throw new KubernetesException(request.ToString(), ApiFault.Forbidden, "a policy says no", hadNoEffect: true);
         }
     }
 }

@@ -148,7 +148,7 @@ public sealed class NodeNetworkMarkerTests
             if (request.Verb != "PATCH")
                 return Task.CompletedTask;
             if (IsForbidden)
-                throw new KubernetesException($"{request}", ApiFault.Forbidden, "not yours", isSurelyUndone: true);
+                throw new KubernetesException($"{request}", ApiFault.Forbidden, "not yours", hadNoEffect: true);
             Writes++;
             var once = BeforePatch;
             BeforePatch = null;

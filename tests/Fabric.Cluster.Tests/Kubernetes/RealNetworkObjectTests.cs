@@ -23,7 +23,7 @@ public sealed class RealNetworkObjectTests : IAsyncLifetime
         if (LabKubernetes.Missing is not null)
             return Task.CompletedTask;
         SharedKubernetes.Server.Apply(File.ReadAllText(Path.Combine(AppContext.BaseDirectory, "crds", "networks.yaml")));
-        _api = Fabric.Kubernetes.KubernetesApi.Open(new KubernetesPlace(Kubeconfig: SharedKubernetes.Server.AdminKubeconfig), TimeProvider.System, () => 0.5);
+        _api = Fabric.Kubernetes.KubernetesApi.Open(new KubernetesTarget(Kubeconfig: SharedKubernetes.Server.AdminKubeconfig), TimeProvider.System, () => 0.5);
         _objects = new KubernetesNetworkObjects(_api, TimeProvider.System, new CallbackLogger(_troubles.Add));
         _run = _objects.RunAsync(_term.Token);
         return Task.CompletedTask;

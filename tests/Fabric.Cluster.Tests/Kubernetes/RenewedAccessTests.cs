@@ -173,7 +173,7 @@ public sealed class RenewedAccessTests : IAsyncLifetime
     }
 
     private Fabric.Kubernetes.KubernetesApi OpenWith(params ApiServer[] known) => Fabric.Kubernetes.KubernetesApi.Open(
-        new KubernetesPlace(Kubeconfig: Kubeconfig)
+        new KubernetesTarget(Kubeconfig: Kubeconfig)
         {
             Servers = _ => Task.FromResult<ImmutableArray<IPEndPoint>>([.. known.Select(s => new IPEndPoint(IPAddress.Loopback, new Uri(s.Url).Port))]),
         }, _time);
@@ -187,7 +187,7 @@ public sealed class RenewedAccessTests : IAsyncLifetime
         return server;
     }
 
-    private Fabric.Kubernetes.KubernetesApi Open() => Fabric.Kubernetes.KubernetesApi.Open(new KubernetesPlace(Kubeconfig: Kubeconfig), _time);
+    private Fabric.Kubernetes.KubernetesApi Open() => Fabric.Kubernetes.KubernetesApi.Open(new KubernetesTarget(Kubeconfig: Kubeconfig), _time);
 
     private Task<NodeObject> AskAsync(Fabric.Kubernetes.KubernetesApi api) =>
         api.CreateAsync(NodeObject.Resource, new NodeObject(new ObjectMeta($"node-{++_nodes}")), default);

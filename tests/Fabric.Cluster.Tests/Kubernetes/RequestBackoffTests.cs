@@ -6,7 +6,7 @@ namespace Fabric.Cluster.Tests;
 /// <summary>Which requests reach a failing server when their callers retry ten times a second.</summary>
 public sealed class RequestBackoffTests
 {
-    private static readonly KubernetesException Unavailable = new("GET", ApiFault.Unavailable, "no upstream", isSurelyUndone: false);
+    private static readonly KubernetesException Unavailable = new("GET", ApiFault.Unavailable, "no upstream", hadNoEffect: false);
 
     private readonly FakeTimeProvider _time = new();
     private readonly ApiCall[] _calls = [.. Enumerable.Range(0, 30).Select(i => new ApiCall(HttpMethod.Get, $"/kind-{i}"))];
@@ -21,7 +21,7 @@ public sealed class RequestBackoffTests
 
         Assert.Equal(perMinute, Retry(backoff, seconds: 60, _ => Unavailable));
         var held = Assert.Throws<KubernetesException>(() => backoff.Admit(_calls[0]));
-        Assert.Equal((ApiFault.Unavailable, "no upstream", true), (held.Fault, held.Reason, held.IsSurelyUndone));
+        Assert.Equal((ApiFault.Unavailable, "no upstream", true), (held.Fault, held.Reason, held.HadNoEffect));
     }
 
     [Fact]

@@ -48,7 +48,7 @@ internal sealed class ScriptedServer : IDisposable
             users: [{name: u, user: {tokenFile: token} }]
 
             """);
-        return Fabric.Kubernetes.KubernetesApi.Open(new KubernetesPlace(Kubeconfig: file), time ?? TimeProvider.System);
+        return Fabric.Kubernetes.KubernetesApi.Open(new KubernetesTarget(Kubeconfig: file), time ?? TimeProvider.System);
     }
 
     public void Dispose()

@@ -104,7 +104,7 @@ public sealed class TroubledServerTests : IAsyncLifetime
         api.ListAsync(NamespaceObject.Resource, ObjectQuery.All, 1, next, null, default);
 
     private Fabric.Kubernetes.KubernetesApi Open() =>
-        Fabric.Kubernetes.KubernetesApi.Open(new KubernetesPlace(Kubeconfig: _kubeconfig) { Connections = _connections }, _time);
+        Fabric.Kubernetes.KubernetesApi.Open(new KubernetesTarget(Kubeconfig: _kubeconfig) { Connections = _connections }, _time);
 
     private async Task<string> CreateAsync(string name) =>
         (await _api.CreateAsync(NodeObject.Resource, new NodeObject(new ObjectMeta(name)), default)).Metadata.ResourceVersion!;

@@ -28,7 +28,7 @@ public sealed class WireFaultTests
         using var server = new ScriptedServer("HTTP/1.1 201 Created\r\nContent-Length: 500\r\n\r\n" + Node);
         using var api = server.Open();
         var failure = await Assert.ThrowsAsync<KubernetesException>(() => CreateAsync(api));
-        Assert.Equal((ApiFault.Unreachable, false), (failure.Fault, failure.IsSurelyUndone));
+        Assert.Equal((ApiFault.Unreachable, false), (failure.Fault, failure.HadNoEffect));
     }
 
     [Fact]
@@ -37,7 +37,7 @@ public sealed class WireFaultTests
         using var server = new ScriptedServer(Answer("429 Too Many Requests", "slow down", "Retry-After: 7\r\n"));
         using var api = server.Open();
         var failure = await Assert.ThrowsAsync<KubernetesException>(() => CreateAsync(api));
-        Assert.Equal((ApiFault.TooManyRequests, true, TimeSpan.FromSeconds(7)), (failure.Fault, failure.IsSurelyUndone, failure.RetryAfter!.Value));
+        Assert.Equal((ApiFault.TooManyRequests, true, TimeSpan.FromSeconds(7)), (failure.Fault, failure.HadNoEffect, failure.RetryAfter!.Value));
         Assert.Contains("slow down", failure.Message, StringComparison.Ordinal);
     }
 
@@ -51,7 +51,7 @@ public sealed class WireFaultTests
         using var server = new ScriptedServer(Answer(status, "<html>\nproxy</html>"));
         using var api = server.Open();
         var failure = await Assert.ThrowsAsync<KubernetesException>(() => CreateAsync(api));
-        Assert.Equal((fault, undone), (failure.Fault, failure.IsSurelyUndone));
+        Assert.Equal((fault, undone), (failure.Fault, failure.HadNoEffect));
     }
 
     [Theory]
@@ -76,7 +76,7 @@ public sealed class WireFaultTests
         await asked.Task.WaitAsync(TimeSpan.FromSeconds(30));
         time.Advance(Fabric.Kubernetes.KubernetesApi.Deadline);
         var failure = await Assert.ThrowsAsync<KubernetesException>(() => creating);
-        Assert.Equal((ApiFault.Timeout, false), (failure.Fault, failure.IsSurelyUndone));
+        Assert.Equal((ApiFault.Timeout, false), (failure.Fault, failure.HadNoEffect));
     }
 
     [Fact]
@@ -86,7 +86,7 @@ public sealed class WireFaultTests
         using var api = server.Open();
         server.Dispose();
         var failure = await Assert.ThrowsAsync<KubernetesException>(() => CreateAsync(api));
-        Assert.True(failure.IsSurelyUndone);
+        Assert.True(failure.HadNoEffect);
     }
 
     [Fact]
@@ -126,7 +126,7 @@ public sealed class WireFaultTests
     [Fact]
     public void The_error_explains_that_there_is_neither_a_kubeconfig_nor_a_service_account()
     {
-        var failure = Assert.Throws<KubernetesException>(() => Fabric.Kubernetes.KubernetesApi.Open(new KubernetesPlace(), TimeProvider.System));
+        var failure = Assert.Throws<KubernetesException>(() => Fabric.Kubernetes.KubernetesApi.Open(new KubernetesTarget(), TimeProvider.System));
         Assert.Contains("KUBERNETES_SERVICE_HOST", failure.Message, StringComparison.Ordinal);
     }
 

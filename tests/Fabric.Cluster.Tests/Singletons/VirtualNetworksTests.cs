@@ -228,7 +228,7 @@ public sealed class VirtualNetworksTests
         // The return was decided on the same state, so the store refuses it once this event is there.
         Assert.NotEmpty(Do(new Command.TakeBlocks(Name("blue"), Node("a"), MayBeReleasing: true)));
 
-        Assert.Equal(before.Networks[Name("blue")].Holdings["uid-a"].Blocks, _state.Networks[Name("blue")].Holdings["uid-a"].Blocks);
+        Assert.Equal<Cidr>(before.Networks[Name("blue")].Holdings["uid-a"].Blocks, _state.Networks[Name("blue")].Holdings["uid-a"].Blocks);
     }
 
     [Fact]

@@ -42,6 +42,14 @@ public sealed class Pod(EndToEndNode node, LabNamespace network, string containe
         return this;
     }
 
+    /// <summary>Repeats an ADD that answers "try again later", as the kubelet does.</summary>
+    public async Task AddWhenReadyAsync()
+    {
+        CniRun? run = null;
+        await LabWait.UntilAsync(async () => (run = await Call("ADD").RunAsync()).Code != 11, $"{ContainerId} is attached", TimeSpan.FromMinutes(2));
+        Added = run!.MustSucceed();
+    }
+
     public Task<CniRun> DelAsync() => Call("DEL").RunAsync();
 
     public Task<CniRun> CheckAsync() => (Call("CHECK") with { PrevResult = Added!.Json }).RunAsync();

@@ -37,6 +37,7 @@ public sealed class ModelLab : DomainLab
         foreach (var address in addresses)
             Underlay.Namespace.Ip("address", "add", $"{address}", "dev", "lo");
         (_servers, Script) = (new EchoServer(Underlay.Namespace, Port, addresses), AnswerFromZone);
+        Server.Apply(ModelManifests.Pools);
         Server.Apply($$"""
             apiVersion: fabric.cni.dev/v1alpha1
             kind: AddressPool

@@ -12,12 +12,28 @@ internal static class ModelManifests
         spec: {addresses: [{{ModelLab.Both(ModelLab.EgressIp)}}], namespaceSelector: {}, podSelector: {matchLabels: {app: {{ClusterModel.EgressApp}} } } }
         """;
 
+    public static string Pools => """
+        apiVersion: fabric.cni.dev/v1alpha1
+        kind: PodIPPool
+        metadata: {name: blocks}
+        spec: {subnets: [{cidr: 10.60.0.0/24, blockPrefixLength: 29}, {cidr: 'fd00:60::/64'}], podSelector: {matchLabels: {addresses: Block}}}
+        ---
+        apiVersion: fabric.cni.dev/v1alpha1
+        kind: PodIPPool
+        metadata: {name: fixed}
+        spec: {subnets: [{cidr: 10.61.0.0/24}, {cidr: 'fd00:61::/64'}], allocation: Persistent, autoAssign: false}
+        """;
+
+    public static string Claim(string name) =>
+        $$"""{apiVersion: fabric.cni.dev/v1alpha1, kind: PodIPClaim, metadata: {name: {{name}}, namespace: default}, spec: {pool: fixed} }""";
+
     public static string Ports(int port) => $"[{{name: tcp, port: {port}, protocol: TCP}}, {{name: udp, port: {port}, protocol: UDP}}]";
 
-    public static string Pod(string name, string app, EndToEndNode node) => $$"""
+    public static string Pod(string name, string app, EndToEndNode node, AddressSource source) => $$"""
         apiVersion: v1
         kind: Pod
-        metadata: {name: {{name}}, namespace: default, labels: {app: {{app}} } }
+        metadata: {name: {{name}}, namespace: default, labels: {app: {{app}}, addresses: {{source}} },
+          annotations: {fabric.cni.dev/ip-claim: '{{(source == AddressSource.Claim ? name : "")}}'} }
         spec: {nodeName: {{node.Lab.Name}}, terminationGracePeriodSeconds: 0, containers: [{name: main, image: none}]}
         """;
 

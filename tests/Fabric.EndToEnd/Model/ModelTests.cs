@@ -2,13 +2,13 @@ using System.Globalization;
 
 namespace Fabric.EndToEnd.Model;
 
-/// <summary>Policies, domain names, Services and virtual IPs together, with real agents and packets, against <see cref="ClusterModel"/>.</summary>
+/// <summary>Policies, domain names, Services, virtual IPs and pod IP pools together, with real agents and packets, against <see cref="ClusterModel"/>.</summary>
 [Trait("Tier", "all")]
 public sealed class ModelTests(ModelLab lab) : IClassFixture<ModelLab>
 {
     private const int OperationsPerSeed = 50, DefaultSeeds = 3;
 
-    private static readonly Operation[] s_setup =
+    private static readonly ReplacePod[] s_setup =
         [new ReplacePod(ClusterModel.Web, ClusterModel.Web, 0), new ReplacePod("a", "red", 0), new ReplacePod("b", "red", 1)];
 
     public static TheoryData<int> Seeds =>
@@ -16,8 +16,19 @@ public sealed class ModelTests(ModelLab lab) : IClassFixture<ModelLab>
 
     [SkippableTheory]
     [MemberData(nameof(Seeds))]
-    public Task After_each_random_operation_the_cluster_behaves_like_the_model(int seed) =>
-        PlayAsync($"TEST_SEED={seed}", Enumerable.Repeat<Func<ClusterModel, Operation>>(new RandomOperations(seed).Next, OperationsPerSeed));
+    public Task After_each_random_operation_the_cluster_behaves_like_the_model(int seed)
+    {
+        var random = new RandomOperations(seed);
+        return PlayAsync($"TEST_SEED={seed}",
+            s_setup.Select(pod => Fixed(random.Replace(pod.Name, pod.App, pod.Node))).Concat(Enumerable.Repeat(random.Next, OperationsPerSeed)));
+    }
+
+    [SkippableFact]
+    public Task Pods_of_pools_behave_like_others_wherever_their_addresses_move() => PlayAsync(
+        new ReplacePod(ClusterModel.Web, ClusterModel.Web, 0, AddressSource.Claim), new ReplacePod("a", "red", 0, AddressSource.Block),
+        new ReplacePod("b", "red", 1, AddressSource.Claim), Allow("a.one.test", "lb.own.test"), new Visit("a", "a.one.test"), new Visit("b", "lb.own.test"),
+        AllowWeb(), new ReplacePod(ClusterModel.Web, ClusterModel.Web, 1, AddressSource.Claim), new SetEgressIp(Exists: true),
+        new Relabel("a", ClusterModel.EgressApp), new Relabel("b", ClusterModel.EgressApp), new ReplacePod("b", "red", 0, AddressSource.Claim));
 
     [SkippableFact]
     public Task A_connection_lasts_while_any_rule_has_its_name() => PlayAsync(
@@ -55,7 +66,7 @@ public sealed class ModelTests(ModelLab lab) : IClassFixture<ModelLab>
 
     private static Func<ClusterModel, Operation> Fixed(Operation operation) => _ => operation;
 
-    private Task PlayAsync(params Operation[] operations) => PlayAsync("the scenario", operations.Select(Fixed));
+    private Task PlayAsync(params Operation[] operations) => PlayAsync("the scenario", s_setup.Concat(operations).Select(Fixed));
 
     private Task PlayAsync(string name, IEnumerable<Func<ClusterModel, Operation>> operations) => lab.TestAsync(async () =>
     {
@@ -64,7 +75,7 @@ public sealed class ModelTests(ModelLab lab) : IClassFixture<ModelLab>
         var played = new List<Operation>();
         try
         {
-            foreach (var next in s_setup.Select(Fixed).Concat(operations))
+            foreach (var next in operations)
             {
                 played.Add(next(run.Model));
                 await run.StepAsync(played[^1]);

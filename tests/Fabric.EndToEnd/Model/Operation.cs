@@ -9,7 +9,16 @@ internal sealed record PutPolicy(string Name, ModelPolicy Policy, bool IsRecreat
 internal sealed record DeletePolicy(string Name) : Operation;
 
 /// <summary>Creates a Pod. One of the same name is deleted by force, and its sandbox stays.</summary>
-internal sealed record ReplacePod(string Name, string App, int Node) : Operation;
+internal sealed record ReplacePod(string Name, string App, int Node, AddressSource Source = AddressSource.NodeCidr) : Operation;
+
+internal enum AddressSource
+{
+    NodeCidr,
+    Block,
+
+    /// <summary>The claim of the pod's name. An old sandbox that has it is deleted, after the new one was refused.</summary>
+    Claim,
+}
 
 internal sealed record DeleteOldSandboxes : Operation;
 

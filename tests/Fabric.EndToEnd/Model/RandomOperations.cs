@@ -30,7 +30,7 @@ internal sealed class RandomOperations
                 _ => new PutPolicy(AdminPolicy, new ModelPolicy(Pick(s_apps), PolicyMode.Admin, NewName())),
                 model => new Relabel(Client(model), Pick(s_apps)),
                 model => new Relabel(ClusterModel.Web, model.Pods[ClusterModel.Web].App == ClusterModel.Web ? "other" : ClusterModel.Web),
-                model => OneIn(3) ? new ReplacePod(ClusterModel.Web, ClusterModel.Web, Node()) : new ReplacePod(Client(model), Pick(s_apps), Node()),
+                model => OneIn(3) ? Replace(ClusterModel.Web, ClusterModel.Web) : Replace(Client(model), Pick(s_apps)),
                 _ => new DeleteOldSandboxes(),
                 model => new SetEgressIp(!model.HasEgressIp),
                 _ => new RestartAgent(Node()),
@@ -39,6 +39,8 @@ internal sealed class RandomOperations
     }
 
     public Operation Next(ClusterModel model) => Pick(_kinds)(model);
+
+    public ReplacePod Replace(string name, string app, int? node = null) => new(name, app, node ?? Node(), Pick(Enum.GetValues<AddressSource>()));
 
     private static PolicyMode Toggle(PolicyMode mode) => mode switch
     {

@@ -12,7 +12,7 @@ namespace Fabric.EndToEnd.Model;
 /// <summary>Carries out operations on the lab's API server, agents and switches.</summary>
 internal sealed class RealCluster(ModelLab lab) : IAsyncDisposable
 {
-    private readonly Dictionary<string, Pod> _pods = [];
+    private readonly Dictionary<string, Pod> _pods = [], _claimed = [];
     private readonly Dictionary<string, PolicyMode> _policies = [];
     private readonly List<Pod> _oldSandboxes = [];
     private EchoServer? _web;
@@ -147,11 +147,13 @@ internal sealed class RealCluster(ModelLab lab) : IAsyncDisposable
     {
         var (name, node) = (replaced.Name, lab.Nodes[replaced.Node]);
         await DeletePodAsync(name);
-        lab.Server.Apply(ModelManifests.Pod(name, replaced.App, node));
+        lab.Server.Apply(ModelManifests.Pod(name, replaced.App, node, replaced.Source));
         var uid = (await lab.Api.GetAsync(PodObject.Resource, "default", name, default)).Metadata.Uid;
         var pod = _pods[name] = node.NewPod(ipv6: true);
         pod.CniArgs = $"K8S_POD_NAMESPACE=default;K8S_POD_NAME={name};K8S_POD_UID={uid}";
-        await pod.AddAsync();
+        await (replaced.Source == AddressSource.Claim ? AttachToClaimAsync(name, pod) : pod.AddWhenReadyAsync());
+        Assert.StartsWith(((string[])["10.244.", "10.60.", "10.61."])[(int)replaced.Source], pod.Address, StringComparison.Ordinal);
+        Assert.Distinct(_pods.Values.Concat(_oldSandboxes).SelectMany(sandbox => new[] { sandbox.Address, sandbox.AddressV6 }));
         await PatchPodAsync(name, "status",
             $$"""{"status": {"phase": "Running", "podIP": "{{pod.Address}}", "podIPs": [{"ip": "{{pod.Address}}"}, {"ip": "{{pod.AddressV6}}"}]} }""");
         if (name != ClusterModel.Web)
@@ -159,6 +161,19 @@ internal sealed class RealCluster(ModelLab lab) : IAsyncDisposable
         _web?.Dispose();
         _web = new EchoServer(pod.Namespace, ModelLab.TargetPort, ModelLab.Families.Select(v6 => AddressOf(pod, v6)));
         lab.Server.Apply(string.Join("\n---\n", ModelLab.Families.Select(v6 => ModelManifests.EndpointSlice(pod, v6))));
+    }
+
+    private async Task AttachToClaimAsync(string name, Pod pod)
+    {
+        lab.Server.Apply(ModelManifests.Claim(name));
+        var previous = _claimed.GetValueOrDefault(name, pod);
+        if (_oldSandboxes.Contains(previous))
+        {
+            (await pod.Call("ADD").RunAsync()).MustFail(11);
+            await DeleteOldSandboxesAsync();
+        }
+        await (_claimed[name] = pod).AddWhenReadyAsync();
+        Assert.Equal((previous.Address, previous.AddressV6), (pod.Address, pod.AddressV6));
     }
 
     private Task<PodObject> PatchPodAsync(string name, string? subresource, string json) =>

@@ -41,6 +41,7 @@ internal static class EveryEvent
     {
         PortEvent => Port.Id(AttachmentId.Parse("c0ffee/eth0")),
         PoolEvent.PoolOpened { Subnet: not null } => AddressPool.Id("blue", isV6: false),
+        PoolEvent.BlockAdded or PoolEvent.BlockRemoved => AddressPool.Id("ippool/databases", isV6: false),
         PoolEvent => AddressPool.Id("fabric", isV6: false),
         BridgeEvent => Bridge.Id("br-fabric"),
         TunnelEvent.TunnelOpened opened => Tunnel.Id(opened.Peer, opened.Network),

@@ -37,7 +37,10 @@ public sealed class NodeEventFixtureTests
     /// <summary>Until the upgrade is final, an agent can go back by one release and must read the journal that this version has written.</summary>
     [Fact]
     public void The_last_release_knows_every_manifest_that_is_written_before_the_upgrade_is_final() => Assert.Empty(
-        NodeEventSamples.All.Values.Select(e => NodeEvents.Catalog.ManifestOf(e, FormatLevel.First)).Except(s_released, StringComparer.Ordinal));
+        NodeEventSamples.All.Values
+            // A pool grows only after that.
+            .Where(e => e is not (PoolEvent.BlockAdded or PoolEvent.BlockRemoved))
+            .Select(e => NodeEvents.Catalog.ManifestOf(e, FormatLevel.First)).Except(s_released, StringComparer.Ordinal));
 
     [Fact]
     public void The_catalogs_have_the_newest_level() =>

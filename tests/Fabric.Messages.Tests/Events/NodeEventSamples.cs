@@ -83,6 +83,9 @@ internal static class NodeEventSamples
         ["detach-retried-1"] = new PortEvent.DetachRetried(7, "the agent was restarted meanwhile"),
         ["holding-released-1"] = new PortEvent.HoldingReleased(s_pool),
         ["detached-1"] = new PortEvent.Detached(7),
+        ["pool-block-added-1"] = new PoolEvent.BlockAdded(
+            new PoolBlock(Cidr.Parse("10.60.0.2/32"), new NetworkSubnet(Cidr.Parse("10.60.0.0/24"), IpAddress.Parse("10.60.0.1"), [], 28), "default/db-0")),
+        ["pool-block-removed-1"] = new PoolEvent.BlockRemoved(Cidr.Parse("10.60.0.16/28"), "it is empty"),
         ["pool-closed-1"] = new PoolEvent.PoolClosed(Cidr.Parse("10.244.3.0/24"), "drained"),
         ["pool-opened-1"] = new PoolEvent.PoolOpened(Cidr.Parse("10.244.3.0/24"), 3),
         ["address-allocated-1"] = new PoolEvent.AddressAllocated(s_attachment, IpAddress.Parse("10.244.3.7"), EndedRest: false),

@@ -31,7 +31,8 @@ public sealed class CniErrorsTests
         { "NotAvailableAndImpaired", 51,
             "new pods can't be attached, and existing pods may have lost connectivity: bridge br-fabric is gone" },
         { "PoolExhausted", 100,
-            "network pods has no free address left on this node, all 252 addresses of 10.244.1.0/24 are held; delete pods or give the network larger blocks" },
+            "network pods has no free address left on this node, all 252 addresses of 10.244.1.0/24 are held; "
+            + "delete pods, or create a PodIPPool with overflow: true (a virtual network grows after fabric upgrade finalize)" },
         { "PortFailed", 101, "port fab0 could not be created: No such device" },
         { "ProtocolMismatch", 103,
             "fabric-cni speaks protocol version 2 and the fabric agent version 1: install the binary that came with the running agent" },

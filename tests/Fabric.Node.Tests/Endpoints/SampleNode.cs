@@ -135,7 +135,7 @@ public sealed class SampleNode(INodeJournal journal) : INodeView, IClusterOperat
         ],
         ImmutableSortedDictionary<string, VirtualNetworks.Holding>.Empty.Add("uid-node-b", new VirtualNetworks.Holding(
             new NodeName("node-b"), "uid-node-b", [Cidr.Parse("10.9.0.0/26"), Cidr.Parse("fd09::/120")])),
-        ImmutableSortedDictionary<Cidr, VirtualNetworks.BlockRest>.Empty,
+        ImmutableSortedDictionary<Cidr, BlockRelease>.Empty,
         ImmutableSortedDictionary<IpAddress, VirtualNetworks.Claim>.Empty.Add(IpAddress.Parse("10.9.0.200"), new VirtualNetworks.Claim(
             Name, "5ad1ca3e", Nameless)));
 
@@ -147,7 +147,7 @@ public sealed class SampleNode(INodeJournal journal) : INodeView, IClusterOperat
             MacAddress.Parse("0a:fa:b0:00:00:02"), new OfPort(2), new InterfaceName("fabtun0"), new OfPort(1), OverlayKind.Geneve, 6081,
             new Vni(7), 1450, 64000, [Cidr.Parse("10.244.0.0/16")], [cidr], [IpAddress.Parse("192.0.2.10")]));
         await HappenAsync(NodeLife.Id(Name), "-", 5, new NodeEvent.PodCidrsAdopted([cidr]));
-        await HappenAsync(Pool, "-", 6, new PoolEvent.PoolOpened(cidr, AddressPool.ReservedAddresses));
+        await HappenAsync(Pool, "-", 6, new PoolEvent.PoolOpened(cidr, PoolBlock.ReservedInPodCidr));
         await AttachAsync(Web, new PodRef("default", "web-0", "0b9a"), "10.244.1.3", 64, "r1", 1000);
         await AttachAsync(Nameless, null, "10.244.1.4", 65, "r2", 2000);
         await HappenAsync(Tunnel.Id(new NodeName("node-b")), "-", 3000, new TunnelEvent.TunnelOpened(new NodeName("node-b"), "77aa",

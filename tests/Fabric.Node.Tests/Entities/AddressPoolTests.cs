@@ -194,7 +194,7 @@ public sealed class AddressPoolTests
             Release($"p{i}");
             _pool.After(TimeSpan.FromSeconds(10));
         }
-        Assert.InRange(_pool.State.Allocator.Resting.Count, 1, 6);
+        Assert.InRange(_pool.State.Allocator.Quarantined.Count, 1, 6);
     }
 
     [Fact]
@@ -219,7 +219,7 @@ public sealed class AddressPoolTests
 
     private static void CheckStep(EntitySpec<AddressPool.State> pool, Command command)
     {
-        var resting = pool.State.Allocator.Resting;
+        var resting = pool.State.Allocator.Quarantined;
         var decision = pool.When(command);
         var allocator = pool.State.Allocator;
         Assert.Equal(allocator.Held.Count, allocator.Holders.Count);
@@ -227,7 +227,7 @@ public sealed class AddressPoolTests
         {
             Assert.Equal(holder, allocator.Holders[address]);
             Assert.InRange((int)(address.Bits - s_block.Network.Bits), 3, 6);
-            Assert.False(allocator.Resting.ContainsKey(address));
+            Assert.False(allocator.Quarantined.ContainsKey(address));
         }
         if (decision is Decision.Accepted { Events: [PoolEvent.AddressAllocated taken] })
             Assert.Equal(taken.EndedRest, resting.TryGetValue(taken.Address, out var since) && pool.Now - since < Allocator<IpAddress>.Quarantine);

@@ -16,7 +16,7 @@ public sealed class NetworkPoolTests
         Open("10.9.0.0/29", "10.9.0.0/28", "10.9.0.3/32", "10.9.0.4/31");
         Assert.Equal(["10.9.0.2", "10.9.0.6", "10.9.0.7"], Give(3));
         Assert.Equal("pool-exhausted", _pool.Refusal(new Command.Allocate(Attachment(9), null)));
-        Assert.Equal((UInt128)5, CountUnusable(_pool.State));
+        Assert.Equal(0, _pool.State.CountFree());
     }
 
     [Fact]
@@ -25,7 +25,7 @@ public sealed class NetworkPoolTests
         Open("10.9.0.8/29", "10.9.0.0/28");
         Assert.Equal(Enumerable.Range(8, 7).Select(i => $"10.9.0.{i}"), Give(7));
         Assert.Equal("pool-exhausted", _pool.Refusal(new Command.Allocate(Attachment(9), null)));
-        Assert.Equal((UInt128)1, CountUnusable(_pool.State));
+        Assert.Equal(0, _pool.State.CountFree());
     }
 
     [Fact]

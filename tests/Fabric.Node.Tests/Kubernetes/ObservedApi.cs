@@ -16,11 +16,11 @@ internal sealed class ObservedApi
             Before = async (request, cancellationToken) =>
             {
                 if (Faults.TryDequeue(out var fault))
-                    throw new KubernetesException($"{request}", fault, "as the test wants it", isSurelyUndone: true);
+                    throw new KubernetesException($"{request}", fault, "as the test wants it", hadNoEffect: true);
                 if (request.Verb == "CREATE" && request.Kind.Plural == DeclinedKind)
                 {
                     DeclinedKind = null;
-                    throw new KubernetesException($"{request}", ApiFault.Conflict, "the quota has changed", isSurelyUndone: true);
+                    throw new KubernetesException($"{request}", ApiFault.Conflict, "the quota has changed", hadNoEffect: true);
                 }
                 Requests.Add($"{request}");
                 // An answer takes time, so that others run meanwhile.

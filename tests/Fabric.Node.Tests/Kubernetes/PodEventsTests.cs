@@ -91,7 +91,7 @@ public sealed class PodEventsTests
             if (lost || request.Verb != "CREATE")
                 return Task.CompletedTask;
             lost = true;
-            throw new KubernetesException($"{request}", ApiFault.Timeout, "no answer", isSurelyUndone: false);
+            throw new KubernetesException($"{request}", ApiFault.Timeout, "no answer", hadNoEffect: false);
         };
         events.Answered(Call(101, "port fab0 could not be created"));
         while (!lost)

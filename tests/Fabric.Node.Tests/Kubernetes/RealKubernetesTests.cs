@@ -19,7 +19,7 @@ public sealed class RealKubernetesTests
         Skip.If(LabKubernetes.Missing is not null, LabKubernetes.Missing ?? "");
         using var server = LabKubernetes.Start();
         await using var client = Fabric.Kubernetes.KubernetesApi.Open(
-            new KubernetesPlace(Kubeconfig: server.AdminKubeconfig), TimeProvider.System, () => 0.5);
+            new KubernetesTarget(Kubeconfig: server.AdminKubeconfig), TimeProvider.System, () => 0.5);
         var escaped = new ConcurrentQueue<Exception>();
         await using (var loop = new EventLoop("kubernetes", escaped.Enqueue))
             await loop.RunAsync(() => test(server, client));

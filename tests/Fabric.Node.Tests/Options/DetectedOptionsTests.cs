@@ -135,12 +135,12 @@ public sealed class DetectedOptionsTests : IDisposable
             where T : class, IApiObject => ConfigMaps.TryGetValue(name, out var map)
             ? Task.FromResult((T)(object)new ConfigMapObject(new ObjectMeta(name, ns), ImmutableSortedDictionary<string, string>.Empty.Add(map.Key, map.Text)))
             // As with the permissions of an earlier release.
-            : throw new KubernetesException($"GET {name}", ApiFault.Forbidden, "forbidden", isSurelyUndone: true);
+            : throw new KubernetesException($"GET {name}", ApiFault.Forbidden, "forbidden", hadNoEffect: true);
 
         public Task<ObjectPage<T>> ListAsync<T>(
             ResourceKind<T> kind, ObjectQuery query, int limit, string? continueFrom, string? resourceVersion, CancellationToken cancellationToken)
             where T : class, IApiObject => IsDown
-            ? throw new KubernetesException($"LIST {kind}", ApiFault.Unreachable, "connection refused", isSurelyUndone: true)
+            ? throw new KubernetesException($"LIST {kind}", ApiFault.Unreachable, "connection refused", hadNoEffect: true)
             : Task.FromResult(new ObjectPage<T>(
                 [.. _all.Where(o => o.Kind == kind.Kind && o.Selector == query.LabelSelector)
                     .Select(o => JsonSerializer.Deserialize(o.Json, kind.Json)!)], "1", null));

@@ -85,7 +85,7 @@ internal sealed class AnswerLedger(SimulationRun run, SimulatedCluster cluster)
         Note(_wellSince, name, runs && cluster.Network.IsPluggedIn(machine) && cluster.Store.IsReachedBy(name) && machine.Switch.IsRunning
             && !Drained.Contains(name), now);
         if (!runs && machine.HasPower && !machine.Kernel.VirtualIps.IsEmpty)
-            run.Check(now - _stoppedAt[name] <= AddressAssignments.HeldAtMost + Tolerance, $"{name} lets go of its addresses when its agent is down for long");
+            run.Check(now - _stoppedAt[name] <= AddressAssignments.AddressLifetime + Tolerance, $"{name} lets go of its addresses when its agent is down for long");
     }
 
     private void CheckShared(ILookup<IpAddress, SimulatedMachine> holders, TimeSpan now)

@@ -138,8 +138,8 @@ internal sealed class FaultyKubernetesApi : IKubernetesApi, IStoreClient
         }
     });
 
-    private static KubernetesException Failure(string what, ApiFault fault, string message, bool isSurelyUndone) =>
-        new(what, fault, message, isSurelyUndone);
+    private static KubernetesException Failure(string what, ApiFault fault, string message, bool hadNoEffect) =>
+        new(what, fault, message, hadNoEffect);
 
     private Task WayAsync(CancellationToken cancellationToken) =>
         Task.Delay(_random.UpTo(_state.Faults.SlowestWay), _process.Time, cancellationToken);

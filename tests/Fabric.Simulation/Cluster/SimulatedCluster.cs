@@ -95,7 +95,7 @@ internal sealed class SimulatedCluster
                 ClusterCidrs = Shape.ClusterCidrs, NodePrefixLength = ClusterShape.NodePrefixLength,
                 LeaseDuration = Shape.LeaseDuration, Quarantine = Shape.Quarantine, RemovalAfter = Shape.RemovalAfter,
                 FinalizeAfter = Shape.FinalizeAfter,
-                Kubernetes = _kubernetes is null ? null : new KubernetesPlace(),
+                Kubernetes = _kubernetes is null ? null : new KubernetesTarget(),
                 Services = _kubernetes is null ? ServiceScope.Off : ServiceScope.Pods,
             },
         })
@@ -121,7 +121,8 @@ internal sealed class SimulatedCluster
     /// <summary>No address is held twice in the cluster, and each is of a block that the cluster gave to this very node.</summary>
     private void Taken(SimulatedMachine machine, PersistenceId lender, string number, AttachmentId attachment)
     {
-        if (lender.Kind != "pool")
+        // A feature's scenario checks the pools of that feature.
+        if (lender.Kind != "pool" || lender.Key.Contains('/', StringComparison.Ordinal))
             return;
         if (Shape.LosesEvents)
         {

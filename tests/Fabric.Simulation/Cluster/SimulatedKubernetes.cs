@@ -24,7 +24,7 @@ internal sealed partial class SimulatedKubernetes
     {
         _run = run;
         _state = ApiState.Start(run.Loop.Time);
-        foreach (var kind in (string[])["networks", "addresspools", "egressaddresses", "nodenetworks"])
+        foreach (var kind in (string[])["networks", "addresspools", "egressaddresses", "nodenetworks", "podippools", "podipclaims"])
             _state.LoadText(File.ReadAllText(Path.Combine(AppContext.BaseDirectory, "crds", $"{kind}.yaml")));
         _requestLost = run.Rate("kubernetes: request lost", 0.2);
         _answerLost = run.Rate("kubernetes: answer lost", 0.2);
@@ -39,8 +39,8 @@ internal sealed partial class SimulatedKubernetes
         var random = process.Loop.Random.Fork();
         var client = new SimulatedKubernetesApi(_state)
         {
-            Before = (request, cancellationToken) => PassAsync(process, random, request, isSurelyUndone: true, _requestLost, cancellationToken),
-            After = (request, cancellationToken) => PassAsync(process, random, request, isSurelyUndone: false, _answerLost, cancellationToken),
+            Before = (request, cancellationToken) => PassAsync(process, random, request, hadNoEffect: true, _requestLost, cancellationToken),
+            After = (request, cancellationToken) => PassAsync(process, random, request, hadNoEffect: false, _answerLost, cancellationToken),
         };
         _clients.Add(client);
         services.AddSingleton<IKubernetesApi>(client);
@@ -56,16 +56,20 @@ internal sealed partial class SimulatedKubernetes
     {
         var kind = _state.Find(group, version, plural)!;
         if (_state.List(kind, new ListOptions()).Items.FirstOrDefault(o => o["metadata"]!["name"]!.ToString() == name) is { } found)
-            _state.Delete(kind, found["metadata"]!["namespace"]?.ToString(), name, DeleteOptions.None);
+            _state.Delete(kind, found["metadata"]!["namespace"]?.ToString(), name, new DeleteOptions(GracePeriodSeconds: 0));
     }
+
+    public IEnumerable<JsonObject> List(string group, string version, string plural) =>
+        _state.List(_state.Find(group, version, plural)!, new ListOptions()).Items;
 
     public void PutNode(MachineSpec machine) => Apply($$$"""{apiVersion: v1, kind: Node, metadata: {name: {{{machine.Name}}}}}""");
 
     /// <summary>Creates a pod, or changes its label <c>app</c>.</summary>
-    public PodRef PutPod(string name, string node, string app)
+    /// <param name="metadata">More of its metadata, as YAML on one line.</param>
+    public PodRef PutPod(string name, string node, string app, string metadata = "")
     {
         Apply($$$"""
-            {apiVersion: v1, kind: Pod, metadata: {name: {{{name}}}, labels: {app: {{{app}}}}},
+            {apiVersion: v1, kind: Pod, metadata: {name: {{{name}}}, labels: {app: {{{app}}}}, {{{metadata}}} },
              spec: {nodeName: {{{node}}}, containers: [{name: main, image: none}]}}
             """);
         return new PodRef("default", name, _state.Get(Pods, "default", name)["metadata"]!["uid"]!.ToString());
@@ -112,13 +116,13 @@ internal sealed partial class SimulatedKubernetes
     private JsonObject? Find(NetworkName network) =>
         _state.List(Kind, new ListOptions()).Items.FirstOrDefault(o => o["metadata"]!["name"]!.ToString() == network.Value);
 
-    private async Task PassAsync(SimulatedProcess process, SeededRandom random, ApiRequest request, bool isSurelyUndone, double lost,
+    private async Task PassAsync(SimulatedProcess process, SeededRandom random, ApiRequest request, bool hadNoEffect, double lost,
         CancellationToken cancellationToken)
     {
         await Task.Delay(random.UpTo(Slowest), process.Time, cancellationToken);
         if (!IsDown && !(_isBroken && random.Chance(lost)))
             return;
-        process.Note($"kubernetes: {request} {(isSurelyUndone ? "does not get through" : "is not answered")}");
-        throw new KubernetesException(request.ToString(), ApiFault.Unreachable, "no answer", isSurelyUndone);
+        process.Note($"kubernetes: {request} {(hadNoEffect ? "does not get through" : "is not answered")}");
+        throw new KubernetesException(request.ToString(), ApiFault.Unreachable, "no answer", hadNoEffect);
     }
 }

@@ -18,6 +18,9 @@ internal sealed class JournalLedger(SimulationRun run)
     private readonly HashSet<long> _flows = [];
     private TimeSpan _now;
 
+    /// <summary>The addresses of claims, which are meant to be assigned again at once.</summary>
+    private readonly HashSet<IpAddress> _fixed = [];
+
     public ImmutableArray<Cidr> PodCidrs { get; private set; } = [];
 
     /// <summary>The open tunnels, by peer.</summary>
@@ -60,8 +63,11 @@ internal sealed class JournalLedger(SimulationRun run)
             _givenBack[number] = since with { Latest = envelope.WallTime };
         switch (envelope.Event)
         {
+            case PoolEvent.BlockAdded { Block: { Claim: not null } block }:
+                _fixed.Add(block.Cidr.Network);
+                break;
             case PoolEvent.AddressAllocated taken:
-                Take(stream, taken.Address.ToString(), taken.Attachment, taken.EndedRest, envelope.WallTime);
+                Take(stream, taken.Address.ToString(), taken.Attachment, taken.EndedRest || _fixed.Contains(taken.Address), envelope.WallTime);
                 break;
             case PoolEvent.AddressReleased back:
                 GiveBack(stream, back.Address.ToString(), back.Attachment, back.At);

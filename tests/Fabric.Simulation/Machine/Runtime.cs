@@ -35,6 +35,7 @@ internal sealed class Runtime(SimulationRun run, SimulatedMachine machine)
         var began = run.Loop.Now;
         var call = Begin(pod);
         var result = await CallAsync(CniCommand.Add, attachment, sandbox);
+        pod.Error = result is { ExitCode: not 0 } ? MessageOf(result) : null;
         var alone = End(pod, call);
         if (result is not { ExitCode: 0 })
             return false;
@@ -141,6 +142,9 @@ internal sealed class Runtime(SimulationRun run, SimulatedMachine machine)
         public bool IsAttached { get; set; }
 
         public SortedSet<string> Addresses { get; set; } = [];
+
+        /// <summary>The last ADD's code and message, if it failed.</summary>
+        public string? Error { get; set; }
 
         public int CallsUnderWay { get; set; }
 

@@ -41,8 +41,8 @@ spec:
                   type: array
                   description: The kinds of addresses to advertise.
                   minItems: 1
-                  maxItems: 5
-                  items: {type: string, enum: [PodCIDR, LoadBalancerIP, ExternalIP, ClusterIP, EgressIP]}
+                  maxItems: 6
+                  items: {type: string, enum: [PodCIDR, LoadBalancerIP, ExternalIP, ClusterIP, EgressIP, PodIPPool]}
                 nodeSelector:
                   type: object
                   description: Selects the nodes that advertise. The default is all nodes.
@@ -106,6 +106,11 @@ spec:
                 addressPools:
                   type: array
                   description: Limits LoadBalancer IPs and egress IPs to those of these AddressPools. The default is any address.
+                  maxItems: 64
+                  items: {type: string, maxLength: 253}
+                podIPPools:
+                  type: array
+                  description: The PodIPPools whose blocks and fixed addresses are advertised. The default is all, if advertise lists PodIPPool.
                   maxItems: 64
                   items: {type: string, maxLength: 253}
                 communities:

@@ -9,7 +9,7 @@ internal static class KubernetesUriParser
     private static readonly string[] Keys = ["namespace", "kubeconfig", "context"];
 
     /// <param name="rest">What follows <c>kubernetes:</c>.</param>
-    public static bool TryParse(string rest, [NotNullWhen(true)] out KubernetesPlace? place, [NotNullWhen(false)] out string? fault)
+    public static bool TryParse(string rest, [NotNullWhen(true)] out KubernetesTarget? place, [NotNullWhen(false)] out string? fault)
     {
         place = null;
         var values = new Dictionary<string, string>(StringComparer.Ordinal);
@@ -19,7 +19,7 @@ internal static class KubernetesUriParser
         fault ??= Validate(values);
         if (fault is not null)
             return false;
-        place = new KubernetesPlace(values.GetValueOrDefault("namespace") ?? KubernetesPlace.DefaultNamespace,
+        place = new KubernetesTarget(values.GetValueOrDefault("namespace") ?? KubernetesTarget.DefaultNamespace,
             values.GetValueOrDefault("kubeconfig"), values.GetValueOrDefault("context"));
         return true;
     }

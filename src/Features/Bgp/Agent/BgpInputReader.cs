@@ -50,7 +50,7 @@ internal sealed class BgpInputReader(BgpObjectSource objects, ServiceAddressSour
         return new BgpInputs(node, bridge, _underlay.Subnets, !state.PodCidrs.IsEmpty, read, known, state.Outbound, addresses.Addresses,
             standing.Removal is not null ? "this node was removed from the cluster"
             : standing.IsDrained ? "this node is drained"
-            : time.GetElapsedTime(_ovsSeenAt) > OvsTimeout ? "Open vSwitch does not answer" : null, _hostAddresses);
+            : time.GetElapsedTime(_ovsSeenAt) > OvsTimeout ? "Open vSwitch does not answer" : null, _hostAddresses) { Prefixes = state.Prefixes };
     }
 
     /// <param name="changed">Called whenever the result of <see cref="Read"/> may have changed.</param>

@@ -11,7 +11,10 @@ namespace Fabric.Bgp.Agent;
 /// <param name="Pools">The pools, and their addresses that are in use; null until they have been read, if no advertisement names a pool.</param>
 /// <param name="Trouble">Why the node should get no traffic for virtual IPs; null if it may.</param>
 internal sealed record BgpInputs(NodeObject Node, BridgeEvent.BridgeConfigured Bridge, ImmutableArray<Cidr> Subnets, bool HasPodCidrs, BgpObjectSet Objects,
-    ServiceAddresses Services, IOutboundAddresses? Outbound, ClusterAddresses.State? Pools, string? Trouble, ImmutableArray<HostAddress> HostAddresses);
+    ServiceAddresses Services, IOutboundAddresses? Outbound, ClusterAddresses.State? Pools, string? Trouble, ImmutableArray<HostAddress> HostAddresses)
+{
+    public RoutedPrefixes Prefixes { get; init; } = RoutedPrefixes.Empty;
+}
 
 /// <summary>The desired state of a node's BGP speaker.</summary>
 /// <param name="Neighbors">All have the same local AS.</param>

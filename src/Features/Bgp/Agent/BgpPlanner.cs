@@ -36,7 +36,7 @@ internal sealed class BgpPlanner(BgpInputs inputs, NodeOptions options)
         }
         var (bridge, used) = (inputs.Bridge, routes.Values.Select(route => route.Export).ToHashSet());
         // Only direct routing needs routes to other nodes' pods in the main table. In tunnel mode they would divert the host's own packets.
-        var pods = bridge.DirectMtuBytes is null || !options.RoutesDirectly ? bridge.ClusterCidrs : bridge.PodCidrs;
+        var pods = bridge.DirectMtuBytes is null || !options.RoutesDirectly ? bridge.ClusterCidrs : bridge.PodCidrs.AddRange(bridge.RoutedCidrs ?? []);
         return new BgpPlan(RouterId(), [.. (peers ?? []).Select(peer => peer.Neighbor)], [.. pods, .. bridge.ServiceCidrs ?? []], routes.ToImmutable(),
             [.. exports.All.Where(export => used.Contains(export.Tag))], withheld.ToImmutable(), [.. _faults]) { Unselected = [.. Unselected()] };
     }
@@ -105,13 +105,16 @@ internal sealed class BgpPlanner(BgpInputs inputs, NodeOptions options)
         .. from cidr in inputs.HasPodCidrs ? inputs.Bridge.PodCidrs : []
            select new BgpCandidate(cidr, BgpRouteKind.PodCIDR, $"Node {options.NodeName}",
                Selecting(BgpRouteKind.PodCIDR, cidr.Network)) { IsForKubeRouter = true },
+        .. from prefix in inputs.Prefixes.Of(options.NodeName)
+           let pool = inputs.Prefixes.All[prefix].Pool
+           select new BgpCandidate(prefix, BgpRouteKind.PodIPPool, $"PodIPPool {pool}", [.. _advertisements.Where(a => a.SelectsPodIPPool(pool))]),
         .. from held in inputs.Outbound?.HeldBy(options.NodeName) ?? []
            select new BgpCandidate(Host(held.Address), BgpRouteKinds.Outbound, held.Owner, Selecting(BgpRouteKinds.Outbound, held.Address)),
     ];
 
     private IEnumerable<BgpCandidate> ServiceCandidates()
     {
-        var (trouble, isCordoned) = (inputs.Trouble ?? WhyNotBalanced(), HasTaint(CordonTaint));
+        var (trouble, isCordoned) = (inputs.Trouble ?? WhyNotBalanced(), inputs.Node.HasTaint(CordonTaint));
         var slices = inputs.Services.Slices.Values.ToLookup(slice => (slice.Service, slice.IsV6));
         return
             from service in inputs.Services.Services
@@ -133,10 +136,8 @@ internal sealed class BgpPlanner(BgpInputs inputs, NodeOptions options)
     private string? WhyNotBalanced() =>
         !options.VirtualIps.IgnoresExcludeLabel && inputs.Node.Metadata.Labels?.ContainsKey(NodeObservation.ExcludeLabel) == true
             ? $"this node has the label {NodeObservation.ExcludeLabel}"
-        : inputs.Node.Metadata.DeletionTimestamp is not null || HasTaint(NodeObject.DeletionTaint) ? "this node is about to be deleted"
+        : inputs.Node.Metadata.DeletionTimestamp is not null || inputs.Node.HasTaint(NodeObject.DeletionTaint) ? "this node is about to be deleted"
         : null;
-
-    private bool HasTaint(string key) => inputs.Node.Spec?.Taints?.Any(taint => taint.Key == key) == true;
 
     private BgpAdvertisement[] Selecting(BgpRouteKind kind, IpAddress address) => [.. _advertisements.Where(a => Selects(a, kind, address))];
 

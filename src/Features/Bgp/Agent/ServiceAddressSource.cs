@@ -65,7 +65,7 @@ internal sealed class ServiceAddressSource
         _services = new(api, ServiceObject.Resource, ObjectQuery.All, RoutableService.Of, time, log, jitter);
         _slices = new(api, EndpointSliceObject.Resource, ObjectQuery.All, slice => SliceSummary.Of(slice, options.NodeName), time, log, jitter)
         {
-            Told = (key, summary) => _summaries = summary is null ? _summaries.Remove(key) : _summaries.SetItem(key, summary),
+            OnChanged = (key, summary) => _summaries = summary is null ? _summaries.Remove(key) : _summaries.SetItem(key, summary),
         };
     }
 

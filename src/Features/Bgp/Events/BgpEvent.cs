@@ -94,6 +94,7 @@ public enum BgpRouteKind
     ExternalIP,
     ClusterIP,
     EgressIP,
+    PodIPPool,
 }
 
 [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase,
@@ -109,5 +110,5 @@ public static class BgpRouteKinds
 
     public static bool IsOfPool(this BgpRouteKind kind) => kind is BgpRouteKind.LoadBalancerIP or Outbound;
 
-    public static bool IsOfService(this BgpRouteKind kind) => kind is not (BgpRouteKind.PodCIDR or Outbound);
+    public static bool IsOfService(this BgpRouteKind kind) => kind is not (BgpRouteKind.PodCIDR or BgpRouteKind.PodIPPool or Outbound);
 }

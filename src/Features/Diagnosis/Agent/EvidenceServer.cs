@@ -25,7 +25,7 @@ internal sealed class EvidenceServer(
     [
         Serve(EvidenceRoutes.Pods, null), Serve(EvidenceRoutes.Name, null), Serve(EvidenceRoutes.Service, recorder.FlushAsync),
         Serve(EvidenceRoutes.Node, FlushAllAsync), Serve(EvidenceRoutes.Attempts, FlushAllAsync), Serve(EvidenceRoutes.Addresses, null),
-        Serve(EvidenceRoutes.Contacts, FlushAllAsync), new(EvidenceRoutes.CurrentPodsPath, ListPodsAsync, "namespace"),
+        Serve(EvidenceRoutes.Contacts, FlushAllAsync), Serve(EvidenceRoutes.Prefixes, null), new(EvidenceRoutes.CurrentPodsPath, ListPodsAsync, "namespace"),
     ];
 
     /// <param name="flush">Flushes buffered evidence to disk.</param>

@@ -80,7 +80,7 @@ internal sealed class ServiceWatcher(IKubernetesApi api, Func<NodeState> state, 
     private Func<Action<ObjectKey>, Informer<T, TRecord>> Watch<T, TRecord>(ResourceKind<T> kind, Func<T, TRecord> read)
         where T : class, IApiObject => touched => new(api, kind, ObjectQuery.All, read, time, log, jitter)
         {
-            Told = (key, record) =>
+            OnChanged = (key, record) =>
             {
                 touched(key);
                 if (record is null)

@@ -105,7 +105,7 @@ internal sealed class RoutePlanner(EvidenceSource source, int maxLegs)
         return possible.FindAll(own => used.Exists(attempt => attempt.Flow.Source.Address.IsV6 == own.IsV6)) is [_, ..] seen ? seen : possible.Take(1);
     }
 
-    private static Route Direct(Connection connection, ConnectionEnd client, IpAddress from, PacketProtocol protocol, ushort port)
+    private Route Direct(Connection connection, ConnectionEnd client, IpAddress from, PacketProtocol protocol, ushort port)
     {
         var (route, target) = (new Route(client, from, protocol, port), connection.Target);
         var ends = target.Ends.Any(end => end.Network == client.Network) ? target.Ends.RemoveAll(end => end.Network != client.Network) : target.Ends;
@@ -128,12 +128,13 @@ internal sealed class RoutePlanner(EvidenceSource source, int maxLegs)
         static PacketEnd EndOf(ConnectionEnd end, IpAddress address) => new(end.Network is null ? null : end.Pod, address);
     }
 
-    private static Finding NoPod(Party target, List<ConnectionEnd> pods, Period gap) =>
+    private Finding NoPod(Party target, List<ConnectionEnd> pods, Period gap) =>
         new(Cause.NoPod, target.Address is null ? $"no pod of {target.Name} is running" : $"no pod has the address {target.Address}", gap)
         {
             Evidence = pods.Where(pod => pod.Period.To <= gap.From).MaxBy(pod => pod.Period.To) is { } last
                 ? [$"{last} was removed from {last.Node} at {Wording.Time(last.Period.To)}."] : [],
-            Remedy = target.Address is not null ? new Remedy("Pod addresses are not permanent. Let the client use a name, and look it up again.")
+            Remedy = target.Address is { } address && !source.IsFixed(address)
+                ? new Remedy("Pod addresses are not permanent. Let the client use a name, and look it up again.")
                 : new Remedy("See why no pod has started:", $"kubectl get pods,events -n {Wording.Quote(target.Ends[0].Namespace ?? "default")}"),
         };
 

@@ -124,7 +124,7 @@ internal sealed class RuleFindings(EvidenceSource source, IReadOnlyDictionary<Pa
     {
         var (exchange, histories, cancellationToken) = (result.Exchange, journals.At(result.From), source.Cancellation);
         if (leg is not null && exchange is { Ends.Target: null, Fault: PacketOutcome.Dropped { Verdict.Table: (byte)PipelineTable.Forward, Node: var node } }
-            && node.State.PodCidrs.Any(cidr => cidr.Contains(leg.Address)))
+            && (node.State.IsRoutedHere(leg.Address) || node.State.IsUnrouted(leg.Address)))
         {
             return new Finding(Cause.NoPod, $"no pod has the address {leg.Address}{(route.Service is null ? "" : ", which is still an endpoint")}", period, leg)
             {

@@ -33,7 +33,7 @@ internal sealed class StaleAddressFindings(IReadOnlyDictionary<NodeName, NodeEvi
     private void AddCached(Route route, Leg leg)
     {
         var removed = leg.Target.Period.To;
-        var holders = evidence.GetValueOrDefault(leg.Target.Node!.Value)?.Pods.Where(pod => pod.Addresses.Contains(leg.Address)).ToList() ?? [];
+        var holders = evidence.Values.SelectMany(node => node.Pods).Where(pod => pod.Addresses.Contains(leg.Address)).ToList();
         var failures = route.ClientAttempts.FindAll(a => a.Outcome is TrafficOutcome.Unanswered or TrafficOutcome.Unreachable && a.Time >= removed
             && (a.Flow.Target.Address, a.Protocol, a.Flow.Port) == (leg.Address, route.Protocol, leg.Port)
             && !holders.Exists(pod => pod.Period.Contains(a.Time)));

@@ -65,7 +65,7 @@ internal sealed class ConnectionDiagnosis(EvidenceSource source, RoutePlan plan,
         // A team sees a route only if it has recorded attempts, and those may be on a missing node.
         var needed = nodes.Union(lookups.SelectMany(lookup => lookup.Routes).SelectMany(route => route.Nodes))
             .Union(source.Team is null ? [] : plan.Connection.Source.Ends.Select(client => client.Node).OfType<NodeName>());
-        ImmutableArray<SilentNode> missing = [.. needed.Where(source.Missing.ContainsKey).Order().Select(node => new SilentNode(node, source.Missing[node]))];
+        ImmutableArray<UnresponsiveNode> missing = [.. needed.Where(source.Missing.ContainsKey).Order().Select(node => new UnresponsiveNode(node, source.Missing[node]))];
         var isGone = !plan.Connection.Source.Ends.Any(client => client.Period.IsOpen && !client.Addresses.IsEmpty);
         var (status, summary) = isGone ? Gone(incidents) : incidents is [{ To: null } first, ..] ? Failing(first) : NotFailing(incidents, missing);
         var telling = plan.Routes.SelectMany(route => route.Findings).Where(finding => finding.Leg is not null).MaxBy(finding => finding.Period.To)?.Leg
@@ -135,7 +135,7 @@ internal sealed class ConnectionDiagnosis(EvidenceSource source, RoutePlan plan,
             : (DiagnosisStatus.Partly, $"Some connections from {From} to {To} fail {incident.When}: {incident.Reason}.");
     }
 
-    private (DiagnosisStatus, string) NotFailing(List<Incident> incidents, ImmutableArray<SilentNode> missing)
+    private (DiagnosisStatus, string) NotFailing(List<Incident> incidents, ImmutableArray<UnresponsiveNode> missing)
     {
         if (source.Team is { } team && plan.Routes.Count == 0)
         {

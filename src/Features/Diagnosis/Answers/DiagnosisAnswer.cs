@@ -12,7 +12,7 @@ namespace Fabric.Diagnosis;
 /// <param name="Notes">Caveats about the answer's completeness.</param>
 /// <param name="Missing">The nodes whose evidence was needed but unavailable.</param>
 public sealed record DiagnosisAnswer(DiagnosisStatus Status, string Summary, DateTimeOffset Since, DateTimeOffset Until, ImmutableArray<Incident> Incidents,
-    ImmutableArray<string> Notes, ImmutableArray<SilentNode> Missing)
+    ImmutableArray<string> Notes, ImmutableArray<UnresponsiveNode> Missing)
 {
     [JsonIgnore]
     public bool IsFailing => Status is DiagnosisStatus.Fails or DiagnosisStatus.Partly;

@@ -111,7 +111,7 @@ internal sealed class FailureSurvey(EvidenceSource source, string scope, Func<At
         ];
         var (status, summary) = Summarize(incidents, isComplete: source.Missing.Count == 0 && records.Values.All(node => node.HasRecords), failed.Count > 0);
         return new DiagnosisAnswer(status, summary, source.Range.Since, source.End, incidents, [.. notes.Union(source.Gaps)],
-            [.. source.Missing.OrderBy(node => node.Key).Select(node => new SilentNode(node.Key, node.Value))])
+            [.. source.Missing.OrderBy(node => node.Key).Select(node => new UnresponsiveNode(node.Key, node.Value))])
         {
             NamesFirstIncident = incidents is [{ To: null }, .. var others] && others.All(other => other.To is not null),
         };

@@ -152,7 +152,7 @@ internal sealed class WhyCommand(CommonOptions common)
     private Task<DiagnosisAnswer> DiagnoseAsync(EvidenceSource source, ParseResult parsed)
     {
         var ns = common.Team?.Namespace ?? parsed.GetValue(_namespace) ?? parsed.GetValue(_context) ?? "default";
-        var (protocol, port) = (parsed.GetValue(_protocol) is { } name ? AskedPacket.Kind(name) : (PacketProtocol?)null, parsed.GetValue(_port));
+        var (protocol, port) = (parsed.GetValue(_protocol) is { } name ? PacketDescription.Kind(name) : (PacketProtocol?)null, parsed.GetValue(_port));
         return (parsed.GetValue(_source), parsed.GetValue(_target)) switch
         {
             (null, _) => parsed.GetValue(_all) ? FailureSurvey.OfClusterAsync(source) : FailureSurvey.OfNamespaceAsync(source, ns),
@@ -170,7 +170,7 @@ internal sealed class WhyCommand(CommonOptions common)
         var isLocalName = from.Contains('/', StringComparison.Ordinal) && parsed.GetValue(_namespace) is null
             && to.All(letter => char.IsAsciiLetterLower(letter) || char.IsAsciiDigit(letter) || letter == '-');
         return IsComplete(to) || isLocalName
-            ? AskedPacket.Of(from, to, parsed.GetValue(_protocol), parsed.GetValue(_port), parsed.GetValue(_established))
+            ? PacketDescription.Of(from, to, parsed.GetValue(_protocol), parsed.GetValue(_port), parsed.GetValue(_established))
             : null;
     }
 

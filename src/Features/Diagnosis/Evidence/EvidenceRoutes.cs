@@ -19,6 +19,9 @@ public static class EvidenceRoutes
     public static EvidenceRoute<AddressList> Addresses =>
         new("/v1/evidence/addresses", EvidenceAnswerJson.Default.AddressList, NodeEvidenceReader.ReadAddressesAsync);
 
+    public static EvidenceRoute<PrefixList> Prefixes =>
+        new("/v1/evidence/prefixes", EvidenceAnswerJson.Default.PrefixList, NodeEvidenceReader.ReadPrefixesAsync);
+
     public static EvidenceRoute<ServiceTimeline> Service =>
         new("/v1/evidence/service", EvidenceAnswerJson.Default.ServiceTimeline, ServiceTimelineReader.ReadAsync);
 
@@ -34,6 +37,7 @@ public static class EvidenceRoutes
 [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull)]
 [JsonSerializable(typeof(PodList))]
 [JsonSerializable(typeof(AddressList))]
+[JsonSerializable(typeof(PrefixList))]
 [JsonSerializable(typeof(NodeEvidence))]
 [JsonSerializable(typeof(ServiceTimeline))]
 [JsonSerializable(typeof(NodeAttempts))]

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Text.Json.Serialization;
 using Fabric.FlowRecords;
+using Fabric.History;
 using Fabric.Messages;
 using Fabric.Policy;
 
@@ -49,3 +50,6 @@ public sealed record ResolvedName(ImmutableArray<ResolvedAddress> Answers);
 /// <param name="Pod">NAMESPACE/NAME.</param>
 /// <param name="Period">From the first answer with the address until its expiry. The newest answers stay open-ended, because a pod may keep using them.</param>
 public sealed record ResolvedAddress(string Pod, IpAddress Address, Period Period);
+
+/// <summary>The nodes that prefixes were routed to since the start of the range.</summary>
+public sealed record PrefixList(ImmutableArray<PrefixOwner> Owners);

@@ -32,6 +32,12 @@ internal static class NodeEvidenceReader
         return new AddressList(OwnAddresses.Of((await history.StateAsync(at, cancellationToken)).State.Bridge.Configured));
     }
 
+    public static async Task<PrefixList> ReadPrefixesAsync(string journal, EvidenceQuery query, CancellationToken cancellationToken)
+    {
+        await using var history = await NodeHistory.OpenAsync(journal, cancellationToken);
+        return new PrefixList(await PrefixHistory.ReadAsync(history, query.Since, cancellationToken));
+    }
+
     public static async Task<NodeEvidence> ReadAsync(string journal, EvidenceQuery query, CancellationToken cancellationToken)
     {
         await using var history = await NodeHistory.OpenAsync(journal, cancellationToken);

@@ -39,7 +39,9 @@ internal sealed class AgentEvidence(AgentClient agent, ClusterHistory history, I
         // A reinstalled node may have had other addresses.
         var reinstalled = history.Members.Members.Where(m => m.IsFormer && m.Since >= range.Since && history.IsMember(m.Node))
             .Select(m => new KnownNode(m.Node, m.UnderlayAddresses, m.PodCidrs) { LeftAt = m.Since });
-        return new AgentEvidence(agent, history, departed.Concat(reinstalled), known, range, cancellationToken);
+        var source = new AgentEvidence(agent, history, departed.Concat(reinstalled), known, range, cancellationToken);
+        await source.ReadPrefixesAsync();
+        return source;
     }
 
     public override Task<ImmutableArray<ConnectionEnd>> CurrentPodsAsync(string ns) =>

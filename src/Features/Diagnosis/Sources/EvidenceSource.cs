@@ -46,6 +46,7 @@ internal abstract class EvidenceSource(ImmutableArray<KnownNode> nodes, Evidence
     private readonly ConcurrentDictionary<NodeName, string> _missing = [], _failed = [];
     private readonly ConcurrentDictionary<NodeName, DateTimeOffset> _ends = [];
     private TeamEvidence? _team;
+    private ImmutableArray<PrefixOwner> _prefixes = [];
 
     public ImmutableArray<KnownNode> Nodes => nodes;
 
@@ -86,7 +87,11 @@ internal abstract class EvidenceSource(ImmutableArray<KnownNode> nodes, Evidence
     [
         .. nodes.Where(node => node.Addresses.Contains(address) || node.PodCidrs.Any(cidr => cidr.Contains(address)))
             .OrderBy(node => node.LeftAt ?? DateTimeOffset.MaxValue),
+        .. _prefixes.Where(owner => owner.Prefix.Contains(address)).Select(owner => new KnownNode(owner.Node, [], []) { LeftAt = owner.Until }),
     ];
+
+    /// <summary>Whether an address is routed singly, so that it follows its workload from node to node.</summary>
+    public bool IsFixed(IpAddress address) => _prefixes.Any(owner => owner.Prefix == new Cidr(address, address.Width));
 
     /// <summary>The journals of a node that was read from the archive, oldest first; none for other nodes.</summary>
     public virtual ImmutableArray<RestoredPeriod> PeriodsOf(NodeName node) => [];
@@ -156,6 +161,20 @@ internal abstract class EvidenceSource(ImmutableArray<KnownNode> nodes, Evidence
 
     /// <inheritdoc cref="FindPodsAsync"/>
     protected virtual Task<ImmutableArray<NodeName>?> SearchIndexAsync(string ns, string prefix) => Task.FromResult<ImmutableArray<NodeName>?>(null);
+
+    /// <summary>Reads the owners of the addresses outside the pod CIDRs. Call it before anything is asked.</summary>
+    protected async Task ReadPrefixesAsync()
+    {
+        try
+        {
+            _prefixes = (await ReadAsync(Home, EvidenceRoutes.Prefixes, range)).Owners;
+        }
+        catch (Exception e) when (e is CommandException or HistoryException or JournalException)
+        {
+            // The error may name files, which a team must not see.
+            _missing.TryAdd(Home, "its journal can't be read");
+        }
+    }
 
     protected abstract Task<string> FindJournalAsync(NodeName node);
 

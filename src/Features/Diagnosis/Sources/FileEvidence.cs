@@ -25,7 +25,9 @@ internal sealed class FileEvidence(Dictionary<NodeName, string> journals, Immuta
             foreach (var known in await KnownNode.ReadAsync(node, history, cancellationToken))
                 nodes.TryAdd(known.Name, known);
         }
-        return new FileEvidence(journals.ToDictionary(), [.. nodes.Values], range(newest), newest, cancellationToken);
+        var source = new FileEvidence(journals.ToDictionary(), [.. nodes.Values], range(newest), newest, cancellationToken);
+        await source.ReadPrefixesAsync();
+        return source;
     }
 
     protected override Task<string> FindJournalAsync(NodeName node) =>

@@ -4,20 +4,14 @@ using Fabric.Agent.Kubernetes;
 using Fabric.Kubernetes;
 using Fabric.Kubernetes.Pods;
 using Fabric.Messages;
-using Microsoft.Extensions.Logging;
 
 namespace Fabric.Egress.Agent;
 
 /// <summary>The labels of this node's pods and of namespaces, from the Kubernetes API. Lives on the event loop.</summary>
 /// <remarks>The API is not queried until labels are needed. The pods come from the agent's existing watch.</remarks>
-/// <param name="jitter">Returns a new random number from 0 to 1 on each call.</param>
-public sealed class PodLabels(IKubernetesApi api, KnownPods known, TimeProvider time, ILogger<PodLabels> log, Func<double> jitter) : IPodLabels
+public sealed class PodLabels(IKubernetesApi api, KnownPods known, KnownNamespaces namespaces, TimeProvider time) : IPodLabels
 {
     private static readonly TimeSpan MaxPause = TimeSpan.FromSeconds(5);
-
-    private readonly Informer<NamespaceObject, ImmutableSortedDictionary<string, string>> _namespaces = new(
-        api, NamespaceObject.Resource, ObjectQuery.All, o => NamespaceLabels.Of(o.Metadata.Name!, o.Metadata.Labels), time, log, jitter)
-    { TakesCached = true };
 
     /// <summary>The last known version of each needed pod. A sandbox can outlive its Pod, and must keep its egress IP.</summary>
     private readonly Dictionary<PodRef, PodSummary> _lastKnown = [];
@@ -33,16 +27,17 @@ public sealed class PodLabels(IKubernetesApi api, KnownPods known, TimeProvider 
         _needed = [.. pods];
         foreach (var gone in _lastKnown.Keys.Where(p => !_needed.Contains(p)).ToList())
             _lastKnown.Remove(gone);
+        namespaces.Start();
         _needs.Raise();
     }
 
     /// <summary>Whether the labels of all these pods are known.</summary>
-    public bool Know(ImmutableArray<PodRef> pods) => pods.IsEmpty || _namespaces.HasSynced && pods.All(p => Find(p) is not null);
+    public bool Know(ImmutableArray<PodRef> pods) => pods.IsEmpty || namespaces.AreListed && pods.All(p => Find(p) is not null);
 
     (ImmutableSortedDictionary<string, string> Pod, ImmutableSortedDictionary<string, string> Namespace)? IPodLabels.Of(PodRef pod)
     {
-        return _namespaces.HasSynced && Find(pod)?.Seen is { } seen
-            ? (seen.Labels, _namespaces.Objects.GetValueOrDefault(new ObjectKey(null, pod.Namespace)) ?? NamespaceLabels.Of(pod.Namespace))
+        return namespaces.AreListed && Find(pod)?.Seen is { } seen
+            ? (seen.Labels, namespaces.LabelsOf(pod.Namespace) ?? NamespaceLabels.Of(pod.Namespace))
             : null;
     }
 
@@ -53,8 +48,7 @@ public sealed class PodLabels(IKubernetesApi api, KnownPods known, TimeProvider 
         known.Changed += Tell;
         try
         {
-            await TaskGroup.RunAsync(
-                term => [FollowNamespacesAsync(term), _namespaces.Changed.SubscribeAsync(changed, term), AskAsync(changed, term)], cancellationToken);
+            await TaskGroup.RunAsync(term => [namespaces.Changed.SubscribeAsync(changed, term), AskAsync(changed, term)], cancellationToken);
         }
         finally
         {
@@ -69,14 +63,6 @@ public sealed class PodLabels(IKubernetesApi api, KnownPods known, TimeProvider 
         if (known.Find(pod.Namespace, pod.Name) is { } watched && watched.IsFor(pod))
             _lastKnown[pod] = watched;
         return _lastKnown.GetValueOrDefault(pod);
-    }
-
-    /// <summary>Once started, the namespace watch keeps running, because a deleted object is often recreated.</summary>
-    private async Task FollowNamespacesAsync(CancellationToken cancellationToken)
-    {
-        while (_needed.IsEmpty)
-            await _needs.WaitAsync(_needs.Count, cancellationToken);
-        await _namespaces.RunAsync(cancellationToken);
     }
 
     /// <summary>Fetches the pods that the watch does not deliver, until they are known. A container may have no Pod.</summary>

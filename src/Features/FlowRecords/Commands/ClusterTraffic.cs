@@ -11,7 +11,7 @@ namespace Fabric.FlowRecords;
 /// <param name="Records">Oldest first.</param>
 /// <param name="LeftOut">Flows beyond the nodes' limits; some of them may match the filter.</param>
 /// <param name="Silent">The nodes whose records are missing.</param>
-internal sealed record ClusterTraffic(ImmutableArray<TrafficRecord> Records, int LeftOut, ImmutableArray<TrafficLoss> Losses, ImmutableArray<SilentNode> Silent)
+internal sealed record ClusterTraffic(ImmutableArray<TrafficRecord> Records, int LeftOut, ImmutableArray<TrafficLoss> Losses, ImmutableArray<UnresponsiveNode> Silent)
 {
     public ImmutableArray<(NodeName Node, DeniedMinute Minute)> Denials { get; private init; } = [];
 
@@ -21,7 +21,7 @@ internal sealed record ClusterTraffic(ImmutableArray<TrafficRecord> Records, int
     /// <summary>How many nodes have answered.</summary>
     public int Answered { get; private init; }
 
-    public static ClusterTraffic Of(IReadOnlyCollection<TrafficAnswer> answers, IEnumerable<SilentNode> silent, TrafficFilter filter) => new(
+    public static ClusterTraffic Of(IReadOnlyCollection<TrafficAnswer> answers, IEnumerable<UnresponsiveNode> silent, TrafficFilter filter) => new(
         [.. TrafficMerge.Of(TrafficEnds.Correct([.. answers.SelectMany(a => a.Records)])).Where(filter.Matches)],
         answers.Sum(a => a.LeftOut),
         [.. answers.SelectMany(a => a.Losses)], [.. silent])
@@ -58,12 +58,12 @@ internal sealed record ClusterTraffic(ImmutableArray<TrafficRecord> Records, int
         using var history = await ClusterHistory.OpenAsync(agent, range, cancellationToken);
         var nodes = only is { } named ? [named] : isLive ? NodeQuery.NodesOf(history.Members) : await history.ListNodesAsync();
         var results = await NodeQuery.ForEachAsync(nodes.OrderBy(node => node != history.Members.Node), AskNodeAsync, cancellationToken);
-        var silent = results.Select(result => result.Silent).OfType<SilentNode>().ToList();
+        var silent = results.Select(result => result.Silent).OfType<UnresponsiveNode>().ToList();
         return results.Select(result => result.Answer).OfType<TrafficAnswer>().ToList() is [_, ..] answers
             ? Of(answers, silent, query.Filter) with { Gaps = [.. history.Gaps, .. results.SelectMany(result => result.Gaps)] }
             : throw new CommandException(ExitCode.Unreachable, $"no flow records of node {silent[0].Node}: {silent[0].Error}");
 
-        async Task<(TrafficAnswer? Answer, SilentNode? Silent, IEnumerable<string> Gaps)> AskNodeAsync(NodeName node)
+        async Task<(TrafficAnswer? Answer, UnresponsiveNode? Silent, IEnumerable<string> Gaps)> AskNodeAsync(NodeName node)
         {
             // Without remoting, an agent answers only for itself.
             var isHome = node == history.Members.Node;
@@ -76,11 +76,11 @@ internal sealed record ClusterTraffic(ImmutableArray<TrafficRecord> Records, int
             }
             catch (CommandException e) when (!isHome || e.ExitCode != ExitCode.Usage)
             {
-                return ReadRestored(await history.RestoreFailedAsync(node)) ?? (null, new SilentNode(node, e.Message), []);
+                return ReadRestored(await history.RestoreFailedAsync(node)) ?? (null, new UnresponsiveNode(node, e.Message), []);
             }
         }
 
-        (TrafficAnswer?, SilentNode?, IEnumerable<string>)? ReadRestored(RestoredNode? restored) =>
+        (TrafficAnswer?, UnresponsiveNode?, IEnumerable<string>)? ReadRestored(RestoredNode? restored) =>
             restored is { Node: var node } && TrafficFile.Beside(restored.Journal) is var file && File.Exists(file)
                 ? (TrafficReader.Read(file, node, query, cancellationToken), null, restored.Gaps.Select(gap => $"node {node}: {gap}"))
                 : null;
@@ -89,7 +89,7 @@ internal sealed record ClusterTraffic(ImmutableArray<TrafficRecord> Records, int
     /// <summary>Reads the files of flow records beside journals. A node without one is left out.</summary>
     public static ClusterTraffic Read(IEnumerable<(NodeName Node, string Journal)> nodes, TrafficQuery query, CancellationToken cancellationToken)
     {
-        var (answers, silent) = (new List<TrafficAnswer>(), new List<SilentNode>());
+        var (answers, silent) = (new List<TrafficAnswer>(), new List<UnresponsiveNode>());
         foreach (var beside in nodes.GroupBy(n => TrafficFile.Beside(n.Journal), n => n.Node).Where(file => File.Exists(file.Key)))
         {
             try
@@ -97,11 +97,11 @@ internal sealed record ClusterTraffic(ImmutableArray<TrafficRecord> Records, int
                 if (beside.Count() == 1)
                     answers.Add(TrafficReader.Read(beside.Key, beside.First(), query, cancellationToken));
                 else
-                    silent.AddRange(beside.Select(node => new SilentNode(node, $"{beside.Key} is beside several journals: give each node a folder")));
+                    silent.AddRange(beside.Select(node => new UnresponsiveNode(node, $"{beside.Key} is beside several journals: give each node a folder")));
             }
             catch (JournalException e)
             {
-                silent.Add(new SilentNode(beside.First(), e.Message));
+                silent.Add(new UnresponsiveNode(beside.First(), e.Message));
             }
         }
         return Of(answers, silent, query.Filter);
@@ -118,7 +118,7 @@ internal sealed record ClusterTraffic(ImmutableArray<TrafficRecord> Records, int
 }
 
 /// <summary>The JSON of <c>fabric observe --top</c>.</summary>
-internal sealed record TopTalkers(ImmutableArray<TrafficSummary> Top, int LeftOut, ImmutableArray<TrafficLoss> Losses, ImmutableArray<SilentNode> Silent);
+internal sealed record TopTalkers(ImmutableArray<TrafficSummary> Top, int LeftOut, ImmutableArray<TrafficLoss> Losses, ImmutableArray<UnresponsiveNode> Silent);
 
 [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, Converters = [typeof(Rfc3339TimeConverter)])]
 [JsonSerializable(typeof(TopTalkers))]

@@ -40,7 +40,7 @@ public sealed class OfflineTraffic : IDisposable
         var nodes = _nodes.FindAll(node => only is null || node.Node == only);
         var traffic = ClusterTraffic.Read(nodes, query, cancellationToken);
         var silent = traffic.Silent.AddRange(nodes.Where(node => !File.Exists(TrafficFile.Beside(node.Journal)))
-            .Select(node => new SilentNode(node.Node, $"there is no {TrafficFile.Name} beside its journal")));
+            .Select(node => new UnresponsiveNode(node.Node, $"there is no {TrafficFile.Name} beside its journal")));
         return traffic.Answered > 0 ? traffic with { Silent = silent }
             : throw new CommandException(ExitCode.Wrong, silent is [var first, ..] ? $"no flow records of node {first.Node}: {first.Error}"
                 : $"none of the journals belongs to node {only}");

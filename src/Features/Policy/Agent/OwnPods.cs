@@ -20,7 +20,7 @@ internal sealed class OwnPods(TimeProvider time, Action<PodInfo> set, Action<str
 
     private readonly Dictionary<(string Namespace, string Name), Own> _pods = [];
     private ImmutableSortedDictionary<AttachmentId, PortState>? _ports;
-    private ImmutableArray<Cidr> _blocks = [];
+    private ImmutableArray<Cidr> _blocks = [], _routed = [];
 
     private sealed record SandboxAddress(PodRef Pod, IpAddress Address);
 
@@ -96,9 +96,10 @@ internal sealed class OwnPods(TimeProvider time, Action<PodInfo> set, Action<str
     /// <summary>Syncs with the node's ports. Costs nothing if they are unchanged.</summary>
     public void Look(NodeState state)
     {
-        if (_blocks != state.PodCidrs)
+        var routed = state.Bridge.Configured?.RoutedCidrs ?? [];
+        if (_blocks != state.PodCidrs || _routed != routed)
         {
-            _blocks = state.PodCidrs;
+            (_blocks, _routed) = (state.PodCidrs, routed);
             foreach (var key in _pods.Keys.ToList())
                 Put(key, own => own);
         }
@@ -144,7 +145,7 @@ internal sealed class OwnPods(TimeProvider time, Action<PodInfo> set, Action<str
         ImmutableArray<IpAddress> addresses = [.. own.Addresses.Where(a => note.Uid.Length == 0 || note.IsFor(a.Pod)).Select(a => a.Address)];
         return seen with
         {
-            Addresses = addresses.IsEmpty ? seen.Addresses.RemoveAll(a => _blocks.Any(b => b.Contains(a))) : addresses,
+            Addresses = addresses.IsEmpty ? seen.Addresses.RemoveAll(a => _blocks.Concat(_routed).Any(b => b.Contains(a))) : addresses,
             Networks = own.IsAttached ? seen.Networks : seen.Networks.Clear(),
             Claim = seen.Claim with { IsAttached = !addresses.IsEmpty },
         };

@@ -41,13 +41,13 @@ internal sealed class PolicyObjects
         {
             TakesCached = true,
             MayBeAbsent = true,
-            Told = (key, seen) => attachment($"{key}", seen?.Network()),
+            OnChanged = (key, seen) => attachment($"{key}", seen?.Network()),
         };
         _namespaces = new(api, NamespaceObject.Resource, ObjectQuery.All, o => Announce(NamespaceObject.Resource, o, null, NamespaceSummary.Of(o)),
             time, log, jitter)
         {
             TakesCached = true,
-            Told = (key, note) => ns(key.Name, AnnounceIfDeleted(NamespaceObject.Resource, key, note)),
+            OnChanged = (key, note) => ns(key.Name, AnnounceIfDeleted(NamespaceObject.Resource, key, note)),
         };
 
         Informer<T, PolicySummary> Follow<T>(ResourceKind<T> kind, Func<T, PolicyDefinition> read, Func<T, JsonElement?> specOf, bool mayBeAbsent)
@@ -58,7 +58,7 @@ internal sealed class PolicyObjects
             {
                 TakesCached = true,
                 MayBeAbsent = mayBeAbsent,
-                Told = (key, note) => policy(new PolicyRef(kind.Kind, key.Namespace, key.Name), AnnounceIfDeleted(kind, key, note)),
+                OnChanged = (key, note) => policy(new PolicyRef(kind.Kind, key.Namespace, key.Name), AnnounceIfDeleted(kind, key, note)),
             };
     }
 

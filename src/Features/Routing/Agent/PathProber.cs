@@ -33,11 +33,14 @@ internal sealed class PathProber(IDirectNetwork network, TimeProvider time)
         var due = Due(state);
         if (due.Count == 0)
             return [];
-        var neighbors = state.Routing.Mode == RoutingMode.Hybrid
+        var (isHybrid, hasPrefixes) = (state.Routing.Mode == RoutingMode.Hybrid, state.Bridge.Configured!.RoutedCidrs is not null);
+        var neighbors = isHybrid || hasPrefixes
             ? await network.FindNeighborsAsync([.. due.Select(path => state.Tunnels[path.Peer]).Distinct()], cancellationToken) : null;
-        var found = await Task.WhenAll(due.Select(path => neighbors?.Contains(path.PodCidr) == false
+        var found = await Task.WhenAll(due.Select(path => isHybrid && !neighbors!.Contains(path.PodCidr)
             ? Task.FromResult(new PeerRoute(path.Peer, path.PodCidr, PathKind.Tunnel, $"it has no {path.PodCidr.Network.Family} address in this node's subnet"))
             : ProbeAsync(state, path.Peer, path.PodCidr, cancellationToken)));
+        if (hasPrefixes)
+            found = [.. found.Select(path => path with { CarriesPrefixes = path.Kind == PathKind.Direct && neighbors!.Contains(path.PodCidr) })];
         foreach (var path in due)
             _probed[path] = (_probed[path].First, time.GetTimestamp());
         return [.. found.Where(path => path.Kind != PathKind.Fallback || state.Routing.PathTo(path.Peer, path.PodCidr) is not null

@@ -13,7 +13,7 @@ internal sealed class DirectHops : ITraceStep
         if (end is not PacketOutcome.ToHost { Node: var node } || (ulong)packet[OxmField.EthSrc] != RoutingMacs.Direct.Bits)
             return end;
         var target = Headers.TargetOf(packet);
-        return node.State.Tunnels.Values.FirstOrDefault(t => t.PodCidrs.Any(cidr => cidr.Contains(target))) is { } peer
+        return node.State.PeerOf(target) is { } peer
             ? new PacketOutcome.SentToPeer(node, peer.Peer, peer.Vteps[0]) { Path = PeerPath.Direct }
             : end;
     }

@@ -29,7 +29,7 @@ internal sealed class KnownApiServers(string nodeJournal, TimeProvider time)
     }
 
     /// <summary>Returns the API connection settings with these endpoints as the servers behind the configured address.</summary>
-    public KubernetesPlace Behind(KubernetesPlace place) => place with { Servers = ReadAsync };
+    public KubernetesTarget Behind(KubernetesTarget place) => place with { Servers = ReadAsync };
 
     private async Task<ImmutableArray<IPEndPoint>> ReadJournalAsync(CancellationToken cancellationToken)
     {
@@ -50,6 +50,6 @@ internal sealed class KnownApiServers(string nodeJournal, TimeProvider time)
 /// <summary>Without kube-proxy, the API server's ClusterIP works only while the bridge has its flows.</summary>
 internal sealed class ApiServerStart : IStartStep
 {
-    public KubernetesPlace Adjust(KubernetesPlace place, RawOptions raw, TimeProvider time) =>
+    public KubernetesTarget Adjust(KubernetesTarget place, RawOptions raw, TimeProvider time) =>
         new KnownApiServers(Path.Combine(raw.Text("state-dir")!, StateDirectory.JournalName), time).Behind(place);
 }

@@ -109,11 +109,11 @@ internal sealed class ServiceFollower : IAgentPart, IStatusSource
             var reader = new EndpointSliceReader(_options.NodeName.Value, zone);
             _objects = new(_api, ServiceObject.Resource, Served, ServiceObjectReader.Read, _time, _log, _jitter)
             {
-                Told = (key, service) => OnChanged("Service", key, service is null, () => services.SetService(key.Namespace!, key.Name, service)),
+                OnChanged = (key, service) => OnChanged("Service", key, service is null, () => services.SetService(key.Namespace!, key.Name, service)),
             };
             _slices = new(_api, EndpointSliceObject.Resource, Served, reader.Read, _time, _log, _jitter)
             {
-                Told = (key, slice) => OnChanged("EndpointSlice", key, slice is null, () => services.SetSlice(key.Namespace!, key.Name, slice)),
+                OnChanged = (key, slice) => OnChanged("EndpointSlice", key, slice is null, () => services.SetSlice(key.Namespace!, key.Name, slice)),
             };
             await TaskGroup.RunAsync(term =>
             [

@@ -12,6 +12,6 @@ internal sealed class Layer2Announcer(IVirtualIpDriver kernel) : IVirtualIpAnnou
     public Task<ImmutableArray<IpAddress>> ReadAsync(CancellationToken cancellationToken) => kernel.ReadAsync(cancellationToken);
 
     public Task AnnounceAsync(ImmutableArray<IpAddress> addresses, AddressAssignments.State? assignments, CancellationToken cancellationToken) =>
-        assignments is null && !addresses.IsEmpty ? kernel.RenewAsync(AddressAssignments.HeldAtMost, cancellationToken)
-        : kernel.HoldAsync([.. addresses.Select(a => new VirtualIp(a, assignments!.Places[a].Binding))], AddressAssignments.HeldAtMost, cancellationToken);
+        assignments is null && !addresses.IsEmpty ? kernel.RenewAsync(AddressAssignments.AddressLifetime, cancellationToken)
+        : kernel.HoldAsync([.. addresses.Select(a => new VirtualIp(a, assignments!.Places[a].Binding))], AddressAssignments.AddressLifetime, cancellationToken);
 }

@@ -17,7 +17,7 @@ public sealed partial class AddressAssignments : IReplicatedEntity<AddressAssign
     public const string PersistenceKind = "address-places";
 
     /// <summary>The longest time that a node keeps announcing an address after its agent has died. A takeover may overlap by that long.</summary>
-    public static TimeSpan HeldAtMost { get; } = TimeSpan.FromSeconds(45);
+    public static TimeSpan AddressLifetime { get; } = TimeSpan.FromSeconds(45);
 
     /// <summary>
     /// The longest time that two nodes with running agents may both announce an address. The node that loses it is notified immediately, or detects that it may

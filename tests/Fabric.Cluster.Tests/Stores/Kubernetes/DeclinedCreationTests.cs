@@ -22,7 +22,7 @@ public sealed class DeclinedCreationTests : IAsyncLifetime
         _server = await ApiServer.StartAsync(_cluster.State, ApiServerOptions.Plain, TimeProvider.System);
         var kubeconfig = Path.Combine(_folder.FullName, "kubeconfig");
         await File.WriteAllTextAsync(kubeconfig, Kubeconfig.Of(_server, "any"));
-        _api = Fabric.Kubernetes.KubernetesApi.Open(new KubernetesPlace(Kubeconfig: kubeconfig), TimeProvider.System);
+        _api = Fabric.Kubernetes.KubernetesApi.Open(new KubernetesTarget(Kubeconfig: kubeconfig), TimeProvider.System);
         _store = _cluster.Open(api: _api);
     }
 

@@ -241,7 +241,7 @@ public sealed class KubernetesStoreFaultTests
     }
 
     private static Task Lose(bool loses) => loses
-        ? Task.FromException(new KubernetesException("request", ApiFault.Unreachable, "the connection broke", isSurelyUndone: false))
+        ? Task.FromException(new KubernetesException("request", ApiFault.Unreachable, "the connection broke", hadNoEffect: false))
         : Task.CompletedTask;
 
     private static byte[] Repeat(string text, int size) =>

@@ -71,7 +71,7 @@ public sealed class QuestionLimitTests
     {
         var unused = new IPEndPoint(IPAddress.Loopback, 0);
         using var runner = new QuestionRunner(
-            new UserOptions(new KubernetesPlace(), unused, unused, "/bin/sh", s_limits), TimeProvider.System, NullLogger<QuestionRunner>.Instance);
+            new UserOptions(new KubernetesTarget(), unused, unused, "/bin/sh", s_limits), TimeProvider.System, NullLogger<QuestionRunner>.Instance);
         return await runner.RunAsync(new Question(["-c", script], [.. "input"u8]), new TeamScope("shop", default, default), new NodeName("a"), (part, _) =>
         {
             read(Encoding.UTF8.GetString(part.Output ?? part.Error!));

@@ -159,14 +159,16 @@ internal sealed class EgressNode(SimulatedTime time) : IEntityHost, IEgressSourc
         Fold = new NodeFold(_journal, NodeEvents.Catalog, new HlcClock(time, default));
         await Fold.LoadAsync(default);
         var pods = new KnownPods(Api.Api, Name, time, Api.Log<KnownPods>(), () => 0);
-        _follower = new EgressFollower(this, new PodLabels(Api.Api, pods, time, Api.Log<PodLabels>(), () => 0), Fold, this, Name, time,
+        var namespaces = new KnownNamespaces(Api.Api, time, Api.Log<KnownNamespaces>(), () => 0);
+        _follower = new EgressFollower(this, new PodLabels(Api.Api, pods, namespaces, time), Fold, this, Name, time,
             Api.Log<EgressFollower>())
         {
             Moved = addresses => Forgotten.AddRange(addresses.Select(a => a.ToString())),
             Confined = (pod, text) => Told.Add($"{pod}: {text}"),
         };
         _ending = new CancellationTokenSource();
-        _running = Task.WhenAll(Fold.RunAsync(_ending.Token), pods.RunAsync(_ending.Token), _follower.RunAsync(_ending.Token));
+        _running =
+            Task.WhenAll(Fold.RunAsync(_ending.Token), pods.RunAsync(_ending.Token), namespaces.RunAsync(_ending.Token), _follower.RunAsync(_ending.Token));
     }
 
     private async Task StopAsync()

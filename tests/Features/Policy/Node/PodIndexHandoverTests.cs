@@ -87,7 +87,7 @@ public sealed class PodIndexHandoverTests
         api.State.SendBookmarks();
         await Task.Delay(Settles, time);
 
-        api.State.CloseWatches(new KubernetesException("WATCH pods", ApiFault.Unreachable, "the connection broke", isSurelyUndone: true));
+        api.State.CloseWatches(new KubernetesException("WATCH pods", ApiFault.Unreachable, "the connection broke", hadNoEffect: true));
         Delete(api, "web-1");
         await api.PutAsync("web-2", "web", "10.244.9.2");
         api.State.Compact(api.State.Revision);

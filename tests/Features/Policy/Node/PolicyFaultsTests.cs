@@ -115,7 +115,7 @@ public sealed class PolicyFaultsTests
         node.Apply(Cluster("Deny"));
         await node.UntilAsync(s => s.Rules.Count == 1);
         node.Api.Api.Before = (request, _) => request.Kind.Plural == "clusternetworkpolicies"
-            ? throw new KubernetesException($"{request}", fault, "failed on demand", isSurelyUndone: true) : Task.CompletedTask;
+            ? throw new KubernetesException($"{request}", fault, "failed on demand", hadNoEffect: true) : Task.CompletedTask;
         await node.RestartAsync();
         await node.SettleAsync();
         Assert.Single(node.State.Rules);
@@ -127,7 +127,7 @@ public sealed class PolicyFaultsTests
     public void An_agent_that_may_not_read_policies_attaches_pods_as_before_and_says_so() => PolicyNode.Run(async node =>
     {
         node.Api.Api.Before = (request, _) => request.Kind.Group.Contains("networking", StringComparison.Ordinal)
-            ? throw new KubernetesException($"{request}", ApiFault.Forbidden, "no role", isSurelyUndone: true) : Task.CompletedTask;
+            ? throw new KubernetesException($"{request}", ApiFault.Forbidden, "no role", hadNoEffect: true) : Task.CompletedTask;
         await node.RestartAsync();
         node.PutPod("db-0", "app: db");
         await node.SettleAsync();

@@ -157,7 +157,7 @@ public sealed class PolicyFollowerTests
         node.PutPod("db-1", "app: db");
         node.PutPod("other", "app: other");
         var (isolated, free) = (node.PodRef("db-1"), node.PodRef("other"));
-        node.Api.Api.Before = (_, _) => throw new KubernetesException("GET", ApiFault.Unreachable, "no answer", isSurelyUndone: true);
+        node.Api.Api.Before = (_, _) => throw new KubernetesException("GET", ApiFault.Unreachable, "no answer", hadNoEffect: true);
         node.Api.Api.BreakWatches(ApiFault.Unreachable);
         await node.RestartAsync();
 
@@ -176,7 +176,7 @@ public sealed class PolicyFollowerTests
     public void Without_any_policy_a_new_pod_is_open_whether_the_api_answers_or_not() => PolicyNode.Run(async node =>
     {
         await node.SettleAsync();
-        node.Api.Api.Before = (_, _) => throw new KubernetesException("GET", ApiFault.Unreachable, "no answer", isSurelyUndone: true);
+        node.Api.Api.Before = (_, _) => throw new KubernetesException("GET", ApiFault.Unreachable, "no answer", hadNoEffect: true);
         node.Api.Api.BreakWatches(ApiFault.Unreachable);
         Assert.Null(await node.AddAsync(Unborn, "10.244.1.5"));
         await node.RestartAsync();
@@ -199,7 +199,7 @@ public sealed class PolicyFollowerTests
         await node.AddAsync(node.PodRef("db-0"), "10.244.1.5");
         var (state, changes) = (node.State, node.Changes.Count);
         node.Api.Api.Before = (request, _) => request.Kind.Plural == "networkpolicies"
-            ? throw new KubernetesException("LIST", ApiFault.Unavailable, "it starts", isSurelyUndone: true) : Task.CompletedTask;
+            ? throw new KubernetesException("LIST", ApiFault.Unavailable, "it starts", hadNoEffect: true) : Task.CompletedTask;
         await node.RestartAsync();
         await node.SettleAsync();
         Assert.Equal(changes, node.Changes.Count);

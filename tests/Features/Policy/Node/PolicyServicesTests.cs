@@ -52,7 +52,7 @@ public sealed class PolicyServicesTests
         await node.SettleAsync();
         var (sets, changes) = (node.State.Sets, node.Changes.Count);
         node.Api.Api.Before = (request, _) => request.Kind.Plural is "services" or "endpointslices"
-            ? throw new KubernetesException("LIST", ApiFault.Unavailable, "it starts", isSurelyUndone: true) : Task.CompletedTask;
+            ? throw new KubernetesException("LIST", ApiFault.Unavailable, "it starts", hadNoEffect: true) : Task.CompletedTask;
         await node.RestartAsync();
         await node.SettleAsync();
         Assert.Equal(changes, node.Changes.Count);
@@ -66,7 +66,7 @@ public sealed class PolicyServicesTests
     public void With_the_roles_of_an_earlier_release_policies_hold_without_them_and_the_agent_says_so() => PolicyNode.Run(async node =>
     {
         node.Api.Api.Before = (request, _) => request.Kind.Plural is "services" or "endpointslices"
-            ? throw new KubernetesException("LIST", ApiFault.Forbidden, "no role", isSurelyUndone: true) : Task.CompletedTask;
+            ? throw new KubernetesException("LIST", ApiFault.Forbidden, "no role", hadNoEffect: true) : Task.CompletedTask;
         PutApiServer(node, "172.18.0.2");
         node.PutPod("db-0", "app: db");
         Isolate(node);

@@ -27,7 +27,7 @@ public sealed class ServiceFollowerTests
         Assert.Equal(2, changes[2].Endpoints.Length);
         Assert.Contains("EndpointSlice default/web changed", changes[2].Because, StringComparison.Ordinal);
 
-        node.Api.Api.Before = (_, _) => throw new KubernetesException("LIST", ApiFault.Unavailable, "it starts", isSurelyUndone: true);
+        node.Api.Api.Before = (_, _) => throw new KubernetesException("LIST", ApiFault.Unavailable, "it starts", hadNoEffect: true);
         await node.StopAsync();
         var before = node.State;
         await node.StartAsync();

@@ -95,7 +95,7 @@ internal sealed class AddressApi
 
     private Task BeforeAsync(ApiRequest request, CancellationToken cancellationToken) => IsReachable
         ? Task.CompletedTask
-        : throw new KubernetesException(request.ToString(), ApiFault.Unreachable, "connection refused", isSurelyUndone: true);
+        : throw new KubernetesException(request.ToString(), ApiFault.Unreachable, "connection refused", hadNoEffect: true);
 
     private Task AfterAsync(ApiRequest request, CancellationToken cancellationToken)
     {
@@ -104,6 +104,6 @@ internal sealed class AddressApi
         Writes.Add(request.ToString());
         return Lost-- <= 0
             ? Task.CompletedTask
-            : throw new KubernetesException(request.ToString(), ApiFault.Unreachable, "the connection broke", isSurelyUndone: false);
+            : throw new KubernetesException(request.ToString(), ApiFault.Unreachable, "the connection broke", hadNoEffect: false);
     }
 }

@@ -40,7 +40,7 @@ public sealed class AddressPlacementTests
         var began = world.Time.Elapsed;
         await lost.KillAsync();
         await world.Until(async () => await world.PlaceOfAsync(Address) != first);
-        Assert.InRange(world.Time.Elapsed - began, TimeSpan.FromSeconds(20), AddressAssignments.HeldAtMost);
+        Assert.InRange(world.Time.Elapsed - began, TimeSpan.FromSeconds(20), AddressAssignments.AddressLifetime);
         Assert.NotNull(await world.PlaceOfAsync(Address));
     });
 

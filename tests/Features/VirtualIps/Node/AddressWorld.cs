@@ -148,7 +148,7 @@ internal sealed class AddressWorld(SimulatedTime time) : IAddressAssignments, IM
 
     public Task HoldAsync(ImmutableArray<VirtualIp> addresses, TimeSpan atMost, CancellationToken cancellationToken)
     {
-        Assert.Equal(AddressAssignments.HeldAtMost, atMost);
+        Assert.Equal(AddressAssignments.AddressLifetime, atMost);
         Holds++;
         if (KernelFault is { } fault)
             throw fault;

@@ -8,7 +8,13 @@ namespace Fabric.Bgp.Agent;
 /// <param name="Pools">The AddressPools whose virtual IPs it advertises; empty: any address.</param>
 /// <param name="Prepend">How often the local AS is repeated in the path.</param>
 internal sealed record BgpAdvertisement(string Name, ImmutableArray<BgpRouteKind> Kinds, ObjectSelector? NodeSelector, ObjectSelector? PeerSelector,
-    ObjectSelector? ServiceSelector, ImmutableArray<string> Pools, ImmutableArray<string> Communities, uint? LocalPreference, uint Prepend);
+    ObjectSelector? ServiceSelector, ImmutableArray<string> Pools, ImmutableArray<string> Communities, uint? LocalPreference, uint Prepend)
+{
+    public ImmutableArray<string> PodIPPools { get; init; } = [];
+
+    /// <summary>Naming a pool is enough: the list would otherwise be ignored silently.</summary>
+    public bool SelectsPodIPPool(string pool) => PodIPPools.IsEmpty ? Kinds.Contains(BgpRouteKind.PodIPPool) : PodIPPools.Contains(pool);
+}
 
 /// <summary>Reads BGPAdvertisement objects.</summary>
 internal static class BgpAdvertisementReader
@@ -31,6 +37,6 @@ internal static class BgpAdvertisementReader
                 spec.ServiceSelector?.Checked("spec.serviceSelector"),
             spec.AddressPools ?? [], Communities("spec.communities", spec.Communities ?? []),
             spec.LocalPreference is null ? null : Number("spec.localPreference", spec.LocalPreference, 0, uint.MaxValue),
-            Number("spec.asPathPrepend", spec.AsPathPrepend ?? 0, 0, MaxPrepend));
+            Number("spec.asPathPrepend", spec.AsPathPrepend ?? 0, 0, MaxPrepend)) { PodIPPools = spec.PodIPPools ?? [] };
     }
 }

@@ -49,7 +49,8 @@ internal sealed record BgpAdvertisementSpec(
     ImmutableArray<string>? AddressPools = null,
     ImmutableArray<string>? Communities = null,
     long? LocalPreference = null,
-    long? AsPathPrepend = null);
+    long? AsPathPrepend = null,
+    ImmutableArray<string>? PodIPPools = null);
 
 internal sealed record BgpObjectStatus(long? ObservedGeneration = null, ImmutableArray<ObjectCondition>? Conditions = null);
 

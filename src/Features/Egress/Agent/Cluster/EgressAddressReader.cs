@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
 using System.Globalization;
-using System.Text.RegularExpressions;
 using Fabric.Cluster;
 using Fabric.Kubernetes;
+using Fabric.Kubernetes.Pods;
 using Fabric.Messages;
 using Fabric.VirtualIps.Agent;
 
@@ -14,7 +14,7 @@ internal sealed record EgressClaim(ObjectRef Ref, ImmutableArray<IpAddress> Show
 
 /// <summary>Reads EgressAddress objects. If a field can't be read, the fault names its path.</summary>
 /// <remarks>The API server has checked what a schema can express, but an older schema may have let other values pass.</remarks>
-internal static partial class EgressAddressReader
+internal static class EgressAddressReader
 {
     /// <returns>The claim without its pools. It may have an address of each family that pods have, unless it names its addresses.</returns>
     public static EgressClaim Read(EgressAddressObject egress, ImmutableArray<ClusterCidr> clusterCidrs)
@@ -57,42 +57,11 @@ internal static partial class EgressAddressReader
     /// <summary>Formats the selectors like a policy's pod set, because the nodes use the same parser.</summary>
     private static string Pods(EgressAddressSpec spec)
     {
-        var namespaces = Labels(spec.NamespaceSelector
+        var namespaces = SelectorText.Write(spec.NamespaceSelector
             ?? throw new FormatException("spec.namespaceSelector is missing: write {} for the pods of all namespaces"), "spec.namespaceSelector");
-        var pods = Labels(spec.PodSelector ?? new ObjectSelector(), "spec.podSelector");
+        var pods = SelectorText.Write(spec.PodSelector ?? new ObjectSelector(), "spec.podSelector");
         return $"pods{(pods.Length > 0 ? $" {pods}" : "")}{(namespaces.Length > 0 ? $" in namespaces {namespaces}" : "")}";
     }
 
-    private static string Labels(ObjectSelector selector, string path)
-    {
-        selector.Checked(path);
-        return string.Join(',', (selector.MatchLabels ?? ImmutableSortedDictionary<string, string>.Empty).Select(l => One(path, l.Key, "In", [l.Value]))
-            .Concat((selector.MatchExpressions ?? []).Select(e => One(path, e.Key ?? "", e.Operator!, e.Values ?? []))));
-    }
-
-    private static string One(string path, string key, string @operator, ImmutableArray<string> values)
-    {
-        var hasValues = @operator is "In" or "NotIn";
-        if (!Key().IsMatch(key))
-            throw new FormatException($"{path} has '{key}', which is not a valid label key");
-        if (values.FirstOrDefault(v => !Value().IsMatch(v)) is { } wrong)
-            throw new FormatException($"{path} has '{wrong}' for {key}, which is not a valid label value");
-        if (hasValues == values.IsEmpty)
-            throw new FormatException($"{path} must have {(hasValues ? "values" : "no values")} for {key} with the operator {@operator}");
-        return @operator switch
-        {
-            "In" => values.Length == 1 ? $"{key}={values[0]}" : $"{key} in ({string.Join(',', values)})",
-            "NotIn" => values.Length == 1 ? $"{key}!={values[0]}" : $"{key} notin ({string.Join(',', values)})",
-            "Exists" => key,
-            _ => $"!{key}",
-        };
-    }
-
     private static IpAddress? Parse(string? text) => IpAddress.TryParse(text, CultureInfo.InvariantCulture, out var address) ? address : null;
-
-    [GeneratedRegex(@"^[A-Za-z0-9][A-Za-z0-9_./-]*\z")]
-    private static partial Regex Key();
-
-    [GeneratedRegex(@"^[A-Za-z0-9_.-]*\z")]
-    private static partial Regex Value();
 }

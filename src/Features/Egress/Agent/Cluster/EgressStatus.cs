@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Text.Json.Nodes;
+using Fabric.Kubernetes;
 using Fabric.Messages;
 using Fabric.VirtualIps.Agent;
 
@@ -16,10 +17,10 @@ internal static class EgressStatus
             return null;
         var (old, held) = (egress.Status ?? new EgressAddressStatus(), answer.Held.Sort());
         var (reason, message) = Condition(answer, held, [.. held.Where(a => NodeOf(a) is null)]);
-        var (conditions, isSame) = AddressStatus.Conditions(old.Conditions ?? [], reason == "Serves", reason, message, now);
+        var (conditions, isSame) = StatusPatch.Conditions(old.Conditions ?? [], reason == "Serves", reason, message, now);
         var (addresses, node) = (held.Select(a => a.ToString()).ToArray(), string.Join(',', held.Select(NodeOf).OfType<NodeName>().Distinct()));
         return isSame && old.ObservedGeneration == generation && (old.Addresses ?? []).SequenceEqual(addresses) && (old.Node ?? "") == node ? null
-            : AddressStatus.Text(egress.Metadata.ResourceVersion!, new JsonObject
+            : StatusPatch.Text(egress.Metadata.ResourceVersion!, new JsonObject
             {
                 ["observedGeneration"] = generation,
                 ["addresses"] = new JsonArray([.. addresses.Select(a => JsonValue.Create(a))]),

@@ -67,23 +67,19 @@ public static class EgressFlows
         ArgumentNullException.ThrowIfNull(network);
         ArgumentNullException.ThrowIfNull(peer);
         var cookie = new Cookie(FlowKind.Peer, peer.CauseSet);
-        ActionList enter =
-        [
-            FlowAction.Load(EgressLayout.IsFromTunnel, 1), FlowAction.Move(OxmField.TunId[0, 11], EgressLayout.Number),
-            .. Enter(network, PacketSource.Tunnel, PipelineTable.Conntrack),
-        ];
-        foreach (var (vtep, own) in PeerFlows.Inbound(network, peer))
+        foreach (var from in PacketsOf(network, peer))
         {
-            var from = PeerFlows.MatchOuter(Match.Any.From(network.TunnelPort), vtep, own);
             yield return EgressRedirects.ForPeer(network, peer, from);
-            yield return Flow(cookie, PipelineTable.Classifier, EgressPriority.Classifier.Reply, from.TunId(EgressLayout.ReplyKey.Value), [.. enter]);
-            foreach (var block in peer.PodCidrs)
-            {
-                yield return Flow(cookie, PipelineTable.Classifier, FlowPriority.Classifier.KnownSource,
-                    from.TunId(EgressLayout.ReplyKey.Value, ~(ulong)EgressNumber.Max).From(block), [.. enter]);
-            }
+            yield return Flow(cookie, PipelineTable.Classifier, EgressPriority.Classifier.Reply, from.TunId(EgressLayout.ReplyKey.Value), [.. Accept(network)]);
         }
+        foreach (var flow in peer.PodCidrs.SelectMany(block => FromPods(network, peer, block)))
+            yield return flow;
     }
+
+    /// <summary>Accepts from a peer the egress traffic of the pods in one block.</summary>
+    internal static IEnumerable<Flow> FromPods(NetworkParameters network, Peer peer, Cidr block) => PacketsOf(network, peer).Select(from =>
+        Flow(new Cookie(FlowKind.Peer, peer.CauseSet), PipelineTable.Classifier, FlowPriority.Classifier.KnownSource,
+            from.TunId(EgressLayout.ReplyKey.Value, ~(ulong)EgressNumber.Max).From(block), [.. Accept(network)]));
 
     /// <summary>The flows that make a local pod's traffic leave the cluster only through its egress object.</summary>
     /// <param name="number">Null: it is not known yet whether an object selects the pod, so its egress traffic is dropped.</param>
@@ -119,6 +115,15 @@ public static class EgressFlows
                 [.. PeerFlows.ToTunnel(network, [FlowAction.SetField(OxmField.TunId, number.Key.Value), .. PeerFlows.SetEndpoints(network, vteps)])])
             : Exit(Of(number, v6), causeSet);
     }
+
+    private static IEnumerable<Match> PacketsOf(NetworkParameters network, Peer peer) =>
+        PeerFlows.Inbound(network, peer).Select(pair => PeerFlows.MatchOuter(Match.Any.From(network.TunnelPort), pair.Vtep, pair.Own));
+
+    private static ActionList Accept(NetworkParameters network) =>
+    [
+        FlowAction.Load(EgressLayout.IsFromTunnel, 1), FlowAction.Move(OxmField.TunId[0, 11], EgressLayout.Number),
+        .. Enter(network, PacketSource.Tunnel, PipelineTable.Conntrack),
+    ];
 
     private static Match Of(EgressNumber number, bool v6) => Family(v6).Reg(EgressLayout.Number, number.Value);
 

@@ -24,6 +24,7 @@ public sealed class EgressPlan(ImmutableArray<Cidr> notMasqueraded) : IFlowSourc
     private ImmutableSortedDictionary<AttachmentId, PortState>? _ports;
     private ImmutableSortedDictionary<NodeName, TunnelEvent.TunnelOpened>? _tunnels;
     private NetworkParameters? _network;
+    private PrefixPlan<bool>? _prefixes;
 
     public static CauseRule Causes { get; } =
         new(EgressChanged.StreamKind, [EgressPath.OwnerKind, PodKind], (e, _) => e is EgressChanged change ? change.Ways.Select(w => w.Owner) : []);
@@ -31,6 +32,7 @@ public sealed class EgressPlan(ImmutableArray<Cidr> notMasqueraded) : IFlowSourc
     public void Start(NodeState state, NetworkParameters network, bool hasMeters)
     {
         (_network, _egress) = (network, EgressState.Empty);
+        _prefixes = new(EgressChanged.StreamKind, (peer, isUsed, prefix) => isUsed ? EgressFlows.FromPods(network, peer, prefix) : []);
         _owners.Clear();
         _pods.Clear();
     }
@@ -38,6 +40,7 @@ public sealed class EgressPlan(ImmutableArray<Cidr> notMasqueraded) : IFlowSourc
     public Plan Update(Plan plan, NodeState state)
     {
         var egress = state.Egress;
+        plan = _prefixes!.Update(plan, state, egress, static (objects, _) => !objects.IsEmpty);
         var isSame = ReferenceEquals(egress, _egress);
         if (isSame && (egress.IsEmpty || ReferenceEquals(state.Ports, _ports) && ReferenceEquals(state.Tunnels, _tunnels)))
             return plan;

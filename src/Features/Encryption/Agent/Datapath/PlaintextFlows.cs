@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using Fabric.Datapath.Pipeline;
 using Fabric.Datapath.Reconcile;
 using Fabric.Entities;
@@ -13,6 +14,7 @@ internal sealed class PlaintextFlows(bool wantsStrictMode) : IFlowSource
 {
     private NetworkParameters? _network;
     private bool _isStrict, _isPlanned;
+    private ImmutableSortedSet<Cidr> _prefixes = [];
 
     public static CauseRule Causes { get; } = new(EncryptionEvent.StreamKind, [EncryptionEvent.StreamKind],
         (e, _) => e is EncryptionChanged { Peers.IsEmpty: true, RemovedPeers.IsEmpty: true } change ? [change.Source] : []);
@@ -22,20 +24,20 @@ internal sealed class PlaintextFlows(bool wantsStrictMode) : IFlowSource
     public Plan Update(Plan plan, NodeState state)
     {
         _isStrict = state.Encryption.Mode == EncryptionMode.Strict || _isStrict && wantsStrictMode;
-        if (_isStrict == _isPlanned || state.Agent is not { } agent)
+        if (_isStrict == _isPlanned && ReferenceEquals(_prefixes, state.OwnPrefixes) || state.Agent is not { } agent)
             return plan;
-        _isPlanned = _isStrict;
+        (_isPlanned, _prefixes) = (_isStrict, state.OwnPrefixes);
         var owner = EncryptionEvent.Stream(agent.Node);
         return _isStrict ? plan.SetItem(owner, [.. For(_network!, FlowPlan.CauseOf(owner)).Select(PlannedFlow.Of)]) : plan.Remove(owner);
     }
 
-    private static IEnumerable<Flow> For(NetworkParameters network, ulong causeSet)
+    private IEnumerable<Flow> For(NetworkParameters network, ulong causeSet)
     {
         var (gateway, unmarked) = (network.Gateway!, Match.Any.PktMark(0, DecryptedMark.Bit));
         // The host routes unencapsulated packets from the underlay to the gateway port. Those that it only hands back to the bridge keep their mark.
         var routed =
             from cluster in network.ClusterCidrs
-            from others in CidrSets.Subtract(cluster, gateway.PodCidrs.Where(cluster.Contains))
+            from others in CidrSets.Subtract(cluster, gateway.PodCidrs.Concat(_prefixes).Where(cluster.Contains))
             select unmarked.From(gateway.Port).From(others);
         return routed.Prepend(unmarked.From(network.TunnelPort))
             .Select(match => Flow(new Cookie(EncryptionFeature.FlowKind, causeSet), PipelineTable.Classifier, EncryptionPriority.Classifier.Plaintext, match));

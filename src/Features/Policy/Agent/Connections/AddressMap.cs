@@ -28,7 +28,7 @@ public sealed class AddressMap
 
     /// <param name="earlier">Returned if it is still valid.</param>
     public static AddressMap Of(NodeState state, AddressMap? earlier) => earlier?._state is { } old
-        && ReferenceEquals(old.Tunnels, state.Tunnels) && ReferenceEquals(old.NetworkTunnels, state.NetworkTunnels)
+        && ReferenceEquals(old.Tunnels, state.Tunnels) && ReferenceEquals(old.NetworkTunnels, state.NetworkTunnels) && old.Prefixes == state.Prefixes
         && ReferenceEquals(old.Networks, state.Networks) && ReferenceEquals(old.Bridge.Configured, state.Bridge.Configured) ? earlier : new AddressMap(state);
 
     /// <param name="network">Null for the default network.</param>
@@ -37,6 +37,8 @@ public sealed class AddressMap
     {
         if (network is null && _nodes.TryGetValue(address, out var node))
             return new TrafficEnd(address, TrafficEndKind.Node, node);
+        if (network is null && _state.Prefixes.Find(address) is { } route)
+            return new TrafficEnd(address, TrafficEndKind.Pod, route.Node);
         foreach (var length in _prefixLengths)
         {
             if (length <= address.Width && _blocks.TryGetValue((network, new Cidr(address, length)), out node))

@@ -33,17 +33,17 @@ internal sealed partial class WatchedPeers
 
     // Of thousands of Services and EndpointSlices, only the addresses and ports are kept.
     private Informer<ServiceObject, ServicePorts?> Services() =>
-        _services = new(api, ServiceObject.Resource, ObjectQuery.All, ServiceReader.Read, time, log, jitter) { Told = Take };
+        _services = new(api, ServiceObject.Resource, ObjectQuery.All, ServiceReader.Read, time, log, jitter) { OnChanged = Take };
 
     private Informer<EndpointSliceObject, SliceEndpoints?> Endpoints() =>
-        _endpoints = new(api, EndpointSliceObject.Resource, ObjectQuery.All, ServiceReader.Read, time, log, jitter) { Told = Take };
+        _endpoints = new(api, EndpointSliceObject.Resource, ObjectQuery.All, ServiceReader.Read, time, log, jitter) { OnChanged = Take };
 
     private Informer<ServiceCidrObject, ImmutableArray<Cidr>> Addresses() =>
         new(api, ServiceCidrObject.Resource, ObjectQuery.All, ServiceReader.Read, time, log, jitter)
         {
             TakesCached = true,
             MayBeAbsent = true,
-            Told = (key, blocks) => Take(key, blocks.IsDefault ? [] : blocks),
+            OnChanged = (key, blocks) => Take(key, blocks.IsDefault ? [] : blocks),
         };
 
     private void Take(ObjectKey service, ServicePorts? ports)

@@ -159,7 +159,7 @@ internal sealed partial class WatchedPeers(IKubernetesApi api, NodeName node, Ti
         pod => Take(new WatchedPod(PodInfoReader.Read(pod), pod.Spec?.NodeName)), time, log, jitter)
     {
         Copy = CopyPods is { } copy ? (add, cancellationToken) => copy((key, pod) => add(key, Take(pod)), cancellationToken) : null,
-        Told = (key, pod) =>
+        OnChanged = (key, pod) =>
         {
             if (pod is null)
                 ForgetPod(key);
@@ -177,7 +177,7 @@ internal sealed partial class WatchedPeers(IKubernetesApi api, NodeName node, Ti
 
     private Informer<NodeObject, bool> Nodes() => new(api, NodeObject.Resource, ObjectQuery.All, Take, time, log, jitter)
     {
-        Told = (key, isThere) =>
+        OnChanged = (key, isThere) =>
         {
             if (!isThere)
                 ForgetNode(key);

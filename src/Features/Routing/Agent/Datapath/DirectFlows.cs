@@ -14,6 +14,7 @@ namespace Fabric.Routing.Agent;
 public static class DirectFlows
 {
     private const byte EchoReply = 0, EchoReplyV6 = 129;
+    private const uint PrefixConjunction = 1;
 
     /// <summary>The flows that all peers share.</summary>
     public static IEnumerable<Flow> For(NetworkParameters network, ulong causeSet)
@@ -49,6 +50,19 @@ public static class DirectFlows
     /// <summary>Sends only probes and their replies directly. No other packet goes from one gateway address to another.</summary>
     public static Flow ProbesTo(NetworkParameters network, Cidr ownCidr, Cidr peerCidr, ulong causeSet) =>
         Send(network, Match.Any.From(GatewayEndpoint.GatewayOf(ownCidr)).To(GatewayEndpoint.GatewayOf(peerCidr)), causeSet);
+
+    /// <summary>Sends packets from any local pod to the destinations of <see cref="ToNeighbor"/>. A conjunction avoids a flow for each pair.</summary>
+    public static IEnumerable<Flow> FromRoutedCidrs(NetworkParameters network, IEnumerable<Cidr> routed, ulong causeSet) =>
+    [
+        .. network.Gateway!.PodCidrs.Concat(routed).Select(source => Clause(1, Match.Any.OfNetwork(network).From(source), causeSet)),
+        Send(network, Match.Any.ConjId(PrefixConjunction), causeSet) with { Priority = RoutingPriority.Forward.DirectPrefix },
+    ];
+
+    /// <param name="destination">A pod CIDR or a routed prefix of a peer in this node's subnet.</param>
+    public static Flow ToNeighbor(Cidr destination, ulong causeSet) => Clause(2, Match.Any.To(destination), causeSet);
+
+    private static Flow Clause(int clause, Match match, ulong causeSet) => Flow(new Cookie(RoutingFeature.FlowKind, causeSet), PipelineTable.Forward,
+        RoutingPriority.Forward.DirectPrefix, match, FlowAction.Conjunction(PrefixConjunction, clause, clauses: 2));
 
     private static Flow Send(NetworkParameters network, Match match, ulong causeSet)
     {

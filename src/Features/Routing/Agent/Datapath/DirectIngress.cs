@@ -28,7 +28,7 @@ internal static class DirectIngress
     public static string Render(BridgeEvent.BridgeConfigured bridge, IEnumerable<string> devices)
     {
         var text = new StringBuilder($"table {Table}\ndelete table {Table}\ntable {Table} {{\n    chain direct {{\n");
-        foreach (var own in bridge.PodCidrs)
+        foreach (var own in DirectRules.LocalRanges(bridge))
         {
             var (family, cluster) = (DirectRules.FamilyOf(own), string.Join(", ", bridge.ClusterCidrs.Where(cidr => cidr.IsV6 == own.IsV6)));
             text.Append(CultureInfo.InvariantCulture, $"        meta iiftype ether meta pkttype host {family} daddr {own} {family} saddr {{ {cluster} }}")

@@ -47,7 +47,7 @@ public static class DirectRoutes
             var family = own.Network.NetFamily;
             var changed = Fill(host, family, BridgeTable, ToBridge(setup, own, gateway))
                 + Fill(host, family, OversizeTable, [ToFragments(host, own, gateway, bridge.MtuBytes)])
-                + Fill(host, family, NeighborTable, ToNeighbors(host, setup.Peers.Values, own.IsV6));
+                + Fill(host, family, NeighborTable, ToNeighbors(host, setup, own.IsV6));
             foreach (var missing in RulesOf(family).Except(rules))
             {
                 host.AddRule(missing);
@@ -91,14 +91,14 @@ public static class DirectRoutes
         return new Route { Destination = everything, Gateway = nextHop, OnLink = true, LinkIndex = gateway, MtuBytes = mtuBytes };
     }
 
-    private static IEnumerable<Route> ToNeighbors(RouteNetlink host, IEnumerable<TunnelEvent.TunnelOpened> peers, bool isV6)
+    private static IEnumerable<Route> ToNeighbors(RouteNetlink host, RoutingHostSetup setup, bool isV6)
     {
         var subnets = new ConnectedSubnets(host);
         return
-            from peer in peers
+            from peer in setup.Peers.Values
             let hop = peer.Key is null ? subnets.NextHopTo(peer, isV6) : null
             where hop is not null
-            from cidr in peer.PodCidrs
+            from cidr in peer.PodCidrs.Concat(setup.Prefixes.Of(peer.Peer))
             where cidr.IsV6 == isV6
             select new Route { Destination = GatewayDevice.ToNetwork(cidr), Gateway = hop.Address.ToNet(), LinkIndex = hop.LinkIndex };
     }

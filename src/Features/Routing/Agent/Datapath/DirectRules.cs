@@ -19,10 +19,13 @@ internal sealed class DirectRules(BridgeEvent.BridgeConfigured bridge, int? host
 
     public static string FamilyOf(Cidr cidr) => cidr.IsV6 ? "ip6" : "ip";
 
+    /// <summary>The ranges that local pods may have addresses from. The bridge drops direct packets to other nodes' parts of them.</summary>
+    public static IEnumerable<Cidr> LocalRanges(BridgeEvent.BridgeConfigured bridge) => bridge.PodCidrs.Concat(bridge.RoutedCidrs ?? []);
+
     // The bridge tracks these packets. The host must not translate them again, and sees only one direction of their connections.
     public void WriteChains(StringBuilder text, NodeRulesetSpec spec)
     {
-        var spoofed = bridge.PodCidrs.Select(own =>
+        var spoofed = LocalRanges(bridge).Select(own =>
             $"""iifname != {Gateway} iifname != "lo" {FamilyOf(own)} saddr @cluster{SuffixOf(own)} {FamilyOf(own)} daddr {own} drop""");
         text.Append(CultureInfo.InvariantCulture, $$"""
                 chain direct {
@@ -41,7 +44,7 @@ internal sealed class DirectRules(BridgeEvent.BridgeConfigured bridge, int? host
     public IEnumerable<string> RulesOf(NodeChain chain, NodeRulesetSpec spec) => chain switch
     {
         NodeChain.Forward when hostMtuBytes is { } mtu => bridge.PodCidrs.SelectMany(own => ClampMss(own, mtu)),
-        NodeChain.Postrouting => bridge.PodCidrs.SelectMany(Translations),
+        NodeChain.Postrouting => bridge.PodCidrs.Select(KeepProbes).Concat(LocalRanges(bridge).Select(MasqueradeToNodes)),
         _ => [],
     };
 
@@ -52,11 +55,10 @@ internal sealed class DirectRules(BridgeEvent.BridgeConfigured bridge, int? host
         $"{side} {Gateway} meta mark != 0x{RoutingLayout.DirectMark:x} meta nfproto ipv{SuffixOf(own)} tcp flags & syn == syn "
         + $"tcp option maxseg size set {mtu - (own.IsV6 ? 40 : 20) - TcpHeaderBytes}");
 
-    private IEnumerable<string> Translations(Cidr own) =>
-    [
-        // A probe keeps its source address, by which the flows recognize it.
-        $"oifname {Gateway} {FamilyOf(own)} saddr {GatewayEndpoint.GatewayOf(own)} {(own.IsV6 ? "icmpv6" : "icmp")} type echo-request accept",
-        // Also where masquerading is off: another node would reply through its bridge, which has not seen the request.
-        $"oifname != {Gateway} {FamilyOf(own)} saddr {own} {FamilyOf(own)} daddr @vteps{SuffixOf(own)} masquerade",
-    ];
+    /// <summary>A probe keeps its source address, by which the flows recognize it.</summary>
+    private string KeepProbes(Cidr own) =>
+        $"oifname {Gateway} {FamilyOf(own)} saddr {GatewayEndpoint.GatewayOf(own)} {(own.IsV6 ? "icmpv6" : "icmp")} type echo-request accept";
+
+    /// <summary>Also where masquerading is off: another node would reply through its bridge, which has not seen the request.</summary>
+    private string MasqueradeToNodes(Cidr own) => $"oifname != {Gateway} {FamilyOf(own)} saddr {own} {FamilyOf(own)} daddr @vteps{SuffixOf(own)} masquerade";
 }

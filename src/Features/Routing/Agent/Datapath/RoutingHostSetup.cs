@@ -15,20 +15,25 @@ internal sealed record RoutingHostSetup(
 {
     private static readonly RoutingHostSetup s_off = new(null, NodeState.Initial.Tunnels, null, false);
 
+    public RoutedPrefixes Prefixes { get; private init; } = RoutedPrefixes.Empty;
+
     public bool RoutesPods => Bridge is not null;
 
     public static HostFeature Feature()
     {
         // Cached, because it is needed on every state change, and a cluster may have thousands of peers.
-        (object? Routing, object? Tunnels, bool AreAllDirect) seen = default;
+        (object? Routing, object? Tunnels, object? Bridge, bool AreAllDirect) seen = default;
         return state =>
         {
             if (state.Bridge.Configured is not { DirectMtuBytes: { } directMtu } bridge || PeerPath.IsTunnelRequired(state))
                 return s_off;
-            if (!ReferenceEquals(seen.Routing, state.Routing) || !ReferenceEquals(seen.Tunnels, state.Tunnels))
-                seen = (state.Routing, state.Tunnels, state.Tunnels.Values.All(t => t.PodCidrs.All(cidr => state.Routing.IsDirect(t.Peer, cidr))));
+            if (!ReferenceEquals(seen.Routing, state.Routing) || !ReferenceEquals(seen.Tunnels, state.Tunnels) || !ReferenceEquals(seen.Bridge, bridge))
+                seen = (state.Routing, state.Tunnels, bridge, AreAllDirect(state, hasPrefixes: bridge.RoutedCidrs is not null));
             var fits = directMtu == bridge.MtuBytes || !PeerPath.IsTunnelUsed(state, seen.AreAllDirect);
-            return new RoutingHostSetup(bridge, state.Tunnels, fits ? null : bridge.MtuBytes, state.ProxyScope == ServiceScope.All);
+            return new RoutingHostSetup(bridge, state.Tunnels, fits ? null : bridge.MtuBytes, state.ProxyScope == ServiceScope.All)
+            {
+                Prefixes = state.Prefixes,
+            };
         };
     }
 
@@ -49,6 +54,9 @@ internal sealed record RoutingHostSetup(
         if (host.Tables.Write(DirectIngress.Table, DirectIngress.Render(Bridge, DirectIngress.DevicesOf(host.Netlink))))
             host.Changes.Add($"nft table {DirectIngress.Table} replaced");
     }
+
+    private static bool AreAllDirect(NodeState state, bool hasPrefixes) => state.Tunnels.Values.All(peer =>
+        peer.PodCidrs.All(cidr => hasPrefixes ? state.Routing.CarriesPrefixes(peer, cidr.IsV6) : state.Routing.IsDirect(peer.Peer, cidr)));
 
     private static void Remove(HostNetwork host)
     {

@@ -8,36 +8,44 @@ using static Fabric.Datapath.Reconcile.FlowPlan;
 
 namespace Fabric.Routing.Agent;
 
-/// <summary>The flows of direct routing: two for each pod CIDR of a peer. A node that only tunnels has none.</summary>
+/// <summary>The flows of direct routing: two for each pod CIDR and routed prefix of a peer. A node that only tunnels has none.</summary>
 /// <remarks>Not thread-safe; lives on the event loop.</remarks>
 internal sealed class RoutingPlan : IFlowSource
 {
     private const string PeerKind = "direct-path";
 
-    private readonly Dictionary<NodeName, (TunnelEvent.TunnelOpened Tunnel, RoutingMode Mode, Cidr[] Direct)> _peers = [];
+    private readonly Dictionary<NodeName, (TunnelEvent.TunnelOpened Tunnel, RoutingMode Mode, PeerRoute[] Direct)> _peers = [];
     private (object Routing, object Tunnels)? _seen;
     private NetworkParameters? _network;
+    private PrefixPlan<(bool V4, bool V6)>? _prefixes;
 
     public static CauseRule Causes { get; } =
         new(RoutingChanged.StreamKind, [PeerKind], (e, _) => e is RoutingChanged change ? change.Paths.Select(path => OwnerOf(path.Peer)) : []);
 
     public void Start(NodeState state, NetworkParameters network, bool hasMeters)
     {
-        (_network, _seen) = (network, null);
+        (_network, _seen, _prefixes) = (network, null, null);
         _peers.Clear();
     }
 
     public Plan Update(Plan plan, NodeState state)
     {
-        if (state is not { Bridge.Configured: { DirectMtuBytes: { } directMtu } bridge, Agent.Node: var node }
-            || _seen is var (routing, tunnels) && ReferenceEquals(routing, state.Routing) && ReferenceEquals(tunnels, state.Tunnels))
+        if (state is not { Bridge.Configured: { DirectMtuBytes: { } directMtu } bridge, Agent.Node: var node })
+            return plan;
+        _prefixes ??= NewPrefixPlan(_network!, CauseOf(RoutingChanged.Stream(node)));
+        plan = _prefixes.Update(plan, state, state.Routing, static (paths, peer) => (paths.CarriesPrefixes(peer, false), paths.CarriesPrefixes(peer, true)));
+        if (_seen is var (routing, tunnels) && ReferenceEquals(routing, state.Routing) && ReferenceEquals(tunnels, state.Tunnels))
             return plan;
         var (builder, stream) = (plan.ToBuilder(), RoutingChanged.Stream(node));
         var cause = CauseOf(stream);
         if (_seen is null)
         {
-            builder[stream] =
-                Planned([.. DirectFlows.For(_network!, cause), .. directMtu > bridge.MtuBytes ? OversizeFlows.For(_network!, bridge.MtuBytes, cause) : []]);
+            builder[stream] = Planned(
+            [
+                .. DirectFlows.For(_network!, cause),
+                .. directMtu > bridge.MtuBytes ? OversizeFlows.For(_network!, bridge.MtuBytes, cause) : [],
+                .. bridge.RoutedCidrs is { } routed ? DirectFlows.FromRoutedCidrs(_network!, routed, cause) : [],
+            ]);
         }
         foreach (var gone in _peers.Keys.Where(peer => state.Tunnels.GetValueOrDefault(peer) is not { Key: null }).ToList())
         {
@@ -51,13 +59,18 @@ internal sealed class RoutingPlan : IFlowSource
         return builder.ToImmutable();
     }
 
+    private static PrefixPlan<(bool V4, bool V6)> NewPrefixPlan(NetworkParameters network, ulong cause) => new(PeerKind, (_, isDirect, prefix) =>
+        (prefix.IsV6 ? isDirect.V6 : isDirect.V4)
+            ? [DirectFlows.From(network, prefix, cause), DirectFlows.ToNeighbor(prefix, cause)]
+            : [DirectFlows.From(network, prefix, cause)]);
+
     private static PersistenceId OwnerOf(NodeName peer) => new(PeerKind, peer.Value);
 
     private static ImmutableArray<PlannedFlow> Planned(IEnumerable<Flow> flows) => [.. flows.Select(PlannedFlow.Of)];
 
     private void PlanPeer(Plan.Builder plan, TunnelEvent.TunnelOpened tunnel, RoutingState routing, ulong cause)
     {
-        Cidr[] direct = [.. tunnel.PodCidrs.Where(cidr => routing.IsDirect(tunnel.Peer, cidr))];
+        PeerRoute[] direct = [.. tunnel.PodCidrs.Where(cidr => routing.IsDirect(tunnel.Peer, cidr)).Select(cidr => routing.Paths[cidr])];
         if (_peers.TryGetValue(tunnel.Peer, out var known) && ReferenceEquals(known.Tunnel, tunnel) && known.Mode == routing.Mode
             && known.Direct.SequenceEqual(direct))
             return;
@@ -68,7 +81,8 @@ internal sealed class RoutingPlan : IFlowSource
             from peer in tunnel.PodCidrs
             from own in network.Gateway!.PodCidrs
             where own.IsV6 == peer.IsV6 && routing.Mode != RoutingMode.Tunnel
-            select direct.Contains(peer) ? DirectFlows.To(network, own, peer, cause) : DirectFlows.ProbesTo(network, own, peer, cause);
-        plan[OwnerOf(tunnel.Peer)] = Planned([.. tunnel.PodCidrs.Select(cidr => DirectFlows.From(network, cidr, cause)), .. sending]);
+            select routing.IsDirect(tunnel.Peer, peer) ? DirectFlows.To(network, own, peer, cause) : DirectFlows.ProbesTo(network, own, peer, cause);
+        var fromPrefixes = direct.Where(path => path.CarriesPrefixes).Select(path => DirectFlows.ToNeighbor(path.PodCidr, cause));
+        plan[OwnerOf(tunnel.Peer)] = Planned([.. tunnel.PodCidrs.Select(cidr => DirectFlows.From(network, cidr, cause)), .. sending, .. fromPrefixes]);
     }
 }

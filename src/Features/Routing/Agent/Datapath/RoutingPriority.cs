@@ -17,6 +17,7 @@ internal static class RoutingPriority
     {
         public const ushort TunneledProbe = 410;
         public const ushort DirectPeer = 155;
+        public const ushort DirectPrefix = 154;
     }
 
     public static class Output
@@ -33,7 +34,7 @@ internal static class RoutingPriority
 
     internal static Reservations RoutingPriorities(this Reservations reservations) => reservations
         .Priorities(PipelineTable.Classifier, Classifier.Refragmented, Classifier.Direct, Classifier.UnknownDirect)
-        .Priorities(PipelineTable.Forward, Forward.TunneledProbe, Forward.DirectPeer)
+        .Priorities(PipelineTable.Forward, Forward.TunneledProbe, Forward.DirectPeer, Forward.DirectPrefix)
         .Priorities(PipelineTable.Output, Output.SizeCheck, Output.DirectFromHost)
         .Priorities(RoutingLayout.TunnelMtuTable, TunnelMtu.Oversize, TunnelMtu.Fragment);
 }

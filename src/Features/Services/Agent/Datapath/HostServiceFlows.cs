@@ -77,9 +77,7 @@ public static class HostServiceFlows
         void AddEndpoints(bool v6, Match host, IpAddress client)
         {
             const PipelineTable table = ServiceLayout.EndpointConntrackTable;
-            ActionList track = [FlowAction.Load(RegisterLayout.Translated, 1), ServiceGroups.Track];
-            foreach (var block in gateway.PodCidrs.Where(block => block.IsV6 == v6))
-                Add(table, ServicePriority.EndpointConntrack.HostToOwnPod, host.To(block), [.. track]);
+            flows.AddRange(gateway.PodCidrs.Where(block => block.IsV6 == v6).Select(block => ToLocalPods(block, cookie)));
             // An ICMP error gets its new source first. The node itself may send one for an external client, so the sender does not show whether the connection
             // is masqueraded. Also, the userspace datapath of Open vSwitch 3.1 corrupts an ICMPv6 error whose source NAT has to change.
             var error = host.CtState(CtStates.Rel | CtStates.Trk);
@@ -89,7 +87,7 @@ public static class HostServiceFlows
             {
                 Add(table, ServicePriority.EndpointConntrack.ErrorToPeer, error.To(block),
                     FlowAction.SetField(source, own.ToNet()), FlowAction.Load(ServiceLayout.Masqueraded, 1), translate);
-                Add(table, ServicePriority.EndpointConntrack.NodeToPeer, host.Reg(RegisterLayout.FromNode, 1).To(block), [.. track]);
+                Add(table, ServicePriority.EndpointConntrack.NodeToPeer, host.Reg(RegisterLayout.FromNode, 1).To(block), [.. TrackTranslated]);
                 Add(table, ServicePriority.EndpointConntrack.OutsideToPeer, host.To(block), FlowAction.Load(ServiceLayout.Masqueraded, 1), From(own));
             }
             Add(table, ServicePriority.EndpointConntrack.ErrorToHost, error, FlowAction.SetField(source, client.ToNet()), translate);
@@ -158,8 +156,19 @@ public static class HostServiceFlows
         ActionList Enter(TrafficPolicy policy) => ServiceFlows.Enter(frontend, policy);
     }
 
+    /// <summary>Keeps the client's address for a local pod outside the node's pod CIDRs.</summary>
+    internal static IEnumerable<Flow> ForPod(NetworkParameters network, PodEndpoint pod) =>
+        from address in pod.Addresses
+        where !network.Gateway!.PodCidrs.Any(block => block.Contains(address))
+        select ToLocalPods(new Cidr(address, address.Width), new Cookie(FlowKind.Pod, pod.CauseSet));
+
     /// <summary>Packets of pods and of the host.</summary>
     internal static Match OfPodOrHost(this Match match) => match.Reg(RegisterLayout.SourceHighBits, (uint)PacketSource.Gateway >> 1);
+
+    private static ActionList TrackTranslated => [FlowAction.Load(RegisterLayout.Translated, 1), ServiceGroups.Track];
+
+    private static Flow ToLocalPods(Cidr block, Cookie cookie) => Flow(cookie, ServiceLayout.EndpointConntrackTable,
+        ServicePriority.EndpointConntrack.HostToOwnPod, Family(block.IsV6).OfSource(PacketSource.Gateway).To(block), [.. TrackTranslated]);
 
     private static FlowAction From(IpAddress source) => Masquerade(NatAction.Src(source.ToNet()), isNew: true);
 

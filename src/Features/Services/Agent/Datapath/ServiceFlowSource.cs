@@ -31,7 +31,8 @@ public sealed class ServiceFlowSource(ImmutableArray<Cidr> nodePorts) : IFlowSou
 
     public bool IsOutdated(NodeState state) => state.Services.Scope != _scope;
 
-    public IEnumerable<Flow> ForPod(NetworkParameters network, PodEndpoint pod) => _frontends is null ? [] : [.. ServiceFlows.ForPod(network, pod)];
+    public IEnumerable<Flow> ForPod(NetworkParameters network, PodEndpoint pod) =>
+        _frontends is null ? [] : [.. ServiceFlows.ForPod(network, pod), .. _scope == ServiceScope.All ? HostServiceFlows.ForPod(network, pod) : []];
 
     public IEnumerable<GroupUpdate> GroupsSince(NodeState before, NodeState now)
     {

@@ -10,7 +10,7 @@ internal sealed class AddressAssigner(SingletonTerm term, bool ignoresExcludeLab
 {
     /// <summary>
     /// How long an agent may be down before its node loses its addresses. A restart takes less. Without an agent, the node stops announcing by itself after
-    /// <see cref="AddressAssignments.HeldAtMost"/>.
+    /// <see cref="AddressAssignments.AddressLifetime"/>.
     /// </summary>
     private static readonly TimeSpan AgentOutageTimeout = TimeSpan.FromSeconds(20);
 

@@ -9,7 +9,7 @@ namespace Fabric.VirtualIps.Agent;
 /// <summary>Allocates the pools' addresses to the objects that claim them, assigns each address to a node, and updates the objects' status.</summary>
 /// <remarks>Nothing here waits for Kubernetes: it uses the objects as last seen, and a separate loop writes their status.</remarks>
 /// <param name="source">Null outside Kubernetes.</param>
-public sealed class AddressController(SingletonTerm term, IAddressObjects? source, bool ignoresExcludeLabel) : ISingletonController
+public sealed class AddressController(SingletonTerm term, IAddressObjects? source, bool ignoresExcludeLabel) : ISingletonController, IRangeOwner
 {
     /// <summary>Limits how long joining nodes wait for a round. The remaining addresses follow immediately in the next round.</summary>
     private const int MaxAddressesInRound = 50;
@@ -19,6 +19,11 @@ public sealed class AddressController(SingletonTerm term, IAddressObjects? sourc
     private readonly ClusterEntity<ClusterAddresses.State> _addresses = term.Entities.Of(ClusterAddresses.Stream);
     private readonly QuarantineTimer<IpAddress, ClusterAddresses.AddressQuarantine> _quarantine = new(term.Time);
     private readonly AddressAssigner _assigner = new(term, ignoresExcludeLabel);
+
+    public ClusterEntity Entity => _addresses;
+
+    public IEnumerable<UsedRange> Ranges =>
+        _addresses.State.Pools.SelectMany(pool => pool.Value, (pool, range) => new UsedRange(range, $"{range}", $"a range of AddressPool {pool.Key}"));
 
     public Task WatchAsync(CancellationToken cancellationToken) => source is null
         ? Quiet.Delay(Timeout.InfiniteTimeSpan, term.Time, cancellationToken)
@@ -37,7 +42,9 @@ public sealed class AddressController(SingletonTerm term, IAddressObjects? sourc
     {
         if (await term.LoadAsync(_addresses, cancellationToken) is { } unread)
             return (null, unread);
-        var verdicts = PoolVerdict.Of(objects.Pools, [.. TakenAddresses()], term.Interfaces.Reserved);
+        if ((objects.Pools.IsEmpty ? [] : await UsedRanges.ReadAsync(term, this, cancellationToken)) is not { } taken)
+            return (null, RetryAfter);
+        var verdicts = PoolVerdict.Of(objects.Pools, taken, term.Interfaces.Reserved);
         if (await SetPoolsAsync(verdicts, cancellationToken) is { } noPools)
             return (null, noPools);
         var refused = new Dictionary<string, string>(StringComparer.Ordinal);
@@ -58,17 +65,6 @@ public sealed class AddressController(SingletonTerm term, IAddressObjects? sourc
         ClaimAnswer Answer(AddressClaim s) => VerdictOn(s, held).Answer(
             [.. refusals[s.Ref.Uid].OfType<string>(), .. refused.TryGetValue(s.Ref.Uid, out var reason) ? [reason] : Array.Empty<string>()]);
     }
-
-    /// <summary>Addresses that no pool may assign.</summary>
-    private IEnumerable<(Cidr Cidr, string What)> TakenAddresses() =>
-    [
-        .. term.Entities.PodCidr.State.ClusterCidrs.Select(c => (c.Cidr, "a cluster CIDR")),
-        .. term.Entities.PodCidr.State.Assigned.Values.SelectMany(a => a.Cidrs.Select(c => (c, $"node {a.Node}'s pod CIDR"))),
-        .. term.Settings.ServiceCidrs.Select(c => (c, "the Services' CIDR")),
-        .. term.Members.Members.Values.SelectMany(m => m.UnderlayAddresses.Select(a => (new Cidr(a, a.Width), $"node {m.Node}'s address"))),
-        .. (term.Nodes?.Snapshot()?.Values ?? []).SelectMany(n => n.Addresses.Select(a => (new Cidr(a, a.Width), $"node {n.Node}'s address"))),
-        .. term.Members.Members.Keys.SelectMany(n => term.Interfaces.AddressesOf(n).Select(a => (new Cidr(a, a.Width), $"node {n}'s address"))),
-    ];
 
     private async Task<TimeSpan?> SetPoolsAsync(ImmutableArray<PoolVerdict> verdicts, CancellationToken cancellationToken)
     {

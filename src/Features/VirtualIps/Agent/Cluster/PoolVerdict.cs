@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Fabric.Cluster;
 using Fabric.Messages;
 
 namespace Fabric.VirtualIps.Agent;
@@ -14,7 +15,7 @@ internal sealed record PoolVerdict(PoolObservation Pool, string Reason, string? 
     /// <param name="taken">The CIDRs that are in use for other purposes, each with a description.</param>
     /// <param name="reserved">The network and broadcast addresses of the nodes' subnets. The pools in the verdicts lack them.</param>
     public static ImmutableArray<PoolVerdict> Of(
-        ImmutableArray<PoolObservation> pools, IReadOnlyCollection<(Cidr Cidr, string What)> taken, ImmutableSortedSet<IpAddress> reserved)
+        ImmutableArray<PoolObservation> pools, IReadOnlyCollection<UsedRange> taken, ImmutableSortedSet<IpAddress> reserved)
     {
         var verdicts = ImmutableArray.CreateBuilder<PoolVerdict>(pools.Length);
         foreach (var pool in pools.OrderBy(p => p.CreatedAt).ThenBy(p => p.Ref.Name, StringComparer.Ordinal))
@@ -27,14 +28,14 @@ internal sealed record PoolVerdict(PoolObservation Pool, string Reason, string? 
             ? this with { Pool = Pool with { Ranges = ranges } }
             : new PoolVerdict(Pool, Invalid, "spec.addresses has only network or broadcast addresses of the nodes' subnets: add host addresses");
 
-    private static PoolVerdict Validate(PoolObservation pool, IEnumerable<PoolVerdict> older, IReadOnlyCollection<(Cidr Cidr, string What)> taken)
+    private static PoolVerdict Validate(PoolObservation pool, IEnumerable<PoolVerdict> older, IReadOnlyCollection<UsedRange> taken)
     {
         if (pool.Fault is { } fault)
             return new PoolVerdict(pool, Invalid, fault);
         foreach (var range in pool.Ranges)
         {
-            if (taken.FirstOrDefault(t => range.Overlaps(t.Cidr)) is { What: { } what } other)
-                return new PoolVerdict(pool, Overlaps, $"{range} overlaps {(other.Cidr.Size == 1 ? other.Cidr.Network : other.Cidr)}, {what}: remove it from the pool");
+            if (taken.FirstOrDefault(t => range.Overlaps(t.Range)) is { } other)
+                return new PoolVerdict(pool, Overlaps, $"{range} overlaps {other}: remove it from the pool");
             if (older.FirstOrDefault(o => o.Fault is null && o.Pool.Ranges.Any(range.Overlaps)) is { } rival)
                 return new PoolVerdict(pool, Overlaps, $"{range} overlaps the older address pool {rival.Pool.Ref.Name}: remove the overlap from one of them");
         }

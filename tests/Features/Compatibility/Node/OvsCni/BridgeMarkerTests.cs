@@ -124,7 +124,7 @@ public sealed class BridgeMarkerTests
         KubernetesException Lost(string request)
         {
             lost = true;
-            return new KubernetesException(request, ApiFault.Unreachable, "no answer", isSurelyUndone: false);
+            return new KubernetesException(request, ApiFault.Unreachable, "no answer", hadNoEffect: false);
         }
     });
 

@@ -83,7 +83,7 @@ internal sealed class AddressObjectWriter(IKubernetesApi api, NodeName node, Tim
             }
             try
             {
-                await patch(AddressStatus.Patch(content));
+                await patch(StatusPatch.Patch(content));
                 _attempts[uid] = new Attempt(version, answer, null);
             }
             catch (KubernetesException e) when (e.Fault is ApiFault.Conflict or ApiFault.NotFound)

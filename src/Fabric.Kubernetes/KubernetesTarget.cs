@@ -6,7 +6,7 @@ namespace Fabric.Kubernetes;
 /// <summary>The Kubernetes cluster and namespace to connect to, as given after <c>kubernetes:</c> in <c>--cluster-store</c>.</summary>
 /// <param name="Kubeconfig">An absolute path; null to use the pod's service account.</param>
 /// <param name="Context">The kubeconfig's context; null for its current context.</param>
-public sealed record KubernetesPlace(string Namespace = KubernetesPlace.DefaultNamespace, string? Kubeconfig = null, string? Context = null)
+public sealed record KubernetesTarget(string Namespace = KubernetesTarget.DefaultNamespace, string? Kubeconfig = null, string? Context = null)
 {
     public const string DefaultNamespace = "fabric-system";
 

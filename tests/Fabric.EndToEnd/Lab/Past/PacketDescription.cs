@@ -4,7 +4,7 @@ using Fabric.Ovs.Tracing;
 namespace Fabric.EndToEnd;
 
 /// <summary>A packet that the running switches were asked about, and what they said.</summary>
-internal sealed record AskedPacket(DateTimeOffset At, DateTimeOffset AnsweredAt, PacketQuery Question, Exchange Live)
+internal sealed record PacketDescription(DateTimeOffset At, DateTimeOffset AnsweredAt, PacketQuery Question, Exchange Live)
 {
     /// <summary>Each bridge on the way with the port that the packet left by, or the flow that ended it; then the answer's way.</summary>
     public static string WayOf(Exchange exchange) => exchange.Missing ?? string.Join('\n',

@@ -3,7 +3,7 @@ using Fabric.History;
 namespace Fabric.CommandLine.Commands;
 
 /// <summary>Parses the user's description of a packet.</summary>
-public static class AskedPacket
+public static class PacketDescription
 {
     private const ushort UsualPort = 80;
 

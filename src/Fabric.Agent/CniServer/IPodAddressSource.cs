@@ -1,0 +1,22 @@
+using System.Collections.Immutable;
+using Fabric.Agent.CniSpec;
+using Fabric.Messages;
+
+namespace Fabric.Agent.CniServer;
+
+/// <summary>Lets a feature give pods on the default network addresses outside the node's pod CIDRs. Used on the event loop.</summary>
+public interface IPodAddressSource
+{
+    /// <summary>Called for each interface on Fabric's bridge, before its attachment is journalled.</summary>
+    /// <param name="wanted">The attachment as it would be without the feature.</param>
+    /// <returns>Neither a grant nor an error if it is to stay so.</returns>
+    ValueTask<(AddressGrant? Grant, CniError? Error)> GrantAsync(CniRequest request, PortEvent.AttachmentRequested wanted, CancellationToken cancellationToken);
+
+    /// <summary>Called when the ADD has succeeded or failed.</summary>
+    void AddEnded(AttachmentId attachment);
+}
+
+/// <param name="Pools">At most one of each IP family.</param>
+/// <param name="Addresses">The addresses to request from them; empty for any.</param>
+/// <param name="Mac">Used unless the pod asks for another.</param>
+public sealed record AddressGrant(ImmutableArray<PersistenceId> Pools, ImmutableArray<IpAddress> Addresses, MacAddress? Mac = null);

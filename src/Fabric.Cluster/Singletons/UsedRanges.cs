@@ -1,0 +1,50 @@
+using Fabric.Messages;
+
+namespace Fabric.Cluster;
+
+/// <param name="Use">For messages, such as <c>a cluster CIDR</c>.</param>
+public sealed record UsedRange(AddressRange Range, string Text, string Use)
+{
+    public static UsedRange Of(Cidr cidr, string use) => new(new AddressRange(cidr.Network, cidr.Last), cidr.Size == 1 ? $"{cidr.Network}" : $"{cidr}", use);
+
+    public override string ToString() => $"{Text}, {Use}";
+}
+
+/// <summary>A controller that assigns addresses from ranges of its own.</summary>
+public interface IRangeOwner
+{
+    /// <summary>The entity whose state has the ranges.</summary>
+    ClusterEntity Entity { get; }
+
+    IEnumerable<UsedRange> Ranges { get; }
+}
+
+/// <summary>The addresses that a new range must not overlap.</summary>
+public static class UsedRanges
+{
+    /// <returns>Those of the cluster and of all other controllers; null if a stream can't be read.</returns>
+    public static async Task<List<UsedRange>?> ReadAsync(SingletonTerm term, IRangeOwner asker, CancellationToken cancellationToken)
+    {
+        var ranges = OfCluster(term).ToList();
+        foreach (var owner in term.RangeOwners.Where(owner => owner != asker))
+        {
+            if (await term.LoadAsync(owner.Entity, cancellationToken) is not null)
+                return null;
+            ranges.AddRange(owner.Ranges);
+        }
+        return ranges;
+    }
+
+    private static IEnumerable<UsedRange> OfCluster(SingletonTerm term) =>
+    [
+        .. term.Entities.PodCidr.State.ClusterCidrs.Select(range => UsedRange.Of(range.Cidr, "a cluster CIDR")),
+        .. term.Entities.PodCidr.State.Assigned.Values.SelectMany(own => own.Cidrs, (own, cidr) => UsedRange.Of(cidr, $"node {own.Node}'s pod CIDR")),
+        .. term.Settings.ServiceCidrs.Select(cidr => UsedRange.Of(cidr, "the Services' CIDR")),
+        .. term.Members.Members.Values.SelectMany(member => OfNode(member.Node, member.UnderlayAddresses)),
+        .. (term.Nodes?.Snapshot()?.Values ?? []).SelectMany(node => OfNode(node.Node, node.Addresses)),
+        .. term.Members.Members.Keys.SelectMany(node => OfNode(node, term.Interfaces.AddressesOf(node))),
+    ];
+
+    private static IEnumerable<UsedRange> OfNode(NodeName node, IEnumerable<IpAddress> addresses) =>
+        addresses.Select(address => UsedRange.Of(new Cidr(address, address.Width), $"node {node}'s address"));
+}

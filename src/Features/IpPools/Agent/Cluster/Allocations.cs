@@ -1,0 +1,75 @@
+using System.Collections.Immutable;
+using System.Security.Cryptography;
+using System.Text;
+using System.Text.Json.Serialization;
+using Fabric.Cluster;
+using Fabric.Entities;
+using Fabric.Messages;
+
+namespace Fabric.IpPools.Agent;
+
+/// <summary>The state of <see cref="IpAllocator"/>.</summary>
+/// <param name="Quarantined">The blocks of removed nodes.</param>
+/// <param name="Claims">By NAMESPACE/NAME.</param>
+/// <param name="LastClaimed">The newest claim's address in each subnet. The next one follows it, so that a released address is not reused soon.</param>
+public sealed record Allocations(
+    ImmutableSortedDictionary<string, IpPool> Pools,
+    ImmutableSortedDictionary<Cidr, BlockOwner> Blocks,
+    ImmutableSortedDictionary<Cidr, BlockRelease> Quarantined,
+    ImmutableSortedDictionary<string, IpClaim> Claims,
+    ImmutableSortedDictionary<Cidr, IpAddress> LastClaimed)
+{
+    public static Allocations Empty { get; } = new(ImmutableSortedDictionary<string, IpPool>.Empty, ImmutableSortedDictionary<Cidr, BlockOwner>.Empty,
+        ImmutableSortedDictionary<Cidr, BlockRelease>.Empty, ImmutableSortedDictionary<string, IpClaim>.Empty,
+        ImmutableSortedDictionary<Cidr, IpAddress>.Empty);
+
+    // The order must be ordinal after reading a snapshot too.
+    public ImmutableSortedDictionary<string, IpPool> Pools { get; init; } = Pools.WithComparers(StringComparer.Ordinal);
+
+    public ImmutableSortedDictionary<string, IpClaim> Claims { get; init; } = Claims.WithComparers(StringComparer.Ordinal);
+
+    /// <summary>A pool has either blocks or claims, so claims need not be considered.</summary>
+    public AddressSpace SpaceOf(IpPool pool) => new(pool.Subnets, BlocksOf(pool.Name).Select(block => (block.Key, block.Value.Node.Node)), Quarantined, []);
+
+    public IEnumerable<KeyValuePair<Cidr, BlockOwner>> BlocksOf(string pool) => Blocks.Where(block => block.Value.Pool == pool);
+
+    public IEnumerable<KeyValuePair<string, IpClaim>> ClaimsOf(string pool) => Claims.Where(claim => claim.Value.Pool == pool);
+
+    /// <summary>The blocks and the addresses of bound claims, each with its node's uid.</summary>
+    public IEnumerable<(RoutedPrefix Route, string NodeUid)> Routes()
+    {
+        foreach (var (block, (pool, node)) in Blocks)
+            yield return (new RoutedPrefix(block, node.Node, pool), node.Uid);
+        foreach (var (key, claim) in Claims)
+        {
+            if (claim.Binding is not { Node: var node })
+                continue;
+            foreach (var address in claim.Addresses)
+                yield return (new RoutedPrefix(new Cidr(address, address.Width), node.Node, claim.Pool, key), node.Uid);
+        }
+    }
+}
+
+public sealed record BlockOwner(string Pool, NodeRef Node);
+
+public sealed record ClaimBinding(NodeRef Node, PodRef Pod);
+
+/// <param name="Addresses">At most one of each family, IPv4 first.</param>
+/// <param name="Generation">Grows with each binding, so that a late request to end an earlier one does nothing.</param>
+/// <param name="Binding">Null while no pod has the addresses.</param>
+public sealed record IpClaim(string Pool, ImmutableArray<IpAddress> Addresses, ClaimOwner? Owner = null, long Generation = 0, ClaimBinding? Binding = null)
+{
+    /// <summary>Derived from the key, so that it survives even the loss of the claim. The derivation must never change.</summary>
+    public static MacAddress MacOf(string key) =>
+        MacAddress.LocallyAdministered(BitConverter.ToUInt64(SHA256.HashData(Encoding.UTF8.GetBytes($"PodIPClaim {key}"))));
+
+    // Records compare immutable arrays by reference.
+    public bool Equals(IpClaim? other) => other is not null && Addresses.SequenceEqual(other.Addresses)
+        && (Pool, Owner, Generation, Binding) == (other.Pool, other.Owner, other.Generation, other.Binding);
+
+    public override int GetHashCode() => HashCode.Combine(Pool, Generation);
+}
+
+[JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull)]
+[JsonSerializable(typeof(Allocations))]
+internal sealed partial class AllocationsJson : JsonSerializerContext;

@@ -1,0 +1,35 @@
+using Fabric.Actors;
+using Fabric.Cluster;
+using Fabric.Messages;
+
+namespace Fabric.IpPools.Agent;
+
+/// <summary>Decides which node gets which block of a pool.</summary>
+internal static class BlockRules
+{
+    public static Decision Take(Allocations state, IpAllocator.Command.TakeBlock take)
+    {
+        if (state.Pools.GetValueOrDefault(take.Pool) is not { Allocation: PoolAllocation.Blocks } pool)
+            return new Decision.Rejected(PoolRules.Unknown(take.Pool, PoolAllocation.Blocks));
+        var space = state.SpaceOf(pool);
+        // A block that the node owns and does not use answers an earlier request, whose reply was lost.
+        var own = state.BlocksOf(pool.Name).Where(block => block.Value.Node == take.Node && block.Key.IsV6 == take.IsV6).Select(block => block.Key);
+        return own.Concat(space.FreeBlocks(take.Node.Uid, take.IsV6)).Except(take.InUse).Take(1).ToList() is [var found]
+            ? Grant(pool, found, take.Node)
+            : Decision.Reject(RejectionCode.BlocksExhausted, $"PodIPPool {pool.Name} has {space.DescribeExhausted(take.IsV6)}; append a subnet to it");
+    }
+
+    public static Decision Retake(Allocations state, IpAllocator.Command.RetakeBlock retake)
+    {
+        var (name, node, block) = retake;
+        if (state.Pools.Values.FirstOrDefault(pool => pool.Subnets.Any(subnet => subnet.Cidr.Overlaps(block))) is not { } pool)
+            return new Decision.Rejected(PoolRules.Unknown(name, PoolAllocation.Blocks));
+        var owner = state.Blocks.GetValueOrDefault(block)?.Node;
+        return (pool.Name, pool.Allocation) == (name, PoolAllocation.Blocks) && (owner == node || state.SpaceOf(pool).IsFreeFor(node.Uid, block))
+            ? Grant(pool, block, node)
+            : Decision.Reject(RejectionCode.AddressHeld, $"{block} was assigned again{(owner is null ? "" : $", to node {owner.Node}")}");
+    }
+
+    private static Decision Grant(IpPool pool, Cidr block, NodeRef node) => Decision.AcceptAndReply(
+        new IpAllocator.Reply.Granted([new PoolBlock(block, pool.SubnetOf(block.Network))]), new IpPoolEvent.BlockTaken(pool.Name, block, node));
+}

@@ -1,0 +1,127 @@
+using System.Collections.Immutable;
+using Fabric.Actors;
+using Fabric.Messages;
+
+namespace Fabric.IpPools.Agent;
+
+/// <summary>Decides which claim gets which addresses, and which pod has it.</summary>
+internal static class ClaimRules
+{
+    /// <summary>Every node keeps all claims in memory, and has flows for each bound one.</summary>
+    public const int MaxClaims = 50_000;
+
+    public static Decision Reserve(Allocations state, ImmutableArray<ClaimRequest> requests)
+    {
+        var (claimed, events, refused) = (ClaimedIn(state), new List<IEvent>(), new List<(string, Rejection)>());
+        var fullPools = new Dictionary<string, Rejection>(StringComparer.Ordinal);
+        foreach (var request in requests.Where(request => !state.Claims.ContainsKey(request.Claim)))
+        {
+            var (reserved, rejection) = fullPools.TryGetValue(request.Pool, out var full) ? (null, full) : Allocate(state, request, claimed);
+            if (reserved is not null)
+            {
+                events.Add(reserved);
+                claimed.UnionWith(reserved.Addresses);
+                state = IpAllocator.Add(state, reserved);
+                continue;
+            }
+            refused.Add((request.Claim, rejection!));
+            if (rejection!.Code == RejectionCode.PoolExhausted)
+                fullPools[request.Pool] = rejection;
+        }
+        return new Decision.Accepted([.. events], new IpAllocator.Reply.Reserved([.. refused]));
+    }
+
+    public static Decision Bind(Allocations state, IpAllocator.Command.Bind bind)
+    {
+        var (request, key) = (bind.Request, bind.Request.Claim);
+        ImmutableArray<IEvent> events = [];
+        if (!state.Claims.ContainsKey(key))
+        {
+            if (!bind.MayReserve)
+                return Decision.Reject(RejectionCode.NotConfigured, $"PodIPClaim {key} has no addresses");
+            var (reserved, rejection) = Allocate(state, request, ClaimedIn(state));
+            if (reserved is null)
+                return new Decision.Rejected(rejection!);
+            (state, events) = (IpAllocator.Add(state, reserved), [reserved]);
+        }
+        var claim = state.Claims[key];
+        if (!Satisfies(claim, request))
+        {
+            return Decision.Reject(RejectionCode.AddressDiffers,
+                $"PodIPClaim {key} has {string.Join(", ", claim.Addresses)} of PodIPPool {claim.Pool}, and the pod asks for others: delete the claim to change them");
+        }
+        if (claim.Binding is { } other && other.Node != bind.Node)
+            return Decision.Reject(RejectionCode.AddressesHeld, $"PodIPClaim {key} is bound to pod {other.Pod} on node {other.Node.Node}");
+        if (claim.Binding?.Pod != bind.Pod && AddFamily(state, key) is { } extended)
+            (state, events) = (IpAllocator.Add(state, extended), events.Add(extended));
+        return new Decision.Accepted(
+            events.Add(new IpPoolEvent.ClaimBound(key, bind.Node, bind.Pod, claim.Generation + 1)), new IpAllocator.Reply.Granted(BlocksOf(state, key)));
+    }
+
+    public static Decision Unbind(Allocations state, IpAllocator.Command.Unbind unbind) =>
+        state.Claims.TryGetValue(unbind.Claim, out var claim) && claim.Binding?.Node == unbind.Node && claim.Generation == unbind.Generation
+            ? Decision.Accept(new IpPoolEvent.ClaimUnbound(unbind.Claim, unbind.Node, $"pod {claim.Binding.Pod} is gone"))
+            : Decision.Nothing;
+
+    public static bool Satisfies(IpClaim claim, ClaimRequest request) => claim.Pool == request.Pool && request.Addresses.All(claim.Addresses.Contains);
+
+    /// <summary>A claim's addresses as a node's pools have them.</summary>
+    public static ImmutableArray<PoolBlock> BlocksOf(Allocations state, string key)
+    {
+        var claim = state.Claims[key];
+        return [.. claim.Addresses.Select(address => new PoolBlock(new Cidr(address, address.Width), state.Pools[claim.Pool].SubnetOf(address), key))];
+    }
+
+    private static HashSet<IpAddress> ClaimedIn(Allocations state) => [.. state.Claims.Values.SelectMany(claim => claim.Addresses)];
+
+    private static (IpPoolEvent.ClaimReserved?, Rejection?) Allocate(Allocations state, ClaimRequest request, HashSet<IpAddress> claimed)
+    {
+        if (state.Pools.GetValueOrDefault(request.Pool) is not { } pool)
+            return (null, PoolRules.Unknown(request.Pool, PoolAllocation.Persistent));
+        if (pool.Allocation != PoolAllocation.Persistent)
+            return (null, new Rejection(RejectionCode.UnknownNetwork, $"PodIPPool {pool.Name} has spec.allocation {pool.Allocation}: name a Persistent pool"));
+        if (state.Claims.Count >= MaxClaims)
+            return (null, new Rejection(RejectionCode.PoolExhausted, $"the cluster has reached its limit of {MaxClaims} PodIPClaims: delete unused ones"));
+        foreach (var address in request.Addresses)
+        {
+            var rejection = claimed.Contains(address)
+                ? new Rejection(RejectionCode.AddressHeld, $"{NameHolder(state, address, request.Claim)} has it")
+                : state.SpaceOf(pool).CheckClaim(address, nodeUid: null);
+            if (rejection is not null)
+                return (null, rejection with { Message = $"{address} can't be claimed from PodIPPool {pool.Name}: {rejection.Message}; choose another address" });
+        }
+        var addresses = request.Addresses;
+        foreach (var isV6 in pool.Families().Except(addresses.Select(address => address.IsV6)))
+        {
+            if (FindFree(state, pool, isV6, claimed) is not { } free)
+            {
+                return (null, new Rejection(RejectionCode.PoolExhausted,
+                    $"all {(isV6 ? "IPv6" : "IPv4")} addresses of PodIPPool {pool.Name} are claimed: append a subnet to it, or delete unused claims"));
+            }
+            addresses = addresses.Add(free);
+        }
+        return (new IpPoolEvent.ClaimReserved(request.Claim, pool.Name, addresses.Sort(), request.Owner), null);
+    }
+
+    /// <returns>Null unless the pool has gained an IP family since the claim was made, and has room in it.</returns>
+    private static IpPoolEvent.ClaimReserved? AddFamily(Allocations state, string key)
+    {
+        var claim = state.Claims[key];
+        return claim.Addresses is [var only] && state.Pools[claim.Pool].Families().Contains(!only.IsV6)
+            && FindFree(state, state.Pools[claim.Pool], !only.IsV6, ClaimedIn(state)) is { } added
+            ? new IpPoolEvent.ClaimReserved(key, claim.Pool, claim.Addresses.Add(added).Sort(), claim.Owner)
+            : null;
+    }
+
+    /// <summary>A claim of another namespace may be another team's, so it is not named.</summary>
+    private static string NameHolder(Allocations state, IpAddress address, string requester)
+    {
+        var holder = state.Claims.First(claim => claim.Value.Addresses.Contains(address)).Key;
+        return ObservedClaim.KeyOf(holder).Namespace == ObservedClaim.KeyOf(requester).Namespace ? $"PodIPClaim {holder}" : "a claim of another namespace";
+    }
+
+    private static IpAddress? FindFree(Allocations state, IpPool pool, bool isV6, HashSet<IpAddress> claimed) => pool.Subnets
+        .Where(subnet => subnet.Cidr.IsV6 == isV6)
+        .Select(subnet => new PoolBlock(subnet.Cidr, subnet).NextFit(state.LastClaimed.GetValueOrDefault(subnet.Cidr, subnet.Gateway), claimed.Contains))
+        .FirstOrDefault(address => address is not null);
+}

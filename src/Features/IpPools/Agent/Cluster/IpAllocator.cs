@@ -1,0 +1,158 @@
+using System.Collections.Immutable;
+using System.Diagnostics;
+using System.Text.Json.Serialization.Metadata;
+using Fabric.Actors;
+using Fabric.Cluster;
+using Fabric.Messages;
+
+namespace Fabric.IpPools.Agent;
+
+/// <summary>Assigns the addresses of all PodIPPools. A block belongs to at most one node, an address to one claim, and a claim to one pod.</summary>
+/// <remarks>Nodes and the leader write this stream by compare-and-set (docs/decisions/0046-ip-pools.md).</remarks>
+public sealed class IpAllocator : IReplicatedEntity<Allocations>
+{
+    /// <summary>Keeps a commit with the longest names below <see cref="ClusterStoreLimits.MaxCommitBytes"/>. The caller repeats its command.</summary>
+    public const int MaxEventsPerCommit = 500;
+
+    /// <summary>The leader sets no pool before the upgrade is final, so nodes need not read the membership before they write.</summary>
+    public static ClusterStream<Allocations> Stream { get; } = new(new IpAllocator(), IsShared: true, IpPoolsFeature.Level);
+
+    public abstract record Command : ICommand
+    {
+        private Command()
+        {
+        }
+
+        /// <param name="Used">The ranges that new subnets must not overlap, apart from other pools.</param>
+        public sealed record SetPool(IpPool Pool, IReadOnlyList<UsedRange> Used) : Command;
+
+        public sealed record RemovePool(string Pool) : Command;
+
+        /// <summary>Gives a node a block that it does not use yet. It always writes an event, with which a delayed return then conflicts.</summary>
+        public sealed record TakeBlock(string Pool, NodeRef Node, bool IsV6, ImmutableArray<Cidr> InUse) : Command;
+
+        /// <summary>Takes back a block in which the node has pods, after it was removed or the store has lost events.</summary>
+        public sealed record RetakeBlock(string Pool, NodeRef Node, Cidr Block) : Command;
+
+        public sealed record ReturnBlock(NodeRef Node, Cidr Block) : Command;
+
+        /// <param name="Requests">At most <see cref="MaxEventsPerCommit"/>.</param>
+        public sealed record Reserve(ImmutableArray<ClaimRequest> Requests) : Command;
+
+        /// <summary>Binds a claim that no other node has. Within a node, its own pool keeps two pods from sharing the addresses.</summary>
+        /// <param name="MayReserve">Whether a missing claim is created.</param>
+        public sealed record Bind(ClaimRequest Request, NodeRef Node, PodRef Pod, bool MayReserve) : Command;
+
+        public sealed record Unbind(string Claim, NodeRef Node, long Generation) : Command;
+
+        /// <summary>Frees the addresses of those of the claims that are not bound.</summary>
+        public sealed record Release(ImmutableArray<string> Claims, string Reason) : Command;
+
+        /// <summary>Unbinds the claims of a node whose pods are known to be gone.</summary>
+        /// <param name="IsRemoved">Whether it loses its blocks too.</param>
+        public sealed record FreeNode(NodeRef Node, bool IsRemoved, string Reason) : Command;
+
+        public sealed record EndQuarantine(ImmutableSortedDictionary<Cidr, BlockRelease> Expired) : Command;
+    }
+
+    public abstract record Reply : IReply
+    {
+        private Reply()
+        {
+        }
+
+        /// <summary>What the node may add to its pools.</summary>
+        public sealed record Granted(ImmutableArray<PoolBlock> Blocks) : Reply;
+
+        public sealed record Reserved(ImmutableArray<(string Claim, Rejection Reason)> Refused) : Reply;
+    }
+
+    public string Kind => "ip-pools";
+
+    public StreamKind StreamKind => StreamKind.Decision;
+
+    public string StateManifest => "ip-pools-state/1";
+
+    public JsonTypeInfo<Allocations> StateJson => AllocationsJson.Default.Allocations;
+
+    public Allocations Initial => Allocations.Empty;
+
+    public Decision Decide(Allocations state, ICommand command, DateTimeOffset at) => command switch
+    {
+        Command.SetPool set => PoolRules.Set(state, set.Pool, set.Used),
+        Command.RemovePool remove => PoolRules.Remove(state, remove.Pool),
+        Command.TakeBlock take => BlockRules.Take(state, take),
+        Command.RetakeBlock retake => BlockRules.Retake(state, retake),
+        Command.ReturnBlock request => state.Blocks.GetValueOrDefault(request.Block)?.Node == request.Node
+            ? Decision.Accept(new IpPoolEvent.BlockReturned(request.Block, request.Node, "it is empty"))
+            : Decision.Nothing,
+        Command.Reserve reserve => ClaimRules.Reserve(state, reserve.Requests),
+        Command.Bind bind => ClaimRules.Bind(state, bind),
+        Command.Unbind unbind => ClaimRules.Unbind(state, unbind),
+        Command.Release release => Accept(release.Claims.Where(key => state.Claims.GetValueOrDefault(key) is { Binding: null })
+            .Select(key => new IpPoolEvent.ClaimReleased(key, release.Reason))),
+        Command.FreeNode free => Accept(Free(state, free, at)),
+        Command.EndQuarantine end => Accept(
+            end.Expired.Intersect(state.Quarantined).Select(block => new IpPoolEvent.QuarantineEnded(block.Key))),
+        _ => throw new UnreachableException(command.ToString()),
+    };
+
+    public Allocations Evolve(Allocations state, IEvent e) => e switch
+    {
+        IpPoolEvent.PoolSet set => state with { Pools = state.Pools.SetItem(set.Pool.Name, set.Pool) },
+        IpPoolEvent.PoolRemoved removed => state with
+        {
+            Pools = state.Pools.Remove(removed.Pool),
+            LastClaimed = state.LastClaimed.RemoveRange((state.Pools.GetValueOrDefault(removed.Pool)?.Subnets ?? []).Select(subnet => subnet.Cidr)),
+        },
+        IpPoolEvent.BlockTaken taken => state with
+        {
+            Blocks = state.Blocks.SetItem(taken.Block, new BlockOwner(taken.Pool, taken.Node)), Quarantined = state.Quarantined.Remove(taken.Block),
+        },
+        IpPoolEvent.BlockReturned returned => state with
+        {
+            Blocks = state.Blocks.Remove(returned.Block),
+            Quarantined = returned.QuarantinedAt is { } at
+                ? state.Quarantined.SetItem(returned.Block, new BlockRelease(at, returned.Node.Uid))
+                : state.Quarantined,
+        },
+        IpPoolEvent.QuarantineEnded ended => state with { Quarantined = state.Quarantined.Remove(ended.Block) },
+        IpPoolEvent.ClaimReserved reserved => Add(state, reserved),
+        IpPoolEvent.ClaimBound bound =>
+            Change(state, bound.Claim, claim => claim with { Binding = new ClaimBinding(bound.Node, bound.Pod), Generation = bound.Generation }),
+        IpPoolEvent.ClaimUnbound unbound => Change(state, unbound.Claim, claim => claim with { Binding = null }),
+        IpPoolEvent.ClaimReleased released => state with { Claims = state.Claims.Remove(released.Claim) },
+        _ => throw new UnreachableException(e.ToString()),
+    };
+
+    public Allocations Merge(StateMerge<Allocations> merge) => AllocationsMerge.Merge(merge);
+
+    public IEnumerable<Effect> React(Allocations state, IEvent e) => [];
+
+    public IEnumerable<Effect> Resume(Allocations state) => [];
+
+    internal static Allocations Add(Allocations state, IpPoolEvent.ClaimReserved reserved) => state with
+    {
+        Claims = state.Claims.SetItem(reserved.Claim, new IpClaim(reserved.Pool, reserved.Addresses, reserved.Owner)),
+        LastClaimed = state.LastClaimed.SetItems(
+            from subnet in state.Pools.GetValueOrDefault(reserved.Pool)?.Subnets ?? []
+            from address in reserved.Addresses.Where(subnet.Cidr.Contains)
+            select KeyValuePair.Create(subnet.Cidr, address)),
+    };
+
+    private static Allocations Change(Allocations state, string key, Func<IpClaim, IpClaim> change) =>
+        state.Claims.TryGetValue(key, out var claim) ? state with { Claims = state.Claims.SetItem(key, change(claim)) } : state;
+
+    private static IEnumerable<IEvent> Free(Allocations state, Command.FreeNode free, DateTimeOffset at) =>
+    [
+        .. state.Claims.Where(claim => claim.Value.Binding?.Node == free.Node).Select(claim => new IpPoolEvent.ClaimUnbound(claim.Key, free.Node, free.Reason)),
+        .. state.Blocks.Where(block => free.IsRemoved && block.Value.Node == free.Node)
+            .Select(block => new IpPoolEvent.BlockReturned(block.Key, free.Node, free.Reason, at)),
+    ];
+
+    private static Decision Accept(IEnumerable<IEvent> events) => Decision.Accept([.. events.Take(MaxEventsPerCommit)]);
+}
+
+/// <param name="Claim">NAMESPACE/NAME.</param>
+/// <param name="Addresses">The required addresses. In the pool's other families, any will do.</param>
+public sealed record ClaimRequest(string Claim, string Pool, ImmutableArray<IpAddress> Addresses, ClaimOwner? Owner = null);

@@ -1,0 +1,27 @@
+using Fabric.Datapath.Pipeline;
+using Fabric.Datapath.Reconcile;
+using Fabric.Entities;
+
+namespace Fabric.IpPools.Agent;
+
+/// <summary>The tunnel flows for the peers' blocks and fixed addresses: two for each.</summary>
+internal sealed class PoolFlowSource : IFlowSource
+{
+    private NetworkParameters? _network;
+    private PrefixPlan<bool>? _prefixes;
+
+    public static CauseRule Causes { get; } = new(IpPoolsChanged.StreamKind, [FlowPlan.PrefixesKind], (_, _) => []);
+
+    public void Start(NodeState state, NetworkParameters network, bool hasMeters) => (_network, _prefixes) = (network, null);
+
+    public Plan Update(Plan plan, NodeState state)
+    {
+        if (state.Agent is not { } agent)
+            return plan;
+        _prefixes ??= NewPlan(_network!, new Cookie(IpPoolsFeature.FlowKind, FlowPlan.CauseOf(IpPoolsChanged.Stream(agent.Node))));
+        return _prefixes.Update(plan, state, _network!, static (_, _) => true);
+    }
+
+    private static PrefixPlan<bool> NewPlan(NetworkParameters network, Cookie cookie) =>
+        new("tunnel", (peer, _, prefix) => [.. PeerFlows.From(network, peer, prefix, cookie), .. PeerFlows.To(network, peer, prefix, cookie)]);
+}

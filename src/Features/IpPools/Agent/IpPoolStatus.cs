@@ -1,0 +1,25 @@
+using Fabric.Agent.Endpoints;
+
+namespace Fabric.IpPools.Agent;
+
+/// <summary>The pools in <c>fabric status</c> and in the metrics.</summary>
+internal sealed class IpPoolStatus(AllocationFollower cluster, RouteRecorder routes, PoolReconciler reconciler) : IStatusSource, IMetricSource
+{
+    public AgentStatus AddTo(AgentStatus status) => status.WithConditions(
+        routes.Fault is { } stale ? $"the routes of PodIPPools are not up to date: {stale}" : null,
+        reconciler.Fault is { } failure ? $"this node's blocks and claims of PodIPPools can't be updated: {failure}" : null);
+
+    public Task CollectAsync(NodeMetrics metrics, AgentStatus status, CancellationToken cancellationToken)
+    {
+        // Only the leader reports, because each series would otherwise repeat for every node.
+        var state = (status.Cluster is { IsSingleton: true } ? cluster.State : null) ?? Allocations.Empty;
+        var usageOf = PoolUsage.CountIn(state);
+        metrics.Set("fabric_ip_pool_allocations", "Blocks of each PodIPPool, or addresses of a Persistent one, by state: used or free. Only on the leader.",
+            ["pool", "family", "state"], state.Pools.Values.SelectMany(pool => usageOf(pool).SelectMany(usage =>
+                new (string[], double)[] { ([pool.Name, usage.Family, "used"], usage.Used), ([pool.Name, usage.Family, "free"], usage.Free) })));
+        metrics.Set("fabric_ip_claims", "PodIPClaims of each pool by state: bound to a pod, or only reserved. Only on the leader.", ["pool", "state"],
+            state.Claims.Values.CountBy(claim => (claim.Pool, State: claim.Binding is null ? "reserved" : "bound"))
+                .Select(count => (new[] { count.Key.Pool, count.Key.State }, (double)count.Value)));
+        return Task.CompletedTask;
+    }
+}

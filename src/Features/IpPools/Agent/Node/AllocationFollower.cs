@@ -1,0 +1,40 @@
+using Fabric.Actors;
+using Fabric.Agent.Cluster;
+using Fabric.Agent.Options;
+using Fabric.Cluster;
+using Fabric.Messages;
+
+namespace Fabric.IpPools.Agent;
+
+/// <summary>Follows the cluster's <see cref="Allocations"/>.</summary>
+internal sealed class AllocationFollower(NodeParameters node) : StreamFollower<Allocations>(IpAllocator.Stream.Entity,
+    IpAllocator.Stream.Id(node.Options.ClusterName), inUse: state => AllocationsMerge.InUse(new NodeRef(node.Options.NodeName, node.NodeUid), state))
+{
+    private Hlc _hlc;
+
+    public NodeRef Self { get; } = new(node.Options.NodeName, node.NodeUid);
+
+    public ChangeSignal Changed { get; } = new();
+
+    /// <summary>The sequence number of the state's last event. The one that was read last may be ahead.</summary>
+    public long Version { get; private set; }
+
+    public void Seed(ClusterEntity<Allocations> allocator) => allocator.Seed(State ?? Allocations.Empty, Version, _hlc);
+
+    // Other nodes' blocks and claims reach the journal as routes.
+    protected override bool Concerns(IEvent e) => e switch
+    {
+        IpPoolEvent.BlockTaken taken => taken.Node == Self,
+        IpPoolEvent.BlockReturned returned => returned.Node == Self,
+        IpPoolEvent.ClaimBound bound => bound.Node == Self,
+        IpPoolEvent.ClaimUnbound unbound => unbound.Node == Self,
+        _ => e is IpPoolEvent.PoolSet or IpPoolEvent.PoolRemoved,
+    };
+
+    protected override Task ActAsync(Allocations state)
+    {
+        (Version, _hlc) = (SequenceNr, Hlc);
+        Changed.Raise();
+        return Task.CompletedTask;
+    }
+}

@@ -1,0 +1,103 @@
+using System.Collections.Immutable;
+using Fabric.Actors;
+using Fabric.Agent.Cluster;
+using Fabric.Datapath.Drivers;
+using Fabric.Datapath.Reconcile;
+using Fabric.Entities;
+using Fabric.Messages;
+
+namespace Fabric.IpPools.Agent;
+
+/// <summary>This node's share of the PodIPPools: an <see cref="AddressPool"/> for each pool and IP family. Lives on the event loop.</summary>
+/// <remarks>Methods return the failure, or null.</remarks>
+internal sealed class LocalPools(
+    AllocationFollower cluster, RouteRecorder routes, ClusterLink link, LocalBlocks blocks, NodeFold fold, GatewayReconciler gateway, TimeProvider time)
+{
+    /// <summary>No network's name has a slash.</summary>
+    private const string Prefix = "ippool/";
+
+    private readonly KeyedLock<string> _locks = new();
+
+    /// <summary>The blocks and claimed addresses that this node assigns.</summary>
+    public IEnumerable<(string Pool, PoolBlock Block)> All =>
+        from pool in fold.State.Pools
+        from block in pool.Value.Added
+        where pool.Key.Key.StartsWith(Prefix, StringComparison.Ordinal)
+        select (pool.Key.Key[Prefix.Length..pool.Key.Key.LastIndexOf('-')], block);
+
+    public static PersistenceId IdOf(string pool, bool isV6) => AddressPool.Id(Prefix + pool, isV6);
+
+    public ImmutableArray<PoolBlock> BlocksOf(string pool, bool isV6) => blocks.StateOf(IdOf(pool, isV6)).Added;
+
+    /// <summary>Whether the cluster, as last read, assigns a block to this node.</summary>
+    public bool Owns(string pool, PoolBlock block) =>
+        fold.State.Prefixes.All.GetValueOrDefault(block.Cidr) == new RoutedPrefix(block.Cidr, cluster.Self.Node, pool, block.Claim);
+
+    public List<PortState> PortsIn(string pool, Cidr block) =>
+        [.. blocks.StateOf(IdOf(pool, block.IsV6)).HoldersIn(block).Select(fold.State.Ports.GetValueOrDefault).OfType<PortState>()];
+
+    /// <summary>Runs work on a pool's blocks or on a claim exclusively, and with the cluster store's timeout.</summary>
+    /// <param name="key">The pool's name, or the claim's key.</param>
+    public async Task<AskResult?> ExclusiveAsync(string key, Func<CancellationToken, Task<AskResult?>> work, CancellationToken cancellationToken)
+    {
+        var answer = await StoreRequest.RunAsync(
+            async token => await _locks.RunAsync(key, () => work(token)) ?? new AskResult.Replied(null), time, cancellationToken);
+        return answer is AskResult.Replied ? null : answer;
+    }
+
+    /// <summary>Sends a command to the cluster, waits until this node has its outcome, and adds the blocks that were granted.</summary>
+    public async Task<AskResult?> AskAsync(string pool, IpAllocator.Command command, PodRef? pod, CancellationToken cancellationToken)
+    {
+        if (link.Entities?.Of(IpAllocator.Stream) is not { } allocator)
+            return StoreRequest.NotConnected;
+        if (!blocks.CanGrow)
+            return new AskResult.Unavailable("this node has not seen yet that the cluster's upgrade is final");
+        cancellationToken.ThrowIfCancellationRequested();
+        cluster.Seed(allocator);
+        var answer = await allocator.AskAsync(command, cancellationToken, pod?.ToObjectRef());
+        if (answer is not AskResult.Replied { Reply: var reply })
+            return answer;
+        var written = allocator.SequenceNr;
+        await routes.Changed.UntilAsync(() => routes.Version >= written, cancellationToken);
+        return reply is IpAllocator.Reply.Granted granted ? await AddAsync(pool, granted.Blocks, cancellationToken) : null;
+    }
+
+    public async Task<AskResult?> DetachAsync(IEnumerable<PortState> ports, string reason)
+    {
+        foreach (var attachment in ports.Select(port => port.Request!.Attachment).Distinct().ToList())
+        {
+            if (await blocks.AskAsync(Port.Id(attachment), new Port.Command.Detach(attachment, reason)) is { } failure)
+                return failure;
+        }
+        return null;
+    }
+
+    /// <summary>The same interface in the pod's earlier sandboxes. The kubelet has given them up, although their DEL may never have come.</summary>
+    public List<PortState> PredecessorsOf(PortEvent.AttachmentRequested wanted) =>
+    [
+        .. fold.State.Ports.Values.Where(port => port.Request is { Pod.Uid.Length: > 0 } old && old.Pod == wanted.Pod
+            && old.Attachment != wanted.Attachment && old.Attachment.IfName == wanted.Attachment.IfName),
+    ];
+
+    private async Task<AskResult?> AddAsync(string pool, ImmutableArray<PoolBlock> granted, CancellationToken cancellationToken)
+    {
+        try
+        {
+            // The host decides only once for each connection whether to masquerade it, so its rules must precede the pod's first packet.
+            await gateway.WhenAppliedAsync(cancellationToken);
+        }
+        catch (KernelException e)
+        {
+            return new AskResult.Unavailable(e.Message);
+        }
+        foreach (var block in granted)
+        {
+            var failure = Owns(pool, block)
+                ? await blocks.AddAsync(IdOf(pool, block.Cidr.IsV6), block, cluster.CauseOf())
+                : new AskResult.Unavailable($"the cluster has taken {block.Cidr} back from this node");
+            if (failure is not null)
+                return failure;
+        }
+        return null;
+    }
+}

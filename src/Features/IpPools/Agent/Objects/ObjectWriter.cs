@@ -1,0 +1,114 @@
+using System.Collections.Immutable;
+using System.Text.Json.Nodes;
+using Fabric.Actors;
+using Fabric.Kubernetes;
+using Fabric.Messages;
+using Microsoft.Extensions.Logging;
+
+namespace Fabric.IpPools.Agent;
+
+/// <summary>Writes finalizers and statuses outside the leader's rounds, which must not wait for the API server.</summary>
+/// <remarks>Each write applies only to the version that was read. After a conflict, the watch delivers the newer one for the next round.</remarks>
+internal sealed class ObjectWriter(IKubernetesApi api, TimeProvider time, ILogger log)
+{
+    public const string Finalizer = "fabric.cni.dev/ip-protection";
+
+    private readonly AsyncSignal _wake = new();
+    private readonly HashSet<Change> _done = [];
+    private List<(Change Change, Func<CancellationToken, Task> Write)> _planned = [], _due = [];
+
+    public static bool HasFinalizer(IApiObject o) => o.Metadata.Finalizers?.Contains(Finalizer) == true;
+
+    /// <summary>Replaces the pending writes with those that were planned since the last call.</summary>
+    public void Commit()
+    {
+        (_due, _planned) = (_planned, []);
+        _done.IntersectWith(_due.Select(write => write.Change));
+        _wake.Set();
+    }
+
+    public void SetFinalizer<T>(ResourceKind<T> kind, T o, bool isSet)
+        where T : class, IApiObject
+    {
+        if (HasFinalizer(o) == isSet)
+            return;
+        var (meta, others) = (o.Metadata, (o.Metadata.Finalizers ?? []).Remove(Finalizer));
+        var changed = new ObjectMeta(ResourceVersion: meta.ResourceVersion, Finalizers: isSet ? others.Add(Finalizer) : others);
+        Plan(kind, o, Finalizer, token => api.PatchAsync(kind, meta.Namespace, meta.Name!, ApiPatch.Merge.Of(changed), null, token));
+    }
+
+    public void SetStatus<T>(ResourceKind<T> kind, T o, ImmutableArray<ObjectCondition>? conditions, ReadyCondition ready, JsonObject status)
+        where T : class, IApiObject => Plan(kind, o, (ready, status.ToJsonString()), token =>
+        {
+            var whole = status.DeepClone().AsObject();
+            whole["observedGeneration"] = o.Metadata.Generation;
+            whole["conditions"] = StatusPatch.Conditions(conditions ?? [], ready.IsTrue, ready.Reason, ready.Message, time.GetUtcNow()).All;
+            var patch = StatusPatch.Patch(StatusPatch.Text(o.Metadata.ResourceVersion!, whole));
+            return api.PatchAsync(kind, o.Metadata.Namespace, o.Metadata.Name!, patch, "status", token);
+        });
+
+    public void Create<T>(ResourceKind<T> kind, T o)
+        where T : class, IApiObject => Plan(kind, o, nameof(Create), token => api.CreateAsync(kind, o, token));
+
+    public void Delete<T>(ResourceKind<T> kind, T o)
+        where T : class, IApiObject =>
+        Plan(kind, o, nameof(Delete), token => api.DeleteAsync(kind, o.Metadata.Namespace, o.Metadata.Name!, new DeletePreconditions(o.Metadata.Uid), token));
+
+    public async Task RunAsync(CancellationToken cancellationToken)
+    {
+        var backoff = new Backoff(TimeSpan.FromSeconds(30));
+        string? last = null;
+        while (true)
+        {
+            var failure = await WriteAsync(cancellationToken);
+            if (failure is not null && failure.Reason != last)
+                log.LogWarning("a PodIPPool or PodIPClaim can't be updated, which is retried: {Reason}", failure.Message);
+            last = failure?.Reason;
+            if (failure is null)
+            {
+                backoff.Reset();
+                await _wake.WaitAsync(cancellationToken);
+            }
+            else if (failure.IsTransient)
+            {
+                await Task.Delay(backoff.Next(failure.RetryAfter), time, cancellationToken);
+            }
+            else
+            {
+                // One object that is refused must not delay the others.
+                await _wake.WaitAsync(backoff.Next(), time, cancellationToken);
+            }
+        }
+    }
+
+    private void Plan(ResourceKind kind, IApiObject o, object content, Func<CancellationToken, Task> write) =>
+        _planned.Add((new Change(kind.Kind, ObjectKey.Of(o), o.Metadata.ResourceVersion, content), write));
+
+    private async Task<KubernetesException?> WriteAsync(CancellationToken cancellationToken)
+    {
+        var (due, failure) = (_due, (KubernetesException?)null);
+        foreach (var (change, write) in due.TakeWhile(_ => due == _due).Where(write => !_done.Contains(write.Change)))
+        {
+            try
+            {
+                await write(cancellationToken);
+                _done.Add(change);
+            }
+            catch (KubernetesException e)
+                when (e.Fault == ApiFault.AlreadyExists || change.Version is not null && e.Fault is ApiFault.Conflict or ApiFault.NotFound)
+            {
+                // The watch will deliver the change.
+            }
+            catch (KubernetesException e)
+            {
+                if (e.IsTransient)
+                    return e;
+                failure ??= e;
+            }
+        }
+        return failure;
+    }
+
+    /// <summary>Identifies a write, so that it is not repeated before the watch has delivered its result.</summary>
+    private sealed record Change(string Kind, ObjectKey Key, string? Version, object Content);
+}

@@ -1,0 +1,27 @@
+using System.Collections.Immutable;
+using Fabric.Kubernetes;
+using Fabric.Messages;
+
+namespace Fabric.IpPools.Agent;
+
+/// <summary>The Ready condition of a pool or a claim. docs/reference/conditions.md lists the reasons.</summary>
+internal sealed record ReadyCondition(bool IsTrue, string Reason, string Message)
+{
+    public const string Invalid = "Invalid", Overlaps = "Overlaps", Immutable = "Immutable", InUse = "InUse", Pending = "Pending";
+
+    /// <summary>Whether the spec does not take effect until it is corrected.</summary>
+    public bool IsRejection => Reason is Invalid or Overlaps or Immutable;
+
+    public static ReadyCondition False(string reason, string message) => new(false, reason, message);
+
+    public static ReadyCondition OfPool(Rejection rejection) => False(rejection.Code switch
+    {
+        RejectionCode.AddressHeld => Overlaps,
+        RejectionCode.NetworkExists => Immutable,
+        _ => Invalid,
+    }, rejection.Message);
+
+    public static ReadyCondition? In(ImmutableArray<ObjectCondition>? conditions) => conditions?.FirstOrDefault(c => c.Type == StatusPatch.Ready) is { } ready
+        ? new ReadyCondition(ready.Status == "True", ready.Reason ?? "", ready.Message ?? "")
+        : null;
+}

@@ -1,0 +1,113 @@
+using Fabric.Actors;
+using Fabric.Agent.Cluster;
+using Fabric.Agent.CniServer;
+using Fabric.Agent.CniSpec;
+using Fabric.Agent.Kubernetes;
+using Fabric.Datapath.Reconcile;
+using Fabric.Entities;
+using Fabric.Messages;
+using Fabric.Messages.Cni;
+
+namespace Fabric.IpPools.Agent;
+
+/// <summary>Gives a pod's first interface the addresses of its pool, or refuses the ADD. Lives on the event loop.</summary>
+internal sealed class PoolAddressSource(
+    PoolSelector selector, PoolWatch objects, MissedPools missed, BlockSupply supply, ClaimBinder claims, LocalBlocks blocks,
+    NodeFold fold, KubernetesLink kubernetes, TimeProvider time) : IPodAddressSource
+{
+    public const string AddressPending = "FabricAddressPending";
+
+    private static readonly TimeSpan s_firstListTimeout = TimeSpan.FromSeconds(1);
+
+    public async ValueTask<(AddressGrant? Grant, CniError? Error)> GrantAsync(
+        CniRequest request, PortEvent.AttachmentRequested wanted, CancellationToken cancellationToken)
+    {
+        if (wanted.Pod is not { } pod || wanted.Attachment.IfName.Value != PodAnnotations.Interface)
+            return default;
+        var summary = kubernetes.FindPod(pod);
+        if (wanted.Virtual is { } network)
+            return (null, PoolSelector.AsksForPool(summary) ? Refuse(request, $"it is on the virtual network {network.Network}: remove one annotation") : null);
+        if (summary is not null && objects.IsStarting)
+            await objects.Changed.UntilAsync(() => !objects.IsStarting, s_firstListTimeout, time, cancellationToken);
+        if (!selector.HasPools && !PoolSelector.AsksForPool(summary))
+        {
+            missed.Check(pod, null);
+            return default;
+        }
+        // A repeated ADD gets the same answer, even if the pools have changed.
+        if (fold.State.Ports.GetValueOrDefault(wanted.Attachment)?.Request is { } first)
+            return (new AddressGrant(first.Pools, first.RequestedAddresses, first.Mac), null);
+        var selection = await selector.SelectAsync(pod, wanted.RequestedAddresses, cancellationToken);
+        if (RefusalOf(selection, wanted) is { } reason)
+            return (null, Refuse(request, reason));
+        var (grant, failure) = selection switch
+        {
+            { Choice: PoolChoice.Undecided undecided } => (null, new AskResult.Unavailable(undecided.Reason)),
+            { Claim: { } claim } => await claims.GrantAsync(claim, selection.MayReserve, wanted, cancellationToken),
+            { Choice: PoolChoice.Chosen chosen } => await supply.GrantAsync(chosen.Pool, wanted, cancellationToken),
+            _ => await OverflowAsync(wanted, cancellationToken),
+        };
+        if (failure is not null)
+            return (null, Fail(request, failure));
+        if (!PoolSelector.AsksForPool(summary))
+            missed.Check(pod, (selection.Choice as PoolChoice.Chosen)?.Pool);
+        return (grant, null);
+    }
+
+    public void AddEnded(AttachmentId attachment) => claims.AddEnded(attachment);
+
+    private static string? RefusalOf(PodSelection selection, PortEvent.AttachmentRequested wanted) => selection.Choice switch
+    {
+        PoolChoice.Refused refused => refused.Reason,
+        PoolChoice.Chosen { Pool: var pool } when wanted.IpamPlugin is { } plugin =>
+            $"PodIPPool {pool.Name} selects it, but the IPAM plugin {plugin} assigns the addresses: remove ipam from the CNI configuration",
+        PoolChoice.Chosen { Pool: var pool } when selection.Claim is null && !wanted.RequestedAddresses.IsEmpty =>
+            $"it asks for {wanted.RequestedAddresses[0]}, but PodIPPool {pool.Name} selects it: a fixed address needs a pool with spec.allocation Persistent",
+        _ => null,
+    };
+
+    private static CniError Refuse(CniRequest request, string reason, CniErrorCode code = CniErrorCode.InvalidConfiguration) =>
+        CniErrors.Make(code, $"pod {request.Args.Pod} gets no address: {reason}", request.Correlation);
+
+    private CniError Fail(CniRequest request, AskResult failure)
+    {
+        var reason = StoreRequest.FailureOf(failure)!;
+        switch ((failure as AskResult.Rejected)?.Reason.Code)
+        {
+            case RejectionCode.BlocksExhausted or RejectionCode.PoolExhausted:
+                return Refuse(request, reason, CniErrorCode.PoolExhausted);
+            case RejectionCode.AddressHeld or RejectionCode.AddressOutside or RejectionCode.AddressReserved or RejectionCode.AddressDiffers:
+                return Refuse(request, reason, CniErrorCode.AddressUnavailable);
+            default:
+                // Other errors of this code become an Event only after half a minute.
+                kubernetes.Report(request.Args.Pod!, AddressPending, reason);
+                return CniErrors.TryAgainLater($"pod {request.Args.Pod} waits for its address: {reason}", request.Correlation);
+        }
+    }
+
+    /// <summary>Replaces each of the node's own pools that is full with the first overflow pool that has room.</summary>
+    private async Task<(AddressGrant? Grant, AskResult? Failure)> OverflowAsync(PortEvent.AttachmentRequested wanted, CancellationToken cancellationToken)
+    {
+        var candidates = PoolChoice.ByPriority(fold.State.IpPools.Pools)
+            .Where(pool => pool.Selection is { Overflow: true, AutoAssign: true } && selector.FactsOf(wanted.Pod!).Match(pool.Selection) == true).ToList();
+        var pools = wanted.Pools;
+        foreach (var own in candidates.Count == 0 ? [] : wanted.Pools)
+        {
+            if (blocks.TryReserve(own, wanted.Attachment) || wanted.RequestedAddresses.Any(address => Port.IsPoolOf(own, address)))
+                continue;
+            var (isV6, failure) = (Port.IsPoolOf(own, IpAddress.V6(0)), (AskResult?)null);
+            foreach (var pool in candidates.Where(pool => pool.Families().Contains(isV6)))
+            {
+                failure = await supply.ReserveAsync(pool, [isV6], wanted, cancellationToken);
+                if (failure is null)
+                {
+                    pools = pools.Replace(own, LocalPools.IdOf(pool.Name, isV6));
+                    break;
+                }
+            }
+            if (failure is not null)
+                return (null, failure);
+        }
+        return (new AddressGrant(pools, wanted.RequestedAddresses), null);
+    }
+}

@@ -1,0 +1,31 @@
+using System.Collections.Immutable;
+using System.Text.Json.Serialization;
+using Fabric.Entities;
+using Fabric.Messages;
+
+namespace Fabric.IpPools;
+
+/// <summary>A change of the pools, or of the nodes that their blocks and fixed addresses are routed to, as one node has applied it.</summary>
+/// <param name="Pools">New and changed pools.</param>
+/// <param name="Withdrawn">Applied before <paramref name="Routed"/>.</param>
+public sealed record IpPoolsChanged(ImmutableArray<IpPool> Pools, [property: Redact(Sensitive.Identifier)] ImmutableArray<string> RemovedPools,
+    ImmutableArray<RoutedPrefix> Routed, ImmutableArray<RoutedPrefix> Withdrawn) : FeatureEvent, IInterningEvent, IRoutedPrefixEvent
+{
+    public const string StreamKind = "node-ip-pools";
+
+    [JsonIgnore]
+    public ImmutableArray<(long Id, string Text)> Texts => [(CauseSet.Of(Source).Id, CauseSet.Of(Source).Text)];
+
+    public static PersistenceId Stream(NodeName node) => new(StreamKind, node.Value);
+
+    public override string Summarize() => Some<string>(
+    [
+        .. Pools.Select(pool => $"{pool} set"),
+        .. Withdrawn.Select(route => $"{NameOf(route)} is no longer routed to node {route.Node}"),
+        .. Routed.Select(route => $"{NameOf(route)} is routed to node {route.Node}"),
+        .. RemovedPools.Select(pool => $"PodIPPool {pool} removed"),
+    ], "; ");
+
+    internal static string NameOf(RoutedPrefix route) =>
+        route.Claim is null ? $"{route.Prefix} of PodIPPool {route.Pool}" : $"{route.Prefix.Network} of PodIPClaim {route.Claim}";
+}

@@ -1,0 +1,15 @@
+using Fabric.Entities;
+using Fabric.Messages;
+
+namespace Fabric.IpPools;
+
+/// <summary>Pod address pools and fixed addresses (docs/guides/ip-pools.md). <c>IpPoolsAgentFeature</c> declares the agent's part.</summary>
+public static class IpPoolsFeature
+{
+    public const FlowKind FlowKind = (FlowKind)10;
+
+    /// <summary>The format level of its events. A node of an earlier release would neither route a pool nor assign from it.</summary>
+    public const int Level = PoolBlock.Level;
+
+    public static IContribution[] ForJournals() => [new IpPoolEvents(), IpPoolState.Empty, new IpPoolHistory()];
+}
