@@ -19,7 +19,7 @@ public sealed class StateMetrics : IMetricSource
         metrics.Set("fabric_ports", "Pod interfaces by stage.", "stage", CountBy(state.Ports.Values.Select(p => p.Stage), PortStage.Absent));
         metrics.Set("fabric_pool_addresses", "Addresses of each pool by state: used, free, or resting (quarantined).", ["pool", "state"],
             PortAnswers.Ips(facts.Now, ImmutableDictionary<AttachmentId, PortTimes>.Empty).Pools.SelectMany(p =>
-                new (string[], double)[] { ([p.Pool.Key, "used"], p.Used), ([p.Pool.Key, "free"], p.Free), ([p.Pool.Key, "resting"], p.Resting) }));
+                new (string[], double)[] { ([p.Pool.Key, "used"], p.Used), ([p.Pool.Key, "free"], p.Free), ([p.Pool.Key, "resting"], p.Quarantined) }));
         metrics.Set("fabric_flows_programmed", "Flows that Open vSwitch has confirmed.", facts.Programmed.Length);
         metrics.Set("fabric_reconcile_lag_events", "Journal events that are not applied to ports and flows yet.", Math.Max(0, state.Ordering - facts.ReconciledOrdering));
         metrics.Set("fabric_switch_connected", "1 while the session with Open vSwitch is up.", facts.SwitchConnected);
@@ -48,7 +48,7 @@ public sealed class StateMetrics : IMetricSource
         metrics.Set("fabric_pod_cidr_blocks", "Pod CIDRs of each cluster CIDR by state: total, assigned, or resting (quarantined).", ["cluster_cidr", "state"],
             cluster.ClusterCidrs.SelectMany(c => new (string[], double)[]
             {
-                ([$"{c.Range.Cidr}", "total"], c.Blocks), ([$"{c.Range.Cidr}", "assigned"], c.Assigned), ([$"{c.Range.Cidr}", "resting"], c.Resting),
+                ([$"{c.Range.Cidr}", "total"], c.Blocks), ([$"{c.Range.Cidr}", "assigned"], c.Assigned), ([$"{c.Range.Cidr}", "resting"], c.Quarantined),
             }));
         metrics.Set("fabric_cluster_streams_stalled", "Cluster streams with events that this version can't read.", cluster.Stalls.Length);
     }

@@ -109,7 +109,7 @@ internal static class Tables
         var pools = new Table("POOL", "CIDR", "USED", "FREE", "QUARANTINED");
         foreach (var p in a.Pools)
             pools.Add(p.Pool.Key, p.Blocks is { } blocks ? $"{p.Cidr} and {blocks.Length - 1} more" : p.Cidr?.ToString(), $"{p.Used}",
-                p.Free == long.MaxValue ? "2^63 or more" : p.Free.ToString(CultureInfo.InvariantCulture), $"{p.Resting}");
+                p.Free == long.MaxValue ? "2^63 or more" : p.Free.ToString(CultureInfo.InvariantCulture), $"{p.Quarantined}");
         pools.Write(output);
         output.Write("\n");
         var addresses = new Table("ADDRESS", "STATE", "POD", "OWNER", "SINCE");

@@ -82,7 +82,7 @@ public sealed class ClusterFold<TState>(
                 catch (JournalException e) when (e.IsTransient || e.IsIncomplete)
                 {
                     if (e.IsIncomplete)
-                        Replica?.SuspectMissingParts();
+                        Replica?.RequireFullCheck();
                     // Reading the head again shows when the store is back, even if nothing happens in the stream.
                     (watch, end, caughtUp, isVerified) = (null, null, false, false);
                     step = new FoldStep<TState>.Interrupted(e.Reason);
@@ -111,7 +111,7 @@ public sealed class ClusterFold<TState>(
             return new FoldStep<TState>.SnapshotLoaded(fold.State, fold.SequenceNr) { Hlc = snapshot.Hlc, Rebuilt = RebuiltSnapshot.EventOf(snapshot) };
         if (gap is null)
             return null;
-        Replica?.SuspectMissingParts();
+        Replica?.RequireFullCheck();
         return new FoldStep<TState>.Interrupted($"{gap}, and there is no snapshot yet that covers it");
     }
 }

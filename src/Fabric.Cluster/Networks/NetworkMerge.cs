@@ -12,7 +12,7 @@ internal static class NetworkMerge
             : $"VNI {kept.Vni} was assigned to network {kept.Name} and to network {lost.Name}; {kept.Name} keeps it: recreate {lost.Name} and its pods");
         foreach (var network in networks.Values)
         {
-            var empty = network with { Holdings = network.Holdings.Clear(), Resting = network.Resting.Clear(), Claims = network.Claims.Clear() };
+            var empty = network with { Holdings = network.Holdings.Clear(), Quarantined = network.Quarantined.Clear(), Claims = network.Claims.Clear() };
             networks = networks.SetItem(network.Name, Merge(merge.Part(s => Find(s, network.Name) is { } found && IsSame(found, network) ? found : empty)));
             if (Find(merge.Stored, network.Name) is { } other && !IsSame(other, network) && other != Find(merge.Base, network.Name) && !other.Nodes().IsEmpty)
             {
@@ -47,8 +47,8 @@ internal static class NetworkMerge
             }
         }
 
-        var quarantined = merge.Entries(n => n.Resting).RemoveRange(holdings.Values.SelectMany(h => h.Blocks));
-        return merge.Replica with { Holdings = holdings, Claims = claims, Resting = quarantined };
+        var quarantined = merge.Entries(n => n.Quarantined).RemoveRange(holdings.Values.SelectMany(h => h.Blocks));
+        return merge.Replica with { Holdings = holdings, Claims = claims, Quarantined = quarantined };
 
         string Conflict(string addresses, NodeName kept, NodeName lost) =>
             $"{addresses} of network {name} was assigned to node {kept} and to node {lost}; {kept} keeps it: recreate the network's pods on {lost}";

@@ -98,7 +98,7 @@ public sealed class VirtualNetworkController(SingletonTerm term, INetworkObjects
             return null;
         if (await FreeNetworksAsync(cancellationToken) is { } failed)
             return failed;
-        var (expired, next) = _quarantine.Update(_networks.State.Resting().ToImmutableSortedDictionary(), term.Settings.Quarantine);
+        var (expired, next) = _quarantine.Update(_networks.State.Quarantined().ToImmutableSortedDictionary(), term.Settings.Quarantine);
         if (!expired.IsEmpty
             && term.RetryIfFailed(await _networks.AskAsync(new VirtualNetworks.Command.EndQuarantine(expired), cancellationToken)) is { } retry)
             return retry;

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Diagnostics;
+using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 using Fabric.Actors;
 using Fabric.Messages;
@@ -109,7 +110,7 @@ public sealed class VirtualNetworks : IReplicatedEntity<VirtualNetworks.State>
     }
 
     /// <param name="Holdings">By node uid.</param>
-    /// <param name="Resting">
+    /// <param name="Quarantined">
     /// Quarantined blocks: released ones, and the claimed addresses of removed nodes as single-address blocks. An entry is removed when it is assigned
     /// again or its quarantine ends.
     /// </param>
@@ -118,7 +119,7 @@ public sealed class VirtualNetworks : IReplicatedEntity<VirtualNetworks.State>
         Vni Vni,
         ImmutableArray<NetworkSubnet> Subnets,
         ImmutableSortedDictionary<string, Holding> Holdings,
-        ImmutableSortedDictionary<Cidr, BlockRelease> Resting,
+        [property: JsonPropertyName("resting")] ImmutableSortedDictionary<Cidr, BlockRelease> Quarantined,
         ImmutableSortedDictionary<IpAddress, Claim> Claims)
     {
         // Restores the ordinal comparer after deserialization. A culture-dependent order could differ between nodes.
@@ -152,8 +153,8 @@ public sealed class VirtualNetworks : IReplicatedEntity<VirtualNetworks.State>
         ImmutableSortedSet<Vni> ChosenVnis,
         ImmutableSortedSet<DeletedNetwork> Deleted)
     {
-        public IEnumerable<KeyValuePair<QuarantinedBlock, BlockRelease>> Resting() => Networks.Values.SelectMany(
-            n => n.Resting.Select(r => KeyValuePair.Create(new QuarantinedBlock(n.Name, r.Key), r.Value)));
+        public IEnumerable<KeyValuePair<QuarantinedBlock, BlockRelease>> Quarantined() => Networks.Values.SelectMany(
+            n => n.Quarantined.Select(r => KeyValuePair.Create(new QuarantinedBlock(n.Name, r.Key), r.Value)));
 
         public bool Holds(string uid) => Networks.Values.Any(n => !n.CidrsOf(uid).IsEmpty);
 
@@ -215,25 +216,25 @@ public sealed class VirtualNetworks : IReplicatedEntity<VirtualNetworks.State>
         VirtualNetworkEvent.BlocksTaken x => With(state, x, n => n with
         {
             Holdings = n.Holdings.SetItem(x.NodeUid, new Holding(x.Node, x.NodeUid, x.Blocks)),
-            Resting = n.Resting.RemoveRange(x.Blocks),
+            Quarantined = n.Quarantined.RemoveRange(x.Blocks),
         }),
         VirtualNetworkEvent.BlocksReturned x => With(state, x, n => n with
         {
             Holdings = n.Holdings.GetValueOrDefault(x.NodeUid)?.Blocks.RemoveRange(x.Blocks) is [_, ..] left
                 ? n.Holdings.SetItem(x.NodeUid, new Holding(x.Node, x.NodeUid, left))
                 : n.Holdings.Remove(x.NodeUid),
-            Resting = n.Resting.SetItems(x.Blocks.Select(b => KeyValuePair.Create(b, new BlockRelease(x.At, x.NodeUid)))),
+            Quarantined = n.Quarantined.SetItems(x.Blocks.Select(b => KeyValuePair.Create(b, new BlockRelease(x.At, x.NodeUid)))),
         }),
-        VirtualNetworkEvent.BlocksRested x => With(state, x, n => n with { Resting = n.Resting.RemoveRange(x.Blocks) }),
+        VirtualNetworkEvent.BlocksRested x => With(state, x, n => n with { Quarantined = n.Quarantined.RemoveRange(x.Blocks) }),
         VirtualNetworkEvent.AddressClaimed x => With(state, x, n => n with
         {
             Claims = n.Claims.SetItem(x.Address, new Claim(x.Node, x.NodeUid, x.Attachment)),
-            Resting = n.Resting.Remove(HostCidr(x.Address)),
+            Quarantined = n.Quarantined.Remove(HostCidr(x.Address)),
         }),
         VirtualNetworkEvent.ClaimReleased x => With(state, x, n => n with
         {
             Claims = n.Claims.Remove(x.Address),
-            Resting = x.RestsSince is { } since ? n.Resting.SetItem(HostCidr(x.Address), new BlockRelease(since, x.NodeUid)) : n.Resting,
+            Quarantined = x.RestsSince is { } since ? n.Quarantined.SetItem(HostCidr(x.Address), new BlockRelease(since, x.NodeUid)) : n.Quarantined,
         }),
         _ => throw new UnreachableException(e.ToString()),
     };
@@ -286,7 +287,7 @@ public sealed class VirtualNetworks : IReplicatedEntity<VirtualNetworks.State>
 
     private static Decision EndQuarantine(State state, Command.EndQuarantine end) => Done(
     [
-        .. end.Expired.Where(r => Find(state, r.Key.Network)?.Resting.GetValueOrDefault(r.Key.Block) == r.Value)
+        .. end.Expired.Where(r => Find(state, r.Key.Network)?.Quarantined.GetValueOrDefault(r.Key.Block) == r.Value)
             .GroupBy(r => r.Key.Network)
             .Select(g => new VirtualNetworkEvent.BlocksRested(g.Key, [.. g.Select(r => r.Key.Block)]))
             .Take(PodCidr.MaxEventsPerCommit),

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Text.Json.Serialization;
 using Fabric.Messages;
 
 namespace Fabric.Cluster;
@@ -35,13 +36,13 @@ public sealed record ClusterCidr(Cidr Cidr, int NodePrefixLength) : IComparable<
 }
 
 /// <summary>How much of a cluster CIDR is used, in blocks for one node each.</summary>
-/// <param name="Resting">The number of quarantined blocks, which only their previous owners can get.</param>
-public sealed record ClusterCidrUse(ClusterCidr Range, long Blocks, int Assigned, int Resting)
+/// <param name="Quarantined">The number of quarantined blocks, which only their previous owners can get.</param>
+public sealed record ClusterCidrUse(ClusterCidr Range, long Blocks, int Assigned, [property: JsonPropertyName("resting")] int Quarantined)
 {
     public static ImmutableArray<ClusterCidrUse> Of(PodCidr.State state, TimeSpan quarantine, DateTimeOffset at) =>
     [
         .. state.ClusterCidrs.Select(range => new ClusterCidrUse(range, (long)range.Blocks,
             state.Assigned.Values.Sum(a => a.Cidrs.Count(c => range.Cidr.Contains(c))),
-            state.Resting.Count(r => range.Cidr.Contains(r.Key) && at < r.Value.Since + quarantine))),
+            state.Quarantined.Count(r => range.Cidr.Contains(r.Key) && at < r.Value.Since + quarantine))),
     ];
 }

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Diagnostics;
+using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 using Fabric.Actors;
 using Fabric.Messages;
@@ -49,7 +50,7 @@ public sealed class PodCidr : IReplicatedEntity<PodCidr.State>
         /// The released blocks whose quarantine has elapsed, so that no packets or caches have their old pods' addresses any more. Other released blocks go
         /// only to their previous owners.
         /// </param>
-        public sealed record Assign(ImmutableArray<NodeRef> Nodes, ImmutableSortedDictionary<Cidr, Rest> Reusable) : Command
+        public sealed record Assign(ImmutableArray<NodeRef> Nodes, ImmutableSortedDictionary<Cidr, QuarantineEntry> Reusable) : Command
         {
             /// <summary>The blocks that nodes report as in use. If the stream has lost one, it is reserved for the reporting node.</summary>
             public ImmutableSortedDictionary<Cidr, NodeName> Reported { get; init; } = ImmutableSortedDictionary<Cidr, NodeName>.Empty;
@@ -91,16 +92,16 @@ public sealed class PodCidr : IReplicatedEntity<PodCidr.State>
     public sealed record Assignment(NodeName Node, string Uid, ImmutableArray<Cidr> Cidrs);
 
     /// <param name="Uid">The previous owner, which may get the block back during the quarantine.</param>
-    public sealed record Rest(DateTimeOffset Since, string Uid);
+    public sealed record QuarantineEntry(DateTimeOffset Since, string Uid);
 
     /// <param name="Assigned">By node uid.</param>
-    /// <param name="Resting">Released blocks, each kept until it is assigned again.</param>
+    /// <param name="Quarantined">Released blocks, each kept until it is assigned again.</param>
     /// <param name="LowIsV6">The families that were reported as running low and still are; true stands for IPv6.</param>
     public sealed record State(
         string? Source,
         ImmutableSortedSet<ClusterCidr> ClusterCidrs,
         ImmutableSortedDictionary<string, Assignment> Assigned,
-        ImmutableSortedDictionary<Cidr, Rest> Resting,
+        [property: JsonPropertyName("resting")] ImmutableSortedDictionary<Cidr, QuarantineEntry> Quarantined,
         ImmutableSortedSet<bool> LowIsV6)
     {
         // Restores the ordinal comparer after deserialization. A culture-dependent order could differ between nodes.
@@ -119,7 +120,7 @@ public sealed class PodCidr : IReplicatedEntity<PodCidr.State>
     public JsonTypeInfo<State> StateJson => ClusterJson.Default.PodCidrState;
 
     public State Initial { get; } = new(null, [], ImmutableSortedDictionary<string, Assignment>.Empty,
-        ImmutableSortedDictionary<Cidr, Rest>.Empty, []);
+        ImmutableSortedDictionary<Cidr, QuarantineEntry>.Empty, []);
 
     public Decision Decide(State state, ICommand command, DateTimeOffset at) => command switch
     {
@@ -146,12 +147,12 @@ public sealed class PodCidr : IReplicatedEntity<PodCidr.State>
         PodCidrEvent.PodCidrAssigned x => state with
         {
             Assigned = state.Assigned.SetItem(x.NodeUid, new Assignment(x.Node, x.NodeUid, x.Cidrs)),
-            Resting = state.Resting.RemoveRange(x.Cidrs),
+            Quarantined = state.Quarantined.RemoveRange(x.Cidrs),
         },
         PodCidrEvent.PodCidrFreed freed => PodCidrAllocator.ClearLowWarnings(state with
         {
             Assigned = state.Assigned.Remove(freed.NodeUid),
-            Resting = state.Resting.SetItems(freed.Cidrs.Select(c => KeyValuePair.Create(c, new Rest(freed.At, freed.NodeUid)))),
+            Quarantined = state.Quarantined.SetItems(freed.Cidrs.Select(c => KeyValuePair.Create(c, new QuarantineEntry(freed.At, freed.NodeUid)))),
         }),
         PodCidrEvent.PodCidrRunningLow low => state with { LowIsV6 = state.LowIsV6.Add(low.IsV6) },
         _ => throw new UnreachableException(e.ToString()),

@@ -88,19 +88,19 @@ internal static class PodCidrAllocator
         private readonly Dictionary<(NodeName Node, bool IsV6), Cidr> _reserved = [];
         private readonly int _quarantined;
 
-        public FreeBlocks(State state, ImmutableSortedDictionary<Cidr, Rest> reusable, ImmutableSortedDictionary<Cidr, NodeName> reported)
+        public FreeBlocks(State state, ImmutableSortedDictionary<Cidr, QuarantineEntry> reusable, ImmutableSortedDictionary<Cidr, NodeName> reported)
         {
             _state = state;
             _families = [.. state.ClusterCidrs.Select(c => c.Cidr.IsV6).Distinct().Order()];
             foreach (var held in state.Assigned.Values)
                 _taken.UnionWith(held.Cidrs);
-            foreach (var (cidr, quarantine) in state.Resting)
+            foreach (var (cidr, quarantine) in state.Quarantined)
             {
                 _former[(quarantine.Uid, cidr.IsV6)] = cidr;
                 if (reusable.GetValueOrDefault(cidr) != quarantine && _taken.Add(cidr))
                     _quarantined++;
             }
-            foreach (var (cidr, node) in reported.Where(r => !state.Resting.ContainsKey(r.Key)))
+            foreach (var (cidr, node) in reported.Where(r => !state.Quarantined.ContainsKey(r.Key)))
             {
                 if (state.ClusterCidrs.Any(range => range.Cidr.Contains(cidr) && range.NodePrefixLength == cidr.PrefixLength) && _taken.Add(cidr))
                     _reserved[(node, cidr.IsV6)] = cidr;

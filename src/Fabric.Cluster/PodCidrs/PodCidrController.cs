@@ -9,7 +9,7 @@ namespace Fabric.Cluster;
 internal sealed class PodCidrController(SingletonTerm term)
 {
     private readonly ClusterEntity<PodCidr.State> _podCidr = term.Entities.PodCidr;
-    private readonly QuarantineTimer<Cidr, PodCidr.Rest> _quarantine = new(term.Time);
+    private readonly QuarantineTimer<Cidr, PodCidr.QuarantineEntry> _quarantine = new(term.Time);
     private ImmutableSortedDictionary<Cidr, NodeName>? _reported;
 
     /// <returns>Null if all members have their CIDRs; else when to try again.</returns>
@@ -54,7 +54,7 @@ internal sealed class PodCidrController(SingletonTerm term)
         while (true)
         {
             var assign = new PodCidr.Command.Assign(
-                [.. term.Members.Up.Select(m => m.Ref)], _quarantine.Update(_podCidr.State.Resting, term.Settings.Quarantine).Rested) { Reported = reported };
+                [.. term.Members.Up.Select(m => m.Ref)], _quarantine.Update(_podCidr.State.Quarantined, term.Settings.Quarantine).Expired) { Reported = reported };
             switch (await _podCidr.AskAsync(assign, cancellationToken))
             {
                 case AskResult.Replied { Reply: PodCidr.Reply.Assigned { Complete: true } assigned }:

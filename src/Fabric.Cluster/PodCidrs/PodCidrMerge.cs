@@ -21,7 +21,7 @@ internal static class PodCidrMerge
             merge.Conflicts.Add($"pod CIDR {string.Join(", ", held.Cidrs)} does not fit {string.Join(", ", ranges)}: recreate the pods on node {held.Node}");
         }
 
-        var quarantined = merge.Entries(s => s.Resting).RemoveRange(assigned.Values.SelectMany(held => held.Cidrs));
+        var quarantined = merge.Entries(s => s.Quarantined).RemoveRange(assigned.Values.SelectMany(held => held.Cidrs));
         return PodCidrAllocator.ClearLowWarnings(new PodCidr.State(source, ranges, assigned, quarantined, replica.LowIsV6.Union(stored.LowIsV6)));
     }
 }

@@ -41,7 +41,7 @@ public sealed class ClusterReplicas(IClusterStore store, ICheckpointStore checkp
 
     internal StoreIdentityReader Identity { get; } = new(store, settings, lifetime);
 
-    internal UnfollowedMeshes UnfollowedMeshes { get; } = new(store, settings, time);
+    internal UnreplicatedMeshAuditor UnreplicatedMeshAuditor { get; } = new(store, settings, time);
 
     /// <summary>Why this node must not append now; null if it may.</summary>
     internal string? WritePause => Loss ?? (IsSettling ? "the cluster store was just rebuilt; writes resume in a few seconds" : null);
@@ -72,12 +72,12 @@ public sealed class ClusterReplicas(IClusterStore store, ICheckpointStore checkp
             foreach (var replica in _replicas.Values)
             {
                 if (readsAll)
-                    replica.SuspectMissingParts();
+                    replica.RequireFullCheck();
                 replica.RequestAudit();
             }
 
             if (!isStandby)
-                await UnfollowedMeshes.AuditAsync(stream => Find(stream) is { HasState: true }, cancellationToken);
+                await UnreplicatedMeshAuditor.AuditAsync(stream => Find(stream) is { HasState: true }, cancellationToken);
         }
     }
 

@@ -16,12 +16,12 @@ public sealed class GuardedClusterStore(ClusterReplicas replicas) : IClusterStor
         // Decisions depend on several streams, so the loss of one pauses all. An unknown outcome would make the caller repeat the same decision.
         if (replicas.WritePause is { } reason)
             throw new JournalException($"append to {append.Stream}", reason, isTransient: true);
-        replicas.UnfollowedMeshes.NoteUse(append.Stream);
+        replicas.UnreplicatedMeshAuditor.NoteUse(append.Stream);
         var outcome = await _store.AppendAsync(append, cancellationToken);
         if (outcome is AppendOutcome.Appended)
             replicas.Find(append.Stream)?.Observe(StreamPosition.Of(append.Events[^1]));
         else if (outcome is AppendOutcome.Unknown)
-            replicas.Find(append.Stream)?.SuspectMissingParts();
+            replicas.Find(append.Stream)?.RequireFullCheck();
         return outcome;
     }
 
@@ -31,7 +31,7 @@ public sealed class GuardedClusterStore(ClusterReplicas replicas) : IClusterStor
 
     public async ValueTask<Snapshot?> ReadSnapshotAsync(PersistenceId stream, CancellationToken cancellationToken)
     {
-        replicas.UnfollowedMeshes.NoteUse(stream);
+        replicas.UnreplicatedMeshAuditor.NoteUse(stream);
         var snapshot = await AuditIfIncompleteAsync(stream, _store.ReadSnapshotAsync(stream, cancellationToken));
         replicas.ObserveRebuild(stream, RebuiltSnapshot.EventOf(snapshot));
         return snapshot;
@@ -84,7 +84,7 @@ public sealed class GuardedClusterStore(ClusterReplicas replicas) : IClusterStor
         }
         catch (JournalException e) when (e.IsIncomplete && replicas.Find(stream) is { } replica)
         {
-            replica.SuspectMissingParts();
+            replica.RequireFullCheck();
             replica.RequestAudit();
             throw;
         }

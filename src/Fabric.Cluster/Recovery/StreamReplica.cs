@@ -58,7 +58,7 @@ public sealed class StreamReplica<TState> : IStreamReplica
         }
     }
 
-    public void SuspectMissingParts() => _checksParts = true;
+    public void RequireFullCheck() => _checksParts = true;
 
     public void RequestAudit() => _auditRequested.Raise();
 
@@ -190,7 +190,7 @@ internal interface IStreamReplica
     void Observe(StreamPosition position);
 
     /// <summary>Makes the next check read the whole stream.</summary>
-    void SuspectMissingParts();
+    void RequireFullCheck();
 
     void RequestAudit();
 

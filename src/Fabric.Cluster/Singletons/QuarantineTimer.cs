@@ -14,7 +14,7 @@ public sealed class QuarantineTimer<TBlock, TRelease>(TimeProvider time)
     private readonly Dictionary<TBlock, (TRelease Freed, long SeenAt)> _seen = [];
 
     /// <returns>The blocks whose quarantine has elapsed, and the time until the next one does, or null if none is pending.</returns>
-    public (ImmutableSortedDictionary<TBlock, TRelease> Rested, TimeSpan? Next) Update(
+    public (ImmutableSortedDictionary<TBlock, TRelease> Expired, TimeSpan? Next) Update(
         ImmutableSortedDictionary<TBlock, TRelease> quarantined, TimeSpan quarantine)
     {
         foreach (var gone in _seen.Keys.Where(c => !quarantined.ContainsKey(c)).ToList())

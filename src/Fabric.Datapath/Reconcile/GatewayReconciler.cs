@@ -142,7 +142,7 @@ public sealed class GatewayReconciler(IKernel kernel, NodeFold fold, Reconciler 
     private void ReportForeignRoutes(ImmutableArray<string> routes)
     {
         var warning = routes.IsEmpty ? null
-            : $"routes that are not Fabric's cover pod addresses, and are left in place: {string.Join(", ", routes.Take(MaxListedRoutes))}"
+            : $"other programs' routes overlap pod addresses, and are left in place: {string.Join(", ", routes.Take(MaxListedRoutes))}"
                 + (routes.Length > MaxListedRoutes ? $" and {routes.Length - MaxListedRoutes} more" : "")
                 + "; this node does not reach Fabric's pods there: delete the routes if they are unused, or use another cluster CIDR";
         if (warning is not null && warning != ForeignRoutes)

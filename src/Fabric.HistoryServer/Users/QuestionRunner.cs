@@ -40,7 +40,7 @@ internal sealed partial class QuestionRunner(UserOptions options, TimeProvider t
         catch (OperationCanceledException) when (timeout.IsCancellationRequested)
         {
             throw new ArchiveException(HttpStatusCode.GatewayTimeout,
-                $"a question ends after {s_timeout.TotalMinutes:0} minutes: start a live observe again, and ask others about a shorter time");
+                $"the query timed out after {s_timeout.TotalMinutes:0} minutes: use a shorter time range, or run a live fabric observe again");
         }
         catch (Win32Exception e)
         {

@@ -40,9 +40,9 @@ internal sealed class UserApi(ApiRegistration registration, UserAuthorizer autho
             case ("GET", null) when request.Path.Value is "/openapi/v2" or "/openapi/v3":
                 return WriteJsonAsync(context, EmptyOpenApi);
             case ("POST", ["namespaces", [_, ..] ns, HistoryApi.Questions, "new", HistoryApi.Subresource]):
-                return ServeAsync(context, HistoryApi.ToAsk(ns), (user, token) => AnswerAsync(context, user, ns, token));
+                return ServeAsync(context, HistoryApi.QueryPermission(ns), (user, token) => AnswerAsync(context, user, ns, token));
             case ("GET" or "POST", [HistoryApi.Agents, var node, HistoryApi.Subresource, .. var route]):
-                return ServeAsync(context, HistoryApi.ToReadAgents(request.Method == "GET" ? "get" : "create"), (user, token) =>
+                return ServeAsync(context, HistoryApi.AgentReadPermission(request.Method == "GET" ? "get" : "create"), (user, token) =>
                 {
                     audit.Asked(user, null, [request.Method, node, $"/{string.Join('/', route)}{request.QueryString}"]);
                     return agents.ForwardAsync(context, [node, .. route], hidesErrors: false, token);

@@ -168,7 +168,7 @@ public sealed class NetlinkSocket : IDisposable
                     pending -= entry.Acknowledged && !answered[index] ? 1 : 0;
                     answered[index] = true;
                     var error = ErrorOf(entry.Operation, messages.Flags, messages.Body);
-                    if (error is not null && entry.Excuses?.Invoke(error) != true)
+                    if (error is not null && entry.IsIgnorable?.Invoke(error) != true)
                         failure ??= error;
                 }
             }

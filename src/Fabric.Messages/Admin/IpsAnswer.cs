@@ -12,10 +12,10 @@ public sealed record IpsAnswer(DateTimeOffset At, NodeName Node, long Ordering, 
 /// <param name="Cidr">Null until the node has a block.</param>
 /// <param name="Used">The number of allocated addresses, including those from a previous block.</param>
 /// <param name="Free">The number of addresses that can be allocated now, capped at <see cref="long.MaxValue"/>.</param>
-/// <param name="Resting">The number of quarantined addresses. They were released recently, so the pool prefers others.</param>
+/// <param name="Quarantined">The number of quarantined addresses. They were released recently, so the pool prefers others.</param>
 /// <param name="Addresses">The allocated and quarantined addresses, sorted.</param>
 public sealed record PoolEntry(
-    PersistenceId Pool, Cidr? Cidr, int Used, long Free, int Resting, ImmutableArray<AddressEntry> Addresses)
+    PersistenceId Pool, Cidr? Cidr, int Used, long Free, [property: JsonPropertyName("resting")] int Quarantined, ImmutableArray<AddressEntry> Addresses)
 {
     /// <summary>All blocks; null unless there are several.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]

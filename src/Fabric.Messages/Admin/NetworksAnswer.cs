@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Text.Json.Serialization;
 
 namespace Fabric.Messages;
 
@@ -15,8 +16,8 @@ public sealed record NetworkEntry(
 
 /// <summary>A virtual network's addresses of one family.</summary>
 /// <param name="Used">The number of blocks assigned to nodes.</param>
-/// <param name="Resting">The number of released blocks that are still quarantined.</param>
+/// <param name="Quarantined">The number of released blocks that are still quarantined.</param>
 /// <param name="Claimed">Addresses that pods asked for outside their node's block.</param>
 /// <param name="Blocks">The number of all blocks, at most 2^63 - 1.</param>
 public sealed record SubnetEntry(Cidr Cidr, IpAddress Gateway, ImmutableArray<Cidr> Excluded, int BlockPrefixLength,
-    int Used, int Resting, int Claimed, long Blocks);
+    int Used, [property: JsonPropertyName("resting")] int Quarantined, int Claimed, long Blocks);

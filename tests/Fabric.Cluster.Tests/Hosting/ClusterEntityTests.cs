@@ -140,7 +140,7 @@ public sealed class ClusterEntityTests
         var other = ClusterActors.Start(_memory, time, "two");
         await other.PodCidr.RefreshAsync(default);
         Assert.Equal(one.PodCidr.SequenceNr, other.PodCidr.SequenceNr);
-        Assert.Equal(one.PodCidr.State.Resting, other.PodCidr.State.Resting);
+        Assert.Equal(one.PodCidr.State.Quarantined, other.PodCidr.State.Quarantined);
         var fold = new ClusterFold<PodCidr.State>(new PodCidr(), Id, _memory, ClusterEvents.Catalog, time);
         await using var steps = fold.FollowAsync(new PodCidr().Initial, 2, default).GetAsyncEnumerator();
         Assert.True(await steps.MoveNextAsync());
@@ -320,5 +320,5 @@ public sealed class ClusterEntityTests
         new PodCidr.Command.Configure(PodCidr.SourceFabric, [new ClusterCidr(Cidr.Parse("10.244.0.0/16"), 24)]), default));
 
     private static Task<AskResult> Assign(ClusterEntities entities, string node, CancellationToken cancellationToken = default) =>
-        entities.PodCidr.AskAsync(new PodCidr.Command.Assign([Node(node)], entities.PodCidr.State.Resting), cancellationToken);
+        entities.PodCidr.AskAsync(new PodCidr.Command.Assign([Node(node)], entities.PodCidr.State.Quarantined), cancellationToken);
 }

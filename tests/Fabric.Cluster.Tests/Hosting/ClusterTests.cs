@@ -141,7 +141,7 @@ public sealed class ClusterTests(ITestOutputHelper output)
         // Nobody but who held it has the block before the holder says that it has rested.
         var returned = time.Elapsed;
         Assert.IsType<AskResult.Rejected>(await AskAsync(new VirtualNetworks.Command.TakeBlocks(blue, second)));
-        await Until(time, async () => !(await networks.ReadAsync(default)).State.Resting().Any());
+        await Until(time, async () => !(await networks.ReadAsync(default)).State.Quarantined().Any());
         Assert.InRange(time.Elapsed - returned, settings.Quarantine, settings.Quarantine + TimeSpan.FromSeconds(5));
 
         await nodes[1].StopAsync();

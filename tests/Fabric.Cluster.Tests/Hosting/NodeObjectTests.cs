@@ -17,7 +17,7 @@ public sealed class NodeObjectTests
         var (objects, nodes, runs) = await StartAsync(time, Fabric, "", "", "");
         objects.Delete(nodes[2].Name);
         await Until(time, () => nodes[0].Mesh!.Joined.Count == 2 && nodes[0].PodCidrs!.Assigned.Count == 2);
-        Assert.Single(nodes[0].PodCidrs!.Resting);
+        Assert.Single(nodes[0].PodCidrs!.Quarantined);
         await StopAsync(nodes, runs);
     });
 

@@ -212,7 +212,7 @@ public sealed class StreamReplicaTests
     {
         await AskAsync(new PodCidr.Command.Configure(PodCidr.SourceFabric, [new(Cidr.Parse("10.244.0.0/16"), 24), new(Cidr.Parse("fd00::/56"), 64)]));
         foreach (var node in nodes)
-            await AskAsync(new PodCidr.Command.Assign([Node(node)], ImmutableSortedDictionary<Cidr, PodCidr.Rest>.Empty));
+            await AskAsync(new PodCidr.Command.Assign([Node(node)], ImmutableSortedDictionary<Cidr, PodCidr.QuarantineEntry>.Empty));
     }
 
     /// <summary>Runs a node's follower until it has caught up.</summary>

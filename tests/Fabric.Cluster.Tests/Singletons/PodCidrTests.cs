@@ -9,8 +9,8 @@ public sealed class PodCidrTests
     private static readonly DateTimeOffset Start = new(2026, 3, 1, 8, 0, 0, TimeSpan.Zero);
     private static readonly TimeSpan Quarantine = TimeSpan.FromMinutes(10);
 
-    private ImmutableSortedDictionary<Cidr, PodCidr.Rest> Rested =>
-        _state.Resting.Where(r => _at >= r.Value.Since + Quarantine).ToImmutableSortedDictionary();
+    private ImmutableSortedDictionary<Cidr, PodCidr.QuarantineEntry> Rested =>
+        _state.Quarantined.Where(r => _at >= r.Value.Since + Quarantine).ToImmutableSortedDictionary();
     private static readonly PodCidr Entity = new();
     private static readonly ClusterCidr V4 = new(Cidr.Parse("10.244.0.0/22"), 24);
     private static readonly ClusterCidr V6 = new(Cidr.Parse("fd00:10::/60"), 64);
@@ -88,7 +88,7 @@ public sealed class PodCidrTests
         _at += Quarantine;
         Assign("d");
         Assert.Equal("10.244.0.0/24", Held("d"));
-        Assert.Empty(_state.Resting);
+        Assert.Empty(_state.Quarantined);
     }
 
     [Fact]
@@ -134,7 +134,7 @@ public sealed class PodCidrTests
         Assert.Collection(Do(new PodCidr.Command.Record([Blocks(Node("a"), "10.244.1.0/24", "fd00:10:0:1::/64")])),
             e => Assert.Equal("uid-before", Assert.IsType<PodCidrEvent.PodCidrFreed>(e).NodeUid),
             e => Assert.Equal(Node("a").Uid, Assert.IsType<PodCidrEvent.PodCidrAssigned>(e).NodeUid));
-        Assert.Empty(_state.Resting);
+        Assert.Empty(_state.Quarantined);
         Assert.Equal("10.244.1.0/24, fd00:10:0:1::/64", Held("a"));
     }
 
@@ -227,7 +227,7 @@ public sealed class PodCidrTests
             var held = _state.Assigned.Values.SelectMany(a => a.Cidrs).Order().ToList();
             Assert.All(held.Zip(held.Skip(1)), pair => Assert.False(pair.First.Overlaps(pair.Second), $"{pair} in step {step}"));
             Assert.All(_state.Assigned.Values, a => Assert.All(a.Cidrs, c => Assert.Contains(_state.ClusterCidrs, r => r.Cidr.Contains(c))));
-            Assert.DoesNotContain(held, c => _state.Resting.ContainsKey(c));
+            Assert.DoesNotContain(held, c => _state.Quarantined.ContainsKey(c));
             if (command is not PodCidr.Command.Free)
                 Assert.All(before.Assigned, b => Assert.Superset(b.Value.Cidrs.ToHashSet(), _state.Assigned[b.Key].Cidrs.ToHashSet()));
         }

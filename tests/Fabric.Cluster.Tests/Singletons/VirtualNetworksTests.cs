@@ -115,7 +115,7 @@ public sealed class VirtualNetworksTests
         Assert.Equal("node b took 10.9.0.64/26 of network blue", Take("b"));
         Assert.Equal("node a took 10.9.0.0/26 of network blue", Take("a"));
         Return("a");
-        var rested = new Command.EndQuarantine(_state.Resting().ToImmutableSortedDictionary());
+        var rested = new Command.EndQuarantine(_state.Quarantined().ToImmutableSortedDictionary());
         Assert.Equal("10.9.0.0/26 of network blue left quarantine", Do(rested));
         Assert.Equal("", Do(rested));
         Assert.Equal("node c took 10.9.0.0/26 of network blue", Take("c"));
@@ -127,7 +127,7 @@ public sealed class VirtualNetworksTests
         Create("blue");
         Take("a");
         Return("a");
-        var first = new Command.EndQuarantine(_state.Resting().ToImmutableSortedDictionary());
+        var first = new Command.EndQuarantine(_state.Quarantined().ToImmutableSortedDictionary());
         Take("a");
         Do(new Command.ReturnBlocks(Name("blue"), Node("a"), "again"), At.AddSeconds(1));
         Assert.Equal("", Do(first));
@@ -180,7 +180,7 @@ public sealed class VirtualNetworksTests
             Claim("b", "10.9.0.9"), StringComparison.Ordinal);
         Assert.StartsWith("node a claimed 10.9.0.9", Claim("a", "10.9.0.9"), StringComparison.Ordinal);
         Release("a", "10.9.0.9");
-        Do(new Command.EndQuarantine(_state.Resting().ToImmutableSortedDictionary()));
+        Do(new Command.EndQuarantine(_state.Quarantined().ToImmutableSortedDictionary()));
         Assert.StartsWith("node b claimed 10.9.0.9", Claim("b", "10.9.0.9"), StringComparison.Ordinal);
     }
 
@@ -196,7 +196,7 @@ public sealed class VirtualNetworksTests
         Assert.Equal("node a took 10.9.0.64/26 of network blue", Take("a"));
         Assert.StartsWith("node b claimed 10.9.0.9", Claim("b", "10.9.0.9"), StringComparison.Ordinal);
         Do(new Command.FreeNodes([Node("b")], "removed"));
-        var rested = new Command.EndQuarantine(_state.Resting().ToImmutableSortedDictionary());
+        var rested = new Command.EndQuarantine(_state.Quarantined().ToImmutableSortedDictionary());
         Assert.NotEqual("", Do(rested));
         Assert.Equal("", Do(rested));
         Assert.Equal("node c took 10.9.0.0/26 of network blue", Take("c"));
@@ -270,7 +270,7 @@ public sealed class VirtualNetworksTests
                 5 or 6 => new Command.ClaimAddress(name, node, attachment, address),
                 7 => new Command.ReleaseClaim(name, node, attachment, address, "gone"),
                 8 => new Command.FreeNodes([node], "removed"),
-                _ => new Command.EndQuarantine(_state.Resting().ToImmutableSortedDictionary()),
+                _ => new Command.EndQuarantine(_state.Quarantined().ToImmutableSortedDictionary()),
             };
             var before = _state;
             var done = Do(command, At.AddSeconds(step));
@@ -290,9 +290,9 @@ public sealed class VirtualNetworksTests
             var blocks = network.Holdings.Values.SelectMany(h => h.Blocks).ToList();
             Assert.Equal(blocks.Count, blocks.Distinct().Count());
             Assert.All(network.Claims.Keys, a => Assert.DoesNotContain(blocks, b => b.Contains(a)));
-            Assert.All(blocks, b => Assert.DoesNotContain(b, network.Resting.Keys));
+            Assert.All(blocks, b => Assert.DoesNotContain(b, network.Quarantined.Keys));
             Assert.All(network.Claims, c => Assert.DoesNotContain(
-                network.Resting, r => r.Key.Contains(c.Key) && r.Value.Uid != c.Value.Uid));
+                network.Quarantined, r => r.Key.Contains(c.Key) && r.Value.Uid != c.Value.Uid));
         }
     }
 

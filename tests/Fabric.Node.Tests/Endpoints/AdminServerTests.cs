@@ -61,7 +61,7 @@ public sealed class AdminServerTests
         var other = Assert.Single(ports.Ports, p => p.Container == SampleNode.Nameless.Container);
         Assert.Equal((SampleNode.Start.AddMilliseconds(60_000), "unplumbing"), (other.Since!.Value, other.Stage));
         var pool = Assert.Single(ips.Pools);
-        Assert.Equal((2, 250, 0), (pool.Used, pool.Free, pool.Resting));
+        Assert.Equal((2, 250, 0), (pool.Used, pool.Free, pool.Quarantined));
         Assert.Equal(SampleNode.Start.AddMilliseconds(1002), pool.Addresses[0].Since);
         Assert.Equal("default/web-0", pool.Addresses[0].Pod?.ToString());
     }

@@ -28,9 +28,9 @@ public static class HistoryApi
     /// <summary>The prefix of a node's read-only admin routes.</summary>
     public static string AgentPath(string node) => $"{Root}/{Agents}/{node}/{Subresource}";
 
-    public static ResourceAccess ToAsk(string ns) => new("create", Group, Questions, Subresource, "new", ns);
+    public static ResourceAccess QueryPermission(string ns) => new("create", Group, Questions, Subresource, "new", ns);
 
-    public static ResourceAccess ToReadAgents(string verb) => new(verb, Group, Agents, Subresource);
+    public static ResourceAccess AgentReadPermission(string verb) => new(verb, Group, Agents, Subresource);
 }
 
 /// <summary>A team's command line.</summary>

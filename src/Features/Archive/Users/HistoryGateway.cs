@@ -24,12 +24,12 @@ internal sealed class HistoryGateway : IAgentGateway
         using PosixSignalRegistration onInterrupt = CancelOn(PosixSignal.SIGINT, interrupt), onTerminate = CancelOn(PosixSignal.SIGTERM, interrupt);
         await proxy.StartAsync(command.Kubectl, interrupt.Token);
 
-        if (await IsAllowedAsync(proxy, HistoryApi.ToReadAgents("get"), interrupt.Token))
+        if (await IsAllowedAsync(proxy, HistoryApi.AgentReadPermission("get"), interrupt.Token))
             return await RunForClusterAsync(proxy, command, interrupt.Token);
         var candidates = await NamespacesOfAsync(command);
         foreach (var ns in candidates)
         {
-            if (await IsAllowedAsync(proxy, HistoryApi.ToAsk(ns), interrupt.Token))
+            if (await IsAllowedAsync(proxy, HistoryApi.QueryPermission(ns), interrupt.Token))
                 return await AskAsync(proxy, command, ns, interrupt.Token);
         }
 

@@ -57,7 +57,7 @@ internal static class AddressAllocator
             if (LowestFree(state, give, range) is { } free)
                 return free;
         }
-        return state.Index.Count(RangesFor(state, give)).Resting == 0 ? null : Find(state.Index.ByAge.Select(r => r.Address));
+        return state.Index.Count(RangesFor(state, give)).Quarantined == 0 ? null : Find(state.Index.ByAge.Select(r => r.Address));
 
         IpAddress? Find(IEnumerable<IpAddress> addresses) => addresses
             .Where(a => a.IsV6 == give.IsV6 && PoolOf(state, give, a) is not null && PublisherOf(state, give, a) is null)

@@ -14,13 +14,13 @@ internal sealed record AddressIndex(
     ImmutableSortedSet<IpAddress> Taken,
     ImmutableDictionary<(string Uid, bool IsV6), IpAddress> Holders,
     AddressLookup<string> Shared,
-    ImmutableSortedSet<IpAddress> Resting,
+    ImmutableSortedSet<IpAddress> Quarantined,
     AddressLookup<AddressOwner> Former,
     ImmutableSortedSet<(DateTimeOffset Since, IpAddress Address)> ByAge)
 {
     private static readonly AddressIndex s_empty = new([], [], new([]), [], new([]), []);
 
-    public static AddressIndex Of(State state) => state.Held.Keys.Concat(state.Resting.Keys).Aggregate(s_empty, (index, a) => index.With(state, a));
+    public static AddressIndex Of(State state) => state.Held.Keys.Concat(state.Quarantined.Keys).Aggregate(s_empty, (index, a) => index.With(state, a));
 
     /// <summary>The state after an event, with an index derived from the previous state's.</summary>
     public static State Follow(State before, State after, ImmutableArray<IpAddress> changed) =>
@@ -29,8 +29,8 @@ internal sealed record AddressIndex(
     public IEnumerable<IpAddress> FormerOf(AddressOwner holder) => Former[Named(holder)];
 
     /// <param name="ranges">They do not overlap.</param>
-    public (int Used, int Resting) Count(IEnumerable<AddressRange> ranges) => ranges.Aggregate((Used: 0, Resting: 0), (sum, range) =>
-        (sum.Used + CountIn(Taken, range) - CountIn(Resting, range), sum.Resting + CountIn(Resting, range)));
+    public (int Used, int Quarantined) Count(IEnumerable<AddressRange> ranges) => ranges.Aggregate((Used: 0, Quarantined: 0), (sum, range) =>
+        (sum.Used + CountIn(Taken, range) - CountIn(Quarantined, range), sum.Quarantined + CountIn(Quarantined, range)));
 
     /// <summary>The first address of a range that is neither assigned nor in quarantine.</summary>
     public IpAddress? LowestFree(AddressRange range)
@@ -51,11 +51,11 @@ internal sealed record AddressIndex(
         return (UInt128)taken < range.Size ? range.First.Plus((UInt128)taken) : null;
     }
 
-    private AddressIndex With(State state, IpAddress address) => state.Resting.TryGetValue(address, out var rest)
+    private AddressIndex With(State state, IpAddress address) => state.Quarantined.TryGetValue(address, out var quarantine)
         ? this with
         {
-            Taken = Taken.Add(address), Resting = Resting.Add(address), Former = Former.Add(Named(rest.Holder), address),
-            ByAge = ByAge.Add((rest.Since, address)),
+            Taken = Taken.Add(address), Quarantined = Quarantined.Add(address), Former = Former.Add(Named(quarantine.Holder), address),
+            ByAge = ByAge.Add((quarantine.Since, address)),
         }
         : state.Held.GetValueOrDefault(address, []).Aggregate(this, (index, use) => index with
         {
@@ -63,11 +63,11 @@ internal sealed record AddressIndex(
             Shared = use.Sharing is { } sharing ? index.Shared.Add(sharing.Key, address) : index.Shared,
         });
 
-    private AddressIndex Without(State state, IpAddress address) => state.Resting.TryGetValue(address, out var rest)
+    private AddressIndex Without(State state, IpAddress address) => state.Quarantined.TryGetValue(address, out var quarantine)
         ? this with
         {
-            Taken = Taken.Remove(address), Resting = Resting.Remove(address), Former = Former.Remove(Named(rest.Holder), address),
-            ByAge = ByAge.Remove((rest.Since, address)),
+            Taken = Taken.Remove(address), Quarantined = Quarantined.Remove(address), Former = Former.Remove(Named(quarantine.Holder), address),
+            ByAge = ByAge.Remove((quarantine.Since, address)),
         }
         : state.Held.GetValueOrDefault(address, []).Aggregate(this, (index, use) => index with
         {

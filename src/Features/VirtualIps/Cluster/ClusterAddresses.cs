@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Diagnostics;
+using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 using Fabric.Actors;
 using Fabric.Cluster;
@@ -56,7 +57,7 @@ public sealed class ClusterAddresses : IReplicatedEntity<ClusterAddresses.State>
         public sealed record Return(AddressOwner Holder, IpAddress Address, string Reason) : Command;
 
         /// <summary>Ends quarantines that have expired by the caller's clock, unless the addresses have been allocated or released since.</summary>
-        public sealed record EndQuarantine(ImmutableSortedDictionary<IpAddress, AddressQuarantine> Rested) : Command;
+        public sealed record EndQuarantine(ImmutableSortedDictionary<IpAddress, AddressQuarantine> Expired) : Command;
     }
 
     public abstract record Reply : IReply
@@ -83,7 +84,7 @@ public sealed class ClusterAddresses : IReplicatedEntity<ClusterAddresses.State>
     public sealed record State(
         ImmutableSortedDictionary<string, ImmutableArray<AddressRange>> Pools,
         ImmutableSortedDictionary<IpAddress, ImmutableArray<Use>> Held,
-        ImmutableSortedDictionary<IpAddress, AddressQuarantine> Resting)
+        ImmutableSortedDictionary<IpAddress, AddressQuarantine> Quarantined)
     {
         private AddressIndex? _index;
 
@@ -96,11 +97,12 @@ public sealed class ClusterAddresses : IReplicatedEntity<ClusterAddresses.State>
             init => (field, _index) = (value, null);
         } = Held;
 
-        public ImmutableSortedDictionary<IpAddress, AddressQuarantine> Resting
+        [JsonPropertyName("resting")]
+        public ImmutableSortedDictionary<IpAddress, AddressQuarantine> Quarantined
         {
             get;
             init => (field, _index) = (value, null);
-        } = Resting;
+        } = Quarantined;
 
         /// <summary>Derived from the other properties, so snapshots omit it. Set it last in a <c>with</c>, because changing the others resets it.</summary>
         internal AddressIndex Index
@@ -114,11 +116,11 @@ public sealed class ClusterAddresses : IReplicatedEntity<ClusterAddresses.State>
             : null;
 
         /// <summary>How many of a pool's addresses are allocated, quarantined and free.</summary>
-        public (int Used, int Resting, long Free) Count(ImmutableArray<AddressRange> ranges)
+        public (int Used, int Quarantined, long Free) Count(ImmutableArray<AddressRange> ranges)
         {
-            var (used, resting) = Index.Count(ranges);
+            var (used, quarantined) = Index.Count(ranges);
             var all = ranges.Aggregate(UInt128.Zero, (sum, r) => sum > UInt128.MaxValue - r.Size ? UInt128.MaxValue : sum + r.Size);
-            return (used, resting, (long)UInt128.Min(long.MaxValue, all - (UInt128)(used + resting)));
+            return (used, quarantined, (long)UInt128.Min(long.MaxValue, all - (UInt128)(used + quarantined)));
         }
     }
 
@@ -146,8 +148,8 @@ public sealed class ClusterAddresses : IReplicatedEntity<ClusterAddresses.State>
         Command.Return back => Done(state.Held.TryGetValue(back.Address, out var uses) && uses.FirstOrDefault(u => u.Holder.Uid == back.Holder.Uid) is { } use
             ? [new ClusterAddressEvent.AddressReturned(back.Address, use.Holder, back.Reason, at)]
             : []),
-        Command.EndQuarantine end => Done(end.Rested.Where(r => state.Resting.GetValueOrDefault(r.Key) == r.Value).Select(r => r.Key).ToImmutableArray()
-            is { IsEmpty: false } rested ? [new ClusterAddressEvent.AddressesRested(rested)] : []),
+        Command.EndQuarantine end => Done(end.Expired.Where(r => state.Quarantined.GetValueOrDefault(r.Key) == r.Value).Select(r => r.Key).ToImmutableArray()
+            is { IsEmpty: false } expired ? [new ClusterAddressEvent.AddressesRested(expired)] : []),
         _ => throw new UnreachableException(command.ToString()),
     };
 
@@ -158,10 +160,10 @@ public sealed class ClusterAddresses : IReplicatedEntity<ClusterAddresses.State>
         ClusterAddressEvent.AddressGiven x => AddressIndex.Follow(state, state with
         {
             Held = state.Held.SetItem(x.Address, [.. OthersAt(state, x.Address, x.Holder.Uid), new Use(x.Pool, x.Holder, x.At, x.Sharing)]),
-            Resting = state.Resting.Remove(x.Address),
+            Quarantined = state.Quarantined.Remove(x.Address),
         }, [x.Address]),
         ClusterAddressEvent.AddressReturned x => AddressIndex.Follow(state, Returned(state, x), [x.Address]),
-        ClusterAddressEvent.AddressesRested x => AddressIndex.Follow(state, state with { Resting = state.Resting.RemoveRange(x.Addresses) }, x.Addresses),
+        ClusterAddressEvent.AddressesRested x => AddressIndex.Follow(state, state with { Quarantined = state.Quarantined.RemoveRange(x.Addresses) }, x.Addresses),
         _ => throw new UnreachableException(e.ToString()),
     };
 
@@ -177,7 +179,7 @@ public sealed class ClusterAddresses : IReplicatedEntity<ClusterAddresses.State>
             held = left.IsEmpty ? held.Remove(address) : held.SetItem(address, left);
         }
 
-        return new State(merge.Entries(s => s.Pools), held, merge.Entries(s => s.Resting).RemoveRange(held.Keys));
+        return new State(merge.Entries(s => s.Pools), held, merge.Entries(s => s.Quarantined).RemoveRange(held.Keys));
     }
 
     public IEnumerable<Effect> React(State state, IEvent e) => [];
@@ -190,7 +192,7 @@ public sealed class ClusterAddresses : IReplicatedEntity<ClusterAddresses.State>
         if (!left.IsEmpty)
             return state with { Held = state.Held.SetItem(e.Address, left) };
         var pool = state.Held.GetValueOrDefault(e.Address, []).FirstOrDefault()?.Pool ?? "";
-        return state with { Held = state.Held.Remove(e.Address), Resting = state.Resting.SetItem(e.Address, new AddressQuarantine(pool, e.Holder, e.At)) };
+        return state with { Held = state.Held.Remove(e.Address), Quarantined = state.Quarantined.SetItem(e.Address, new AddressQuarantine(pool, e.Holder, e.At)) };
     }
 
     internal static IEnumerable<Use> OthersAt(State state, IpAddress address, string holderUid) =>

@@ -7,7 +7,7 @@ namespace Fabric.VirtualIps;
 public static class VirtualIpStreams
 {
     public static FollowedStream<ClusterAddresses.State> Addresses { get; } =
-        new("addresses", new ClusterAddresses(), VirtualIpStateJson.Default.FollowedAddresses, s => s.Held.Count + s.Resting.Count);
+        new("addresses", new ClusterAddresses(), VirtualIpStateJson.Default.FollowedAddresses, s => s.Held.Count + s.Quarantined.Count);
 
     public static FollowedStream<AddressAssignments.State> AddressAssignments { get; } =
         new("address-places", new AddressAssignments(), VirtualIpStateJson.Default.FollowedAssignments, s => s.Places.Count + s.Nodes.Count);

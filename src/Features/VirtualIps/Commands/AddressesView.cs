@@ -13,7 +13,7 @@ internal static class AddressesView
         var pools = new Table("POOL", "ADDRESSES", "USED", "FREE", "QUARANTINED");
         foreach (var p in a.Pools)
             pools.Add(p.Pool, Words.List(p.Ranges), $"{p.Used}",
-                p.Free == long.MaxValue ? "2^63 or more" : p.Free.ToString(CultureInfo.InvariantCulture), $"{p.Resting}");
+                p.Free == long.MaxValue ? "2^63 or more" : p.Free.ToString(CultureInfo.InvariantCulture), $"{p.Quarantined}");
         pools.Write(output);
         output.Write("\n");
         // The reason comes last: a terminal may cut it.

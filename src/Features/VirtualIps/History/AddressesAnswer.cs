@@ -18,7 +18,7 @@ public sealed record AddressesAnswer(
 
 /// <param name="Ranges">Each as FIRST-LAST.</param>
 /// <param name="Free">The number of addresses available now, excluding quarantined ones; at most <see cref="long.MaxValue"/>.</param>
-public sealed record ClusterPoolEntry(string Pool, ImmutableArray<AddressRange> Ranges, int Used, int Resting, long Free);
+public sealed record ClusterPoolEntry(string Pool, ImmutableArray<AddressRange> Ranges, int Used, [property: JsonPropertyName("resting")] int Quarantined, long Free);
 
 /// <param name="Pool">The pool that the address was allocated from.</param>
 /// <param name="State">used or resting.</param>

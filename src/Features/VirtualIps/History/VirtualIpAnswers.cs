@@ -13,12 +13,12 @@ public static class VirtualIpAnswers
         StateAt at, ClusterAddresses.State addresses, AddressAssignments.State? assignments, ClusterAnswer? cluster = null) => new(at.At, at.Node, cluster,
         [
             .. addresses.Pools.Select(p => (p.Key, p.Value, Count: addresses.Count(p.Value)))
-                .Select(p => new ClusterPoolEntry(p.Key, p.Value, p.Count.Used, p.Count.Resting, p.Count.Free)),
+                .Select(p => new ClusterPoolEntry(p.Key, p.Value, p.Count.Used, p.Count.Quarantined, p.Count.Free)),
         ],
         [
             .. addresses.Held.SelectMany(h => h.Value.Select(u =>
                     new ClusterAddressEntry(h.Key, u.Pool, "used", u.Holder, u.Since, Place(assignments?.Places.GetValueOrDefault(h.Key)))))
-                .Concat(addresses.Resting.Select(r => new ClusterAddressEntry(r.Key, r.Value.Pool, "resting", r.Value.Holder, r.Value.Since, null)))
+                .Concat(addresses.Quarantined.Select(r => new ClusterAddressEntry(r.Key, r.Value.Pool, "resting", r.Value.Holder, r.Value.Since, null)))
                 .OrderBy(e => e.Address),
         ],
         assignments is null ? null : Nodes(assignments), at.AsOf);

@@ -26,10 +26,10 @@ internal sealed class VirtualIpCauses(NodeHistory history)
                 found.Add(new AddressFinding($"{address} belongs to {use.Holder}{where}",
                     await ChainAsync(address, use.Pool, use.Holder, moment, cancellationToken)));
         }
-        else if (state.Resting.TryGetValue(address, out var rest))
+        else if (state.Quarantined.TryGetValue(address, out var quarantine))
         {
-            found.Add(new AddressFinding($"{address} of address pool {rest.Pool} is quarantined: {rest.Holder} had it last",
-                await ChainAsync(address, rest.Pool, rest.Holder, moment, cancellationToken)));
+            found.Add(new AddressFinding($"{address} of address pool {quarantine.Pool} is quarantined: {quarantine.Holder} had it last",
+                await ChainAsync(address, quarantine.Pool, quarantine.Holder, moment, cancellationToken)));
         }
         else if (state.Pools.FirstOrDefault(p => p.Value.Any(r => r.Contains(address))).Key is { } pool)
         {

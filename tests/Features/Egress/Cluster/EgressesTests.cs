@@ -32,7 +32,7 @@ public sealed class EgressesTests
         Assert.Equal("EgressAddress a no longer selects pods: it was deleted", Do(new Command.Remove("a", "it was deleted")));
         Assert.Equal("", Do(new Command.Remove("a", "it was deleted")));
         Assert.StartsWith("EgressAddress b has number 2", Set("b"), StringComparison.Ordinal);
-        Assert.Equal("egress numbers 1 left quarantine", Do(new Command.EndQuarantine(_state.Resting)));
+        Assert.Equal("egress numbers 1 left quarantine", Do(new Command.EndQuarantine(_state.Quarantined)));
         Assert.StartsWith("EgressAddress c has number 1", Set("c"), StringComparison.Ordinal);
     }
 
@@ -68,7 +68,7 @@ public sealed class EgressesTests
                 var when = $"seed {seed}, step {step}: {command}: {Do(command)}";
                 Assert.True(Entity.Decide(_state, command, At) is Decision.Rejected or Decision.Accepted { Events.IsEmpty: true }, when);
                 Assert.True(_state.Objects.Values.Select(o => o.Uid).Distinct(StringComparer.Ordinal).Count() == _state.Objects.Count, when);
-                Assert.True(_state.Objects.All(o => o.Key == o.Value.Number && !_state.Resting.ContainsKey(o.Key)), when);
+                Assert.True(_state.Objects.All(o => o.Key == o.Value.Number && !_state.Quarantined.ContainsKey(o.Key)), when);
             }
         }
     }
@@ -79,7 +79,7 @@ public sealed class EgressesTests
         return draw.Next(4) switch
         {
             0 => new Command.Remove(name, "it was deleted"),
-            1 => new Command.EndQuarantine(_state.Resting),
+            1 => new Command.EndQuarantine(_state.Quarantined),
             _ => new Command.Set(name, name, $"pods n={draw.Next(3)}", draw.Next(5) == 0 ? [new EgressNumber((ushort)(1 + draw.Next(14))).Key] : []),
         };
     }

@@ -51,7 +51,7 @@ public sealed class ClusterAddressesTests
         Assert.StartsWith("192.0.2.2 ", Give("api", uid: "another"), StringComparison.Ordinal);
         Assert.StartsWith("192.0.2.1 ", Give("late"), StringComparison.Ordinal);
         Return("mail", "192.0.2.3");
-        Assert.Equal("192.0.2.3 left quarantine", Do(new Command.EndQuarantine(_state.Resting)));
+        Assert.Equal("192.0.2.3 left quarantine", Do(new Command.EndQuarantine(_state.Quarantined)));
         Assert.StartsWith("192.0.2.3 ", Give("new"), StringComparison.Ordinal);
     }
 
@@ -61,7 +61,7 @@ public sealed class ClusterAddressesTests
         Pool("a", "192.0.2.1");
         Give("web");
         Return("web", "192.0.2.1");
-        var seen = _state.Resting;
+        var seen = _state.Quarantined;
         Give("api");
         Return("api", "192.0.2.1");
         Assert.Equal("", Do(new Command.EndQuarantine(seen)));
@@ -92,7 +92,7 @@ public sealed class ClusterAddressesTests
         Assert.StartsWith("address-held: 192.0.2.1 is in use by Service shop/tcp, Service shop/udp, which does not share it by the same key",
             Give("third", wished: "192.0.2.1", sharing: tcp), StringComparison.Ordinal);
         Assert.Equal("192.0.2.1 was released by Service shop/udp: Service shop/tcp has it too, and they can't share it any more", Give("udp", sharing: tcp));
-        Assert.Empty(_state.Resting);
+        Assert.Empty(_state.Quarantined);
         Assert.StartsWith("192.0.2.3 ", Give("udp", sharing: tcp), StringComparison.Ordinal);
         Assert.StartsWith("192.0.2.1 ", Give("tcp"), StringComparison.Ordinal);
         Assert.Null(Assert.Single(_state.Held[IpAddress.Parse("192.0.2.1")]).Sharing);
@@ -152,7 +152,7 @@ public sealed class ClusterAddressesTests
         var address = IpAddress.Parse($"192.0.2.{1 + draw.Next(6)}");
         return draw.Next(11) switch
         {
-            10 => new Command.EndQuarantine(_state.Resting),
+            10 => new Command.EndQuarantine(_state.Quarantined),
             0 => new Command.SetPool($"p{draw.Next(2)}", [new AddressRange(IpAddress.Parse("192.0.2.1"), address)]),
             1 => new Command.RemovePool($"p{draw.Next(2)}", "gone"),
             2 or 3 => new Command.Return(Holder(name), address, "gone"),
@@ -165,7 +165,7 @@ public sealed class ClusterAddressesTests
     {
         foreach (var (address, uses) in _state.Held)
         {
-            Assert.False(uses.IsEmpty || _state.Resting.ContainsKey(address), when);
+            Assert.False(uses.IsEmpty || _state.Quarantined.ContainsKey(address), when);
             Assert.True(uses.Length == 1 || uses.All(u => u.Sharing is not null) && uses.Select(u => u.Sharing!.Key).Distinct().Count() == 1, when);
             var ports = uses.SelectMany(u => u.Sharing?.Ports ?? []).ToList();
             Assert.True(ports.Count == ports.Distinct().Count(), when);
@@ -184,20 +184,20 @@ public sealed class ClusterAddressesTests
             var held = _state.Held.Where(h => h.Value.Any(u => u.Holder.Uid == uid)).Select(h => (IpAddress?)h.Key).FirstOrDefault();
             Assert.True(_state.Find(uid, isV6: false)?.Address == held, when);
         }
-        var stored = new State(_state.Pools, _state.Held, _state.Resting);
+        var stored = new State(_state.Pools, _state.Held, _state.Quarantined);
         foreach (var (first, last) in new[] { (0, 7), (1, 6), (2, 3), (4, 4) })
         {
             var range = new AddressRange(At(first), At(last));
             var free = Enumerable.Range(first, last - first + 1).Select(i => (IpAddress?)At(i))
-                .FirstOrDefault(a => !_state.Held.ContainsKey(a!.Value) && !_state.Resting.ContainsKey(a.Value));
+                .FirstOrDefault(a => !_state.Held.ContainsKey(a!.Value) && !_state.Quarantined.ContainsKey(a.Value));
             Assert.True(_state.Index.LowestFree(range) == free && stored.Index.LowestFree(range) == free, when);
-            var counted = (_state.Held.Keys.Count(range.Contains), _state.Resting.Keys.Count(range.Contains));
+            var counted = (_state.Held.Keys.Count(range.Contains), _state.Quarantined.Keys.Count(range.Contains));
             Assert.True(_state.Index.Count([range]) == counted && stored.Index.Count([range]) == counted, when);
         }
         foreach (var index in new[] { _state.Index, stored.Index })
         {
-            Assert.True(index.ByAge.SequenceEqual(_state.Resting.Select(r => (r.Value.Since, r.Key)).OrderBy(r => r.Since)), when);
-            Assert.True(index.FormerOf(Holder("s0", "another")).SequenceEqual(_state.Resting.Where(r => r.Value.Holder.Name == "s0").Select(r => r.Key)), when);
+            Assert.True(index.ByAge.SequenceEqual(_state.Quarantined.Select(r => (r.Value.Since, r.Key)).OrderBy(r => r.Since)), when);
+            Assert.True(index.FormerOf(Holder("s0", "another")).SequenceEqual(_state.Quarantined.Where(r => r.Value.Holder.Name == "s0").Select(r => r.Key)), when);
             Assert.True(index.Shared["k0"].SequenceEqual(_state.Held.Where(h => h.Value[0].Sharing?.Key == "k0").Select(h => h.Key)), when);
         }
 

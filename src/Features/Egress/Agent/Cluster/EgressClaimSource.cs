@@ -39,9 +39,9 @@ public sealed class EgressClaimSource(SingletonTerm term, IKubernetesApi api, IL
             if (term.RetryIfFailed(await _egresses.AskAsync(new Egresses.Command.Remove(gone.Uid, "it was deleted"), cancellationToken)) is { } retry)
                 return retry;
         }
-        var (rested, next) = _quarantine.Update(_egresses.State.Resting, term.Settings.Quarantine);
-        if (!rested.IsEmpty && term.RetryIfFailed(await _egresses.AskAsync(new Egresses.Command.EndQuarantine(rested), cancellationToken)) is { } restless)
-            return restless;
+        var (expired, next) = _quarantine.Update(_egresses.State.Quarantined, term.Settings.Quarantine);
+        if (!expired.IsEmpty && term.RetryIfFailed(await _egresses.AskAsync(new Egresses.Command.EndQuarantine(expired), cancellationToken)) is { } retryAfter)
+            return retryAfter;
         var networks = term.Entities.Of(VirtualNetworks.Stream).State.Networks.Values;
         ImmutableArray<Vni> taken = [.. term.Settings.Meshes.Select(m => m.Vni), .. networks.Select(n => n.Vni)];
         foreach (var seen in asking.Values.OrderBy(s => s.Ref.Name, StringComparer.Ordinal))

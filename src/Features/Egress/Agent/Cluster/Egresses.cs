@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Diagnostics;
 using System.Globalization;
+using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 using Fabric.Actors;
 using Fabric.Cluster;
@@ -33,7 +34,7 @@ public sealed class Egresses : IReplicatedEntity<Egresses.State>
         public sealed record Remove(string Uid, string Reason) : Command;
 
         /// <summary>Ends quarantines that have expired by the caller's clock, unless the numbers have been assigned since.</summary>
-        public sealed record EndQuarantine(ImmutableSortedDictionary<EgressNumber, NumberQuarantine> Rested) : Command;
+        public sealed record EndQuarantine(ImmutableSortedDictionary<EgressNumber, NumberQuarantine> Expired) : Command;
     }
 
     public abstract record Reply : IReply
@@ -51,7 +52,8 @@ public sealed class Egresses : IReplicatedEntity<Egresses.State>
 
     /// <param name="Objects">No two have the same uid.</param>
     public sealed record State(
-        ImmutableSortedDictionary<EgressNumber, EgressEvent.EgressSet> Objects, ImmutableSortedDictionary<EgressNumber, NumberQuarantine> Resting)
+        ImmutableSortedDictionary<EgressNumber, EgressEvent.EgressSet> Objects,
+        [property: JsonPropertyName("resting")] ImmutableSortedDictionary<EgressNumber, NumberQuarantine> Quarantined)
     {
         public EgressEvent.EgressSet? Find(string uid) => Objects.Values.FirstOrDefault(o => o.Uid == uid);
     }
@@ -74,23 +76,23 @@ public sealed class Egresses : IReplicatedEntity<Egresses.State>
             ? [new EgressEvent.EgressRemoved(known.Number, known.Name, remove.Reason, at)]
             : []),
         Command.EndQuarantine end => Done(
-            end.Rested.Where(r => state.Resting.GetValueOrDefault(r.Key) == r.Value).Select(r => r.Key).ToImmutableArray()
-                is { IsEmpty: false } rested ? [new EgressEvent.EgressNumbersRested(rested)] : []),
+            end.Expired.Where(r => state.Quarantined.GetValueOrDefault(r.Key) == r.Value).Select(r => r.Key).ToImmutableArray()
+                is { IsEmpty: false } expired ? [new EgressEvent.EgressNumbersRested(expired)] : []),
         _ => throw new UnreachableException(command.ToString()),
     };
 
     public State Evolve(State state, IEvent e) => e switch
     {
-        EgressEvent.EgressSet x => new State(state.Objects.SetItem(x.Number, x), state.Resting.Remove(x.Number)),
-        EgressEvent.EgressRemoved x => new State(state.Objects.Remove(x.Number), state.Resting.SetItem(x.Number, new NumberQuarantine(x.Name, x.At))),
-        EgressEvent.EgressNumbersRested x => state with { Resting = state.Resting.RemoveRange(x.Numbers) },
+        EgressEvent.EgressSet x => new State(state.Objects.SetItem(x.Number, x), state.Quarantined.Remove(x.Number)),
+        EgressEvent.EgressRemoved x => new State(state.Objects.Remove(x.Number), state.Quarantined.SetItem(x.Number, new NumberQuarantine(x.Name, x.At))),
+        EgressEvent.EgressNumbersRested x => state with { Quarantined = state.Quarantined.RemoveRange(x.Numbers) },
         _ => throw new UnreachableException(e.ToString()),
     };
 
     public State Merge(StateMerge<State> merge)
     {
         var objects = merge.Entries(s => s.Objects, egress => [egress.Uid]);
-        return new State(objects, merge.Entries(s => s.Resting).RemoveRange(objects.Keys));
+        return new State(objects, merge.Entries(s => s.Quarantined).RemoveRange(objects.Keys));
     }
 
     public IEnumerable<Effect> React(State state, IEvent e) => [];
@@ -109,11 +111,11 @@ public sealed class Egresses : IReplicatedEntity<Egresses.State>
         for (var next = EgressNumber.Min; next <= EgressNumber.Max; next++)
         {
             var number = new EgressNumber(next);
-            if (!state.Objects.ContainsKey(number) && !state.Resting.ContainsKey(number) && !set.Taken.Contains(number.Key))
+            if (!state.Objects.ContainsKey(number) && !state.Quarantined.ContainsKey(number) && !set.Taken.Contains(number.Key))
                 return Done([new EgressEvent.EgressSet(number, set.Name, set.Uid, set.Pods, at)]);
         }
         return Decision.Reject(RejectionCode.PoolExhausted, string.Create(CultureInfo.InvariantCulture,
-            $"the cluster has {state.Objects.Count} EgressAddress objects and {state.Resting.Count} recently deleted ones, and the limit is {EgressNumber.Max}: delete some"));
+            $"the cluster has {state.Objects.Count} EgressAddress objects and {state.Quarantined.Count} recently deleted ones, and the limit is {EgressNumber.Max}: delete some"));
 
         static Decision Refuse(Vni vni) => Decision.Reject(RejectionCode.VniInUse,
             $"a network has VNI {vni}, which is reserved for egress IPs: give that network one below {EgressLayout.ReplyKey}");

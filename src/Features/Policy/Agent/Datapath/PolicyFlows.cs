@@ -97,7 +97,7 @@ internal static class PolicyFlows
             {
                 yield return position.Clauses == 1
                     ? new PolicyPart(owner, Key(position.Table, applied.Port is not null && rule.Tier == PolicyTier.NetworkPolicy
-                        ? PolicyPriority.Rules.AllOfPort : position.Priority, match), rule.Id, position.Verdict)
+                        ? PolicyPriority.Rules.AnyPeerOnPort : position.Priority, match), rule.Id, position.Verdict)
                     : Clause(owner, rule, position, match, 1);
             }
         }
@@ -116,7 +116,7 @@ internal static class PolicyFlows
     internal static IEnumerable<(PolicyDirection Direction, FlowKey Flow)> Undecided(PodPolicies pod, Vni network, IpAddress address)
     {
         var (tier, priority) = pod.IsClosed
-            ? (PolicyTier.Admin, PolicyPriority.Rules.Closed) : (PolicyTier.Baseline, PolicyPriority.Rules.Isolated);
+            ? (PolicyTier.Admin, PolicyPriority.Rules.PoliciesPending) : (PolicyTier.Baseline, PolicyPriority.Rules.Isolated);
         if (pod.IsClosed || pod.IsEgressIsolated)
             yield return Of(PolicyDirection.Egress);
         if (pod.IsClosed || pod.IsIngressIsolated)
@@ -146,7 +146,7 @@ internal static class PolicyFlows
     {
         var id = FirstServiceVerdict + (uint)verdict.Number;
         var priority = (ushort)Math.Min(
-            PolicyPriority.Rules.OutsideService + verdict.Number / RulePosition.RulesOfOnePriority, PolicyPriority.Rules.Closed - 1);
+            PolicyPriority.Rules.ServiceVerdictBase + verdict.Number / RulePosition.RulesOfOnePriority, PolicyPriority.Rules.PoliciesPending - 1);
         yield return new PolicyPart(PolicyOwner.Node, Key(PipelineTable.EgressAdmin, priority, Match.Any.ConjId(id)), verdict.Rule, verdict.Outcome switch
         {
             PolicyOutcome.Accepted => [FlowAction.Load(RegisterLayout.EgressRule, verdict.Rule), Goto(PipelineTable.Forward)],

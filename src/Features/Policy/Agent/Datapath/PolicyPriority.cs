@@ -18,20 +18,21 @@ internal static class PolicyPriority
         public const ushort ToClient = 100;
     }
 
-    /// <summary>The three ingress and three egress tables. Rules get priorities up to <see cref="FirstOrder"/>, by their order or number.</summary>
+    /// <summary>The three ingress and three egress tables.</summary>
+    /// <remarks>ClusterNetworkPolicy rules count down from <see cref="OrderedRuleMax"/>, and NetworkPolicy rules up from <see cref="RuleBase"/>.</remarks>
     public static class Rules
     {
         public const ushort OwnNode = 65_000;
-        public const ushort Closed = 64_000;
-        public const ushort OutsideService = 63_001;
+        public const ushort PoliciesPending = 64_000;
+        public const ushort ServiceVerdictBase = 63_001;
         public const ushort Service = 63_000;
-        public const ushort AllOfPort = 62_001;
+        public const ushort AnyPeerOnPort = 62_001;
         public const ushort Isolated = 62_000;
-        public const ushort AllOfSubject = 62_000;
-        public const ushort FirstOrder = 60_000;
-        public const ushort Decision = 60_000;
-        public const ushort FirstDomain = 59_200;
-        public const ushort FirstRule = 100;
+        public const ushort AnyPeerAnyPort = 62_000;
+        public const ushort OrderedRuleMax = 60_000;
+        public const ushort ConjunctionVerdict = 60_000;
+        public const ushort DomainRuleBase = 59_200;
+        public const ushort RuleBase = 100;
         public const ushort NextRound = 1;
     }
 

@@ -20,7 +20,7 @@ public sealed record RulePosition(PipelineTable Table, ushort Priority, ushort D
     /// </summary>
     public const int RulesOfOnePriority = 256;
 
-    private const int Priorities = 59_000, DomainPriorities = PolicyPriority.Rules.Decision - PolicyPriority.Rules.FirstDomain;
+    private const int Priorities = 59_000, DomainPriorities = PolicyPriority.Rules.ConjunctionVerdict - PolicyPriority.Rules.DomainRuleBase;
 
     internal static RulePosition Of(PolicyRule rule, RuleOrders orders)
     {
@@ -28,19 +28,19 @@ public sealed record RulePosition(PipelineTable Table, ushort Priority, ushort D
         // Domain names come before the rounds: a connection that has their label outlives the DNS answer.
         if (rule is { Tier: PolicyTier.NetworkPolicy, Domain: not null })
         {
-            return new RulePosition(table, (ushort)(PolicyPriority.Rules.FirstDomain + rule.Id / RulesOfOnePriority % DomainPriorities),
-                PolicyPriority.Rules.Decision, clauses, VerdictOf(rule));
+            return new RulePosition(table, (ushort)(PolicyPriority.Rules.DomainRuleBase + rule.Id / RulesOfOnePriority % DomainPriorities),
+                PolicyPriority.Rules.ConjunctionVerdict, clauses, VerdictOf(rule));
         }
 
         if (rule.Tier == PolicyTier.NetworkPolicy)
         {
             return rule.IsForAll
-                ? new RulePosition(table, PolicyPriority.Rules.AllOfSubject, PolicyPriority.Rules.AllOfSubject, clauses, VerdictOf(rule))
-                : new RulePosition(table, (ushort)(PolicyPriority.Rules.FirstRule + rule.Id / RulesOfOnePriority % Priorities), PolicyPriority.Rules.Decision,
+                ? new RulePosition(table, PolicyPriority.Rules.AnyPeerAnyPort, PolicyPriority.Rules.AnyPeerAnyPort, clauses, VerdictOf(rule))
+                : new RulePosition(table, (ushort)(PolicyPriority.Rules.RuleBase + rule.Id / RulesOfOnePriority % Priorities), PolicyPriority.Rules.ConjunctionVerdict,
                     clauses + 1, VerdictOf(rule));
         }
         // A ClusterNetworkPolicy rule with both numbered and named ports becomes two rules, which may allow the same packet.
-        var priority = (ushort)(PolicyPriority.Rules.FirstOrder - 2 * orders.RankOf(rule.Order) - (rule.IsForAll || rule.HasPortsOfPods ? 1 : 0));
+        var priority = (ushort)(PolicyPriority.Rules.OrderedRuleMax - 2 * orders.RankOf(rule.Order) - (rule.IsForAll || rule.HasPortsOfPods ? 1 : 0));
         return new RulePosition(table, priority, priority, clauses, VerdictOf(rule));
     }
 

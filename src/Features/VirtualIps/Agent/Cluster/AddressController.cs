@@ -51,10 +51,10 @@ public sealed class AddressController(SingletonTerm term, IAddressObjects? sourc
         var prepared = await source!.PrepareAsync(objects.Claims, refused, cancellationToken);
         if (await ReleaseAsync(objects.Claims, cancellationToken) is { } notBack)
             return (null, notBack);
-        var (rested, next) = _quarantine.Update(_addresses.State.Resting, term.Settings.Quarantine);
-        if (!rested.IsEmpty
-            && term.RetryIfFailed(await _addresses.AskAsync(new ClusterAddresses.Command.EndQuarantine(rested), cancellationToken)) is { } restless)
-            return (null, restless);
+        var (expired, next) = _quarantine.Update(_addresses.State.Quarantined, term.Settings.Quarantine);
+        if (!expired.IsEmpty
+            && term.RetryIfFailed(await _addresses.AskAsync(new ClusterAddresses.Command.EndQuarantine(expired), cancellationToken)) is { } retryAfter)
+            return (null, retryAfter);
         var (refusals, retry) = await AllocateClaimsAsync(objects.Claims, cancellationToken);
         var held = HeldByUid();
         var answers = new AddressAnswers(

@@ -51,7 +51,7 @@ internal sealed class ClaimVerdict(AddressClaim seen, ClusterAddresses.State sta
     private static IpAddress? Of(ImmutableArray<IpAddress> addresses, bool isV6) =>
         addresses.Where(a => a.IsV6 == isV6).Select(a => (IpAddress?)a).FirstOrDefault();
 
-    private bool IsOwn(IpAddress address) => _held.Contains(address) || state.Resting.GetValueOrDefault(address)?.Holder.Uid == seen.Ref.Uid;
+    private bool IsOwn(IpAddress address) => _held.Contains(address) || state.Quarantined.GetValueOrDefault(address)?.Holder.Uid == seen.Ref.Uid;
 
     private bool IsOffered(IpAddress address) => seen.Pools.Any(p => state.Pools.GetValueOrDefault(p, []).Any(r => r.Contains(address)));
 }

@@ -44,9 +44,9 @@ internal sealed record PoolVerdict(PoolObservation Pool, string Reason, string? 
 
     public PoolReport Report(ClusterAddresses.State state)
     {
-        var (used, resting, free) = state.Count(Pool.Ranges);
+        var (used, quarantined, free) = state.Count(Pool.Ranges);
         return Fault is { } fault ? new PoolReport(Pool.Generation, used, 0, false, Reason, fault)
-            : free == 0 && resting == 0 ? new PoolReport(Pool.Generation, used, 0, false, "Exhausted", "all its addresses are in use: add some")
+            : free == 0 && quarantined == 0 ? new PoolReport(Pool.Generation, used, 0, false, "Exhausted", "all its addresses are in use: add some")
             : new PoolReport(Pool.Generation, used, free, true, "Serves", "it assigns addresses");
     }
 }

@@ -5,7 +5,7 @@ namespace Fabric.Cluster;
 
 /// <summary>Audits the meshes that the leader writes but has no replica of, because it is not in their virtual networks.</summary>
 /// <remarks>A mesh with missing parts is rebuilt from what is left. Its nodes then add their replicas, and the leader derives the rest.</remarks>
-internal sealed class UnfollowedMeshes(IClusterStore store, ReplicaSettings settings, TimeProvider time)
+internal sealed class UnreplicatedMeshAuditor(IClusterStore store, ReplicaSettings settings, TimeProvider time)
 {
     private static readonly VtepMesh s_entity = new();
 
