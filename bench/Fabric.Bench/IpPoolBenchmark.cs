@@ -135,30 +135,17 @@ internal sealed class IpPoolBenchmark(Results results, KubernetesCluster cluster
                 throw new InvalidOperationException($"the claims could not be written: {outcome}");
             last = envelopes[^1];
         }
-        await AwaitObjectsAsync(count);
+        var flow = $"ip,nw_dst={AddressOf(count - 1)}";
+        await Waiting.UntilAsync(
+            () => nodes[..3].All(peer => peer.Node.Ovs.Ofctl("dump-flows", "br-fabric", flow).Contains("nw_dst", StringComparison.Ordinal)), "all are routed");
+        await Task.Delay(Scale.Seconds(10));
     }
 
-    private async Task AwaitObjectsAsync(int count)
-    {
-        var start = Stopwatch.GetTimestamp();
-        foreach (var number in Enumerable.Range(1, 10).Select(tenth => (count * tenth / 10) - 1))
-        {
-            await Waiting.UntilAsync(() => cluster.Server.Kubectl("get", "podipclaim", NameOf(number), "-n", KubernetesCluster.Namespace, "--ignore-not-found")
-                .Contains("Bound", StringComparison.Ordinal), $"PodIPClaim {NameOf(number)} is bound", Scale.Seconds(5));
-            Results.Progress($"pools: {number + 1:n0} claims have a status");
-        }
-        results.Add(new ResultRow($"{count:n0} new claims: until all have an object and status", "s", Stopwatch.GetElapsedTime(start).TotalSeconds, null, null, "", null));
-    }
-
-    private static string NameOf(int number) => $"db-{number:00000}";
+    private static IpAddress AddressOf(int number) => Cidr.Parse("10.60.128.0/17").At((uint)number);
 
     private static IEvent[] EventsOf(int number, NodeRef node)
     {
-        var pod = new PodRef(KubernetesCluster.Namespace, NameOf(number), $"{Guid.Empty}");
-        return
-        [
-            new IpPoolEvent.ClaimReserved($"{pod}", "db", [Cidr.Parse("10.60.128.0/17").At((uint)number)], new ClaimOwner("apps/v1", "StatefulSet", "db", pod.Uid)),
-            new IpPoolEvent.ClaimBound($"{pod}", node, pod, 1),
-        ];
+        var pod = new PodRef(KubernetesCluster.Namespace, $"db-{number}", $"{Guid.Empty}");
+        return [new IpPoolEvent.ClaimReserved($"{pod}", "db", [AddressOf(number)]), new IpPoolEvent.ClaimBound($"{pod}", node, pod, 1)];
     }
 }

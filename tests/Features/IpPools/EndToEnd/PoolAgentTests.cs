@@ -5,12 +5,14 @@ namespace Fabric.EndToEnd;
 
 /// <summary>Two dual-stack nodes with the store in the Kubernetes API. On the kernel datapath they encrypt strictly.</summary>
 public sealed class PoolLab() : KubernetesLab(2, isStore: true, ("cluster-cidr", "10.244.0.0/16,fd00:10:244::/48"), ("service-cidr", "10.96.0.0/12"),
-    ("remoting-address", ""), ("metrics-address", "127.0.0.1:9476"), ("encryption", LabDatapath.Default.IsKernel ? "strict" : "off"))
+    ("remoting-address", ""), ("metrics-address", "127.0.0.1:9476"))
 {
     protected override void Prepare(EndToEndNode node)
     {
         base.Prepare(node);
         node.Options["lease-duration"] = "10s";
+        if (LabDatapath.Default.IsKernel)
+            (node.Options["encryption"], node.Options["encryption-strict"]) = ("wireguard", "on");
     }
 
     protected override Task PrepareAsync()
