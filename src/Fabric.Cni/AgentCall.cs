@@ -47,17 +47,17 @@ internal static unsafe class AgentCall
         var outcome = agent.Send(request.Span, netNsDescriptor, deadline);
         // An agent of another version may answer and close before it has read the whole request. Its answer still counts.
         if (outcome is AgentOutcome.Closed or AgentOutcome.Done)
-            return Converse(call, agent, deadline, deadlineMs);
-        return Broken(call, agent, outcome, deadlineMs);
+            return ExchangeFrames(call, agent, deadline, deadlineMs);
+        return FailExchange(call, agent, outcome, deadlineMs);
     }
 
-    private static int Converse(Call call, AgentConnection agent, Deadline deadline, int deadlineMs)
+    private static int ExchangeFrames(Call call, AgentConnection agent, Deadline deadline, int deadlineMs)
     {
         while (true)
         {
             var outcome = agent.Receive(deadline);
             if (outcome != AgentOutcome.Done)
-                return Broken(call, agent, outcome, deadlineMs);
+                return FailExchange(call, agent, outcome, deadlineMs);
             switch (agent.Header.Kind)
             {
                 case CniFrameKind.Result when CniResultFrame.Decode(agent.Payload, out var result) == CniFrameFault.None:
@@ -70,15 +70,15 @@ internal static unsafe class AgentCall
                         _ = Descriptors.WriteAll(2, ended.Stderr.Span);
                     outcome = agent.Send(ended.Encode().Span, -1, deadline);
                     if (outcome != AgentOutcome.Done)
-                        return Broken(call, agent, outcome, deadlineMs);
+                        return FailExchange(call, agent, outcome, deadlineMs);
                     break;
                 default:
-                    return Broken(call, agent, AgentOutcome.Garbled, deadlineMs);
+                    return FailExchange(call, agent, AgentOutcome.Garbled, deadlineMs);
             }
         }
     }
 
-    private static int Broken(Call call, AgentConnection agent, AgentOutcome outcome, int deadlineMs) => outcome switch
+    private static int FailExchange(Call call, AgentConnection agent, AgentOutcome outcome, int deadlineMs) => outcome switch
     {
         AgentOutcome.OtherVersion => call.Fail(
             CniErrorCode.ProtocolMismatch,

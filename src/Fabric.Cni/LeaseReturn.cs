@@ -5,7 +5,7 @@ using Fabric.Messages.Cni;
 namespace Fabric.Cni;
 
 /// <summary>
-/// Returns a delegated plugin's lease when the agent can't answer a DEL. Some runtimes ignore the error and never repeat the DEL, and CNI SPEC 1.1
+/// Releases the pod's IPAM lease when the agent can't answer a DEL. Some runtimes ignore the error and never repeat the DEL, and CNI SPEC 1.1
 /// wants a DEL to do what it can.
 /// </summary>
 internal static class LeaseReturn

@@ -5,6 +5,6 @@ public sealed class CommandException(int exitCode, string message, Exception? in
 {
     public int ExitCode { get; } = exitCode;
 
-    /// <summary>Whether an agent has answered that it lacks the route or the object.</summary>
+    /// <summary>Whether an agent has answered with HTTP 404, for an unknown path or object.</summary>
     public bool IsNotFound { get; init; }
 }

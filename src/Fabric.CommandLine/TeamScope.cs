@@ -3,9 +3,9 @@ using Fabric.Messages;
 
 namespace Fabric.CommandLine;
 
-/// <summary>What a user with rights in one namespace may see. A server sets it for the command that it runs on that user's behalf.</summary>
+/// <summary>What a team (a user with access to one namespace) may see. A server sets it for the command that it runs on that user's behalf.</summary>
 /// <param name="Since">The namespace's creation. Earlier history belongs to a predecessor with the same name.</param>
-/// <param name="MaxRange">The longest time that one question may cover.</param>
+/// <param name="MaxRange">The longest time range that one query may cover.</param>
 public sealed record TeamScope(string Namespace, DateTimeOffset Since, TimeSpan MaxRange)
 {
     public const string Variable = "FABRIC_TEAM";
@@ -13,10 +13,10 @@ public sealed record TeamScope(string Namespace, DateTimeOffset Since, TimeSpan 
     /// <summary>The file in the command's temporary folder that receives errors which are hidden from the team.</summary>
     public const string ErrorFile = "errors.log";
 
-    /// <summary>Stands for an error whose text may quote another namespace's data.</summary>
+    /// <summary>Replaces an error whose text may quote another namespace's data.</summary>
     public const string HiddenError = "its history can't be read; the cluster's administrators can see why";
 
-    /// <summary>A relative time is parsed a moment before the range is checked.</summary>
+    /// <summary>Slack for the range limit, because a relative time is parsed shortly before the range is checked.</summary>
     private static readonly TimeSpan s_tolerance = TimeSpan.FromMinutes(1);
 
     /// <returns>Null if this process may show the whole cluster.</returns>
@@ -35,7 +35,7 @@ public sealed record TeamScope(string Namespace, DateTimeOffset Since, TimeSpan 
     /// <summary>Whether the object NAMESPACE/NAME is the team's.</summary>
     public bool Owns(string? key) => key?.StartsWith($"{Namespace}/", StringComparison.Ordinal) == true;
 
-    /// <summary>The moment of an answer, without the name of an event that could not be read.</summary>
+    /// <summary>Redacts an answer's "as of" details: the name of an unreadable event is hidden.</summary>
     public static AsOfAnswer? MomentOf(AsOfAnswer? asOf) => asOf is null ? null
         : new AsOfAnswer(asOf.Time, asOf.Ordering, asOf.Journal, asOf.Gap, asOf.StoppedAt is null ? null : "an event of a newer version");
 

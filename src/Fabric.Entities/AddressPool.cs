@@ -56,7 +56,7 @@ public sealed class AddressPool : IEntity<AddressPool.State>
     }
 
     /// <param name="Cidr">The first block; null if the pool is closed, or has only added blocks.</param>
-    /// <param name="Subnet">Null in the default network, where each block has its own gateway and host identity.</param>
+    /// <param name="Subnet">Null in the default network, where each block reserves a gateway and the host's source address towards pods.</param>
     public sealed record State(Cidr? Cidr, [property: JsonPropertyName("lending")] Allocator<IpAddress> Allocator, NetworkSubnet? Subnet = null)
     {
         /// <summary>The stored form of <see cref="Added"/>.</summary>

@@ -5,7 +5,7 @@ using Fabric.Messages;
 
 namespace Fabric.Entities;
 
-/// <summary>Appends to a feature's own journal. It decides nothing and has no state: the feature folds that journal itself.</summary>
+/// <summary>Appends to a feature's own journal. It decides nothing and has no state: the feature replays that journal itself.</summary>
 /// <param name="kind">The kind of the journal's only stream.</param>
 public sealed class FeatureRecorder(string kind) : IEntity<FeatureRecorder.State>
 {

@@ -2,7 +2,7 @@ using Fabric.Messages;
 
 namespace Fabric.Entities;
 
-/// <summary>The interned texts that a state refers to: its flows, and the causes that their cookies name.</summary>
+/// <summary>The ids of the journal's interned strings that a state still needs: its flows' texts, and the entity ids that their cookies refer to.</summary>
 public static class LiveTexts
 {
     public static HashSet<long> Of(NodeState state)

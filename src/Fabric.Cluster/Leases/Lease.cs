@@ -5,7 +5,7 @@ namespace Fabric.Cluster;
 /// <summary>A named record that its holder renews.</summary>
 /// <param name="Version">
 /// The version that compare-and-set compares. It changes with every write, and a store never uses one twice, not even after a deletion.
-/// Only a restore from a backup takes versions back.
+/// Versions decrease only after a restore from a backup.
 /// </param>
 /// <param name="Duration">How long the lease is valid after a renewal. Stores never expire it: each observer does, by its monotonic clock.</param>
 /// <param name="Value">UTF-8 JSON.</param>

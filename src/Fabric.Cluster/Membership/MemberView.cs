@@ -4,8 +4,8 @@ using Fabric.Messages;
 namespace Fabric.Cluster;
 
 /// <summary>One line of <c>fabric members</c>.</summary>
-/// <param name="IsDrained">It takes no new pods.</param>
-/// <param name="IsFormer">The uid is no longer a member; the pod CIDRs are what it still holds.</param>
+/// <param name="IsDrained">Whether the node refuses new pods.</param>
+/// <param name="IsFormer">The uid is no longer a member; the pod CIDRs are those still assigned to it.</param>
 public sealed record MemberView(
     NodeName Node,
     MemberState State,
@@ -20,7 +20,7 @@ public sealed record MemberView(
     bool IsFormer)
 {
     /// <summary>All present and former members, ordered by name.</summary>
-    /// <param name="cidrsOf">Gives the pod CIDRs that a uid holds.</param>
+    /// <param name="cidrsOf">Returns the pod CIDRs assigned to a node uid.</param>
     public static ImmutableArray<MemberView> Of(Membership.State members, Func<string, ImmutableArray<Cidr>> cidrsOf) =>
     [
         .. members.Members.Values.Select(m => new MemberView(m.Node, m.State, m.Since, m.Reason, m.Incarnation, m.Uid,

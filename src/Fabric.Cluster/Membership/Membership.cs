@@ -18,7 +18,7 @@ public sealed class Membership : IReplicatedEntity<Membership.State>
     public const string PersistenceKind = "membership";
 
     /// <summary>
-    /// Keeps a commit below <see cref="ClusterStoreLimits.MaxCommitBytes"/>. The observer repeats its command until nothing is left.
+    /// Keeps a commit below <see cref="ClusterStoreLimits.MaxCommitBytes"/>. The leader repeats the command for the remaining events.
     /// </summary>
     public const int MaxEventsPerCommit = 1_024;
 
@@ -180,7 +180,7 @@ public sealed class Membership : IReplicatedEntity<Membership.State>
         return string.Join(", ", names.Take(MaxShown)) + (names.Count > MaxShown ? $" and {names.Count - MaxShown} more" : "");
     }
 
-    /// <summary>A previous node of the same name keeps its allocations until it is removed.</summary>
+    /// <summary>Adds a member. A previous node of the same name keeps its allocations until it is removed.</summary>
     private static State Join(State state, Member member)
     {
         var before = state.Members.GetValueOrDefault(member.Node);

@@ -7,7 +7,7 @@ namespace Fabric.Cluster;
 /// <summary>Turns the nodes' leases into members, removes those that are gone, and finalizes an upgrade.</summary>
 internal sealed class MembershipController(SingletonTerm term, SingletonLeaseRecord self, NodeLeases observed)
 {
-    // The retry delay after a failed Kubernetes request. The round's other steps do not wait for it.
+    // The retry delay after a failed Kubernetes request. The other reconciliation steps do not wait for it.
     private TimeSpan? _apiRetryDelay;
 
     // The format level that all members can read, and the monotonic time at which this leader first saw it.
@@ -100,7 +100,7 @@ internal sealed class MembershipController(SingletonTerm term, SingletonLeaseRec
         return null;
     }
 
-    /// <summary>Checks only members with a Node object uid. An agent outside Kubernetes has none, and remains a member.</summary>
+    /// <summary>Removes the members whose Node object was deleted. An agent outside Kubernetes has no such object, and remains a member.</summary>
     private async Task<TimeSpan?> RemoveDeletedAsync(CancellationToken cancellationToken)
     {
         if (term.Nodes?.Snapshot() is not { } objects)

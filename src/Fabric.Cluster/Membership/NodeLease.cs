@@ -18,10 +18,10 @@ public sealed class NodeLease(
 {
     private static readonly TimeSpan RetryAfter = TimeSpan.FromSeconds(1);
 
-    private readonly ChangeSignal _requested = new();
+    private readonly ChangeSignal _renewalRequested = new();
     private ImmutableArray<NodeInterface>? _interfaces;
     private HeldLease? _held;
-    private bool _isDue;
+    private bool _isRenewalDue;
 
     // The incarnation of a write with unknown outcome. It must not be reused: other nodes may have seen it, even if the lease is gone now.
     private long _unconfirmedIncarnation;
@@ -30,7 +30,7 @@ public sealed class NodeLease(
     public ReachableAgents? Reachability { get; init; }
 
     /// <summary>
-    /// Whether the membership lists this node as unreachable. The lease is then renewed often, because a new leader believes only a renewal that it has seen.
+    /// Whether the membership lists this node as unreachable. The lease is then renewed often, because a new leader trusts only a renewal that it has seen.
     /// </summary>
     public bool IsListedUnreachable
     {
@@ -64,8 +64,8 @@ public sealed class NodeLease(
     /// <summary>Renews the lease now, since the next regular renewal may be a minute away. Call it when the store may have lost the lease.</summary>
     public void RenewNow()
     {
-        _isDue = true;
-        _requested.Raise();
+        _isRenewalDue = true;
+        _renewalRequested.Raise();
         Reachability?.Changed.Raise();
     }
 
@@ -134,7 +134,7 @@ public sealed class NodeLease(
             while (true)
             {
                 held.Duration = Reachability is { AllowsLongLease: true } && !IsListedUnreachable ? Longer(duration, ReachableAgents.LeaseDuration) : duration;
-                (Record, _isDue) = (Record! with { Interfaces = _interfaces }, false);
+                (Record, _isRenewalDue) = (Record! with { Interfaces = _interfaces }, false);
                 if (await WriteAsync(held, cancellationToken) is { } end)
                     return end;
                 // Retry sooner after a failed write, because at most two thirds of the duration are left.
@@ -180,7 +180,7 @@ public sealed class NodeLease(
     private async Task WaitWhileReachableAsync(TimeSpan timeout, CancellationToken cancellationToken)
     {
         var began = time.GetTimestamp();
-        while (timeout - time.GetElapsedTime(began) is var left && left > TimeSpan.Zero && !_isDue)
+        while (timeout - time.GetElapsedTime(began) is var left && left > TimeSpan.Zero && !_isRenewalDue)
         {
             var seen = Reachability!.Changed.Count;
             if (!Reachability.AllowsLongLease)
@@ -195,9 +195,9 @@ public sealed class NodeLease(
     /// <summary>Ends early after <see cref="RenewNow"/>.</summary>
     private async Task PauseAsync(TimeSpan timeout, CancellationToken cancellationToken)
     {
-        var seen = _requested.Count;
-        if (!_isDue)
-            await _requested.WaitAsync(seen, timeout, time, cancellationToken);
+        var seen = _renewalRequested.Count;
+        if (!_isRenewalDue)
+            await _renewalRequested.WaitAsync(seen, timeout, time, cancellationToken);
     }
 
     private async Task<NodeLeaseEnd?> WriteAsync(HeldLease held, CancellationToken cancellationToken)

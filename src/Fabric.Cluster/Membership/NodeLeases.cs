@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 
 namespace Fabric.Cluster;
 
-/// <summary>The nodes' leases as the leader observes them. A value is decoded only when it has changed, because each round passes over all of them.</summary>
+/// <summary>The nodes' leases as the leader observes them. Decoded values are cached, because each reconciliation reads all of them.</summary>
 internal sealed class NodeLeases(LeaseObserver observer)
 {
     private Dictionary<string, (ReadOnlyMemory<byte> Value, NodeLeaseRecord? Record)> _decoded = [];

@@ -15,7 +15,7 @@ internal sealed class MeshController(SingletonTerm term, VtepMesh.Command.Open o
 
     /// <param name="cidrsOf">Returns a node uid's CIDRs in this network; empty if the node is not in it.</param>
     /// <param name="sequenceNr">The last event that these CIDRs include.</param>
-    /// <param name="keepsCidrs">Whether a member can't have released its CIDRs. If they are missing after a rebuild, the store has lost them.</param>
+    /// <param name="keepsCidrs">Whether a member can't have released its CIDRs. It then keeps them in the mesh if a rebuilt store has lost them.</param>
     /// <param name="addressesOf">Returns a node's additional addresses; null if the network needs none.</param>
     public async Task<TimeSpan?> SyncAsync(Func<string, ImmutableArray<Cidr>> cidrsOf, long sequenceNr, Func<Member, bool> keepsCidrs,
         CancellationToken cancellationToken, Func<Member, ImmutableArray<IpAddress>>? addressesOf = null)
@@ -36,7 +36,7 @@ internal sealed class MeshController(SingletonTerm term, VtepMesh.Command.Open o
             new MeshMember(m.Node, m.Uid, m.State, m.Reason, m.Vteps, CidrsInUse(m)) { Addresses = addressesOf?.Invoke(m) ?? [] });
         var gone = term.Members.Former.Values.Where(f => !members.ContainsKey(f.Node)).GroupBy(f => f.Node)
             .Select(f => f.MaxBy(x => x.Since)!).Select(f => new MeshMember(f.Node, f.Uid, MemberState.Removed, f.Reason, [], []));
-        // The membership and the assignments may have lost a node whose pods still run. Only a removal takes it out of the mesh.
+        // After a store rollback, the membership may lack a node whose pods still run. Keep it in the mesh until it is explicitly removed.
         var unknown = _mesh.State.Joined.Values.Where(j => !members.ContainsKey(j.Node) && !term.Members.Former.ContainsKey(j.NodeUid))
             .Select(j => new MeshMember(j.Node, j.NodeUid, MemberState.Down, "", j.Vteps, j.PodCidrs) { Addresses = j.Addresses ?? [] });
         var sync = new VtepMesh.Command.Sync([.. present.Concat(unknown).Concat(gone).DistinctBy(m => m.Node)], sequenceNr);

@@ -93,7 +93,7 @@ public sealed partial class VtepMesh : IReplicatedEntity<VtepMesh.State>
         _ => throw new UnreachableException(e.ToString()),
     };
 
-    /// <remarks>The pod CIDRs may be rebuilt too, so their earlier sequence number no longer counts.</remarks>
+    /// <remarks>Resets the <c>podcidr</c> sequence number, because that stream may be rebuilt too.</remarks>
     public State Merge(StateMerge<State> merge) => new(
         merge.Value(s => s.Opened), merge.Entries(s => s.Joined, node => [.. node.Vteps, .. node.PodCidrs]), PodCidrsSequenceNr: 0);
 

@@ -15,7 +15,7 @@ internal static class NetworkBlockAllocator
         var blocks = held.AddRange(take.InUse.Where(block => space.IsFreeFor(node.Uid, block)));
         foreach (var isV6 in network.Subnets.Select(subnet => subnet.Cidr.IsV6).Order())
         {
-            // A block that the node does not use yet answers an earlier request for more, whose reply was lost.
+            // Allocate nothing if the node has a block that it does not use yet: the reply to its earlier request was lost.
             if (blocks.Any(block => block.IsV6 == isV6 && !(take.NeedsMoreV6 == isV6 && take.InUse.Contains(block))))
                 continue;
             // Allocate all families or none. Otherwise pods would start with only one of their addresses, and never get the other.

@@ -9,7 +9,7 @@ namespace Fabric.Cluster;
 /// An object owns the network that has its name and the VNI in its status. While the status has no VNI, it owns a network that matches its spec exactly,
 /// which also lets it adopt an existing network. Any other network of that name is not deleted with the object.
 /// </para>
-/// <para>The leader evaluates every object again in each round; ownership is stored nowhere else.</para>
+/// <para>The leader evaluates every object again in each reconciliation; ownership is stored nowhere else.</para>
 /// </remarks>
 /// <param name="observed">The object, with Fabric's finalizer.</param>
 /// <param name="createdVni">The VNI of the network that this leader created for the object, whose status may not show it yet.</param>

@@ -5,7 +5,7 @@ using static Fabric.Cluster.SingletonTerm;
 
 namespace Fabric.Cluster;
 
-/// <summary>Creates and deletes virtual networks as their objects request, frees what removed nodes held, and keeps a mesh for each network.</summary>
+/// <summary>Creates and deletes virtual networks as their objects request, releases removed nodes' addresses, and syncs each network's mesh.</summary>
 /// <remarks>Reconciliation never waits for the API server: it reads cached objects, and a separate loop writes their status.</remarks>
 /// <param name="source">Null outside Kubernetes.</param>
 public sealed class VirtualNetworkController(SingletonTerm term, INetworkObjects? source) : ISingletonController

@@ -92,6 +92,7 @@ public sealed class VirtualNetworks : IReplicatedEntity<VirtualNetworks.State>
         public sealed record Done : Reply;
     }
 
+    /// <summary>A node's allocation in one network.</summary>
     /// <param name="Blocks">One of each of the network's families, IPv4 first, and then those added later.</param>
     public sealed record Holding(NodeName Node, string Uid, ImmutableArray<Cidr> Blocks);
 

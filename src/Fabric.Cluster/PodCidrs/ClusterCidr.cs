@@ -28,7 +28,7 @@ public sealed record ClusterCidr(Cidr Cidr, int NodePrefixLength) : IComparable<
     public int CompareTo(ClusterCidr? other) => other is null ? 1 : Cidr.CompareTo(other.Cidr);
 
     /// <summary>
-    /// 65,536 nodes; beyond that the search for a free block, not the address space, would be the limit.
+    /// Limits a range to 65,536 node blocks. With more, the search for a free block would be too slow.
     /// </summary>
     public const int MaxSplitBits = 16;
 

@@ -16,7 +16,7 @@ internal sealed class PodCidrController(SingletonTerm term)
     public async Task<TimeSpan?> ReconcileAsync(CancellationToken cancellationToken) =>
         await FreeAsync(cancellationToken) ?? await AssignAsync(cancellationToken);
 
-    /// <summary>Releases the CIDRs of removed nodes. Runs in each round, because the agent that removed them may have died before releasing them.</summary>
+    /// <summary>Releases the CIDRs of removed nodes. Always runs, because the agent that removed them may have died before the release.</summary>
     private async Task<TimeSpan?> FreeAsync(CancellationToken cancellationToken)
     {
         foreach (var gone in term.Members.Former.Values.Where(f => f.FreesCidrs && !_podCidr.State.CidrsOf(f.Uid).IsEmpty)
@@ -73,7 +73,10 @@ internal sealed class PodCidrController(SingletonTerm term)
         }
     }
 
-    /// <summary>Reads the pod CIDRs in the NodeNetworks once per term, before the first assignment. The leader's replica covers later losses.</summary>
+    /// <summary>
+    /// Reads the pod CIDRs in the NodeNetworks once per term, before the first assignment. If the store loses assignments later, the leader's replica restores
+    /// them.
+    /// </summary>
     private async Task<ImmutableSortedDictionary<Cidr, NodeName>?> ReadReportedAsync(CancellationToken cancellationToken)
     {
         if (term.Nodes is null || term.Members.Up.All(m => _podCidr.State.Assigned.ContainsKey(m.Uid)))
@@ -102,7 +105,7 @@ internal sealed class PodCidrController(SingletonTerm term)
                         term.Report($"no pod CIDR for {node}: {reason}");
                     if (waiting.Count > 0)
                         term.Report($"no pod CIDR for {string.Join(", ", waiting)}: spec.podCIDRs of the Node object is empty");
-                    // Only a change of a Node object or a removal changes this, and both start a new round.
+                    // No retry: only a Node update or a member's removal changes the result, and both trigger reconciliation.
                     return null;
                 case AskResult.Replied:
                     break;

@@ -1,6 +1,6 @@
 namespace Fabric.Cluster;
 
-/// <summary>Merges the pod CIDRs of a replica and of the store. Of two owners, the replica's keeps a block, because it had it first.</summary>
+/// <summary>Merges the pod CIDRs of a replica and of the store. If a block has two owners, the replica's owner wins, because it was first.</summary>
 internal static class PodCidrMerge
 {
     public static PodCidr.State Merge(StateMerge<PodCidr.State> merge)

@@ -5,7 +5,7 @@ using Fabric.Messages;
 
 namespace Fabric.Cluster;
 
-/// <summary>A cluster stream's state as far as a node has followed it.</summary>
+/// <summary>A node's local copy of a cluster stream's state, as of the last event that the node has read.</summary>
 /// <param name="Latest">The highest clock reading among its events.</param>
 /// <param name="Store">The store that it was read from; null if not known yet.</param>
 internal sealed record Checkpoint<TState>(TState State, StreamPosition Position, Hlc Latest, StoreIdentity? Store)

@@ -21,7 +21,7 @@ internal sealed class CheckpointWriter<TState>(IEntity<TState> entity, Persisten
 
     public void Advance(TState state, StreamPosition position)
     {
-        // After a start, the follower replays the checkpoint's events. Sharing the follower's state then frees the memory of the loaded copy.
+        // After a restart, the stream is replayed up to the checkpoint. Share the replayed state, to free the copy loaded from disk.
         if (position.SequenceNr == Current?.Position.SequenceNr)
             Current = Current with { State = state };
         if (position.SequenceNr <= Current?.Position.SequenceNr)
@@ -62,7 +62,7 @@ internal sealed class CheckpointWriter<TState>(IEntity<TState> entity, Persisten
         }
         catch (JournalException)
         {
-            // The state is worth saving without the identity, and the follower reports the store's fault.
+            // Save the checkpoint without the store's identity. The stream's watch reports the store failure.
         }
     }
 

@@ -12,13 +12,13 @@ public sealed class ClusterReplicas(IClusterStore store, ICheckpointStore checkp
     /// <summary>How long writes pause after a rebuild, so that other streams can be rebuilt, and nodes with newer replicas can merge them.</summary>
     private static readonly TimeSpan SettleTime = TimeSpan.FromSeconds(8);
 
-    /// <summary>An agent that starts later than this after a rebuild need not wait.</summary>
+    /// <summary>A rebuild older than this does not pause writes, for example when an agent starts long after it.</summary>
     private static readonly TimeSpan RecentTime = TimeSpan.FromMinutes(1);
 
     private static readonly TimeSpan AuditInterval = TimeSpan.FromSeconds(30);
     private const int AuditsPerFullRead = 20;
 
-    /// <summary>How many nodes audit for a leader that can't use the store. Few, because the store may be overloaded.</summary>
+    /// <summary>How many nodes check for lost data while the leader can't use the store. Few, because the store may be overloaded.</summary>
     private const int StandbyAuditors = 5;
 
     private readonly SortedDictionary<PersistenceId, IStreamReplica> _replicas = [];
@@ -55,8 +55,8 @@ public sealed class ClusterReplicas(IClusterStore store, ICheckpointStore checkp
 
     private StreamReplica<Membership.State>? Members => _replicas.Values.OfType<StreamReplica<Membership.State>>().FirstOrDefault();
 
-    /// <summary>While this node is the leader, looks for losses that no watch reports. Runs until cancelled.</summary>
-    /// <param name="isLeaderFailing">Whether the leader can't use the store. It may have found a loss, and have no replica.</param>
+    /// <summary>While this node is the leader, checks the store for data loss that no watch reports. Runs until cancelled.</summary>
+    /// <param name="isLeaderFailing">Whether the leader can't use the store. It may have found data loss, but have no replica to rebuild from.</param>
     public async Task AuditAsync(Func<bool> isLeader, Func<bool> isLeaderFailing, CancellationToken cancellationToken)
     {
         Membership.State? audited = null;

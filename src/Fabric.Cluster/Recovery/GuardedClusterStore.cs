@@ -13,7 +13,7 @@ public sealed class GuardedClusterStore(ClusterReplicas replicas) : IClusterStor
 
     public async ValueTask<AppendOutcome> AppendAsync(Append append, CancellationToken cancellationToken)
     {
-        // Decisions depend on several streams, so the loss of one pauses all. An unknown outcome would make the caller repeat the same decision.
+        // Decisions depend on several streams, so data loss in one pauses all. Throw, because after Unknown the caller would retry the same decision.
         if (replicas.WritePause is { } reason)
             throw new JournalException($"append to {append.Stream}", reason, isTransient: true);
         replicas.UnreplicatedMeshAuditor.NoteUse(append.Stream);
@@ -75,7 +75,9 @@ public sealed class GuardedClusterStore(ClusterReplicas replicas) : IClusterStor
     /// <summary>Does not close the wrapped store, which its owner disposes.</summary>
     public ValueTask DisposeAsync() => ValueTask.CompletedTask;
 
-    /// <summary>A follower never reads old parts again, so only an entity's recovery finds them missing.</summary>
+    /// <summary>
+    /// Requests a full check of the stream if the read finds segments or snapshots missing. A watch never rereads old data, so it can't notice.
+    /// </summary>
     private async ValueTask<T> AuditIfIncompleteAsync<T>(PersistenceId stream, ValueTask<T> read)
     {
         try

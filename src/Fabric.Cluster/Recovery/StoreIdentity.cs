@@ -15,7 +15,7 @@ internal sealed record StoreIdentity(string Id, string Location, string? Kuberne
         : Id != known.Id && Location != known.Location;
 }
 
-/// <summary>Reads the store's identity, and gives the store one if it has none. Used on one loop.</summary>
+/// <summary>Reads the store's identity, and gives the store one if it has none. Used on one event loop.</summary>
 internal sealed class StoreIdentityReader(IClusterStore store, ReplicaSettings settings, CancellationToken cancellationToken)
 {
     private const string LeaseName = "store-id";
@@ -34,7 +34,7 @@ internal sealed class StoreIdentityReader(IClusterStore store, ReplicaSettings s
     {
         var kubernetes = await settings.ReadKubernetesClusterAsync(cancellationToken);
         var lease = (await store.ReadLeasesAsync(LeaseName, cancellationToken)).FirstOrDefault();
-        // The id alone can't tell an emptied store from a new cluster whose roles are not applied yet.
+        // The id alone can't tell an emptied store from a new cluster whose RBAC roles are not applied yet.
         if (kubernetes is null && known is { KubernetesCluster: not null } && known.Location == settings.Location && IdIn(lease) != known.Id)
         {
             throw new JournalException("identify the Kubernetes cluster",

@@ -2,7 +2,7 @@ using Fabric.Actors;
 
 namespace Fabric.Cluster;
 
-/// <summary>Finds deleted segments, commits and snapshots. No watch reports them, and only an agent that starts would miss them.</summary>
+/// <summary>Finds deleted segments, commits and snapshots. No watch reports them, and only a starting agent needs to read them.</summary>
 internal static class StreamAudit
 {
     /// <exception cref="JournalException">The store is unavailable.</exception>

@@ -21,7 +21,7 @@ public sealed class StreamReplica<TState> : IStreamReplica
     private StreamPosition _newest;
     private (StreamPosition Position, long SnapshotNr)? _merged;
     private bool _isFollowing;
-    private bool _checksParts;
+    private bool _needsFullCheck;
 
     /// <param name="journalled">The last event that the node's journal has a copy of. The saved checkpoint may be older.</param>
     /// <param name="inUse">The part of the state that the node's pods depend on, according to its journal; null if there is none.</param>
@@ -50,7 +50,7 @@ public sealed class StreamReplica<TState> : IStreamReplica
         _cluster.Add(_id, this);
         try
         {
-            await TaskGroup.RunAsync(term => [_checkpoint.RunAsync(term), AuditAsync(term)], cancellationToken);
+            await TaskGroup.RunAsync(token => [_checkpoint.RunAsync(token), AuditAsync(token)], cancellationToken);
         }
         finally
         {
@@ -58,7 +58,7 @@ public sealed class StreamReplica<TState> : IStreamReplica
         }
     }
 
-    public void RequireFullCheck() => _checksParts = true;
+    public void RequireFullCheck() => _needsFullCheck = true;
 
     public void RequestAudit() => _auditRequested.Raise();
 
@@ -74,7 +74,7 @@ public sealed class StreamReplica<TState> : IStreamReplica
         var head = await _cluster.Store.ReadHeadAsync(_id, cancellationToken);
         // A rollback would have ended the watch. So if the head is ahead of an uninterrupted watch, that watch merely lags.
         var isLagging = _isFollowing && head.LastSequenceNr > newest.SequenceNr && head.SnapshotSequenceNr <= newest.SequenceNr;
-        if (isLagging || await FindLossAsync(head, newest, checksParts: false, cancellationToken) is not { } loss)
+        if (isLagging || await FindLossAsync(head, newest, isFullCheck: false, cancellationToken) is not { } loss)
             return head;
         RequestAudit();
         throw new JournalException($"read {_id}", ClusterReplicas.Describe(_id, loss), isTransient: true);
@@ -87,9 +87,9 @@ public sealed class StreamReplica<TState> : IStreamReplica
             case FoldStep<TState>.Folded folded:
                 Advance(folded.State, StreamPosition.Of(folded.Envelope));
                 break;
-            case FoldStep<TState>.SnapshotLoaded jumped:
-                Advance(jumped.State, new StreamPosition(jumped.SequenceNr, jumped.Hlc));
-                _cluster.ObserveRebuild(_id, jumped.Rebuilt);
+            case FoldStep<TState>.SnapshotLoaded snapshot:
+                Advance(snapshot.State, new StreamPosition(snapshot.SequenceNr, snapshot.Hlc));
+                _cluster.ObserveRebuild(_id, snapshot.Rebuilt);
                 break;
             case not null:
                 _isFollowing = step is FoldStep<TState>.CaughtUp;
@@ -114,22 +114,22 @@ public sealed class StreamReplica<TState> : IStreamReplica
     private async Task<(StreamHead Head, RebuildCause Cause)?> CheckAsync(CancellationToken cancellationToken)
     {
         // Captured before the read, because the response may lack later events although they are not lost.
-        var (newest, checksParts) = (_newest, _checksParts);
+        var (newest, isFullCheck) = (_newest, _needsFullCheck);
         var head = await _cluster.Store.ReadHeadAsync(_id, cancellationToken);
-        Loss = await FindLossAsync(head, newest, checksParts, cancellationToken);
-        if (checksParts && Loss is null)
-            _checksParts = false;
+        Loss = await FindLossAsync(head, newest, isFullCheck, cancellationToken);
+        if (isFullCheck && Loss is null)
+            _needsFullCheck = false;
         _cluster.ReportLoss();
         return Loss is { } cause ? (head, cause) : null;
     }
 
-    private async Task<RebuildCause?> FindLossAsync(StreamHead head, StreamPosition newest, bool checksParts, CancellationToken cancellationToken)
+    private async Task<RebuildCause?> FindLossAsync(StreamHead head, StreamPosition newest, bool isFullCheck, CancellationToken cancellationToken)
     {
         try
         {
             if (_merged != (newest, head.SnapshotSequenceNr) && !await _cluster.Store.IncludesAsync(head, newest, cancellationToken))
                 return head.LastSequenceNr == 0 ? RebuildCause.Deleted : RebuildCause.RolledBack;
-            return checksParts && await StreamAudit.HasGapAsync(_cluster.Store, head, cancellationToken) ? RebuildCause.Incomplete : null;
+            return isFullCheck && await StreamAudit.HasGapAsync(_cluster.Store, head, cancellationToken) ? RebuildCause.Incomplete : null;
         }
         catch (JournalException e) when (e.IsIncomplete)
         {
@@ -159,13 +159,13 @@ public sealed class StreamReplica<TState> : IStreamReplica
             seen = _auditRequested.Count;
             try
             {
-                // An interrupted follower verifies the stream itself.
+                // Skip this while the watch is interrupted: the stream is verified before the watch resumes.
                 if (_isFollowing)
                     await VerifyAsync(cancellationToken);
             }
             catch (JournalException e)
             {
-                // The follower reports an unavailable store.
+                // The stream's watch already reports an unavailable store.
                 if (Loss is not null)
                     _cluster.Settings.Log.LogWarning("{Stream} could not be rebuilt yet: {Reason}", _id, e.Reason);
             }

@@ -39,7 +39,7 @@ internal sealed class UnreplicatedMeshAuditor(IClusterStore store, ReplicaSettin
         }
         catch (JournalException)
         {
-            // The next audit continues, and the followers report an unavailable store.
+            // The next audit retries. The streams' watches report an unavailable store.
         }
     }
 }

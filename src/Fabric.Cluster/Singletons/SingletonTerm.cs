@@ -25,7 +25,7 @@ public sealed class SingletonTerm
     /// <summary>Null outside Kubernetes.</summary>
     public INodeObjects? Nodes { get; }
 
-    /// <summary>Raising it starts a round.</summary>
+    /// <summary>Raising it triggers reconciliation.</summary>
     public ChangeSignal Changed { get; }
 
     public TimeProvider Time { get; }
@@ -37,7 +37,7 @@ public sealed class SingletonTerm
     public ClusterInterfaces Interfaces { get; set; } = new([]);
 
     /// <summary>
-    /// Set by a controller that waits for the newest format. A cluster that was never upgraded has nothing to roll back to, and gets it at once.
+    /// Set by a controller that needs the newest event format. A cluster that was never upgraded can't be rolled back, so it switches at once.
     /// </summary>
     public bool NeedsNewestFormat { get; set; }
 

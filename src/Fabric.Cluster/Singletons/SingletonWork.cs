@@ -46,7 +46,7 @@ internal sealed class SingletonWork
         term.RangeOwners = Controllers.OfType<IRangeOwner>();
         _outdated.UnionWith(term.Entities.Shared);
         _repeats = new RepeatLimiter(term.Time);
-        // Cluster events have a time, which their descriptions lack.
+        // Detect repeated events by their descriptions, because their payloads differ in the timestamp.
         term.Entities.Written += (stream, e) => _repeats.Written(stream, () => Encoding.UTF8.GetBytes(e.Describe()));
     }
 
@@ -73,9 +73,9 @@ internal sealed class SingletonWork
                 if (_term.Entities.Shared.Any(e => e.StallReason is not null))
                     return;
             }
-            // The report of a loop lasts until a later round withdraws it.
+            // While a controller is reported for repeating its writes, schedule another round, which can clear that report.
             await _watcher.WaitAsync(seen, _repeats.Looping is [] ? wait : Sooner(wait, RepeatLimiter.Delay), cancellationToken);
-            // Every node copies the cluster's events, so a controller that loops would displace the history of all of them.
+            // Throttle such a controller. Every node copies the cluster's events, so they would push older history out of all journals.
             foreach (var stream in _repeats.Looping)
                 await _repeats.WaitAsync(stream, cancellationToken);
             await DebounceAsync(cancellationToken);

@@ -3,7 +3,7 @@ using Fabric.Actors;
 namespace Fabric.Cluster;
 
 /// <summary>Tells the leader when another node has changed one of its streams, by a command or by a rebuild.</summary>
-/// <param name="changed">Raised after each round, which may have added or dropped entities.</param>
+/// <param name="changed">Raised after each reconciliation, which may have added or dropped entities.</param>
 /// <param name="onChanged">Called with an entity that must read its stream again.</param>
 internal sealed class StreamChangeWatcher(IClusterStore store, ClusterEntities entities, ChangeSignal changed,
     TimeProvider time, Action<ClusterEntity> onChanged)

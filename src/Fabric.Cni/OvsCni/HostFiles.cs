@@ -6,7 +6,7 @@ namespace Fabric.Cni;
 /// <summary>The files that ovs-cni reads on the host. The agent can't access them, so this program passes their contents along.</summary>
 internal static unsafe class HostFiles
 {
-    private const int LongestBytes = 64 * 1024;
+    private const int MaxFileBytes = 64 * 1024;
 
     /// <summary>Adds the contents of the relevant existing files to the configuration. Other plugins' configurations are returned unchanged.</summary>
     public static byte[] Include(byte[] stdin)
@@ -57,7 +57,7 @@ internal static unsafe class HostFiles
             var descriptor = Libc.Open(start, Libc.ReadOnly | Libc.CloseOnExec | Libc.NonBlocking);
             if (descriptor < 0)
                 return null;
-            var bytes = Descriptors.ReadAll(descriptor, LongestBytes, out _);
+            var bytes = Descriptors.ReadAll(descriptor, MaxFileBytes, out _);
             _ = Libc.Close(descriptor);
             return bytes is null ? null : Encoding.UTF8.GetString(bytes);
         }

@@ -44,7 +44,7 @@ public sealed class CommandTree(RootCommand root, CommonOptions common, Kubectl 
     /// <summary>Sets the lines that the help of a command or subcommand ends with.</summary>
     public void SetExamples(Command command, string[] examples) => _examples[command] = examples;
 
-    /// <summary>The commands that teams may run, each with the names of its permitted options.</summary>
+    /// <summary>The commands that teams (users with access to one namespace) may run, each with the names of its permitted options.</summary>
     public IReadOnlyDictionary<Command, string[]> TeamOptions => _teamOptions;
 
     /// <summary>Declares that a command respects <see cref="CommonOptions.Team"/> with these options. Teams can use no others.</summary>

@@ -47,7 +47,7 @@ public sealed class CommonOptions
         Recursive = true,
     };
 
-    /// <summary>Null if the answer may show the whole cluster.</summary>
+    /// <summary>The limits of a namespace-scoped user; null if the output may show the whole cluster.</summary>
     public TeamScope? Team { get; init; }
 
     public CommonOptions() => Output.AcceptOnlyFromAmong("table", "json");

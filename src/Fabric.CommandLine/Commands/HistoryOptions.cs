@@ -55,15 +55,15 @@ public sealed class HistoryOptions
         var named = NamedIn(parsed);
         if (named is { Length: > 1 } || parsed.GetValue(Journals) is { Length: > 0 })
             return named!;
-        var ofAgent = await OfAgentAsync(parsed, cancellationToken);
+        var agentJournal = await OfAgentAsync(parsed, cancellationToken);
         // The variable may name the agent's own journal, or another one that only the user knows.
-        if (named is [var only] && only != ofAgent)
+        if (named is [var only] && only != agentJournal)
             return named;
-        return await OfNodesWithAsync(about, ofAgent, parsed, range, cancellationToken);
+        return await FindBySubjectsAsync(about, agentJournal, parsed, range, cancellationToken);
     }
 
-    private static async Task<string[]> OfNodesWithAsync(
-        Subject[] about, string? ofAgent, ParseResult parsed, HistoryRange range, CancellationToken cancellationToken)
+    private static async Task<string[]> FindBySubjectsAsync(
+        Subject[] about, string? agentJournal, ParseResult parsed, HistoryRange range, CancellationToken cancellationToken)
     {
         using var agent = new AgentClient(parsed.GetValue<string>("--admin-socket")!);
         var nodes = new HashSet<NodeName?>();
@@ -76,9 +76,9 @@ public sealed class HistoryOptions
         }
 
         var others = nodes.OfType<NodeName>().ToArray();
-        var local = ofAgent ?? DefaultJournal;
+        var local = agentJournal ?? DefaultJournal;
         // For a past moment, the archive may have more than this node's own journal.
-        return others.Length == 0 && (ofAgent is null || range.Until is null) ? [local]
+        return others.Length == 0 && (agentJournal is null || range.Until is null) ? [local]
             : await FetchedJournals.FetchAsync(agent, others, range, cancellationToken, others.Length == 0 || nodes.Contains(null) ? local : null);
     }
 
@@ -116,7 +116,7 @@ public sealed class HistoryOptions
         : Environment.GetEnvironmentVariable(JournalVariable) is { Length: > 0 } variable ? variable.Split(':')
         : null;
 
-    /// <summary>The journal of the admin socket's agent; null if it can't be had.</summary>
+    /// <summary>The journal of the admin socket's agent; null if that agent is unreachable or remote, or the file is missing.</summary>
     public static async Task<string?> OfAgentAsync(ParseResult parsed, CancellationToken cancellationToken)
     {
         try

@@ -8,14 +8,14 @@ namespace Fabric.CommandLine.Commands;
 
 /// <summary>Makes a <see cref="StateCommand{T}"/> show one namespace on all nodes.</summary>
 /// <param name="Nothing">Printed if no node has anything to show. "in namespace NAME" follows.</param>
-/// <param name="Build">Reduces a node's answer to the part that the team may see.</param>
+/// <param name="Build">Reduces a node's answer to the part that a namespace-scoped user may see.</param>
 public sealed record NamespaceView<T>(string Nothing, Func<T, TeamScope, T> Build, Predicate<T> IsEmpty);
 
 /// <summary>Reads the state of the nodes that may have a namespace's pods, from their agents or the archive.</summary>
 internal sealed class NamespaceState<T>(AgentClient agent, string path, JsonTypeInfo<T> json, Func<PastAnswers, Task<T>> past)
 {
     /// <summary>In a larger cluster, only the nodes in the archive's index are queried. The index lags by a few seconds.</summary>
-    private const int MaxNodesAsked = 32;
+    private const int MaxNodesQueried = 32;
 
     /// <summary>Whether the state of a node could not be read. That has been reported on standard error.</summary>
     public bool IsIncomplete { get; private set; }
@@ -26,7 +26,7 @@ internal sealed class NamespaceState<T>(AgentClient agent, string path, JsonType
     {
         using var history = await ClusterHistory.OpenAsync(agent, new HistoryRange(at ?? DateTimeOffset.UtcNow, at), cancellationToken);
         var nodes = only is { } named ? [named] : await history.ListNodesAsync();
-        if (nodes.Length > MaxNodesAsked
+        if (nodes.Length > MaxNodesQueried
             && await history.SearchAsync(archive => archive.FindPodsAsync(ns, "", isPrefix: true, cancellationToken)) is [_, ..] indexed)
             nodes = [.. nodes.Intersect(indexed)];
         var answers = await NodeQuery.ForEachAsync(nodes, node => ReadNodeAsync(history, node, at, cancellationToken), cancellationToken);

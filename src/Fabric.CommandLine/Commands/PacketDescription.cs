@@ -5,7 +5,7 @@ namespace Fabric.CommandLine.Commands;
 /// <summary>Parses the user's description of a packet.</summary>
 public static class PacketDescription
 {
-    private const ushort UsualPort = 80;
+    private const ushort DefaultPort = 80;
 
     /// <param name="source">A pod as NAMESPACE/NAME, or an address.</param>
     /// <param name="target">A pod, an address or a Service. A Service in the source's namespace needs only its name.</param>
@@ -20,7 +20,7 @@ public static class PacketDescription
             throw new CommandException(ExitCode.Usage, "a ping has no port: leave out --port or --proto icmp");
         var (first, second) = names ?? ("SRC", "DST");
         var from = End(source, first);
-        return new PacketQuery(from, End(WithNamespace(target, from), second), kind, kind == PacketProtocol.Icmp ? null : port ?? UsualPort, isEstablished);
+        return new PacketQuery(from, End(WithNamespace(target, from), second), kind, kind == PacketProtocol.Icmp ? null : port ?? DefaultPort, isEstablished);
     }
 
     /// <exception cref="CommandException">The protocol is not known.</exception>
@@ -29,7 +29,7 @@ public static class PacketDescription
             ? Enum.Parse<PacketProtocol>(known)
             : throw new CommandException(ExitCode.Usage, $"'{protocol}' is not a supported protocol: use tcp, udp, sctp or icmp");
 
-    /// <summary>A pod reaches the Services of its own namespace by their names.</summary>
+    /// <summary>Qualifies a bare Service name with the source pod's namespace.</summary>
     private static string WithNamespace(string target, PacketEnd source) =>
         source.Pod is { } pod && target.Length > 0 && target.All(c => char.IsAsciiLetterLower(c) || char.IsAsciiDigit(c) || c == '-')
             ? $"{pod[..pod.IndexOf('/')]}/{target}" : target;

@@ -46,7 +46,7 @@ public sealed class StateCommand<T>(CommonOptions common, string path, Func<Json
 
     public bool IsOfThePast(ParseResult parsed) => _history.AreIn(parsed);
 
-    /// <summary>Null if the question is about whole nodes.</summary>
+    /// <summary>The namespace that the query is restricted to; null if it covers whole nodes.</summary>
     public TeamScope? TeamIn(ParseResult parsed) =>
         common.Team ?? (parsed.GetValue(_namespace) is { } ns ? new TeamScope(ns, DateTimeOffset.MinValue, TimeSpan.Zero) : null);
 

@@ -9,8 +9,8 @@ public static class ProgressLine
 {
     private const string Clear = "\r\u001b[K";
 
-    private static readonly TimeSpan s_patience = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan s_pace = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan s_initialDelay = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan s_refreshInterval = TimeSpan.FromMilliseconds(500);
     // Smaller amounts do not indicate progress in reading a journal.
     private const long MinReportedBytes = 1 << 20;
 
@@ -24,7 +24,7 @@ public static class ProgressLine
             return;
         var (began, readBefore) = (Stopwatch.GetTimestamp(), BytesRead());
         lock (s_lock)
-            s_timer = new Timer(_ => Show(Stopwatch.GetElapsedTime(began), BytesRead() - readBefore), null, s_patience, s_pace);
+            s_timer = new Timer(_ => Show(Stopwatch.GetElapsedTime(began), BytesRead() - readBefore), null, s_initialDelay, s_refreshInterval);
     }
 
     public static void End()

@@ -12,10 +12,10 @@ public sealed class ClusterHistory : IDisposable
 {
     private const int MaxGaps = 10;
 
-    /// <summary>For an agent that the cluster already lists as unreachable.</summary>
+    /// <summary>The request timeout for an agent that the cluster already lists as unreachable.</summary>
     private static readonly TimeSpan s_shortTimeout = TimeSpan.FromSeconds(2);
 
-    /// <summary>An archive that is further behind does not replace a running agent.</summary>
+    /// <summary>If the archive lags by more than this, a running agent is queried instead.</summary>
     private static readonly TimeSpan s_maxLag = TimeSpan.FromSeconds(15);
 
     private readonly HistoryRange _range;
@@ -135,7 +135,7 @@ public sealed class ClusterHistory : IDisposable
         }
     }
 
-    /// <returns>Null if the agent does not answer.</returns>
+    /// <returns>The time from which the node's own files are complete; null if its agent does not answer.</returns>
     private async Task<DateTimeOffset?> HorizonAsync(IHistoryArchive archive, NodeName node)
     {
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(_cancellation);
@@ -147,7 +147,7 @@ public sealed class ClusterHistory : IDisposable
         }
         catch (CommandException e) when (e.IsNotFound)
         {
-            // That agent uploads nothing.
+            // This agent does not upload to the archive, so always use its own files.
             return DateTimeOffset.MinValue;
         }
         catch (Exception e) when (e is CommandException || e is OperationCanceledException && !_cancellation.IsCancellationRequested)
@@ -156,12 +156,12 @@ public sealed class ClusterHistory : IDisposable
         }
     }
 
-    /// <summary>After one failure the archive is not asked again, so that a question waits for it only once.</summary>
-    private async Task<T?> TryAsync<T>(Func<IHistoryArchive, Task<T?>> ask)
+    /// <summary>Sends a request to the archive. After one failure all further requests are skipped, so that a query waits for it only once.</summary>
+    private async Task<T?> TryAsync<T>(Func<IHistoryArchive, Task<T?>> request)
     {
         try
         {
-            return _archive is null || _fault is not null ? default : await ask(_archive);
+            return _archive is null || _fault is not null ? default : await request(_archive);
         }
         catch (CommandException e)
         {

@@ -55,10 +55,10 @@ public sealed record RestoredNode(NodeName Node, ImmutableArray<RestoredPeriod> 
     /// <summary>The last period's journal. The flow records of all periods are beside it.</summary>
     public string Journal => Periods[^1].Journal;
 
-    /// <summary>Set if it ends before the range does, and the node's agent does not answer.</summary>
+    /// <summary>The end of the restored history, if that is before the end of the range and the node's agent does not answer.</summary>
     public DateTimeOffset? EndsAt { get; init; }
 
-    /// <summary>The gaps for a question that reads only <see cref="Journal"/>.</summary>
+    /// <summary>The gaps for a query that reads only <see cref="Journal"/>.</summary>
     public IEnumerable<string> JournalGaps => Periods is not [.., var earlier, var last] ? Gaps : Gaps.Add(
         $"its journal begins again at {Rfc3339TimeConverter.Text(last.From)}. For the time before, ask about "
         + $"{Rfc3339TimeConverter.Text(earlier.To.AddMilliseconds(-1))} or earlier, with --until or --at");

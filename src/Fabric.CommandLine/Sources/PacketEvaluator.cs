@@ -14,10 +14,10 @@ public sealed class PacketEvaluator : IAsyncDisposable
     private readonly ScratchSwitch? _scratch;
 
     /// <summary>The local node and its Open vSwitch run directory; null if the query is about the past.</summary>
-    private readonly (NodeName Node, string RunDirectory)? _now;
+    private readonly (NodeName Node, string RunDirectory)? _liveSwitch;
 
     private PacketEvaluator(string name, IPacketTracer tracer, ScratchSwitch? scratch, (NodeName Node, string RunDirectory)? now = null) =>
-        (Name, _tracer, _scratch, _now) = (name, tracer, scratch, now);
+        (Name, _tracer, _scratch, _liveSwitch) = (name, tracer, scratch, now);
 
     public string Name { get; }
 
@@ -67,7 +67,7 @@ public sealed class PacketEvaluator : IAsyncDisposable
     {
         try
         {
-            return await new ExchangeSimulator(_tracer).SendAsync(await WithTrackerAsync(nodes, cancellationToken), question, cancellationToken);
+            return await new ExchangeSimulator(_tracer).SendAsync(await WithConntrackAsync(nodes, cancellationToken), question, cancellationToken);
         }
         catch (Exception e) when (e is UnixctlException or ScratchSwitchException or Ovs.OpenFlow.OpenFlowException)
         {
@@ -75,8 +75,8 @@ public sealed class PacketEvaluator : IAsyncDisposable
         }
     }
 
-    private async Task<ImmutableArray<PastNode>> WithTrackerAsync(ImmutableArray<PastNode> nodes, CancellationToken cancellationToken) =>
-        _now is { } now && nodes.FirstOrDefault(n => n.Name == now.Node) is { } local
+    private async Task<ImmutableArray<PastNode>> WithConntrackAsync(ImmutableArray<PastNode> nodes, CancellationToken cancellationToken) =>
+        _liveSwitch is { } now && nodes.FirstOrDefault(n => n.Name == now.Node) is { } local
             ? nodes.Replace(local, local with { Conntrack = await ConntrackLoad.ReadAsync(local.State, now.RunDirectory, Sysctl.Proc, cancellationToken) })
             : nodes;
 

@@ -47,24 +47,24 @@ public sealed record Subject(string Name, EventQuery? Events)
         }
         if (IpAddress.TryParse(Name, null, out var address) && members.Members.FirstOrDefault(
             m => !m.IsFormer && (m.UnderlayAddresses.Contains(address) || m.PodCidrs.Any(c => c.Contains(address)))) is { } owner)
-            return owner.Node == here.Node ? null : Tell(owner.Node);
-        if (HasExternalClient && await FindAnnouncerAsync(agent, address, cancellationToken) is { } answering)
-            return answering == here.Node ? null : Tell(answering);
+            return owner.Node == here.Node ? null : ReportFound(owner.Node);
+        if (HasExternalClient && await FindAnnouncerAsync(agent, address, cancellationToken) is { } announcer)
+            return announcer == here.Node ? null : ReportFound(announcer);
         var others = NodeQuery.NodesOf(members).Where(n => n != here.Node).ToArray();
-        var silent = new List<NodeName>();
+        var unresponsive = new List<NodeName>();
         NodeName? found = null;
         DateTimeOffset? since = null;
         foreach (var (node, answer) in NodeQuery.AskEach(agent, others, path, AdminJson.Default.PortsAnswer, cancellationToken))
         {
             if (await answer is not (_, { } there, null))
-                silent.Add(node);
+                unresponsive.Add(node);
             else if (there.Ports.Max(p => p.Since) is var newest && !there.Ports.IsEmpty && (found is null || newest > since))
                 (found, since) = (node, newest);
         }
-        found ??= await FindPastAsync(agent, here.Node, others.Except(silent), cancellationToken) ?? await FindArchivedAsync(agent, cancellationToken);
-        if (found is null && silent.Count > 0)
-            ProgressLine.Interrupt($"fabric: {Name} may be on a node whose agent does not answer: {string.Join(", ", silent)}");
-        return found is null || found == here.Node ? null : Tell(found.Value);
+        found ??= await FindPastAsync(agent, here.Node, others.Except(unresponsive), cancellationToken) ?? await FindArchivedAsync(agent, cancellationToken);
+        if (found is null && unresponsive.Count > 0)
+            ProgressLine.Interrupt($"fabric: {Name} may be on a node whose agent does not answer: {string.Join(", ", unresponsive)}");
+        return found is null || found == here.Node ? null : ReportFound(found.Value);
     }
 
     private static EventQuery? Query(string parameter, string value) => EventQueryText.Parse(
@@ -124,7 +124,7 @@ public sealed record Subject(string Name, EventQuery? Events)
         }
     }
 
-    private NodeName Tell(NodeName node)
+    private NodeName ReportFound(NodeName node)
     {
         ProgressLine.Interrupt($"fabric: {Name} was found on node {node}");
         return node;

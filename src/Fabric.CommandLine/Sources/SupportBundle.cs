@@ -92,7 +92,7 @@ public sealed class SupportBundle : IDisposable
         }
     }
 
-    /// <summary>Extracts nodes' files. Names from the archive never become more than a file's name, and links are ignored.</summary>
+    /// <summary>Extracts nodes' files. To prevent path traversal, only an entry's base name is used, and links are ignored.</summary>
     /// <param name="folderFor">Maps a node and a file name to the target folder; a null result skips the file.</param>
     /// <exception cref="HistoryException">The archive is damaged.</exception>
     public static async Task ExtractAsync(string archive, Func<string, string, string?> folderFor, CancellationToken cancellationToken)

@@ -94,7 +94,7 @@ internal sealed class BridgeSetup(BridgeEvent.BridgeConfigured bridge, Immutable
         return null;
     }
 
-    /// <summary>Without the kernel module, ovs-vswitchd only logs that it has no datapath, and opens none of the bridge's ports.</summary>
+    /// <summary>Throws if the bridge has no datapath. Without the kernel module, ovs-vswitchd only logs that, and opens none of the ports.</summary>
     private void RequireDatapath(OpenVSwitchView view)
     {
         if (view.Interfaces.GetValueOrDefault(bridge.Bridge) is null or { OfPort: > 0 })
@@ -129,7 +129,7 @@ internal sealed class BridgeSetup(BridgeEvent.BridgeConfigured bridge, Immutable
             ? view.Interfaces.GetValueOrDefault(spec.Name)
             : null;
 
-    /// <summary>An internal port whose device was deleted keeps its number, and loses its MAC.</summary>
+    /// <summary>Whether Open vSwitch has opened the device. An internal port whose device was deleted keeps its number, but loses its MAC.</summary>
     private static bool IsOpen(InterfaceRow actual) =>
         actual.OfPort == actual.OfPortRequest && actual.Error is not { Length: > 0 } && (actual.Type != "internal" || actual.MacInUse is not null);
 

@@ -40,7 +40,7 @@ internal sealed class ConnectionReaper : IDisposable
             yield return address.ToNet();
     }
 
-    /// <summary>Without its entry, a connection to a Service would get another endpoint or source port from kube-proxy.</summary>
+    /// <summary>Entries with DNAT are kept: a connection to a Service would otherwise get another endpoint or source port from kube-proxy.</summary>
     private static bool HasDnat(ConntrackEntry entry) =>
         !entry.Original.Destination.Equals(entry.Reply.Source) || entry.Original.DestinationPort != entry.Reply.SourcePort;
 

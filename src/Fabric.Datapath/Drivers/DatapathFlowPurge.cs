@@ -14,24 +14,24 @@ internal sealed class DatapathFlowPurge(string runDirectory, TimeProvider time)
     /// <summary>A purge sends the next packet of each flow through the slow path, so a burst of changes shares one.</summary>
     private static readonly TimeSpan Delay = TimeSpan.FromMilliseconds(500);
 
-    private bool _isDue;
+    private bool _isScheduled;
 
     public static bool IsNeeded(string datapathType, Version? version) =>
         !DatapathTypes.IsKernel(datapathType) && version is not null && version < new Version(3, 1, 3);
 
     public void Schedule(CancellationToken cancellationToken)
     {
-        if (!_isDue)
+        if (!_isScheduled)
             _ = PurgeAsync(cancellationToken);
     }
 
     private async Task PurgeAsync(CancellationToken cancellationToken)
     {
-        _isDue = true;
+        _isScheduled = true;
         try
         {
             await Task.Delay(Delay, time, cancellationToken);
-            _isDue = false;
+            _isScheduled = false;
             await UnixctlClient.Find(runDirectory).CallAsync("revalidator/purge", [], cancellationToken);
         }
         catch (Exception e) when (e is UnixctlException or OperationCanceledException)

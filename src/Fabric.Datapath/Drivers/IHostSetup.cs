@@ -28,7 +28,7 @@ public interface IHostSetup
     void Apply(HostNetwork host, IHostSetup? before);
 }
 
-/// <summary>The host's network namespace during one pass.</summary>
+/// <summary>The host's network namespace during one reconciliation pass.</summary>
 /// <param name="RoutedBefore">The destinations that were routed to the gateway device before the pass, perhaps by an earlier agent.</param>
 /// <param name="Changes">Receives a sentence for each change.</param>
 public sealed record HostNetwork(RouteNetlink Netlink, HostConnections Connections, GatewaySettings Settings, OwnedTables Tables,

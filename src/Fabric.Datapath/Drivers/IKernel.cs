@@ -143,7 +143,7 @@ public sealed record HostLinkRequest(
 public sealed record HostLinkRepair(AttachmentId Attachment, ImmutableArray<string> Findings);
 
 /// <summary>The desired configuration of the gateway device and its nft rules.</summary>
-/// <param name="PodCidrs">This node's blocks. In each, address 1 is the gateway and address 2 the host identity.</param>
+/// <param name="PodCidrs">This node's pod CIDRs. In each, address 1 is the gateway, and address 2 the host's source address towards pods.</param>
 /// <param name="ClusterCidrs">All pods' addresses: routed to the gateway, never masqueraded.</param>
 /// <param name="NotMasqueraded">Additional destinations for which pod traffic is not masqueraded.</param>
 public sealed record GatewayRequest(

@@ -23,7 +23,7 @@ public sealed class OvsSwitch(string database, string runDirectory, TimeProvider
     private readonly SwitchDatabase _database = new(database, time);
     private readonly CancellationTokenSource _closing = new();
     private readonly DatapathFlowPurge _purge = new(runDirectory, time);
-    private readonly HashSet<string> _noticed = [];
+    private readonly HashSet<string> _loggedWarnings = [];
     private OpenFlowConnection? _openFlow;
     private Task _settingRestoreWait = Task.CompletedTask;
     private string? _datapathLimits;
@@ -209,7 +209,7 @@ public sealed class OvsSwitch(string database, string runDirectory, TimeProvider
 
     private void FlushFailed(string reason)
     {
-        if (_noticed.Add("flush"))
+        if (_loggedWarnings.Add("flush"))
             log.LogWarning("connections can't be flushed ({Reason}); a new pod may inherit its address's old connections until they time out", reason);
     }
 
@@ -285,12 +285,12 @@ public sealed class OvsSwitch(string database, string runDirectory, TimeProvider
         }
         catch (UnixctlException e)
         {
-            if (_noticed.Add("features"))
+            if (_loggedWarnings.Add("features"))
                 log.LogWarning("the datapath's features are not checked: {Reason}", e.Message);
             return;
         }
         _datapathLimits = DatapathCheck.Run(features, bridge.Bridge);
-        if (_datapathLimits is not null && _noticed.Add("features"))
+        if (_datapathLimits is not null && _loggedWarnings.Add("features"))
             log.LogWarning("{Problem}", _datapathLimits);
         _needsPurge = DatapathFlowPurge.IsNeeded(bridge.DatapathType, features.Version);
         SchedulePurge();
@@ -319,7 +319,7 @@ public sealed class OvsSwitch(string database, string runDirectory, TimeProvider
         }
         catch (OpenFlowException e) when (e.Failure == OpenFlowFailure.Refused)
         {
-            if (_noticed.Add("monitor"))
+            if (_loggedWarnings.Add("monitor"))
             {
                 log.LogWarning("Open vSwitch {Version} can't report flows that other programs change ({Reason}); "
                     + "the agent finds such changes when it next compares the flows (--audit-interval)", Version, e.ErrorName);

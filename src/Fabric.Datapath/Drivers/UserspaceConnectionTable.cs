@@ -14,8 +14,8 @@ internal sealed class UserspaceConnectionTable(OpenFlowConnection connection, st
     /// <summary>A pass over a table of this size takes ovs-vswitchd's main thread a few milliseconds.</summary>
     private const int LargeTable = 10_000;
 
-    /// <summary>Each round that misses entries at least halves the table. The limit is for a table that traffic keeps shrinking.</summary>
-    private const int MaxRounds = 16;
+    /// <summary>Limits repeated flushes, in case traffic keeps shrinking the table. A flush that skips entries at least halves the table.</summary>
+    private const int MaxAttempts = 16;
 
     public Task FlushAsync(ImmutableArray<ZonedAddress> addresses, CancellationToken cancellationToken) =>
         FlushAsync([.. addresses.SelectMany(a => ConnectionFlush.For(a.Zone, a.Address))], cancellationToken);
@@ -24,13 +24,13 @@ internal sealed class UserspaceConnectionTable(OpenFlowConnection connection, st
     public async Task FlushAsync(ImmutableArray<CtFlush> filters, CancellationToken cancellationToken)
     {
         var before = await CountAsync(cancellationToken);
-        for (var round = 0; round < MaxRounds && before != 0; round++)
+        for (var attempt = 0; attempt < MaxAttempts && before != 0; attempt++)
         {
             if (!await TrySendAsync(filters, before > LargeTable, cancellationToken))
                 return;
             var after = await CountAsync(cancellationToken);
-            // If the count is unavailable, or traffic keeps adding entries, stop after the second round.
-            if (after == before && after is not null || round > 0 && !(after < before))
+            // If the count is unavailable, or traffic keeps adding entries, stop after the second attempt.
+            if (after == before && after is not null || attempt > 0 && !(after < before))
                 return;
             before = after;
         }

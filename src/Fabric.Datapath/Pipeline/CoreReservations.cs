@@ -2,7 +2,7 @@ using Fabric.Entities;
 
 namespace Fabric.Datapath.Pipeline;
 
-/// <summary>The numbers that are not available to features.</summary>
+/// <summary>The tables, priorities, register bits, marks, meters and zones that the core pipeline uses. Features can't use them.</summary>
 public static class CoreReservations
 {
     public const string Owner = "core";

@@ -82,10 +82,10 @@ public sealed record GatewayEndpoint
     /// <summary>Its pinned hardware address.</summary>
     public required MacAddress Mac { get; init; }
 
-    /// <summary>This node's blocks. In each, address 1 is the gateway and address 2 the host identity.</summary>
+    /// <summary>This node's pod CIDRs. In each, address 1 is the gateway, and address 2 the host's source address towards pods.</summary>
     public required ImmutableArray<Cidr> PodCidrs { get; init; }
 
-    /// <summary>The addresses that the gateway device holds: gateway and host identity of every block.</summary>
+    /// <summary>The gateway device's addresses: addresses 1 and 2 of every pod CIDR.</summary>
     public IEnumerable<IpAddress> Addresses => PodCidrs.SelectMany(cidr => new[] { GatewayOf(cidr), IdentityOf(cidr) });
 
     /// <summary>The pods' next hop, and the address that masquerading chooses: address 1 of the block.</summary>

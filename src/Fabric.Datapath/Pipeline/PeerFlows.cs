@@ -108,7 +108,7 @@ public sealed record Peer
     /// </summary>
     public required ImmutableArray<IpAddress> Vteps { get; init; }
 
-    /// <summary>The blocks of its pods, gateway and host identity included.</summary>
+    /// <summary>Its pod CIDRs, which include the addresses of its gateway device.</summary>
     public required ImmutableArray<Cidr> PodCidrs { get; init; }
 
     /// <summary>The key that its tunnels carry; null: the network's VNI.</summary>

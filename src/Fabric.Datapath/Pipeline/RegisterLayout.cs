@@ -14,7 +14,7 @@ public static class RegisterLayout
     public static Subfield SourceHighBits { get; } = OxmField.Registers[0][1, 3];
 
     /// <summary>
-    /// reg0[4]: the node itself is the sender. Its packets come from the gateway port and have the host identity as source. Both are needed: the
+    /// reg0[4]: the node itself is the sender. Its packets come from the gateway port, with address 2 of the pod CIDR as source. Both are needed: the
     /// gateway port also carries kube-proxy's traffic, and an address can be forged.
     /// </summary>
     public static Subfield FromNode { get; } = OxmField.Registers[0][4, 4];

@@ -44,7 +44,7 @@ public sealed record GroupUpdate(PersistenceId Owner, IEnumerable<GroupDescripti
     /// <summary>The connections to flush once the bridge has the change.</summary>
     public IEnumerable<CtFlush> Stale { get; init; } = [];
 
-    /// <summary>Whether learned flows are outdated by the change, so that <see cref="IFlowSource.Claim"/> is due.</summary>
+    /// <summary>Whether learned flows are outdated by the change, so that an audit must call <see cref="IFlowSource.Claim"/>.</summary>
     public bool NeedsAudit { get; init; }
 }
 

@@ -11,7 +11,7 @@ internal sealed class ReconcileWaiters(NodeFold fold, ISwitch ovs, Reconciler re
     private enum Until
     {
         Forwarding,
-        Silent,
+        NoFlows,
         Gone,
     }
 
@@ -46,7 +46,7 @@ internal sealed class ReconcileWaiters(NodeFold fold, ISwitch ovs, Reconciler re
         (await AddAsync(attachment, Until.Forwarding, cancellationToken))!;
 
     public Task WhenFlowsRemovedAsync(AttachmentId attachment, CancellationToken cancellationToken) =>
-        AddAsync(attachment, Until.Silent, cancellationToken);
+        AddAsync(attachment, Until.NoFlows, cancellationToken);
 
     public Task WhenRemovedAsync(AttachmentId attachment, CancellationToken cancellationToken) =>
         AddAsync(attachment, Until.Gone, cancellationToken);
@@ -101,7 +101,7 @@ internal sealed class ReconcileWaiters(NodeFold fold, ISwitch ovs, Reconciler re
             return waiter.Completion.TrySetCanceled();
         var gone = reconciler.IsInSync
             && !reconciler.Programmed.HasAny(Port.Id(waiter.Attachment))
-            && (waiter.Until == Until.Silent || reconciler.HasFlushed(waiter.Attachment) && !ovs.Ports.Values.Any(p => p.Attachment == waiter.Attachment));
+            && (waiter.Until == Until.NoFlows || reconciler.HasFlushed(waiter.Attachment) && !ovs.Ports.Values.Any(p => p.Attachment == waiter.Attachment));
         return gone && waiter.Completion.TrySetResult(null);
     }
 }

@@ -51,7 +51,7 @@ internal sealed class RefusedFlows(FlowPlan planner)
             var missing = parts.SelectMany(part => part.Flows).ToArray();
             var wanted = plan.GetValueOrDefault(parts.Key, []);
             var kept = planner.IsFilter(parts.Key) ? [] : missing.SelectMany(f => old[f.Flow.Key].Take(1));
-            // An owner that was not due has sent only groups.
+            // If the owner was not due for a retry, only its groups were sent, so its installed flows are unchanged.
             var onBridge = _byOwner.TryGetValue(parts.Key, out var known) ? known.OnBridge
                 : [.. wanted.ExceptBy(missing.Select(f => f.Text.Id), f => f.Text.Id), .. kept];
             _byOwner[parts.Key] = new Entry(wanted, onBridge, [.. parts]);

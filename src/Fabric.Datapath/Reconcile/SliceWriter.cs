@@ -4,7 +4,10 @@ using Fabric.Messages;
 
 namespace Fabric.Datapath.Reconcile;
 
-/// <summary>Writes the changes of a feature's slice into the node's journal, through <see cref="ClusterObserver"/>. Lives on the event loop.</summary>
+/// <summary>
+/// Writes the changes of a feature's part of the node state (its slice) into the node's journal, through <see cref="ClusterObserver"/>. Lives on the event
+/// loop.
+/// </summary>
 /// <param name="fold">Must be loaded already.</param>
 /// <param name="source">The feature's stream, which has no other writer.</param>
 /// <param name="numbered">Returns the event with its source stream and sequence number set.</param>

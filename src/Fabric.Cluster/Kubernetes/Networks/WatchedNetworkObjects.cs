@@ -6,7 +6,7 @@ using Microsoft.Extensions.Logging;
 namespace Fabric.Cluster.Kubernetes;
 
 /// <summary>Watches and updates the objects of one kind that define virtual networks. An instance runs once, for one leader term.</summary>
-/// <remarks>Used on one loop.</remarks>
+/// <remarks>Used on one event loop.</remarks>
 public abstract class WatchedNetworkObjects<T> : INetworkObjects
     where T : class, IApiObject
 {

@@ -19,7 +19,7 @@ internal enum EtcdFault
 /// <remarks>Errors are matched by text, because some status codes differ between versions, and a cancelled watch has only a text.</remarks>
 internal static class EtcdErrors
 {
-    private const string Denied = "permission denied";
+    private const string PermissionDenied = "permission denied";
 
     private static readonly (string Says, EtcdFault Fault, string? Hint)[] Known =
     [
@@ -29,7 +29,7 @@ internal static class EtcdErrors
         // The same, from etcd before 3.4.20 and 3.5.2.
         ("revision in header is old", EtcdFault.Token, null),
         ("invalid user ID or password", EtcdFault.Refusal, "user or password of --cluster-store is wrong"),
-        (Denied, EtcdFault.Refusal, "the user of --cluster-store needs a role with readwrite on the whole prefix"),
+        (PermissionDenied, EtcdFault.Refusal, "the user of --cluster-store needs a role with readwrite on the whole prefix"),
         ("database space exceeded", EtcdFault.Refusal, "compact and defragment it, then disarm the alarm (etcdctl alarm disarm)"),
         ("corrupt cluster", EtcdFault.Refusal, "its members have different data (etcdctl alarm list): replace the corrupt member"),
         ("request is too large", EtcdFault.Refusal, "raise its --max-request-bytes to the default of 1.5 MiB at least"),
@@ -61,7 +61,7 @@ internal static class EtcdErrors
     {
         var (text, fault) = Find(reason) ?? (reason, EtcdFault.Member);
         // Before 3.4.22 and 3.5.6, etcd also cancels a watch with "permission denied" if its token is stale.
-        return new EtcdException(member, text, reason.Contains(Denied, StringComparison.Ordinal) ? EtcdFault.Token : fault, isKnownNotApplied: true);
+        return new EtcdException(member, text, reason.Contains(PermissionDenied, StringComparison.Ordinal) ? EtcdFault.Token : fault, isKnownNotApplied: true);
     }
 
     private static (string Text, EtcdFault Fault)? Find(string text)

@@ -151,7 +151,7 @@ internal sealed class KubernetesJournals(IKubernetesApi api, JournalNames names,
     {
         try
         {
-            // The stream is added first, so that any later failure can remove it again.
+            // Mark the stream as swept first, so that any later failure clears the mark.
             if (sweeps)
                 _swept.Add(stream);
             foreach (var (isSegment, name) in unused)
