@@ -123,7 +123,7 @@ public sealed record PortRecord(
     PortEvent.AttachmentRequested Request, ImmutableArray<PortEvent.AddressAssigned> Assigned, OfPort OfPort,
     NetworkEvent.NetworkJoined? Network = null)
 {
-    /// <summary>The blocks of its addresses, unless they are their pools' first ones.</summary>
+    /// <summary>The blocks that contain its addresses, except each pool's first block; null if there are no others.</summary>
     public ImmutableArray<PoolBlock>? Blocks { get; init; }
 
     public PoolBlock? BlockOf(PortEvent.AddressAssigned assigned) => Blocks?.FirstOrDefault(block => block.Cidr.Contains(assigned.Address.Address));

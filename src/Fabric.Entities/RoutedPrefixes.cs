@@ -4,9 +4,9 @@ using Fabric.Messages;
 
 namespace Fabric.Entities;
 
-/// <summary>Pod addresses of the default network that are routed to a node in addition to its pod CIDRs. None of them is the node's own.</summary>
+/// <summary>Pod addresses of the default network that are routed to a node in addition to its pod CIDRs. None of them is reserved for the node.</summary>
 /// <param name="Pool">The name of the range that it belongs to.</param>
-/// <param name="Claim">As <see cref="PoolBlock.Claim"/>.</param>
+/// <param name="Claim">NAMESPACE/NAME of the claim that reserves this single address; null for an ordinary block.</param>
 public sealed record RoutedPrefix(Cidr Prefix, NodeName Node, [property: Redact(Sensitive.Identifier)] string Pool,
     [property: Redact(Sensitive.PodKey), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Claim = null);
 
@@ -52,8 +52,8 @@ public sealed class RoutedPrefixes
     {
         if (!All.TryGetValue(prefix, out var route))
             return this;
-        var left = Of(route.Node).Remove(prefix);
-        return new(All.Remove(prefix), left.IsEmpty ? _byNode.Remove(route.Node) : _byNode.SetItem(route.Node, left), _lengths);
+        var remaining = Of(route.Node).Remove(prefix);
+        return new(All.Remove(prefix), remaining.IsEmpty ? _byNode.Remove(route.Node) : _byNode.SetItem(route.Node, remaining), _lengths);
     }
 }
 

@@ -9,7 +9,7 @@ namespace Fabric.Entities;
 /// <param name="Port">32,768 and above.</param>
 public readonly record struct ServicePortal(IpAddress Address, ushort Port)
 {
-    // 32 addresses of 32,768 ports each have room for every frontend.
+    // A frontend's number selects one of 32 addresses, and one of that address's 32,768 ports.
     private const int PortBits = 15;
 
     private const uint First = 64, FirstRestricted = 96;

@@ -79,7 +79,7 @@ internal sealed class ServerCommand
             ? number
             : throw Invalid(parsed, option, $"a number from 1 to {ushort.MaxValue}");
 
-    /// <summary>The SDK's default would go on to the instance metadata service, and use the node's role.</summary>
+    /// <summary>Reads only the environment. The SDK's default would fall back to the instance metadata service, and use the node's role.</summary>
     private static EnvironmentVariablesAWSCredentials ReadCredentials()
     {
         try

@@ -10,7 +10,7 @@ internal sealed class CachedList<T>(IKubernetesReader api, ResourceKind<T> kind,
     /// <summary>Each attempt waits 3 s in the API server. With kubeadm's settings, etcd reports its version to an idle cache within 10 s.</summary>
     private const int MaxAttempts = 4;
 
-    /// <summary>Kept while attempts fail. With a newer version each time, the cache might never catch up.</summary>
+    /// <summary>The resource version to wait for, kept across failed attempts. With a newer version each time, the cache might never catch up.</summary>
     private string? _version;
 
     /// <summary>Determined only once, because it makes etcd count all keys of the kind.</summary>

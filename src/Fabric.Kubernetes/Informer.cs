@@ -37,8 +37,8 @@ public sealed class Informer<T, TKept>(IKubernetesApi api, ResourceKind<T> kind,
 
     private readonly CachedList<T> _cached = new(api, kind, query, time);
     private string? _version;
-    private long? _heardAt;
-    private bool _isCopyUnconfirmed;
+    private long? _confirmedAt;
+    private bool _isSnapshotUnconfirmed;
     private int _throttles;
 
     // Attempts since a watch last worked.
@@ -70,7 +70,7 @@ public sealed class Informer<T, TKept>(IKubernetesApi api, ResourceKind<T> kind,
 
     /// <summary>A starting point for another informer with the same query. Null unless the API server has recently confirmed its version.</summary>
     public InformerSnapshot<TKept>? Snapshot =>
-        _heardAt is { } heard && time.GetElapsedTime(heard) < MaxSnapshotAge && _version is { } version ? new(Objects, version) : null;
+        _confirmedAt is { } confirmed && time.GetElapsedTime(confirmed) < MaxSnapshotAge && _version is { } version ? new(Objects, version) : null;
 
     /// <summary>Raised after each change of <see cref="Objects"/>, <see cref="HasSynced"/> or <see cref="Fault"/>.</summary>
     public ChangeSignal Changed { get; } = new();
@@ -106,16 +106,16 @@ public sealed class Informer<T, TKept>(IKubernetesApi api, ResourceKind<T> kind,
             }
             catch (KubernetesException e) when (e.Fault == ApiFault.NotFound)
             {
-                (_version, _heardAt) = (null, null);
+                (_version, _confirmedAt) = (null, null);
                 failure = await WaitForKindAsync(e, cancellationToken);
             }
             catch (KubernetesException e)
             {
-                (failure, _heardAt) = (e, null);
+                (failure, _confirmedAt) = (e, null);
                 if (e.Fault == ApiFault.Expired)
                     _version = null;
                 // An expired version is a fault only if it comes from a list that was just read.
-                if (e.Fault == ApiFault.Expired && (!isFreshList || _isCopyUnconfirmed || _attempts == 0))
+                if (e.Fault == ApiFault.Expired && (!isFreshList || _isSnapshotUnconfirmed || _attempts == 0))
                     continue;
                 Failed(e);
             }
@@ -128,10 +128,10 @@ public sealed class Informer<T, TKept>(IKubernetesApi api, ResourceKind<T> kind,
 
     private async Task LoadAsync(CancellationToken cancellationToken)
     {
-        var mayCopy = !_isCopyUnconfirmed;
-        _isCopyUnconfirmed = false;
-        if (mayCopy && Copy is { } copy && await TryLoadAsync(copy, cancellationToken))
-            _isCopyUnconfirmed = true;
+        var mayUseSnapshot = !_isSnapshotUnconfirmed;
+        _isSnapshotUnconfirmed = false;
+        if (mayUseSnapshot && Copy is { } copy && await TryLoadAsync(copy, cancellationToken))
+            _isSnapshotUnconfirmed = true;
         else
             await TryLoadAsync(ListAsync, cancellationToken);
     }
@@ -155,8 +155,8 @@ public sealed class Informer<T, TKept>(IKubernetesApi api, ResourceKind<T> kind,
         }
         if (version is null)
             return false;
-        Take(all.ToImmutable());
-        Heard(version);
+        ReplaceObjects(all.ToImmutable());
+        ConfirmVersion(version);
         return true;
     }
 
@@ -174,17 +174,17 @@ public sealed class Informer<T, TKept>(IKubernetesApi api, ResourceKind<T> kind,
         }
     }
 
-    private void Take(ImmutableSortedDictionary<ObjectKey, TKept> all)
+    private void ReplaceObjects(ImmutableSortedDictionary<ObjectKey, TKept> all)
     {
         var before = Objects;
         Objects = all;
         HasSynced = true;
-        if (OnChanged is { } told)
+        if (OnChanged is { } notify)
         {
             foreach (var gone in before.Keys.Where(key => !all.ContainsKey(key)))
-                told(gone, default);
+                notify(gone, default);
             foreach (var (key, kept) in all)
-                told(key, kept);
+                notify(key, kept);
         }
         Changed.Raise();
     }
@@ -216,8 +216,8 @@ public sealed class Informer<T, TKept>(IKubernetesApi api, ResourceKind<T> kind,
 
     private void Apply(WatchEvent<T> e)
     {
-        (_isCopyUnconfirmed, _attempts) = (false, 0);
-        Heard(e.Version);
+        (_isSnapshotUnconfirmed, _attempts) = (false, 0);
+        ConfirmVersion(e.Version);
         var before = Objects;
         switch (e)
         {
@@ -252,7 +252,7 @@ public sealed class Informer<T, TKept>(IKubernetesApi api, ResourceKind<T> kind,
                 return null;
             }
             isAbsent = true;
-            TakeAbsence(notFound);
+            HandleMissingKind(notFound);
             await foreach (var e in api.WatchAsync(definitions, named, known.ResourceVersion, accepted: null, cancellationToken))
             {
                 _attempts = 0;
@@ -265,28 +265,28 @@ public sealed class Informer<T, TKept>(IKubernetesApi api, ResourceKind<T> kind,
         {
             // The ClusterRole of an earlier release does not allow reading definitions.
             if (e.Fault == ApiFault.Forbidden)
-                TakeAbsence(notFound);
+                HandleMissingKind(notFound);
             else if (!isAbsent)
                 Failed(e);
             return e;
         }
     }
 
-    private void TakeAbsence(KubernetesException notFound)
+    private void HandleMissingKind(KubernetesException notFound)
     {
         if (MayBeAbsent && Objects.IsEmpty)
         {
-            Take(Objects);
+            ReplaceObjects(Objects);
             ClearFault();
             return;
         }
         Failed(new KubernetesException(notFound.Request, ApiFault.NotFound, $"{notFound.Reason}; apply the CustomResourceDefinition {kind}", true));
     }
 
-    private void Heard(string? version)
+    private void ConfirmVersion(string? version)
     {
         _version = version ?? _version;
-        _heardAt = time.GetTimestamp();
+        _confirmedAt = time.GetTimestamp();
         ClearFault();
     }
 
@@ -304,9 +304,9 @@ public sealed class Informer<T, TKept>(IKubernetesApi api, ResourceKind<T> kind,
     {
         if (e.Fault == ApiFault.TooManyRequests && ++_throttles <= ToleratedThrottles)
             return;
-        var isNews = Fault?.Fault != e.Fault;
+        var isNewFault = Fault?.Fault != e.Fault;
         Fault = e;
-        if (!isNews)
+        if (!isNewFault)
             return;
         if (e.Fault == ApiFault.Forbidden)
         {

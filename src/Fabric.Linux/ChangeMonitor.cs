@@ -19,7 +19,7 @@ public sealed class ChangeMonitor : IDisposable
     private const uint NftablesGroup = 7; // NFNLGRP_NFTABLES (linux/netfilter/nfnetlink.h)
 
     // NFT_MSG_DELTABLE, DELCHAIN and DELRULE of subsystem 10 (linux/netfilter/nf_tables.h).
-    private static readonly ushort[] s_losses = [10 << 8 | 2, 10 << 8 | 5, 10 << 8 | 8];
+    private static readonly ushort[] s_nftDeletions = [10 << 8 | 2, 10 << 8 | 5, 10 << 8 | 8];
 
     private readonly Socket _route;
     private readonly Socket _netfilter;
@@ -54,7 +54,7 @@ public sealed class ChangeMonitor : IDisposable
         Task[] readers =
         [
             ReadAsync(_route, static (type, body) => !AddressMessage.IsRenewal(type, body), changed, ended.Token),
-            ReadAsync(_netfilter, static (type, _) => s_losses.Contains(type), changed, ended.Token),
+            ReadAsync(_netfilter, static (type, _) => s_nftDeletions.Contains(type), changed, ended.Token),
         ];
         // If one reader fails, end the other too: one socket alone would silently miss half of the changes.
         await Task.WhenAny(readers).ConfigureAwait(false);
@@ -62,7 +62,7 @@ public sealed class ChangeMonitor : IDisposable
         await Task.WhenAll(readers).ConfigureAwait(false);
     }
 
-    private static async Task ReadAsync(Socket socket, Func<ushort, ReadOnlySpan<byte>, bool> matters, Action changed, CancellationToken cancellationToken)
+    private static async Task ReadAsync(Socket socket, Func<ushort, ReadOnlySpan<byte>, bool> isRelevant, Action changed, CancellationToken cancellationToken)
     {
         var buffer = new byte[64 * 1024];
         while (true)
@@ -70,7 +70,7 @@ public sealed class ChangeMonitor : IDisposable
             try
             {
                 var length = await socket.ReceiveAsync(buffer, SocketFlags.None, cancellationToken).ConfigureAwait(false);
-                if (AnyIn(buffer.AsSpan(0, length), matters))
+                if (AnyIn(buffer.AsSpan(0, length), isRelevant))
                     changed();
             }
             catch (SocketException exception) when (exception.SocketErrorCode == SocketError.NoBufferSpaceAvailable)
@@ -85,12 +85,12 @@ public sealed class ChangeMonitor : IDisposable
         }
     }
 
-    private static bool AnyIn(ReadOnlySpan<byte> datagram, Func<ushort, ReadOnlySpan<byte>, bool> matters)
+    private static bool AnyIn(ReadOnlySpan<byte> datagram, Func<ushort, ReadOnlySpan<byte>, bool> isRelevant)
     {
         var messages = new NetlinkMessages(datagram);
         while (messages.Next())
         {
-            if (matters(messages.Type, messages.Body))
+            if (isRelevant(messages.Type, messages.Body))
                 return true;
         }
         return false;

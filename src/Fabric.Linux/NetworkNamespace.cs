@@ -59,14 +59,14 @@ public sealed class NetworkNamespace : IDisposable
             return null;
         try
         {
-            var there = Open(path);
-            if (there.Id == id)
-                return there.LeaveMount();
-            there.Dispose();
+            var opened = Open(path);
+            if (opened.Id == id)
+                return opened.LeaveMount();
+            opened.Dispose();
         }
         catch (SystemCallException)
         {
-            // It vanished meanwhile, or the file is no namespace.
+            // It vanished meanwhile, or the file is not a namespace.
         }
         return null;
     }
@@ -136,7 +136,7 @@ public sealed class NetworkNamespace : IDisposable
     private static unsafe NetworkNamespaceId Identify(SafeFileHandle descriptor, string name)
     {
         var operation = $"identify network namespace {name}";
-        // On a descriptor that is no namespace the request is unknown: ENOTTY (ioctl_ns(2)).
+        // On a descriptor that is not a namespace, the request is unknown: ENOTTY (ioctl_ns(2)).
         var type = Libc.Ioctl(descriptor, Libc.NsGetNsType, null);
         if (type != Libc.CloneNewNet)
             throw new SystemCallException(operation, Errno.Invalid, "it is not a network namespace");

@@ -7,12 +7,12 @@ namespace Fabric.Linux;
 
 /// <summary>Reads and writes kernel settings as /proc/sys has them (proc(5)).</summary>
 /// <remarks>
-/// Names are written with slashes, <c>net/ipv4/conf/eth0/rp_filter</c>, because a link's name may hold a dot. What
-/// stands under <c>net/</c> belongs to the calling thread's network namespace at the time the file is opened: call
+/// Names are written with slashes, <c>net/ipv4/conf/eth0/rp_filter</c>, because a link's name may contain a dot. A
+/// setting under <c>net/</c> belongs to the calling thread's network namespace at the time the file is opened: call
 /// inside <see cref="NetworkNamespace.Run{T}"/> for another one. That is so wherever the directory is mounted. Stateless and
 /// thread-safe.
 /// </remarks>
-/// <param name="directory">/proc/sys, or where it is mounted once more.</param>
+/// <param name="directory">/proc/sys, or another mount of it.</param>
 public sealed class Sysctl(string directory)
 {
     /// <summary>The settings in /proc/sys itself, which may be read-only in a container.</summary>

@@ -2,7 +2,7 @@ namespace Fabric.Entities;
 
 /// <summary>
 /// A flow's cookie, which identifies its owner and purpose. Bits 60–63 are Fabric's mark (0xf), 56–59 the <see cref="FlowKind"/>, and 48–55 are
-/// reserved as 0. Bits 0–47 are the id of the cause set, the entities that the flow exists for; 0 means no recorded cause.
+/// reserved as 0. Bits 0–47 are the id of the cause set, the entities that caused the flow; 0 means no recorded cause.
 /// </summary>
 public readonly record struct Cookie
 {

@@ -9,7 +9,7 @@ public enum FlowKind : byte
     /// <summary>The base flows of the bridge and its networks, which do not depend on pods or peers.</summary>
     Bridge = 0,
 
-    /// <summary>The host's own port.</summary>
+    /// <summary>The gateway port, which connects the bridge to the host.</summary>
     Gateway = 1,
 
     /// <summary>Another node.</summary>
@@ -18,6 +18,6 @@ public enum FlowKind : byte
     /// <summary>A pod on this node.</summary>
     Pod = 3,
 
-    /// <summary>A feature installs and removes it by itself, because it changes too often for the plan and the journal.</summary>
+    /// <summary>A feature programs these flows directly, because they change too often for the core's desired flow set and the journal.</summary>
     Unplanned = 15,
 }

@@ -80,7 +80,7 @@ public sealed record FlowFinding(ImmutableArray<string> Flows, PersistenceId? Ow
 
 /// <summary>The answer to a <see cref="FlowQuery"/>.</summary>
 /// <param name="Findings">The flows that were on the bridge, by cause.</param>
-/// <param name="Others">How many further causes were left out.</param>
+/// <param name="Others">How many further causes were omitted.</param>
 /// <param name="Remark">An explanation if no flow matched; otherwise null.</param>
 /// <param name="Drift">The newest event that reports such a flow as drift; null if there is none.</param>
 public sealed record FlowFindings(ImmutableArray<FlowFinding> Findings, int Others, string? Remark, CauseLink? Drift);

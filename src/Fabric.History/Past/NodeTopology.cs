@@ -6,7 +6,7 @@ namespace Fabric.History;
 
 /// <summary>
 /// A node's state without its flows, address pools and port numbers: pods with their addresses, policies, tunnels and networks. It reads only the events that
-/// a moment needs and caches them, so it suits repeated questions about all nodes of a cluster.
+/// a moment needs and caches them, so it suits repeated queries about all nodes of a cluster.
 /// </summary>
 /// <remarks>Thread-safe.</remarks>
 public sealed class NodeTopology

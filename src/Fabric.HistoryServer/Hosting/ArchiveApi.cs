@@ -12,13 +12,13 @@ namespace Fabric.HistoryServer;
 internal sealed partial class ArchiveApi(SegmentCatalog catalog, SegmentReceiver receiver, NodeIndex index, Maintenance maintenance, ServerMetrics metrics,
     TimeProvider time, ILogger<ArchiveApi> log) : IDisposable
 {
-    /// <summary>An upload takes a permit for each begun MiB, which bounds their memory.</summary>
+    /// <summary>Bounds the memory of concurrent uploads: each takes one permit per MiB, rounded up.</summary>
     private readonly ConcurrencyLimiter _uploads = new(new ConcurrencyLimiterOptions { PermitLimit = 2 * (Segment.MaxBytes >> 20), QueueLimit = 2000 });
 
-    /// <summary>Separate, so that questions are answered while all nodes catch up.</summary>
+    /// <summary>Reads have their own limit, so that queries still run while all nodes upload a backlog.</summary>
     private readonly ConcurrencyLimiter _reads = new(new ConcurrencyLimiterOptions { PermitLimit = 8, QueueLimit = 256 });
 
-    /// <summary>While the storage fails, every agent's upload does.</summary>
+    /// <summary>Rate-limits warnings, because a storage outage fails every agent's upload.</summary>
     private readonly FixedWindowRateLimiter _warnings = new(new FixedWindowRateLimiterOptions { PermitLimit = 5, Window = TimeSpan.FromMinutes(1) });
 
     private volatile IpAddress[] _lastUploaders = [];
@@ -26,7 +26,7 @@ internal sealed partial class ArchiveApi(SegmentCatalog catalog, SegmentReceiver
     /// <summary>The underlay addresses of the last few nodes that have uploaded, the newest first.</summary>
     public IEnumerable<IpAddress> LastUploaders => _lastUploaders;
 
-    /// <summary>Answers in the format of the agents' errors, or aborts a response that has begun.</summary>
+    /// <summary>Sends an error in the format of the agents' admin API, or aborts the response if it has started.</summary>
     public static Task RefuseAsync(HttpContext context, ArchiveException refusal)
     {
         if (context.Response.HasStarted)
@@ -39,7 +39,7 @@ internal sealed partial class ArchiveApi(SegmentCatalog catalog, SegmentReceiver
         return context.Response.WriteAsJsonAsync(new AdminError(refusal.Message, null, null, []), AdminJson.Default.AdminError, null, context.RequestAborted);
     }
 
-    /// <param name="hidesErrors">Whether a team will read an error of the storage, which may name any namespace's keys.</param>
+    /// <param name="hidesErrors">True for a namespace-scoped user, who must not see storage errors: they may name other namespaces' keys.</param>
     public async Task HandleAsync(HttpContext context, bool hidesErrors = false)
     {
         var (request, isUpload) = (context.Request, HttpMethods.IsPut(context.Request.Method));

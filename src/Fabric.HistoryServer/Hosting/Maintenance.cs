@@ -6,27 +6,28 @@ using Microsoft.Extensions.Logging;
 
 namespace Fabric.HistoryServer;
 
-/// <summary>Merges segments and enforces the retention in the background. No answer depends on either.</summary>
+/// <summary>Merges segments and enforces the retention in the background. Queries work without either.</summary>
 internal sealed partial class Maintenance(SegmentMerger merger, ArchiveRetention retention, ServerMetrics metrics, TimeProvider time, ILogger<Maintenance> log)
     : BackgroundService
 {
-    private const int Mergers = 4, MaxQueued = 50_000;
+    private const int MaxParallelMerges = 4, MaxQueued = 50_000;
 
     private static readonly TimeSpan s_retentionInterval = TimeSpan.FromMinutes(1);
 
-    /// <summary>If it is full, an hour stays in its pieces.</summary>
-    private readonly Channel<SegmentId> _due = Channel.CreateBounded<SegmentId>(MaxQueued);
+    /// <summary>The uploads that trigger a merge. If the queue is full, the merge is skipped.</summary>
+    private readonly Channel<SegmentId> _mergeQueue = Channel.CreateBounded<SegmentId>(MaxQueued);
 
     public void Stored(SegmentId id)
     {
         if (SegmentMerger.IsDue(id))
-            _due.Writer.TryWrite(id);
+            _mergeQueue.Writer.TryWrite(id);
     }
 
-    protected override Task ExecuteAsync(CancellationToken stoppingToken) => TaskGroup.RunAsync(term =>
+    protected override Task ExecuteAsync(CancellationToken stoppingToken) => TaskGroup.RunAsync(groupToken =>
     [
-        EnforceRetentionAsync(term),
-        Parallel.ForEachAsync(_due.Reader.ReadAllAsync(term), new ParallelOptions { MaxDegreeOfParallelism = Mergers, CancellationToken = term },
+        EnforceRetentionAsync(groupToken),
+        Parallel.ForEachAsync(_mergeQueue.Reader.ReadAllAsync(groupToken),
+            new ParallelOptions { MaxDegreeOfParallelism = MaxParallelMerges, CancellationToken = groupToken },
             async (id, token) => await TryAsync("merge", () => merger.MergeAsync(id.Node, id.From, token))),
     ], stoppingToken);
 

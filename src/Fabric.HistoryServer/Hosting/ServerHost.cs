@@ -18,7 +18,7 @@ namespace Fabric.HistoryServer;
 /// <param name="Users">Null if it serves only agents.</param>
 internal sealed record ServerOptions(IPEndPoint Address, IPEndPoint MetricsAddress, string TlsFolder, Retention Retention, UserOptions? Users = null);
 
-/// <summary>Puts the server together.</summary>
+/// <summary>Builds the history server's web application and its listeners.</summary>
 internal static class ServerHost
 {
     /// <summary>Longer than the longest interval between an agent's uploads.</summary>
@@ -67,7 +67,7 @@ internal static class ServerHost
         kestrel.ListenUnixSocket(services.GetRequiredService<QuestionRunner>().Socket, Serve(users.HandleCommandAsync, null));
     }
 
-    /// <summary>Ties a handler to a listener, whose handshake has then authenticated each of the handler's requests.</summary>
+    /// <summary>Binds a handler to one listener, so that it gets only requests which that listener has authenticated.</summary>
     /// <param name="tls">Called for each connection, because the certificates may have been renewed. Null for plain HTTP.</param>
     private static Action<ListenOptions> Serve(RequestDelegate handler, Func<SslServerAuthenticationOptions>? tls) => listen =>
     {
@@ -86,7 +86,7 @@ internal static class ServerHost
         context.Response.ContentType = "text/plain; version=0.0.4";
         if (context.Request.Path == "/metrics")
             return metrics.WriteAsync(context.Response.Body, context.RequestAborted);
-        // The storage does not count: a server that stays reachable can tell the agents what is wrong with it.
+        // The health check ignores the storage, so that the server stays reachable and can report storage errors to the agents.
         context.Response.StatusCode = context.Request.Path == "/healthz" ? StatusCodes.Status200OK : StatusCodes.Status404NotFound;
         return Task.CompletedTask;
     }

@@ -8,11 +8,11 @@ namespace Fabric.HistoryServer;
 /// <summary>Deletes the oldest hours of all nodes to keep the archive within its age and size. Every replica does that, with the same result.</summary>
 internal sealed class ArchiveRetention(IObjectStore store, SegmentCatalog catalog, NodeIndex index, Retention limits, TimeProvider time)
 {
-    /// <summary>A file takes whole blocks.</summary>
+    /// <summary>Segment sizes are rounded up to this file system block size.</summary>
     private const int BlockBytes = 4096;
 
-    /// <summary>So many older hours are measured again in each round, for what other replicas have added there.</summary>
-    private const int HoursPerRound = 8;
+    /// <summary>How many older hours each retention pass measures again, to count segments that other replicas have added.</summary>
+    private const int RemeasuredHoursPerPass = 8;
 
     private readonly ConcurrentDictionary<DateTimeOffset, Usage> _hours = [];
     private long _deletedBeforeTicks;
@@ -25,7 +25,7 @@ internal sealed class ArchiveRetention(IObjectStore store, SegmentCatalog catalo
     public DateTimeOffset AcceptsSince =>
         new(Math.Max(SegmentId.HourOf(time.GetUtcNow() - limits.Age).UtcTicks, Volatile.Read(ref _deletedBeforeTicks)), TimeSpan.Zero);
 
-    /// <exception cref="ArchiveException">The segment would be deleted at once, or the newest hour alone exceeds the size.</exception>
+    /// <exception cref="ArchiveException">The segment would be deleted at once, or the newest hour alone exceeds the size limit.</exception>
     public void DemandRoom(SegmentId id)
     {
         if (id.To <= AcceptsSince)
@@ -43,7 +43,7 @@ internal sealed class ArchiveRetention(IObjectStore store, SegmentCatalog catalo
         foreach (var gone in _hours.Keys.Except(hours))
             _hours.TryRemove(gone, out _);
         var changed = hours.Where(hour => hour >= current.AddHours(-1) || _hours.GetValueOrDefault(hour)?.MeasuredAt is null);
-        foreach (var hour in changed.Union(hours.OrderBy(hour => _hours.GetValueOrDefault(hour)?.MeasuredAt).Take(HoursPerRound)).ToList())
+        foreach (var hour in changed.Union(hours.OrderBy(hour => _hours.GetValueOrDefault(hour)?.MeasuredAt).Take(RemeasuredHoursPerPass)).ToList())
         {
             var segments = await catalog.ListHourAsync(null, hour, cancellationToken);
             _hours[hour] = new Usage(segments.Sum(segment => (segment.SizeBytes + BlockBytes - 1) / BlockBytes * BlockBytes), time.GetUtcNow());
@@ -58,6 +58,6 @@ internal sealed class ArchiveRetention(IObjectStore store, SegmentCatalog catalo
         await index.DeleteBeforeAsync(AcceptsSince, cancellationToken);
     }
 
-    /// <param name="MeasuredAt">Null if it has changed since.</param>
+    /// <param name="MeasuredAt">Null if a segment was added since the last measurement.</param>
     private sealed record Usage(long Bytes, DateTimeOffset? MeasuredAt);
 }

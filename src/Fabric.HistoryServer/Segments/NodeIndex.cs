@@ -4,7 +4,7 @@ using Fabric.Messages;
 
 namespace Fabric.HistoryServer;
 
-/// <summary>Says which nodes had a pod or an address on a day.</summary>
+/// <summary>Records which nodes had a pod or an address on a day.</summary>
 /// <remarks>
 /// Each entry is an empty object, so a search is a list by prefix, whatever the number of nodes, and replicas can add entries without coordination.
 /// </remarks>
@@ -15,7 +15,7 @@ internal sealed class NodeIndex(IObjectStore store)
     /// <summary>A longer node name continues in a subfolder, because a file's name has at most 255 bytes.</summary>
     private const int MaxNamePart = 190;
 
-    /// <param name="isWhole">Whether to add all pods of its state. Otherwise, earlier segments of its series and day have added those.</param>
+    /// <param name="isWhole">True indexes all of the node's pods. False indexes only new ones, because the day's earlier segments cover the rest.</param>
     public Task AddAsync(SegmentHeader header, bool isWhole, CancellationToken cancellationToken)
     {
         var node = string.Join($"/{IndexTerms.End}", header.Id.Node.Value.Chunk(MaxNamePart).Select(part => new string(part)));
@@ -40,8 +40,8 @@ internal sealed class NodeIndex(IObjectStore store)
             await store.DeleteFolderAsync($"{Folder}{day}/", cancellationToken);
     }
 
-    /// <summary>Adds the entries of all intact segments again.</summary>
-    /// <param name="progress">Gets each hour when it is done.</param>
+    /// <summary>Rebuilds the index from all intact segments.</summary>
+    /// <param name="progress">Called after each hour is indexed.</param>
     public async Task RebuildAsync(SegmentCatalog catalog, Action<DateTimeOffset> progress, CancellationToken cancellationToken)
     {
         var previous = new Dictionary<NodeName, SegmentId>();

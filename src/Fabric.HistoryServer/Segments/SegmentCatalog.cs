@@ -4,16 +4,16 @@ using Fabric.Messages;
 
 namespace Fabric.HistoryServer;
 
-/// <summary>Finds and reads segments. It knows only what the storage lists, so all replicas give the same answers.</summary>
+/// <summary>Finds and reads segments, the uploaded time slices of a node's history. It caches nothing, so all replicas agree.</summary>
 internal sealed class SegmentCatalog(IObjectStore store, TimeProvider time) : ISegmentSource
 {
-    /// <summary>The requests that one operation sends to the storage at a time.</summary>
+    /// <summary>The maximum number of concurrent storage requests per operation.</summary>
     public const int Parallelism = 16;
 
     /// <summary>For a shorter range, trying each hour is cheaper than listing those that exist.</summary>
     private static readonly TimeSpan s_shortRange = TimeSpan.FromDays(1);
 
-    /// <summary>Oldest first, without the segments that another one covers.</summary>
+    /// <summary>Oldest first, without the segments that are contained in another one.</summary>
     public static List<StoredSegment> WithoutCovered(IEnumerable<StoredSegment> segments)
     {
         var kept = new List<StoredSegment>();
@@ -72,7 +72,7 @@ internal sealed class SegmentCatalog(IObjectStore store, TimeProvider time) : IS
         return new SegmentList([.. segments], null);
     }
 
-    /// <summary>All segments of an hour, also the covered ones.</summary>
+    /// <summary>All segments of an hour, including those contained in another one.</summary>
     /// <param name="node">Null for all.</param>
     public async Task<List<StoredSegment>> ListHourAsync(NodeName? node, DateTimeOffset hour, CancellationToken cancellationToken) =>
     [
@@ -87,7 +87,7 @@ internal sealed class SegmentCatalog(IObjectStore store, TimeProvider time) : IS
     {
         var hours = await HoursAsync(null, null, cancellationToken);
         hours.Reverse();
-        // Nearly every node is found in the newest two.
+        // Search the newest two hours first: nearly every node has a segment there.
         foreach (var batch in hours.Skip(2).Chunk(Parallelism).Prepend([.. hours.Take(2)]))
         {
             if ((await CollectAsync(batch, hour => ListHourAsync(node, hour, cancellationToken))).MaxBy(segment => segment.Id.To) is { } last)

@@ -3,7 +3,7 @@ using Fabric.Messages;
 
 namespace Fabric.HistoryServer;
 
-/// <summary>Joins a node's small segments of one hour, so that a question reads few objects.</summary>
+/// <summary>Merges a node's small segments of one hour, so that a query reads few objects.</summary>
 /// <remarks>
 /// It writes the result before it deletes the parts, and deletes only what a stored segment covers. So it may be killed at any step, and two replicas may
 /// merge the same hour.
@@ -12,7 +12,7 @@ internal sealed class SegmentMerger(IObjectStore store, SegmentCatalog catalog)
 {
     private static readonly TimeSpan s_interval = TimeSpan.FromMinutes(5);
 
-    /// <summary>Whether a merge is due after an upload. The series' start spreads the nodes over the interval.</summary>
+    /// <summary>Whether a merge is due after an upload. Intervals count from the start of each node's segment series, which staggers the merges.</summary>
     public static bool IsDue(SegmentId id) =>
         id.To == SegmentId.HourOf(id.To) || (long)((id.From - id.Series) / s_interval) != (long)((id.To - id.Series) / s_interval);
 
@@ -24,7 +24,7 @@ internal sealed class SegmentMerger(IObjectStore store, SegmentCatalog catalog)
         {
             if (run is [.., var last] && (!id.Follows(last.Id) || run.Sum(part => part.Bytes.Length) + size > Segment.MaxBytes / 2))
                 await ReplaceAsync(run, all, cancellationToken);
-            // A damaged one stays, so that answers can name it.
+            // A damaged segment is kept, so that query results can report it.
             if (await catalog.TryReadAsync(id, cancellationToken) is { } segment)
                 run.Add(segment);
         }
@@ -35,10 +35,10 @@ internal sealed class SegmentMerger(IObjectStore store, SegmentCatalog catalog)
     {
         if (run.Count == 0)
             return;
-        var whole = run is [var only] ? only : Segment.Merge(run);
+        var merged = run is [var only] ? only : Segment.Merge(run);
         if (run.Count > 1)
-            await store.PutAsync(whole.Id.Key, whole.Bytes, cancellationToken);
-        await store.DeleteAsync(all.Select(part => part.Id).Where(id => id != whole.Id && whole.Id.Covers(id)).Select(id => id.Key), cancellationToken);
+            await store.PutAsync(merged.Id.Key, merged.Bytes, cancellationToken);
+        await store.DeleteAsync(all.Select(part => part.Id).Where(id => id != merged.Id && merged.Id.Covers(id)).Select(id => id.Key), cancellationToken);
         run.Clear();
     }
 }

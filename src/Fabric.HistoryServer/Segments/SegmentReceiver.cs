@@ -7,7 +7,7 @@ namespace Fabric.HistoryServer;
 /// <summary>Stores the agents' uploads, and tells an agent where to continue. Any replica can take any upload.</summary>
 internal sealed class SegmentReceiver(IObjectStore store, SegmentCatalog catalog, NodeIndex index, ArchiveRetention retention, TimeProvider time)
 {
-    /// <summary>A segment from further in the future would block its node's uploads until then.</summary>
+    /// <summary>Segments that end further in the future are rejected, because they would block their node's uploads until then.</summary>
     public static TimeSpan MaxClockSkew { get; } = TimeSpan.FromMinutes(5);
 
     public async Task<UploadPosition> ReadPositionAsync(NodeName node, CancellationToken cancellationToken)
@@ -21,7 +21,7 @@ internal sealed class SegmentReceiver(IObjectStore store, SegmentCatalog catalog
             : new UploadPosition(null, id.To > retention.AcceptsSince ? id.To : retention.AcceptsSince);
     }
 
-    /// <summary>Returns when the storage has it. Storing it twice changes nothing.</summary>
+    /// <summary>Stores a segment durably. Idempotent.</summary>
     /// <exception cref="ArchiveException">It is refused, or the storage fails.</exception>
     public async Task StoreAsync(Segment segment, CancellationToken cancellationToken)
     {
@@ -29,15 +29,15 @@ internal sealed class SegmentReceiver(IObjectStore store, SegmentCatalog catalog
         if (id.To - time.GetUtcNow() > MaxClockSkew)
             throw new ArchiveException(HttpStatusCode.BadRequest, $"the clock of {id.Node} is over {MaxClockSkew.TotalMinutes:0} minutes ahead: synchronize it");
         retention.DemandRoom(id);
-        if (id.From > id.Series && !await ContinuesAsync(id, cancellationToken))
+        if (id.From > id.Series && !await HasPredecessorAsync(id, cancellationToken))
             throw new ArchiveException(HttpStatusCode.Conflict, $"the segment before {id.Key} is not stored, so the upload must begin earlier");
-        // The index comes first: a needless entry costs a read, and a missing one an answer.
+        // Write the index first: an extra entry only costs a read, but a missing one hides the segment from searches.
         await index.AddAsync(segment.Header, isWhole: id.From == id.Series || id.From.UtcDateTime.TimeOfDay == TimeSpan.Zero, cancellationToken);
         await store.PutAsync(id.Key, segment.Bytes, cancellationToken);
         retention.Added(id, segment.Bytes.Length);
     }
 
-    /// <summary>It does not if the storage was emptied or restored from a backup. The node then uploads the missing time again.</summary>
-    private async Task<bool> ContinuesAsync(SegmentId id, CancellationToken cancellationToken) =>
+    /// <summary>Whether the preceding segment is stored. If the storage was emptied or restored from a backup, the node must upload the gap again.</summary>
+    private async Task<bool> HasPredecessorAsync(SegmentId id, CancellationToken cancellationToken) =>
         (await catalog.ListHourAsync(id.Node, id.From.AddMilliseconds(-1), cancellationToken)).Exists(other => id.Follows(other.Id) || other.Id.Covers(id));
 }

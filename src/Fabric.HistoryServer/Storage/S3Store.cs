@@ -22,7 +22,7 @@ internal sealed class S3Store : IObjectStore
     {
         var config = new AmazonS3Config
         {
-            // Agents and commands repeat their requests themselves.
+            // Agents and commands retry their requests themselves.
             MaxErrorRetry = 1,
             // Not all compatible servers know the newer checksums, and a segment has its own.
             RequestChecksumCalculation = RequestChecksumCalculation.WHEN_REQUIRED,

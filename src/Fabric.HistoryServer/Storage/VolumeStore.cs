@@ -9,15 +9,15 @@ namespace Fabric.HistoryServer;
 /// <summary>Keeps each object in a file below one folder.</summary>
 internal sealed class VolumeStore(string root) : IObjectStore
 {
-    /// <summary>Begins the name of a file that is being written. One that a crash leaves is deleted with its folder.</summary>
-    private const char Partial = '.';
+    /// <summary>The name prefix of temporary files. A file left by a crash is deleted with its folder.</summary>
+    private const char TemporaryPrefix = '.';
 
     public Task PutAsync(string key, byte[] content, CancellationToken cancellationToken) => Run($"write {key}", () =>
     {
         var path = Path.Combine(root, key);
         var folder = Path.GetDirectoryName(path)!;
         CreateFolder(folder);
-        var partial = Path.Combine(folder, $"{Partial}{Guid.NewGuid():n}");
+        var partial = Path.Combine(folder, $"{TemporaryPrefix}{Guid.NewGuid():n}");
         try
         {
             using (var file = File.OpenHandle(partial, FileMode.CreateNew, FileAccess.Write))
@@ -46,7 +46,7 @@ internal sealed class VolumeStore(string root) : IObjectStore
         var options = new EnumerationOptions { RecurseSubdirectories = true, IgnoreInaccessible = false, AttributesToSkip = 0 };
         return IfExists(() => new FileSystemEnumerable<StoredObject>(folder, ToObject, options)
         {
-            ShouldIncludePredicate = (ref entry) => Matches(ref entry) && !entry.IsDirectory && entry.FileName[0] != Partial,
+            ShouldIncludePredicate = (ref entry) => Matches(ref entry) && !entry.IsDirectory && entry.FileName[0] != TemporaryPrefix,
             ShouldRecursePredicate = Matches,
         }.ToList()) ?? [];
 

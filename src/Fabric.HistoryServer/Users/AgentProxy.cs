@@ -9,10 +9,10 @@ using Microsoft.Extensions.Logging;
 namespace Fabric.HistoryServer;
 
 /// <summary>Forwards admin requests to an agent, which refuses those that would change something. Thread-safe.</summary>
-/// <remarks>Any agent can answer for any node. The one on the server's own node comes first, and otherwise one that has just uploaded.</remarks>
+/// <remarks>Any agent can answer for any node. The proxy tries the agent on the server's own node first, then those that uploaded last.</remarks>
 internal sealed partial class AgentProxy(ServerOptions server, UserOptions options, ArchiveApi archive, ILogger<AgentProxy> log) : IDisposable
 {
-    /// <summary>An agent accepts 64.</summary>
+    /// <summary>Stays below an agent's limit of 64 connections.</summary>
     private const int MaxConnections = 48;
 
     private static readonly TimeSpan s_handshakeTimeout = TimeSpan.FromSeconds(5), s_idleTimeout = TimeSpan.FromSeconds(10);
@@ -26,8 +26,8 @@ internal sealed partial class AgentProxy(ServerOptions server, UserOptions optio
         UseProxy = false, UseCookies = false, AllowAutoRedirect = false,
     }));
 
-    /// <summary>The node of an agent that answers.</summary>
-    /// <exception cref="ArchiveException">There is none.</exception>
+    /// <summary>Returns the node name of a reachable agent.</summary>
+    /// <exception cref="ArchiveException">No agent is reachable.</exception>
     public async Task<NodeName> ChooseNodeAsync(CancellationToken cancellationToken)
     {
         using var request = new HttpRequestMessage(HttpMethod.Get, UrlOf(AdminPaths.Status));
@@ -36,7 +36,7 @@ internal sealed partial class AgentProxy(ServerOptions server, UserOptions optio
     }
 
     /// <param name="path">NODE, and then the segments of an admin route.</param>
-    /// <param name="hidesErrors">Whether a team will read the agent's errors, which may quote any namespace's data.</param>
+    /// <param name="hidesErrors">True for a namespace-scoped user, who must not see the agent's errors: they may quote other namespaces' data.</param>
     /// <exception cref="ArchiveException">No agent answers, or its error is hidden.</exception>
     public async Task ForwardAsync(HttpContext context, string[] path, bool hidesErrors, CancellationToken cancellationToken)
     {

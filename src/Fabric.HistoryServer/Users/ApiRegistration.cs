@@ -8,14 +8,14 @@ using Microsoft.Extensions.Logging;
 
 namespace Fabric.HistoryServer;
 
-/// <summary>Keeps the server's APIService registered, and follows the API server's settings for it.</summary>
-/// <remarks>The agents' leader deletes an unavailable APIService, so it can't be an object of the chart.</remarks>
+/// <summary>Keeps the server's APIService registered, and reloads the API server's front proxy settings.</summary>
+/// <remarks>The agents' leader deletes an unavailable APIService, so the Helm chart can't manage it.</remarks>
 internal sealed partial class ApiRegistration(IKubernetesApi api, ServerOptions options, ServerMetrics metrics, TimeProvider time, ILogger<ApiRegistration> log)
     : BackgroundService
 {
     private static readonly TimeSpan s_interval = TimeSpan.FromSeconds(5);
 
-    /// <summary>Each registration that the API server can't reach delays the deletion of namespaces.</summary>
+    /// <summary>Backoff for registering again, because an unreachable APIService delays the deletion of namespaces.</summary>
     private readonly Backoff _backoff = new(TimeSpan.FromSeconds(40), TimeSpan.FromMinutes(30));
 
     private volatile FrontProxy? _frontProxy;
@@ -64,7 +64,7 @@ internal sealed partial class ApiRegistration(IKubernetesApi api, ServerOptions 
         }
     }
 
-    /// <summary>Its owner is one of the chart's objects, so Kubernetes deletes it when the server is uninstalled.</summary>
+    /// <summary>Applies the APIService. Its owner is the Helm chart's ClusterRole, so Kubernetes deletes it when the server is uninstalled.</summary>
     private async Task RegisterAsync(string authority, CancellationToken cancellationToken)
     {
         var (kind, name) = (ClusterRoleObject.Resource, ArchiveTls.ServerName);

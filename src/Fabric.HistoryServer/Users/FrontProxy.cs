@@ -16,7 +16,7 @@ internal sealed class FrontProxy
     private readonly X509Certificate2Collection _authorities = [];
     private readonly string[] _names, _userHeaders, _uidHeaders, _groupHeaders, _extraPrefixes;
 
-    /// <param name="data">Of the ConfigMap in which the API server publishes its settings.</param>
+    /// <param name="data">The data of the ConfigMap in which the API server publishes its settings.</param>
     /// <exception cref="IOException">The aggregation layer is not configured.</exception>
     public FrontProxy(IReadOnlyDictionary<string, string> data)
     {
@@ -75,7 +75,7 @@ internal sealed class FrontProxy
         string[] Values(params string[] names) => [.. names.SelectMany(name => headers[name]).OfType<string>().Where(value => value.Length > 0)];
     }
 
-    /// <summary>As Go reads it: of several, the last.</summary>
+    /// <summary>The subject's common name. If there are several, the last one counts, as in Go.</summary>
     private static string? CommonNameOf(X509Certificate2 certificate) => certificate.SubjectName.EnumerateRelativeDistinguishedNames(reversed: true)
         .FirstOrDefault(name => !name.HasMultipleElements && name.GetSingleElementType().Value == "2.5.4.3")?.GetSingleElementValue();
 }

@@ -10,8 +10,8 @@ using Microsoft.Extensions.Logging;
 
 namespace Fabric.HistoryServer;
 
-/// <summary>Runs a team's question as a process of the command <c>fabric</c>, within limits for its memory, time and output. Thread-safe.</summary>
-/// <remarks>So no question has a second implementation, and none can stop the uploads.</remarks>
+/// <summary>Runs a namespace-scoped user's query as a <c>fabric</c> child process, with memory, time and output limits. Thread-safe.</summary>
+/// <remarks>A child process reuses the CLI's implementation, and keeps a failing query from stopping the uploads.</remarks>
 internal sealed partial class QuestionRunner(UserOptions options, TimeProvider time, ILogger<QuestionRunner> log) : IDisposable
 {
     private const int MaxHeapBytes = 384 << 20, MaxOutputBytes = 32 << 20, ChunkBytes = 32 << 10;
@@ -20,10 +20,10 @@ internal sealed partial class QuestionRunner(UserOptions options, TimeProvider t
 
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("fabric-questions-");
 
-    /// <summary>Where the commands read the agents. Only the server's user can open it.</summary>
+    /// <summary>The Unix socket through which the child processes query the agents. Only the server's OS user can open it.</summary>
     public string Socket => Path.Combine(_folder.FullName, "agents.sock");
 
-    /// <param name="node">The one whose agent the command asks first.</param>
+    /// <param name="node">The node whose agent the command queries first.</param>
     /// <returns>The command's exit code.</returns>
     /// <exception cref="ArchiveException">A limit is reached, or the command can't be started.</exception>
     public async Task<int> RunAsync(
@@ -59,9 +59,9 @@ internal sealed partial class QuestionRunner(UserOptions options, TimeProvider t
     private static async Task<int> RelayAsync(
         Process process, byte[] input, Func<AnswerPart, CancellationToken, Task> send, CancellationToken cancellationToken)
     {
-        using var turn = new SemaphoreSlim(1);
+        using var sendLock = new SemaphoreSlim(1);
         var sentBytes = 0L;
-        // That also ends a write to a process that does not read.
+        // Killing the process also unblocks a write to its stdin.
         await using var kill = cancellationToken.Register(process.Kill);
         try
         {
@@ -81,7 +81,7 @@ internal sealed partial class QuestionRunner(UserOptions options, TimeProvider t
             var buffer = new byte[ChunkBytes];
             while (await from.BaseStream.ReadAsync(buffer, cancellationToken) is > 0 and var count)
             {
-                await turn.WaitAsync(cancellationToken);
+                await sendLock.WaitAsync(cancellationToken);
                 try
                 {
                     if ((sentBytes += count) > MaxOutputBytes)
@@ -95,7 +95,7 @@ internal sealed partial class QuestionRunner(UserOptions options, TimeProvider t
                 }
                 finally
                 {
-                    turn.Release();
+                    sendLock.Release();
                 }
             }
         }
@@ -107,7 +107,7 @@ internal sealed partial class QuestionRunner(UserOptions options, TimeProvider t
         {
             WorkingDirectory = folder, RedirectStandardInput = true, RedirectStandardOutput = true, RedirectStandardError = true,
         };
-        // The server's environment has the storage's credentials.
+        // Don't pass on the server's environment, which has the storage's credentials.
         foreach (var name in start.Environment.Keys.Where(name => !name.StartsWith("DOTNET_", StringComparison.Ordinal)).ToList())
             start.Environment.Remove(name);
         start.Environment[TeamScope.Variable] = team.ToVariable();

@@ -16,7 +16,7 @@ internal sealed class UserApi(ApiRegistration registration, UserAuthorizer autho
 {
     private const int MaxArgumentsLength = 16 << 10;
 
-    /// <summary>Nothing can be listed or deleted, so Kubernetes' controllers leave these resources alone.</summary>
+    /// <summary>The API discovery document. Nothing can be listed or deleted, so Kubernetes' controllers leave these resources alone.</summary>
     private const string Discovery = $$"""
         {"kind": "APIResourceList", "apiVersion": "v1", "groupVersion": "{{HistoryApi.Group}}/{{HistoryApi.Version}}", "resources": [
           {"name": "agents", "singularName": "agent", "namespaced": false, "kind": "Agent", "verbs": []},
@@ -25,7 +25,7 @@ internal sealed class UserApi(ApiRegistration registration, UserAuthorizer autho
           {"name": "questions/proxy", "singularName": "", "namespaced": true, "kind": "Question", "verbs": ["create"]}]}
         """;
 
-    /// <summary>Without it, the API server logs an error every minute. It reads version 3's index from the field <c>paths</c> too.</summary>
+    /// <summary>Without an OpenAPI document, the API server logs an error every minute. The field <c>paths</c> also serves as the OpenAPI v3 index.</summary>
     private const string EmptyOpenApi = $$"""{"swagger": "2.0", "info": {"title": "{{HistoryApi.Group}}", "version": "{{HistoryApi.Version}}"}, "paths": {} }""";
 
     public Task HandleAsync(HttpContext context)
@@ -52,7 +52,7 @@ internal sealed class UserApi(ApiRegistration registration, UserAuthorizer autho
         }
     }
 
-    /// <summary>Serves the socket of the commands that answer teams.</summary>
+    /// <summary>Proxies requests from the <c>fabric</c> child processes, which run namespace-scoped users' queries, to the agents.</summary>
     public async Task HandleCommandAsync(HttpContext context)
     {
         try
@@ -121,7 +121,7 @@ internal sealed class UserApi(ApiRegistration registration, UserAuthorizer autho
         }
         catch (Exception e) when (e is OperationCanceledException or HttpRequestException or IOException)
         {
-            // The user or the agent has gone, and the answer must not look complete.
+            // The user or the agent has disconnected. Abort, so that the response does not look complete.
             context.Abort();
         }
     }

@@ -6,22 +6,22 @@ using Microsoft.Extensions.Caching.Memory;
 
 namespace Fabric.HistoryServer;
 
-/// <summary>Asks Kubernetes whether a user may make a request, and asks again while it runs. Thread-safe.</summary>
+/// <summary>Authorizes a request with a SubjectAccessReview, and repeats the review while the request runs. Thread-safe.</summary>
 internal sealed class UserAuthorizer(IKubernetesApi api, TimeProvider time) : IDisposable
 {
     private const int MaxCached = 10_000;
 
     /// <summary>A revoked role ends a running request within twice this time. The API server itself refuses new ones.</summary>
-    private static readonly TimeSpan s_validity = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan s_approvalLifetime = TimeSpan.FromSeconds(15);
 
-    /// <summary>Until when each review counts as allowed.</summary>
+    /// <summary>The expiry time of each cached approval.</summary>
     private readonly MemoryCache _allowed = new(new MemoryCacheOptions { SizeLimit = MaxCached });
 
-    /// <exception cref="ArchiveException">The user may not, or no longer may.</exception>
-    /// <exception cref="KubernetesException">That can't be checked.</exception>
+    /// <exception cref="ArchiveException">Access is denied, or was revoked during the request.</exception>
+    /// <exception cref="KubernetesException">The access review failed.</exception>
     public async Task RunAsync(AccessReviewSpec review, Func<CancellationToken, Task> work, CancellationToken cancellationToken)
     {
-        await DemandAsync(review, cancellationToken);
+        await AuthorizeAsync(review, cancellationToken);
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         Task[] both = [WatchAsync(stop.Token), work(stop.Token)];
         var first = await Task.WhenAny(both);
@@ -33,15 +33,15 @@ internal sealed class UserAuthorizer(IKubernetesApi api, TimeProvider time) : ID
         {
             while (true)
             {
-                await Task.Delay(s_validity, time, token);
-                await DemandAsync(review, token);
+                await Task.Delay(s_approvalLifetime, time, token);
+                await AuthorizeAsync(review, token);
             }
         }
     }
 
     public void Dispose() => _allowed.Dispose();
 
-    private async Task DemandAsync(AccessReviewSpec review, CancellationToken cancellationToken)
+    private async Task AuthorizeAsync(AccessReviewSpec review, CancellationToken cancellationToken)
     {
         var (key, now) = (JsonSerializer.Serialize(review, HistoryApiJson.Default.AccessReviewSpec), time.GetUtcNow());
         if (_allowed.TryGetValue(key, out DateTimeOffset until) && now < until)
@@ -49,6 +49,6 @@ internal sealed class UserAuthorizer(IKubernetesApi api, TimeProvider time) : ID
         var answer = await api.CreateAsync(AccessReviewObject.Resource, new AccessReviewObject(new ObjectMeta(), review), cancellationToken);
         if (answer is not { Status.Allowed: true })
             throw new ArchiveException(HttpStatusCode.Forbidden, $"the user {review.User} has no role for this question: ask an administrator for one");
-        _allowed.Set(key, now + s_validity, new MemoryCacheEntryOptions { Size = 1 });
+        _allowed.Set(key, now + s_approvalLifetime, new MemoryCacheEntryOptions { Size = 1 });
     }
 }

@@ -4,38 +4,38 @@ using Fabric.Archive;
 
 namespace Fabric.HistoryServer;
 
-/// <summary>Keeps one user or namespace from taking the server, or the agents behind it, from the others. Thread-safe.</summary>
+/// <summary>Rate and concurrency limits that keep one user or namespace from monopolizing the server or the agents. Thread-safe.</summary>
 internal sealed class UserQuotas(QuestionLimits limits) : IDisposable
 {
-    /// <summary>A pipe from <c>policy suggest</c> to <c>policy test</c> beside a live <c>observe</c>.</summary>
-    private const int QuestionsPerUser = 3;
+    /// <summary>Enough to pipe <c>policy suggest</c> into <c>policy test</c> while a live <c>observe</c> runs.</summary>
+    private const int MaxQueriesPerUser = 3;
 
     /// <summary>One command sends 16 requests at a time, and a few to each of up to 5,000 nodes.</summary>
     private const int ReadsPerUser = 16, QueuedReads = 200, ReadsPerMinute = 30_000;
 
-    private readonly Quota[] _questions =
+    private readonly Quota[] _queryQuotas =
     [
         Rate(limits.PerMinute, $"you may ask {limits.PerMinute} questions a minute: wait a moment"),
-        Parallel(caller => caller.User, QuestionsPerUser, 0, $"you may run {QuestionsPerUser} questions at a time: end one"),
-        // A team can make any number of users, as service accounts.
+        Parallel(caller => caller.User, MaxQueriesPerUser, 0, $"you may run {MaxQueriesPerUser} questions at a time: end one"),
+        // Limit each namespace too, because its users can create any number of service accounts.
         Parallel(caller => caller.Namespace, (limits.Parallel + 1) / 2, 0, "too many questions about this namespace are running: try again, or end a live observe"),
         Parallel(_ => "", limits.Parallel, 0, "the history server is busy: try again. Its administrators can raise history.questions.parallel"),
     ];
 
-    private readonly Quota[] _reads =
+    private readonly Quota[] _readQuotas =
     [
         Rate(ReadsPerMinute, $"your commands may send {ReadsPerMinute} requests a minute: wait a moment"),
         Parallel(caller => caller.User, ReadsPerUser, QueuedReads, "you are running too many commands at a time: end one"),
     ];
 
-    /// <param name="ns">Null for a request to an agent.</param>
+    /// <param name="ns">The namespace of a query; null for a cluster-scoped request that is proxied to an agent.</param>
     /// <exception cref="ArchiveException">A limit is reached.</exception>
     public async Task RunAsync(string user, string? ns, Func<Task> work, CancellationToken cancellationToken)
     {
         var leases = new List<RateLimitLease>();
         try
         {
-            foreach (var quota in ns is null ? _reads : _questions)
+            foreach (var quota in ns is null ? _readQuotas : _queryQuotas)
             {
                 leases.Add(await quota.Limiter.AcquireAsync(new Caller(user, ns ?? ""), 1, cancellationToken));
                 if (!leases[^1].IsAcquired)
@@ -52,7 +52,7 @@ internal sealed class UserQuotas(QuestionLimits limits) : IDisposable
 
     public void Dispose()
     {
-        foreach (var quota in _questions.Concat(_reads))
+        foreach (var quota in _queryQuotas.Concat(_readQuotas))
             quota.Limiter.Dispose();
     }
 

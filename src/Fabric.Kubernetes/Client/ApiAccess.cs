@@ -9,7 +9,7 @@ namespace Fabric.Kubernetes;
 /// <summary>A client for one API server, with the CA certificates and credentials from one load of the configuration.</summary>
 internal sealed class ApiAccess : IDisposable
 {
-    private readonly KubernetesTarget _place;
+    private readonly KubernetesTarget _target;
     private readonly string _digest;
 
     /// <summary>The in-cluster DNS name, which every API server's certificate includes regardless of its address.</summary>
@@ -19,7 +19,7 @@ internal sealed class ApiAccess : IDisposable
     {
         Server = server;
         // Compute the digest before loading, so that a concurrent change of the files is detected later.
-        (_place, _digest) = (place, KubernetesConfiguration.Digest(place));
+        (_target, _digest) = (place, KubernetesConfiguration.Digest(place));
         Source = place switch
         {
             { Kubeconfig: null } => "the pod's service account",
@@ -42,7 +42,7 @@ internal sealed class ApiAccess : IDisposable
         ServerName = string.IsNullOrEmpty(configuration.TlsServerName) ? null : configuration.TlsServerName;
         try
         {
-            Client = Make(read);
+            Client = CreateClient(read);
         }
         catch (Exception e) when (e is KubeConfigException or IOException or UnauthorizedAccessException or CryptographicException or FormatException)
         {
@@ -81,7 +81,7 @@ internal sealed class ApiAccess : IDisposable
 
     /// <summary>Whether the configuration files have changed since they were loaded.</summary>
     /// <exception cref="KubernetesException">They can't be read.</exception>
-    public bool IsOutdated => KubernetesConfiguration.Digest(_place) != _digest;
+    public bool IsOutdated => KubernetesConfiguration.Digest(_target) != _digest;
 
     /// <param name="server">The failover server; null for the configured one.</param>
     /// <exception cref="KubernetesException">The configuration can't be used.</exception>
@@ -92,7 +92,7 @@ internal sealed class ApiAccess : IDisposable
     /// <summary>Appends a path from the API's root to the server's URL, which may have a path itself.</summary>
     public Uri UrlOf(string path) => new(Client.BaseUri.GetLeftPart(UriPartial.Path).TrimEnd('/') + path);
 
-    private static k8s.Kubernetes Make(KubernetesConfiguration read)
+    private static k8s.Kubernetes CreateClient(KubernetesConfiguration read)
     {
         var configuration = read.Client;
         // Each request has its own deadline, and a watch has none.

@@ -20,15 +20,15 @@ internal sealed class ApiConnection : IDisposable
     /// <summary>A request that its caller cancels after this time counts as timed out. Lease writes have a shorter deadline than the client.</summary>
     private static readonly TimeSpan StallTimeout = TimeSpan.FromSeconds(3);
 
-    /// <summary>One wrong header must not stop a watch or a lease for hours.</summary>
+    /// <summary>Caps Retry-After, so that one wrong header can't stop a watch or a lease for hours.</summary>
     private static readonly TimeSpan MaxRetryAfter = TimeSpan.FromSeconds(60);
 
     private readonly Lock _gate = new();
-    private readonly KubernetesTarget _place;
+    private readonly KubernetesTarget _target;
     private readonly TimeProvider _time;
     private readonly RequestBackoff _backoff;
     private volatile ApiAccess _access;
-    private volatile string? _unreadable;
+    private volatile string? _reloadError;
     private volatile CancellationTokenSource _failedOver = new();
     private Task _renewal = Task.CompletedTask;
     private long? _renewedAt;
@@ -40,7 +40,7 @@ internal sealed class ApiConnection : IDisposable
     /// <exception cref="KubernetesException">The configuration can't be used.</exception>
     public ApiConnection(KubernetesTarget place, TimeProvider time, Func<double> jitter)
     {
-        (_place, _time) = (place, time);
+        (_target, _time) = (place, time);
         _backoff = new RequestBackoff(time, jitter);
         _access = ApiAccess.Read(place, null, time);
     }
@@ -48,12 +48,12 @@ internal sealed class ApiConnection : IDisposable
     /// <inheritdoc cref="KubernetesApi.Authorities"/>
     public ImmutableArray<string> Authorities => _access.Authorities;
 
-    /// <summary>Cancelled once another server has taken over. Watches must follow, because a server without etcd keeps them open and silent.</summary>
+    /// <summary>Cancelled once another server has taken over. Watches must reconnect, because a server without etcd keeps them open and silent.</summary>
     public CancellationToken FailedOver => _failedOver.Token;
 
     /// <summary>Sends a request. Retries it once if it definitely had no effect, and new credentials or another server are available.</summary>
     /// <returns>A successful response, with its body unread.</returns>
-    /// <exception cref="KubernetesException">The request was held back or refused, or its outcome is unknown.</exception>
+    /// <exception cref="KubernetesException">The request was suppressed by the backoff or refused, or its outcome is unknown.</exception>
     public async Task<HttpResponseMessage> SendAsync(ApiCall call, CancellationToken cancellationToken)
     {
         await Task.Delay(_backoff.Admit(call), _time, cancellationToken);
@@ -79,7 +79,7 @@ internal sealed class ApiConnection : IDisposable
                 var mayRenew = needsCredentials || e.Fault == ApiFault.Unreachable || answers == _consistentAnswers && SuggestsLostStorage(call, e.Fault);
                 if (mayRenew && !isRepeat && await RenewAsync(access, needsCredentials, cancellationToken) && e.HadNoEffect)
                     continue;
-                var failure = mayRenew && _unreadable is { } more ? new(call.Name, e.Fault, e.Reason + more, e.HadNoEffect, e.RetryAfter, e) : e;
+                var failure = mayRenew && _reloadError is { } more ? new(call.Name, e.Fault, e.Reason + more, e.HadNoEffect, e.RetryAfter, e) : e;
                 _backoff.Record(call, failure);
                 throw failure;
             }
@@ -117,23 +117,23 @@ internal sealed class ApiConnection : IDisposable
     private async Task<HttpResponseMessage> SendOnceAsync(ApiAccess access, ApiCall call, CancellationToken cancellationToken)
     {
         var (client, method, request) = (access.Client, call.Method, call.Name);
-        using var patience = new CancellationTokenSource(KubernetesApi.Deadline, _time);
-        using var both = CancellationTokenSource.CreateLinkedTokenSource(patience.Token, cancellationToken);
+        using var timeoutSource = new CancellationTokenSource(KubernetesApi.Deadline, _time);
+        using var both = CancellationTokenSource.CreateLinkedTokenSource(timeoutSource.Token, cancellationToken);
         using var message = new HttpRequestMessage(method, access.UrlOf(call.Path)) { Content = call.Body?.Invoke() };
         message.Headers.Host = access.ServerName;
         message.Headers.Accept.Add(new MediaTypeWithQualityHeaderValue("application/json"));
-        var hasLeft = false;
+        var mayBeSent = false;
         try
         {
             if (client.Credentials is { } credentials)
                 await credentials.ProcessHttpRequestAsync(message, both.Token);
-            hasLeft = true;
+            mayBeSent = true;
             return await client.HttpClient.SendAsync(message, HttpCompletionOption.ResponseHeadersRead, both.Token);
         }
-        catch (OperationCanceledException e) when (patience.IsCancellationRequested && !cancellationToken.IsCancellationRequested)
+        catch (OperationCanceledException e) when (timeoutSource.IsCancellationRequested && !cancellationToken.IsCancellationRequested)
         {
             throw new KubernetesException(request, ApiFault.Timeout, $"no answer within {KubernetesApi.Deadline.TotalSeconds:0} s",
-                !hasLeft || method == HttpMethod.Get, null, e);
+                !mayBeSent || method == HttpMethod.Get, null, e);
         }
         catch (OperationCanceledException e) when (!cancellationToken.IsCancellationRequested)
         {
@@ -148,7 +148,7 @@ internal sealed class ApiConnection : IDisposable
                 or HttpRequestError.SecureConnectionError or HttpRequestError.ProxyTunnelError;
             throw new KubernetesException(request, ApiFault.Unreachable, Reason(access, e), neverSent || method == HttpMethod.Get, null, e);
         }
-        catch (Exception e) when (!hasLeft && e is IOException or UnauthorizedAccessException or InvalidDataException
+        catch (Exception e) when (!mayBeSent && e is IOException or UnauthorizedAccessException or InvalidDataException
             or FormatException or KubernetesClientException)
         {
             throw new KubernetesException(request, ApiFault.Unauthorized, $"the credentials can't be read: {e.Message}", true, null, e);
@@ -180,14 +180,14 @@ internal sealed class ApiConnection : IDisposable
             ?? (status.Details?.RetryAfterSeconds is { } seconds and > 0 ? TimeSpan.FromSeconds(seconds) : (TimeSpan?)null);
         var code = answer.StatusCode;
         var fault = status.FaultFor(code);
-        var undone = (int)code < 500 && code != HttpStatusCode.RequestTimeout || method == HttpMethod.Get;
+        var isWithoutEffect = (int)code < 500 && code != HttpStatusCode.RequestTimeout || method == HttpMethod.Get;
         var text = status switch
         {
             { Message: null or "" } => $"HTTP {(int)code} {answer.ReasonPhrase}",
             { Reason: null, Code: 0 } => $"HTTP {(int)code} {answer.ReasonPhrase}: {status.Message}",
             _ => status.Message,
         };
-        return new KubernetesException(request, fault, text + Advice(fault, access), undone, retryAfter > MaxRetryAfter ? MaxRetryAfter : retryAfter);
+        return new KubernetesException(request, fault, text + Advice(fault, access), isWithoutEffect, retryAfter > MaxRetryAfter ? MaxRetryAfter : retryAfter);
     }
 
     private static string Advice(ApiFault fault, ApiAccess access) => fault switch
@@ -198,7 +198,7 @@ internal sealed class ApiConnection : IDisposable
     };
 
     /// <summary>Reloads the configuration, including any renewed credentials.</summary>
-    /// <param name="needsCredentials">They may come from a plugin, so the configuration is reloaded even if no file has changed.</param>
+    /// <param name="needsCredentials">Credentials may come from a plugin, so the configuration is reloaded even if no file has changed.</param>
     /// <returns>Whether the client was replaced.</returns>
     private async Task<bool> RenewAsync(ApiAccess former, bool needsCredentials, CancellationToken cancellationToken)
     {
@@ -212,7 +212,7 @@ internal sealed class ApiConnection : IDisposable
                 if (_renewedAt is { } last && _time.GetElapsedTime(last) < (needsCredentials ? RenewInterval : FailoverInterval))
                     return false;
                 _renewedAt = _time.GetTimestamp();
-                _renewal = ReadAgainAsync(former, needsCredentials);
+                _renewal = ReloadAsync(former, needsCredentials);
             }
             renewal = _renewal;
         }
@@ -220,11 +220,11 @@ internal sealed class ApiConnection : IDisposable
         return _access != former;
     }
 
-    private async Task ReadAgainAsync(ApiAccess former, bool needsCredentials)
+    private async Task ReloadAsync(ApiAccess former, bool needsCredentials)
     {
         // A credential plugin may take minutes, and must not block the caller's thread.
         await using var reader = new EventLoop("kubeconfig", _ => { });
-        _unreadable = await reader.RunAsync(ReadAsync);
+        _reloadError = await reader.RunAsync(ReadAsync);
 
         async Task<string?> ReadAsync()
         {
@@ -232,9 +232,9 @@ internal sealed class ApiConnection : IDisposable
             {
                 // Watches may still use the previous client, so it is not disposed.
                 if (needsCredentials || former.IsOutdated)
-                    _access = ApiAccess.Read(_place, former.Server, _time);
+                    _access = ApiAccess.Read(_target, former.Server, _time);
                 else if (former.CanFailOver && await NextServerAsync(former.Server) is var next && !Equals(next, former.Server))
-                    _access = ApiAccess.Read(_place, next, _time);
+                    _access = ApiAccess.Read(_target, next, _time);
                 return null;
             }
             catch (KubernetesException e)
@@ -247,7 +247,7 @@ internal sealed class ApiConnection : IDisposable
     /// <summary>The next server in round-robin order, which starts with the configured one.</summary>
     private async Task<IPEndPoint?> NextServerAsync(IPEndPoint? former)
     {
-        if (_place.Servers is not { } known)
+        if (_target.Servers is not { } known)
             return null;
         IPEndPoint?[] all = [null, .. await known(CancellationToken.None)];
         return all[(Array.IndexOf(all, former) + 1) % all.Length];

@@ -10,7 +10,7 @@ namespace Fabric.Kubernetes;
 /// <summary>The Kubernetes API over HTTP.</summary>
 /// <remarks>
 /// The package KubernetesClient provides configurations, credentials and TLS. The requests are our own, because that package's models hold whole
-/// objects, and its watches hide bookmarks and ends (docs/decisions/0014-kubernetes-client.md). May be used from any thread; calls complete in their
+/// objects, and its watches hide bookmarks and how they ended (docs/decisions/0014-kubernetes-client.md). May be used from any thread; calls complete in their
 /// caller's context.
 /// </remarks>
 public sealed class KubernetesApi : IKubernetesApi, IDisposable, IAsyncDisposable
@@ -37,11 +37,11 @@ public sealed class KubernetesApi : IKubernetesApi, IDisposable, IAsyncDisposabl
     private readonly RequestBudget _budget;
     private readonly WatchContinuity _continuity;
     private readonly TimeProvider _time;
-    private readonly Func<double> _draw;
+    private readonly Func<double> _random;
 
     private KubernetesApi(KubernetesTarget place, TimeProvider time, Func<double> draw)
     {
-        (_connections, _time, _draw) = (place.Connections ?? new(), time, draw);
+        (_connections, _time, _random) = (place.Connections ?? new(), time, draw);
         _budget = new RequestBudget(RequestsPerSecond, Burst, time);
         _continuity = new WatchContinuity(this);
         _connection = _connections.Acquire(this, place, time, draw);
@@ -77,7 +77,7 @@ public sealed class KubernetesApi : IKubernetesApi, IDisposable, IAsyncDisposabl
                     _continuity.Confirm(kind, page.ResourceVersion);
                 return page;
             }
-            // The caller would start again with the first page, and on a busy server a long list would never finish.
+            // Retry this page. Otherwise the caller would start again with the first page, and on a busy server a long list would never finish.
             catch (KubernetesException e) when (continueFrom is not null && retry <= MaxPageRetries
                 && e is { Fault: ApiFault.TooManyRequests } or { IsTransient: true, RetryAfter: not null, IsHeldBack: false })
             {
@@ -142,7 +142,7 @@ public sealed class KubernetesApi : IKubernetesApi, IDisposable, IAsyncDisposabl
         await _continuity.CheckAsync(kind, query, resourceVersion, cancellationToken);
         await _budget.TakeAsync(cancellationToken);
         var (began, last) = (_time.GetTimestamp(), resourceVersion);
-        var seconds = MinWatchSeconds + (int)(_draw() * (MaxWatchSeconds - MinWatchSeconds));
+        var seconds = MinWatchSeconds + (int)(_random() * (MaxWatchSeconds - MinWatchSeconds));
         var path = Address(kind, query, [
             ("watch", "true"), ("allowWatchBookmarks", "true"), ("resourceVersion", resourceVersion),
             ("timeoutSeconds", seconds.ToString(CultureInfo.InvariantCulture)),
@@ -150,7 +150,7 @@ public sealed class KubernetesApi : IKubernetesApi, IDisposable, IAsyncDisposabl
         var request = $"WATCH {kind}";
         // TCP keep-alive detects a dead host much sooner than this timeout.
         using var timeoutSource = CancellationTokenSource.CreateLinkedTokenSource(_connection.FailedOver);
-        await using var silence = _time.CreateTimer(_ => timeoutSource.Cancel(), null, WatchIdleTimeout, Timeout.InfiniteTimeSpan);
+        await using var idleTimer = _time.CreateTimer(_ => timeoutSource.Cancel(), null, WatchIdleTimeout, Timeout.InfiniteTimeSpan);
         using var both = CancellationTokenSource.CreateLinkedTokenSource(timeoutSource.Token, cancellationToken);
         using var answer = await _connection.SendAsync(new(HttpMethod.Get, path) { Name = request, Query = query, IsCached = true }, cancellationToken);
         accepted?.Invoke();
@@ -162,7 +162,7 @@ public sealed class KubernetesApi : IKubernetesApi, IDisposable, IAsyncDisposabl
             {
                 if (!await lines.MoveNextAsync())
                     break;
-                silence.Change(WatchIdleTimeout, Timeout.InfiniteTimeSpan);
+                idleTimer.Change(WatchIdleTimeout, Timeout.InfiniteTimeSpan);
                 e = JsonSerializer.Deserialize(lines.Current, KubernetesJson.Default.WatchLine)!.Read(kind, request);
             }
             catch (OperationCanceledException) when (timeoutSource.IsCancellationRequested && !cancellationToken.IsCancellationRequested)

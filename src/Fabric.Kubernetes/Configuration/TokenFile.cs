@@ -7,7 +7,7 @@ namespace Fabric.Kubernetes;
 /// <remarks>The kubelet writes a service account's new token when a fifth of its life is left, so 30 s is early enough.</remarks>
 internal sealed class TokenFile(string path, TimeProvider time) : ITokenProvider
 {
-    private static readonly TimeSpan Fresh = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan CacheDuration = TimeSpan.FromSeconds(30);
 
     private volatile Reading? _last;
 
@@ -15,14 +15,14 @@ internal sealed class TokenFile(string path, TimeProvider time) : ITokenProvider
 
     public async Task<AuthenticationHeaderValue> GetAuthenticationHeaderAsync(CancellationToken cancellationToken)
     {
-        if (_last is { } last && time.GetElapsedTime(last.At) < Fresh)
+        if (_last is { } last && time.GetElapsedTime(last.At) < CacheDuration)
             return last.Header;
         var token = (await File.ReadAllTextAsync(path, cancellationToken)).Trim();
         if (token.Length == 0)
             throw new InvalidDataException($"the token file {path} is empty");
-        var reading = new Reading(new AuthenticationHeaderValue("Bearer", token), time.GetTimestamp());
-        _last = reading;
-        return reading.Header;
+        var cached = new Reading(new AuthenticationHeaderValue("Bearer", token), time.GetTimestamp());
+        _last = cached;
+        return cached.Header;
     }
 
     private sealed record Reading(AuthenticationHeaderValue Header, long At);

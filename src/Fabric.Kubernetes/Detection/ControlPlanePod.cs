@@ -3,7 +3,7 @@ using System.Text.Json.Serialization;
 
 namespace Fabric.Kubernetes;
 
-/// <summary>A Pod (core/v1) with its containers' names and command lines, which <see cref="PodObject"/> leaves out to save memory.</summary>
+/// <summary>A Pod (core/v1) with its containers' names and command lines, which <see cref="PodObject"/> omits to save memory.</summary>
 public sealed record ControlPlanePod(ObjectMeta Metadata, ControlPlanePodSpec? Spec = null) : IApiObject
 {
     public static ResourceKind<ControlPlanePod> Resource { get; } =

@@ -16,7 +16,7 @@ internal sealed class MicroTime : JsonConverter<DateTimeOffset>
         writer.WriteStringValue(value.UtcDateTime.ToString("yyyy-MM-dd'T'HH:mm:ss.ffffff'Z'", CultureInfo.InvariantCulture));
 }
 
-/// <summary>Time (apimachinery, meta/v1): RFC 3339 in whole seconds of UTC, as the API server gives it back.</summary>
+/// <summary>Time (apimachinery, meta/v1): RFC 3339 in whole seconds of UTC, as the API server returns it.</summary>
 public sealed class WholeSeconds : JsonConverter<DateTimeOffset>
 {
     public override DateTimeOffset Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>

@@ -10,7 +10,7 @@ public sealed record NodeObject(ObjectMeta Metadata, NodeSpec? Spec = null, Node
     public static ResourceKind<NodeObject> Resource { get; } =
         new("", "v1", "Node", "nodes", IsNamespaced: false, KubernetesJson.Default.NodeObject);
 
-    /// <summary>The addresses that people mean by the node: those of the types InternalIP and ExternalIP.</summary>
+    /// <summary>The node's InternalIP and ExternalIP addresses.</summary>
     public ImmutableArray<IpAddress> AddressesOfNode() =>
     [
         .. (Status?.Addresses ?? []).Where(a => a.Type is "InternalIP" or "ExternalIP")

@@ -12,14 +12,14 @@ public sealed record PodObject(ObjectMeta Metadata, PodSpec? Spec = null, PodSta
 public sealed record PodSpec(
     string? NodeName = null, bool? HostNetwork = null, ImmutableArray<PodContainer>? Containers = null, ImmutableArray<PodContainer>? InitContainers = null);
 
-/// <param name="RestartPolicy">Of an init container: <c>Always</c> makes it one that goes on beside the others.</param>
+/// <param name="RestartPolicy"><c>Always</c> makes an init container a sidecar.</param>
 public sealed record PodContainer(string? RestartPolicy = null, ImmutableArray<PodPort>? Ports = null);
 
 /// <param name="Protocol">TCP, UDP or SCTP; null: TCP.</param>
 public sealed record PodPort(int? ContainerPort = null, string? Name = null, string? Protocol = null);
 
 /// <param name="PodIPs">At most one of each family; the first is <paramref name="PodIP"/>.</param>
-/// <param name="StartTime">When its node's kubelet took it.</param>
+/// <param name="StartTime">When the kubelet acknowledged the pod.</param>
 public sealed record PodStatus(string? Phase = null, string? PodIP = null, ImmutableArray<PodAddress>? PodIPs = null, DateTimeOffset? StartTime = null);
 
 public sealed record PodAddress(string? Ip = null);

@@ -21,13 +21,13 @@ public static class SingleEvent
         var hash = Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes($"{about.Uid}/{text}{what.Occasion}")).AsSpan(0, 8));
         var name = about.Name.Length <= 200 ? about.Name : about.Name[..200].TrimEnd('.', '-');
         // Events about cluster-scoped objects belong in the default namespace.
-        var made = new EventObject(
+        var newEvent = new EventObject(
             new ObjectMeta(string.Create(CultureInfo.InvariantCulture, $"{name}.{hash}"), about.Namespace ?? "default"), about, what.Reason,
             text.Length <= MaxCharacters ? text : text[..(MaxCharacters - 1)] + "…", what.Type, new EventSource("fabric-node", node.Value), now, now, 1,
             "fabric.cni.dev/fabric-node", node.Value);
         try
         {
-            await api.CreateAsync(EventObject.Resource, made, cancellationToken);
+            await api.CreateAsync(EventObject.Resource, newEvent, cancellationToken);
         }
         catch (KubernetesException e) when (e.Fault == ApiFault.AlreadyExists)
         {

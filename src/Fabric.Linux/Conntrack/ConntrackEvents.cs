@@ -11,7 +11,7 @@ public sealed class ConntrackEvents : IDisposable
     private const int AttachFilter = 26, ForceReceiveBuffer = 33, MemoryInfo = 55; // asm-generic/socket.h
     private const int NoOverrunError = 5; // NETLINK_NO_ENOBUFS: otherwise an overrun drops all events until the buffer is empty.
 
-    /// <summary>The kernel doubles it, and charges about 1 KiB for each waiting event.</summary>
+    /// <summary>The socket's receive buffer size. The kernel doubles it, and charges about 1 KiB for each waiting event.</summary>
     private const int BufferBytes = 32 << 20;
 
     /// <summary>Each event is a datagram of a few hundred bytes. A system call for each would cost more than parsing it.</summary>

@@ -88,8 +88,8 @@ internal static class ConntrackMessage
                 case ReplyCounters: report = report with { Replied = ReadCounters(attributes.Nested()) }; break;
             }
         }
-        return ReadTuple(original, out var protocol) is { } there && ReadTuple(reply, out _) is { } back
-            ? report with { Entry = new ConntrackEntry(zone, protocol, there, back) } : null;
+        return ReadTuple(original, out var protocol) is { } originalTuple && ReadTuple(reply, out _) is { } replyTuple
+            ? report with { Entry = new ConntrackEntry(zone, protocol, originalTuple, replyTuple) } : null;
     }
 
     private static bool IsEstablished(NetlinkAttributes info)

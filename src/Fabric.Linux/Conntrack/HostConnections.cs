@@ -74,7 +74,7 @@ public sealed class HostConnections : IDisposable
     public int ForgetDatagrams(int port, Func<IPAddress, IPAddress, bool> isStale)
     {
         ArgumentNullException.ThrowIfNull(isStale);
-        return ForgetDatagrams((asked, answering) => asked.Port == port && isStale(asked.Address, answering));
+        return ForgetDatagrams((original, replySource) => original.Port == port && isStale(original.Address, replySource));
     }
 
     /// <summary>Deletes the UDP entries with a stale DNAT target, for any port.</summary>
@@ -85,8 +85,8 @@ public sealed class HostConnections : IDisposable
         ArgumentNullException.ThrowIfNull(isStale);
         return ForgetWhere(AddressFamily.InterNetwork, Matches) + ForgetWhere(AddressFamily.InterNetworkV6, Matches);
 
-        bool Matches(ConntrackEntry entry) => entry is { Zone: 0, Protocol: Udp, Original: { DestinationPort: not 0 } asked }
-            && isStale(new IPEndPoint(asked.Destination, asked.DestinationPort), entry.Reply.Source);
+        bool Matches(ConntrackEntry entry) => entry is { Zone: 0, Protocol: Udp, Original: { DestinationPort: not 0 } original }
+            && isStale(new IPEndPoint(original.Destination, original.DestinationPort), entry.Reply.Source);
     }
 
     /// <summary>Deletes the matching connections of a family, in whatever zone.</summary>
@@ -127,7 +127,7 @@ public sealed class HostConnections : IDisposable
         }
         catch (NetlinkException exception) when (exception.IsNotFound)
         {
-            // One connection ended by itself after it was listed. The others were deleted all the same.
+            // One connection expired after it was listed. The others were still deleted.
         }
         return found.Count;
     }

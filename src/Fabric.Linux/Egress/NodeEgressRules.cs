@@ -18,7 +18,7 @@ internal sealed class NodeEgressRules : INodeRules
     private static readonly (AddressFamily Family, string Word, char Suffix)[] s_families =
         [(AddressFamily.InterNetwork, "ip", '4'), (AddressFamily.InterNetworkV6, "ip6", '6')];
 
-    /// <summary>The maps, and the chain that packets with these MACs go through.</summary>
+    /// <summary>Writes the maps and chains for packets with an egress source MAC.</summary>
     public void WriteChains(StringBuilder text, NodeRulesetSpec spec)
     {
         Validate(spec);

@@ -9,7 +9,7 @@ namespace Fabric.Linux.Netlink;
 /// <summary>A netlink socket; it stays bound to the network namespace in which it was opened.</summary>
 /// <remarks>
 /// Calls are serialized by a lock and may come from any thread. The kernel handles a request inside sendmsg
-/// (netlink(7)), so an exchange takes no waiting and can't hang on a peer; the socket's receive timeout of
+/// (netlink(7)), so an exchange never waits and can't hang on a peer; the socket's receive timeout of
 /// 10 seconds only guards a dump. Errors carry the kernel's text (NETLINK_EXT_ACK, Linux 4.12) and requests are
 /// checked strictly (NETLINK_GET_STRICT_CHK, Linux 4.20).
 /// </remarks>
@@ -67,7 +67,7 @@ public sealed class NetlinkSocket : IDisposable
     }
 
     /// <summary>Sends the requests in order and waits for every acknowledgement.</summary>
-    /// <exception cref="NetlinkException">The first request that failed; later ones were tried all the same.
+    /// <exception cref="NetlinkException">The first request that failed; later ones were still attempted.
     /// </exception>
     internal void Execute(NetlinkBatch batch)
     {
@@ -102,7 +102,7 @@ public sealed class NetlinkSocket : IDisposable
     /// <param name="operation">For the error.</param>
     /// <param name="type">The request's message type.</param>
     /// <param name="write">Writes the request's header and attributes.</param>
-    /// <param name="parse">Turns one message's body into an item, or null to leave it out.</param>
+    /// <param name="parse">Turns one message's body into an item, or null to skip it.</param>
     /// <exception cref="NetlinkException">The dump failed, or was interrupted 16 times in a row.</exception>
     internal List<T> List<T>(
         string operation, ushort type, Action<NetlinkWriter> write, Func<ReadOnlySpan<byte>, T?> parse)
@@ -307,7 +307,7 @@ public sealed class NetlinkSocket : IDisposable
             var skip = 4;
             if (type == TypeError && body.Length >= 8)
             {
-                // The request's header follows, and the request itself unless the kernel left it out.
+                // The request's header follows, and the request itself unless the kernel omitted it.
                 var capped = (flags & FlagCapped) != 0;
                 var echoed = capped ? NetlinkWriter.HeaderLength : MemoryMarshal.Read<int>(body[4..]);
                 skip += NetlinkWriter.Align(Math.Clamp(echoed, 0, body.Length));
@@ -321,7 +321,7 @@ public sealed class NetlinkSocket : IDisposable
 
     private static unsafe void SetOption(SafeFileHandle handle, int option, int value, bool required)
     {
-        // A kernel that lacks an optional one still works. Without strict checks (before 4.20) it ignores the filters of lists.
+        // A kernel that lacks an optional one still works. Without strict checks (before 4.20) it ignores dump filters.
         if (Libc.SetSocketOption(handle, Libc.SolNetlink, option, &value, sizeof(int)) < 0 && required)
             throw SystemCallException.FromLastError($"set netlink socket option {option} to {value}");
     }

@@ -19,6 +19,6 @@ public enum NodeChain
     Forward,
     Input,
 
-    /// <summary>Translates sources.</summary>
+    /// <summary>The SNAT chain.</summary>
     Postrouting,
 }

@@ -6,7 +6,7 @@ namespace Fabric.Linux.Nftables;
 /// <remarks>
 /// All commands of one call are one transaction: all or none. A context stays bound to the namespace it was opened in,
 /// but nft looks up <c>iif</c>/<c>oif</c> in the calling thread's: write <c>iifname</c>/<c>oifname</c>. Thread-safe;
-/// calls of the whole process take turns, since the library makes no promise about threads.
+/// calls of the whole process are serialized, since the library makes no promise about threads.
 /// <para>
 /// Declare a set or map whose key is one value with <c>typeof</c>, and write no anonymous map. Otherwise version 1.1.2 and later store
 /// metadata that crashes every older nft on the node, kube-proxy's too, whichever table it lists.

@@ -9,7 +9,7 @@ internal sealed class NodePortRules : INodeRules
 {
     private const char Open = '{', Close = '}';
 
-    /// <summary>The chains besides those that every node has.</summary>
+    /// <summary>Writes the DNAT chains for host ports.</summary>
     public void WriteChains(StringBuilder text, NodeRulesetSpec spec)
     {
         Validate(spec);
@@ -18,16 +18,16 @@ internal sealed class NodePortRules : INodeRules
         text.Append(CultureInfo.InvariantCulture, $"    chain node_ports {Open}\n");
         // In IPVS mode, kube-proxy assigns all Service IPs to the node. Host ports must not apply to these addresses.
         foreach (var services in spec.ServiceCidrs.Distinct())
-            text.Append(CultureInfo.InvariantCulture, $"        {Word(services.BaseAddress.AddressFamily)} daddr {services} return\n");
+            text.Append(CultureInfo.InvariantCulture, $"        {FamilyKeyword(services.BaseAddress.AddressFamily)} daddr {services} return\n");
         foreach (var mapping in spec.PortMappings)
         {
             var family = mapping.Target.AddressFamily;
             var to = family == AddressFamily.InterNetwork ? "meta nfproto ipv4" : "meta nfproto ipv6";
             if (mapping.Address is { } address)
-                to = $"{Word(family)} daddr {address}";
+                to = $"{FamilyKeyword(family)} daddr {address}";
             var target = family == AddressFamily.InterNetwork ? $"{mapping.Target}" : $"[{mapping.Target}]";
             text.Append(CultureInfo.InvariantCulture,
-                $"        {to} {mapping.Protocol} dport {mapping.Port} dnat {Word(family)} to {target}:{mapping.TargetPort}\n");
+                $"        {to} {mapping.Protocol} dport {mapping.Port} dnat {FamilyKeyword(family)} to {target}:{mapping.TargetPort}\n");
         }
         // Runs after kube-proxy's chains at priority dstnat, so that a Service takes precedence over a host port.
         text.Append(CultureInfo.InvariantCulture, $"""
@@ -58,5 +58,5 @@ internal sealed class NodePortRules : INodeRules
         }
     }
 
-    private static string Word(AddressFamily family) => family == AddressFamily.InterNetwork ? "ip" : "ip6";
+    private static string FamilyKeyword(AddressFamily family) => family == AddressFamily.InterNetwork ? "ip" : "ip6";
 }

@@ -12,7 +12,7 @@ internal sealed class NodeRefusalRules : INodeRules
 {
     private const char Open = '{', Close = '}';
 
-    /// <summary>Not assigned for SCTP, and privileged.</summary>
+    /// <summary>A port that should have no listener: it is privileged, and not assigned for SCTP.</summary>
     private const int ClosedPort = 1;
 
     public IEnumerable<string> RulesOf(NodeChain chain, NodeRulesetSpec spec) => chain == NodeChain.Postrouting || MatchOf(spec) is not { } refused ? [] :

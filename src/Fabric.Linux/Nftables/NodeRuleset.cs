@@ -9,12 +9,12 @@ namespace Fabric.Linux.Nftables;
 /// <remarks>
 /// The text replaces the whole table in one transaction, so there is no moment without it and applying it twice
 /// changes nothing. Established connections keep their translation. An <c>accept</c> ends only this table's chain: a
-/// drop by another table stands.
+/// drop in another table still applies.
 /// </remarks>
 public static class NodeRuleset
 {
     /// <summary>Renders the table.</summary>
-    /// <exception cref="ArgumentException">A name can't stand in nft text, or an address is of the wrong family.
+    /// <exception cref="ArgumentException">A name is invalid in nft syntax, or an address is of the wrong family.
     /// </exception>
     public static string Render(NodeRulesetSpec spec)
     {
@@ -33,7 +33,7 @@ public static class NodeRuleset
             WriteSet(text, $"cluster{suffix}", suffix, Networks(spec.ClusterCidrs, family), isInterval: true);
             WriteSet(text, $"direct{suffix}", suffix, Networks(direct, family), isInterval: true);
             WriteSet(text, $"vteps{suffix}", suffix, Addresses(spec.Vteps, family), isInterval: false);
-            // Pods that have begun a connection, each twice: nft can't compare two addresses of a packet, but it finds a pair of them.
+            // Detects hairpin traffic. nft can't compare a packet's source with its destination, so this set has (source, source) pairs.
             text.Append(CultureInfo.InvariantCulture, $"""
                     set itself{suffix} {Open}
                         type ipv{suffix}_addr . ipv{suffix}_addr;
@@ -54,7 +54,7 @@ public static class NodeRuleset
     }
 
     /// <summary>Renders the change of the tunnel endpoints alone, for a table that exists.</summary>
-    /// <exception cref="ArgumentException">The table's name can't stand in nft text.</exception>
+    /// <exception cref="ArgumentException">The table's name is invalid in nft syntax.</exception>
     public static string RenderVteps(string tableName, IReadOnlyList<IPAddress> vteps)
     {
         ValidateName(tableName, nameof(tableName));
@@ -142,8 +142,8 @@ public static class NodeRuleset
     }
 
     /// <summary>
-    /// A pod that reaches itself by a Service or a port of the node must see another source than itself, or it would answer itself directly. It sees
-    /// the node, which no policy keeps away.
+    /// SNATs hairpin traffic: a pod that reaches itself through a Service or host port would otherwise reply to itself directly. The new source is
+    /// the node's address, which no policy blocks.
     /// </summary>
     private static void WriteHairpin(StringBuilder text, NodeRulesetSpec spec)
     {

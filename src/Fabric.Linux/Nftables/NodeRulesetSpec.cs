@@ -20,10 +20,10 @@ public sealed record NodeRulesetSpec
     /// <summary>Additional destinations that pods reach without masquerading.</summary>
     public IReadOnlyList<IPNetwork> NoMasqueradeCidrs { get; init; } = [];
 
-    /// <summary>The IPv4 address that identifies this node to pods; null without IPv4 pods.</summary>
+    /// <summary>The host's IPv4 source address towards pods; null without IPv4 pods.</summary>
     public IPAddress? HostIdentityV4 { get; init; }
 
-    /// <summary>The IPv6 address that identifies this node to pods; null without IPv6 pods.</summary>
+    /// <summary>The host's IPv6 source address towards pods; null without IPv6 pods.</summary>
     public IPAddress? HostIdentityV6 { get; init; }
 
     /// <summary>The UDP port of the overlay, 1–65535; null: the overlay is GRE (protocol 47).</summary>
@@ -47,7 +47,7 @@ public sealed record NodeRulesetSpec
     /// </summary>
     public string? EgressMac { get; init; }
 
-    /// <summary>At most one address of each family for a number.</summary>
+    /// <summary>This node's egress IPs. Each egress number has at most one address of each family.</summary>
     public IReadOnlyList<NodeEgress> Egress { get; init; } = [];
 
     /// <summary>The Service traffic that the host forwards to the gateway device; null for none.</summary>

@@ -46,7 +46,7 @@ internal sealed class NodeServiceRules : INodeRules
         let word = source.AddressFamily == AddressFamily.InterNetwork ? "ip" : "ip6"
         select $"oifname != \"{spec.GatewayDevice}\" {word} saddr {source} masquerade";
 
-    /// <summary>The maps of some mappings, and the chain that translates by them.</summary>
+    /// <summary>Writes the DNAT maps for the mappings, and the chain that applies them.</summary>
     private static void WriteLookup(StringBuilder text, string prefix, IReadOnlyList<NodePortMapping> all, IReadOnlyList<IPNetwork> nodePortNetworks)
     {
         foreach (var (family, _, suffix, _) in s_families)
@@ -56,7 +56,7 @@ internal sealed class NodeServiceRules : INodeRules
             WriteMap(text, $"{prefix}service_ports{suffix}", "inet_proto . inet_service", suffix, mappings[true]);
         }
         text.Append(CultureInfo.InvariantCulture, $"    chain {prefix}services {Open}\n");
-        foreach (var (family, word, suffix, never) in s_families)
+        foreach (var (family, word, suffix, excluded) in s_families)
         {
             text.Append(CultureInfo.InvariantCulture,
                 $"        dnat {word} to {word} daddr . meta l4proto . th dport map @{prefix}services{suffix}\n");
@@ -65,7 +65,7 @@ internal sealed class NodeServiceRules : INodeRules
                 continue;
             var only = networks.Length == 0 ? "" : $" {word} daddr {Open} {string.Join(", ", networks)} {Close}";
             text.Append(CultureInfo.InvariantCulture,
-                $"        fib daddr type local {word} daddr != {never}{only} dnat {word} to meta l4proto . th dport map @{prefix}service_ports{suffix}\n");
+                $"        fib daddr type local {word} daddr != {excluded}{only} dnat {word} to meta l4proto . th dport map @{prefix}service_ports{suffix}\n");
         }
         text.Append("    }\n");
     }

@@ -15,10 +15,10 @@ public sealed record NodeServices
     /// <summary>Exceptions to <see cref="Mappings"/> for the node's own connections.</summary>
     public IReadOnlyList<NodePortMapping> OwnMappings { get; init; } = [];
 
-    /// <summary>Whether the node itself also reaches these ports at 127.0.0.0/8. Linux can't route IPv6 packets from ::1 to another device.</summary>
+    /// <summary>Whether the node itself also reaches node ports at 127.0.0.0/8. Linux can't route IPv6 packets from ::1 to another device.</summary>
     public bool HasLocalhostPorts { get; init; }
 
-    /// <summary>Which of the node's addresses have these ports; empty: all. It never includes loopback and link-local IPv6 addresses.</summary>
+    /// <summary>Which of the node's addresses serve node ports; empty: all. It never includes loopback and link-local IPv6 addresses.</summary>
     public IReadOnlyList<IPNetwork> NodePortNetworks { get; init; } = [];
 
     /// <summary>Source addresses that are not routable outside the node, and so are masqueraded.</summary>

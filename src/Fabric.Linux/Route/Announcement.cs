@@ -47,7 +47,7 @@ internal static class Announcement
         ip[0] = 0x60;
         ip[5] = 32; // payload length
         ip[6] = 58; // ICMPv6
-        ip[7] = 255; // hop limit a receiver insists on
+        ip[7] = 255; // hop limit; receivers reject any other
         address.TryWriteBytes(ip[8..], out _);
         IPAddress.Parse("ff02::1").TryWriteBytes(ip[24..], out _);
         var icmp = ip[40..];

@@ -33,7 +33,7 @@ internal static class FunctionMessage
         writer.EndNest(list);
     }
 
-    /// <summary>The function's MAC in an RTM_NEWLINK of its physical function; null if the driver does not tell it.</summary>
+    /// <summary>The function's MAC in an RTM_NEWLINK of its physical function; null if the driver does not report it.</summary>
     public static PhysicalAddress? ParseMac(ReadOnlySpan<byte> body, int function)
     {
         var attributes = NetlinkAttributes.After(body, LinkMessage.HeaderLength);

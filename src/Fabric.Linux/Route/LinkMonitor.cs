@@ -101,7 +101,7 @@ public abstract record LinkEvent
     /// <summary>A link is gone, or moved to another namespace.</summary>
     public sealed record Removed(Link Link) : LinkEvent;
 
-    /// <summary>Events were lost because the reader was slow (ENOBUFS): list the links anew.</summary>
+    /// <summary>Events were lost because the reader was slow (ENOBUFS): list the links again.</summary>
     public sealed record Overrun : LinkEvent;
 }
 

@@ -60,7 +60,7 @@ public enum RouteKind : byte
     /// <summary>A multicast route.</summary>
     Multicast = 5,
 
-    /// <summary>Drops in silence.</summary>
+    /// <summary>Drops silently.</summary>
     Blackhole = 6,
 
     /// <summary>Answers ICMP unreachable.</summary>

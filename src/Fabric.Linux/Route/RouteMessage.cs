@@ -22,9 +22,9 @@ internal static class RouteMessage
         var prefix = route.Destination;
         var isV6 = prefix.BaseAddress.AddressFamily == AddressFamily.InterNetworkV6;
         var local = route.Gateway is null && !isV6 && route.Kind == RouteKind.Unicast;
-        var natural = local ? AddressScope.Link : AddressScope.Universe;
+        var defaultScope = local ? AddressScope.Link : AddressScope.Universe;
         // To delete a route of any scope, the kernel wants scope Nowhere.
-        var scope = route.Scope ?? (deleting ? AddressScope.Nowhere : natural);
+        var scope = route.Scope ?? (deleting ? AddressScope.Nowhere : defaultScope);
         writer.Put(new Header
         {
             Family = AddressMessage.FamilyOf(prefix.BaseAddress),
@@ -87,7 +87,7 @@ internal static class RouteMessage
         writer.Attribute(DestinationPort, [(byte)(port >> 8), (byte)port]);
     }
 
-    /// <summary>Whether the answer to a lookup has a path MTU that was learned (RFC 1191) and will be forgotten again.</summary>
+    /// <summary>Whether the answer to a lookup has a path MTU that was learned (RFC 1191) and will expire.</summary>
     public static bool IsLearned(ReadOnlySpan<byte> body)
     {
         var attributes = NetlinkAttributes.After(body, HeaderLength);
@@ -100,7 +100,7 @@ internal static class RouteMessage
         return false;
     }
 
-    /// <summary>Decodes RTM_NEWROUTE; null when cut off, of another family, or a clone of the cache that is not wanted.</summary>
+    /// <summary>Decodes RTM_NEWROUTE; null if it is truncated, of another family, or a cached clone that was not requested.</summary>
     public static Route? Parse(ReadOnlySpan<byte> body, bool clones = false)
     {
         if (body.Length < HeaderLength)

@@ -67,12 +67,12 @@ public sealed partial class RouteNetlink
 
     /// <summary>Returns the route that a packet of this host takes, as <c>ip route get DESTINATION from SOURCE</c> does.</summary>
     /// <remarks>
-    /// Its MTU is that of the routing table. A path MTU that the kernel has learned (RFC 1191) is left out, because the kernel forgets it after
+    /// Its MTU is that of the routing table. A path MTU that the kernel has learned (RFC 1191) is ignored, because it expires after
     /// minutes.
     /// </remarks>
     /// <param name="destination">Where the packet goes.</param>
     /// <param name="source">An address of this host; null: the kernel chooses, and the answer's source says which.</param>
-    /// <returns>Null when no route leads there.</returns>
+    /// <returns>Null if the destination is unreachable.</returns>
     public Route? FindRoute(IPAddress destination, IPAddress? source = null)
     {
         var (route, isLearned) = LookUp(destination, source, entry: false);

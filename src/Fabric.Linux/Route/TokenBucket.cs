@@ -6,8 +6,8 @@ namespace Fabric.Linux.Route;
 public sealed record TokenBucket(long BytesPerSecond, long BurstBytes)
 {
     /// <summary>A packet that would have to wait longer is dropped.</summary>
-    private const double LongestWaitSeconds = 0.025;
+    private const double MaxLatencySeconds = 0.025;
 
     /// <summary>How many bytes may wait, those of the burst included.</summary>
-    internal uint LimitBytes => (uint)Math.Min(uint.MaxValue, BytesPerSecond * LongestWaitSeconds + BurstBytes);
+    internal uint LimitBytes => (uint)Math.Min(uint.MaxValue, BytesPerSecond * MaxLatencySeconds + BurstBytes);
 }

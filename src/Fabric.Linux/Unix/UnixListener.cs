@@ -72,7 +72,7 @@ public static class UnixListener
         }
         catch (SocketException exception) when (exception.SocketErrorCode == SocketError.ConnectionRefused)
         {
-            // The connection is also refused if the file is no socket. Such a file is not ours to remove.
+            // The connection is also refused if the file is not a socket. Such a file is not ours to remove.
             if (IsSocket(path))
             {
                 File.Delete(path);

@@ -1,7 +1,7 @@
 namespace Fabric.Messages;
 
 /// <summary>
-/// Every event of the cluster journal with its manifest. A released line is never changed; see <see
+/// Every event of the cluster journal with its manifest. A released entry is never changed; see <see
 /// cref="EventCatalog"/>.
 /// </summary>
 public static class ClusterEvents
@@ -25,7 +25,7 @@ public static class ClusterEvents
         .Add("member-drained/1", ClusterEventJson.Default.MemberDrained)
         .Add("member-removed/1", ClusterEventJson.Default.MemberRemoved)
         .Add("singleton-moved/1", ClusterEventJson.Default.SingletonMoved)
-        // Its version is the level that is final, so that every release which lacks that one stops here, and names it.
+        // The manifest's version is the finalized format level, so a release without that level stops at this event and reports it.
         .Add("upgrade-finalized/2", ClusterEventJson.Default.UpgradeFinalized, level: 2)
         .Add("upgrade-finalized/3", ClusterEventJson.Default.UpgradeFinalized, level: 3)
         .Add("upgrade-finalized/4", ClusterEventJson.Default.UpgradeFinalized, level: 4)
@@ -45,6 +45,6 @@ public static class ClusterEvents
         .Add("network-blocks-rested/1", ClusterEventJson.Default.BlocksRested)
         .Add("network-address-claimed/1", ClusterEventJson.Default.AddressClaimed)
         .Add("network-claim-released/1", ClusterEventJson.Default.ClaimReleased)
-        // Never appended, so it needs no level of its own.
+        // Stored in a snapshot and never appended to a cluster stream, so it needs no new format level.
         .Add("stream-rebuilt/1", ClusterEventJson.Default.StreamRebuilt, level: 3);
 }

@@ -14,8 +14,8 @@ public abstract record VirtualNetworkEvent : IEvent
 
     public abstract NetworkName Network { get; init; }
 
-    /// <param name="IsVniChosen">The operator asked for this VNI; otherwise it is the next that was never given.</param>
-    /// <param name="IsRouted">The cluster's router joins the network with all others that are routed.</param>
+    /// <param name="IsVniChosen">The operator asked for this VNI; otherwise it is the next one that has never been used.</param>
+    /// <param name="IsRouted">Whether traffic is routed between this network and all other routed networks.</param>
     public sealed record NetworkCreated(NetworkName Network, Vni Vni, bool IsVniChosen, ImmutableArray<NetworkSubnet> Subnets,
         [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)] bool IsRouted = false)
         : VirtualNetworkEvent
@@ -33,7 +33,7 @@ public abstract record VirtualNetworkEvent : IEvent
         public override string Describe() => $"network {Network} deleted, VNI {Vni}";
     }
 
-    /// <summary>Nothing is left of a deleted network: its mesh is empty.</summary>
+    /// <summary>The cleanup of a deleted network is complete: every node has left its mesh.</summary>
     public sealed record NetworkForgotten(NetworkName Network, Vni Vni) : VirtualNetworkEvent
     {
         public override NetworkName Network { get; init; } = Network;
@@ -50,7 +50,7 @@ public abstract record VirtualNetworkEvent : IEvent
         public override string Describe() => $"node {Node} took {string.Join(", ", Blocks)} of network {Network}";
     }
 
-    /// <summary>During the quarantine, only the node that had the blocks may take them.</summary>
+    /// <summary>A node's blocks were released. While they are quarantined, only that node can allocate them again.</summary>
     public sealed record BlocksReturned(
         NetworkName Network, NodeName Node, [property: Redact(Sensitive.Uid)] string NodeUid, ImmutableArray<Cidr> Blocks, string Reason, DateTimeOffset At)
         : VirtualNetworkEvent
@@ -60,7 +60,7 @@ public abstract record VirtualNetworkEvent : IEvent
         public override string Describe() => $"{string.Join(", ", Blocks)} of network {Network} released by node {Node}: {Reason}";
     }
 
-    /// <summary>Any node may take these blocks now.</summary>
+    /// <summary>The blocks' quarantine has ended, so any node can allocate them.</summary>
     public sealed record BlocksRested(NetworkName Network, ImmutableArray<Cidr> Blocks) : VirtualNetworkEvent
     {
         public override NetworkName Network { get; init; } = Network;
@@ -79,7 +79,7 @@ public abstract record VirtualNetworkEvent : IEvent
     }
 
     /// <param name="RestsSince">
-    /// Set when the node was removed and could not return the address itself. The pod may still run, so the address is quarantined.
+    /// The start of the address's quarantine. Set if the node was removed without releasing the address, because the pod may still run.
     /// </param>
     public sealed record ClaimReleased(
         NetworkName Network, IpAddress Address, NodeName Node, [property: Redact(Sensitive.Uid)] string NodeUid, AttachmentId Attachment, string Reason,

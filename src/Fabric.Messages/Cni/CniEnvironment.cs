@@ -1,6 +1,6 @@
 namespace Fabric.Messages.Cni;
 
-/// <summary>Which variables each command needs (CNI SPEC 1.1, section 2). The binary and the agent share these checks.</summary>
+/// <summary>Which variables each command needs (CNI SPEC 1.1, section 2). The CNI binary and the agent share these checks.</summary>
 public static class CniEnvironment
 {
     /// <summary>The message for CNI error 4, which names every missing or invalid variable; null if the environment is valid for the command.</summary>

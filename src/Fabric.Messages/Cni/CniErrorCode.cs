@@ -1,6 +1,6 @@
 namespace Fabric.Messages.Cni;
 
-/// <summary>Every error code that the binary or the agent answers with: CNI SPEC 1.1, section 5, and Fabric's own from
+/// <summary>Every error code that the CNI binary or the agent returns: CNI SPEC 1.1, section 5, and Fabric's own from
 /// 100.</summary>
 public enum CniErrorCode
 {

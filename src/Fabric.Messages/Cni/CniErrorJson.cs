@@ -3,7 +3,7 @@ using System.Text;
 
 namespace Fabric.Messages.Cni;
 
-/// <summary>Writes the error object of CNI SPEC 1.1, section 5, without a JSON library, for the binary and the agent.</summary>
+/// <summary>Writes the error object of CNI SPEC 1.1, section 5, without a JSON library, for the CNI binary and the agent.</summary>
 public static class CniErrorJson
 {
     /// <summary>

@@ -1,6 +1,6 @@
 namespace Fabric.Messages.Cni;
 
-/// <summary>The agent asks the binary to run a delegated plugin on the host.</summary>
+/// <summary>The agent asks the CNI binary to run a delegated plugin on the host.</summary>
 /// <param name="Id">Chosen by the agent; the answer repeats it.</param>
 /// <param name="Plugin">The plugin's file name, looked up in <c>CNI_PATH</c>; never a path.</param>
 /// <param name="Environment">What differs from the binary's own environment; at most
@@ -25,7 +25,7 @@ public sealed record CniExecFrame(
         return writer.Finish();
     }
 
-    /// <summary>Decodes a payload; <paramref name="frame"/> is set only when the answer is
+    /// <summary>Decodes a payload; <paramref name="frame"/> is set only when the result is
     /// <see cref="CniFrameFault.None"/>.</summary>
     public static CniFrameFault Decode(ReadOnlySpan<byte> payload, out CniExecFrame? frame)
     {

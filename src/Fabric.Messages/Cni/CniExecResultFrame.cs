@@ -27,7 +27,7 @@ public sealed record CniExecResultFrame(
         return writer.Finish();
     }
 
-    /// <summary>Decodes a payload; <paramref name="frame"/> is set only when the answer is
+    /// <summary>Decodes a payload; <paramref name="frame"/> is set only when the result is
     /// <see cref="CniFrameFault.None"/>.</summary>
     public static CniFrameFault Decode(ReadOnlySpan<byte> payload, out CniExecResultFrame? frame)
     {

@@ -1,6 +1,6 @@
 namespace Fabric.Messages.Cni;
 
-/// <summary>A runtime's call as the binary received it. The binary has checked only its environment variables.</summary>
+/// <summary>A container runtime's call as the CNI binary received it. The binary has checked only its environment variables.</summary>
 /// <param name="Command"><c>CNI_COMMAND</c>. An unset variable is empty in this frame, because CNI treats both alike.</param>
 /// <param name="ContainerId"><c>CNI_CONTAINERID</c>.</param>
 /// <param name="NetNsPath"><c>CNI_NETNS</c>, for the result's <c>sandbox</c> and for messages; never opened by the
@@ -35,7 +35,7 @@ public sealed record CniRequestFrame(
         return writer.Finish();
     }
 
-    /// <summary>Decodes a payload; <paramref name="frame"/> is set only when the answer is
+    /// <summary>Decodes a payload; <paramref name="frame"/> is set only when the result is
     /// <see cref="CniFrameFault.None"/>.</summary>
     public static CniFrameFault Decode(ReadOnlySpan<byte> payload, out CniRequestFrame? frame)
     {

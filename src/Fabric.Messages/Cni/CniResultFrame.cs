@@ -1,6 +1,6 @@
 namespace Fabric.Messages.Cni;
 
-/// <summary>The agent's final answer: what the binary prints, and its exit code.</summary>
+/// <summary>The agent's final answer: what the CNI binary prints, and its exit code.</summary>
 /// <param name="ExitCode">0 for success, 1 for a CNI error; 0–255.</param>
 /// <param name="Stdout">A CNI result or error as JSON; empty where CNI asks for no output.</param>
 public sealed record CniResultFrame(int ExitCode, ReadOnlyMemory<byte> Stdout)
@@ -14,7 +14,7 @@ public sealed record CniResultFrame(int ExitCode, ReadOnlyMemory<byte> Stdout)
         return writer.Finish();
     }
 
-    /// <summary>Decodes a payload; <paramref name="frame"/> is set only when the answer is
+    /// <summary>Decodes a payload; <paramref name="frame"/> is set only when the result is
     /// <see cref="CniFrameFault.None"/>.</summary>
     public static CniFrameFault Decode(ReadOnlySpan<byte> payload, out CniResultFrame? frame)
     {

@@ -2,7 +2,7 @@ using System.Text;
 
 namespace Fabric.Messages.Cni;
 
-/// <summary>Finds top-level members of a JSON object without a JSON library, because starting one costs the binary a millisecond.</summary>
+/// <summary>Finds top-level members of a JSON object without a JSON library, because initializing one costs the CNI binary a millisecond.</summary>
 /// <remarks>
 /// It checks only as much of the text as it needs to find the member: the agent decodes the same bytes in full, and answers error 6 if they are
 /// invalid. It never recurses, so deep nesting costs only time linear in the text.
@@ -45,38 +45,38 @@ public static class TopLevelJson
     private static bool Walk(ReadOnlySpan<byte> json, string? key, out Range found, out int at)
     {
         found = default;
-        at = Blank(json, json.StartsWith("\uFEFF"u8) ? 3 : 0);
+        at = SkipWhitespace(json, json.StartsWith("\uFEFF"u8) ? 3 : 0);
         if (at >= json.Length || json[at] != '{')
             return false;
-        at = Blank(json, at + 1);
+        at = SkipWhitespace(json, at + 1);
         if (at < json.Length && json[at] == '}')
-            return (at = Blank(json, at + 1)) == json.Length;
+            return (at = SkipWhitespace(json, at + 1)) == json.Length;
         while (at < json.Length && json[at] == '"')
         {
             var end = StringEnd(json, at);
             if (end < 0)
                 return false;
             var name = Unescape(json[(at + 1)..(end - 1)]);
-            at = Blank(json, end);
+            at = SkipWhitespace(json, end);
             if (at >= json.Length || json[at] != ':')
                 return false;
-            at = Blank(json, at + 1);
+            at = SkipWhitespace(json, at + 1);
             var valueEnd = ValueEnd(json, at);
             if (valueEnd < 0)
                 return false;
             if (name == key)
                 found = at..valueEnd;
-            at = Blank(json, valueEnd);
+            at = SkipWhitespace(json, valueEnd);
             if (at < json.Length && json[at] == '}')
-                return (at = Blank(json, at + 1)) == json.Length;
+                return (at = SkipWhitespace(json, at + 1)) == json.Length;
             if (at >= json.Length || json[at] != ',')
                 return false;
-            at = Blank(json, at + 1);
+            at = SkipWhitespace(json, at + 1);
         }
         return false;
     }
 
-    private static int Blank(ReadOnlySpan<byte> json, int at)
+    private static int SkipWhitespace(ReadOnlySpan<byte> json, int at)
     {
         while (at < json.Length && json[at] is (byte)' ' or (byte)'\t' or (byte)'\r' or (byte)'\n')
             at++;

@@ -43,7 +43,7 @@ public sealed class EventCatalog
         [.. _reads, ReadForm.Of(new EventDeclaration(manifest, json, level))], [.. _writes, new WrittenForm(typeof(T), manifest, json, level, (e, _) => e)],
         Math.Max(Level, level));
 
-    /// <summary>The catalog of the release that had this level.</summary>
+    /// <summary>The catalog as an older release has it: only the manifests up to this format level.</summary>
     public EventCatalog UpTo(int level) => new([.. _reads.Where(f => f.Declaration.Level <= level)], [.. _writes.Where(f => f.Level <= level)], level);
 
     /// <summary>The manifest under which an event is written.</summary>

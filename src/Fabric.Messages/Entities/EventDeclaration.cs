@@ -10,7 +10,7 @@ public sealed record EventDeclaration(string Manifest, JsonTypeInfo Json, int Le
     /// <summary>The manifest without its version, as used in event queries.</summary>
     public string Name => NameOf(Manifest);
 
-    /// <summary>Null if it has always had this manifest.</summary>
+    /// <summary>The backward-compatible format for older releases; null if the event has always had this manifest.</summary>
     public EarlierForm? Earlier { get; init; }
 
     /// <summary>Whether it changes only flows, or the pools of addresses and port numbers. Views of a whole cluster don't read such events.</summary>

@@ -1,14 +1,14 @@
 namespace Fabric.Messages;
 
-/// <summary>The levels of the forms in which journals and cluster streams are written.</summary>
+/// <summary>The versions of the storage format of journals and cluster streams.</summary>
 /// <remarks>
-/// A release that brings new forms has the next level. It reads all levels up to its own, and writes the new forms once the cluster's upgrade to that
-/// level is final: from then on no release that lacks them can take part.
+/// A release that adds event formats has the next level. It reads all levels up to its own, but writes the new formats only after the upgrade
+/// is finalized. From then on, older releases can't join the cluster.
 /// </remarks>
 public static class FormatLevel
 {
     public const int First = 1;
 
-    /// <summary>The highest that this version reads.</summary>
+    /// <summary>The highest level that this version reads.</summary>
     public const int Newest = 4;
 }

@@ -1,6 +1,6 @@
 namespace Fabric.Messages;
 
-/// <summary>Every event of a node journal with its manifest. A released line is never changed; see <see cref="EventCatalog"/>.</summary>
+/// <summary>Every event of a node journal with its manifest. A released entry is never changed; see <see cref="EventCatalog"/>.</summary>
 public static class NodeEvents
 {
     public static EventCatalog Catalog { get; } = WithFeatures(OfCore());

@@ -17,9 +17,9 @@ public abstract record NetworkEvent : IEvent
     /// <summary>The node takes part in the network. The event replaces what was known of the network on this node.</summary>
     /// <param name="ConntrackZone">The network's zone on this node, 1–65535. Routed networks share one; others have one of their own.</param>
     /// <param name="Blocks">The blocks that this node's pods get addresses from; one for each subnet, IPv4 first, and then those added later.</param>
-    /// <param name="Uplink">Where the network's machines outside of the cluster are; null if this node does not join them.</param>
-    /// <param name="IsRouted">The cluster's router joins the network with all others that are routed.</param>
-    /// <param name="Transits">The pods that pass on packets of others there, on any node; null: none.</param>
+    /// <param name="Uplink">The interface to the network's hosts outside the cluster; null if this node has none.</param>
+    /// <param name="IsRouted">Whether traffic is routed between this network and all other routed networks.</param>
+    /// <param name="Transits">The pods on any node that forward this network's traffic for a service chain; null if there are none.</param>
     public sealed record NetworkJoined(
         NetworkName Network, Vni Vni, int ConntrackZone, ImmutableArray<NetworkSubnet> Subnets, ImmutableArray<Cidr> Blocks,
         [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] NetworkUplink? Uplink = null,
@@ -48,7 +48,7 @@ public abstract record NetworkEvent : IEvent
     }
 
     /// <summary>
-    /// The node has no pod of the network left, and gives no more addresses of its blocks. Next it returns the blocks to the cluster.
+    /// The node has no pod of the network left, and stops allocating addresses from its blocks. Next it releases the blocks to the cluster.
     /// </summary>
     public sealed record NetworkLeft(NetworkName Network, string Reason) : NetworkEvent, ISyncedEvent
     {
@@ -58,9 +58,9 @@ public abstract record NetworkEvent : IEvent
     }
 }
 
-/// <summary>An interface of the node behind which are machines of a virtual network.</summary>
+/// <summary>A node interface that connects a virtual network to hosts outside the cluster.</summary>
 /// <param name="OfPort">Its port on Fabric's bridge.</param>
-/// <param name="VlanId">The tag that the network's frames have there; null: none.</param>
+/// <param name="VlanId">The network's VLAN tag on that interface; null if untagged.</param>
 public sealed record NetworkUplink(
     InterfaceName Interface, OfPort OfPort, [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] ushort? VlanId = null)
 {

@@ -3,7 +3,7 @@ using System.Text.Json.Serialization;
 namespace Fabric.Messages;
 
 /// <summary>Addresses that a node may assign to its pods.</summary>
-/// <param name="Subnet">Null for a pod CIDR, which has its own gateway and host identity.</param>
+/// <param name="Subnet">The subnet that the block belongs to; null for a pod CIDR, which is its own subnet.</param>
 /// <param name="Claim">NAMESPACE/NAME of the claim for which the node has this single address; null for an ordinary block.</param>
 public sealed record PoolBlock(Cidr Cidr, NetworkSubnet? Subnet,
     [property: Redact(Sensitive.PodKey), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Claim = null)

@@ -12,7 +12,7 @@ public abstract record PoolEvent : IEvent
     public abstract string Describe();
 
     /// <summary>Sets the pool's first block. Attachments keep their addresses of the block that it replaces.</summary>
-    /// <param name="Reserved">How many addresses at the block's start are the node's own (network, gateway, host identity).</param>
+    /// <param name="Reserved">How many addresses at the block's start are reserved: network, gateway, and the host's source address towards pods.</param>
     /// <param name="Subnet">The subnet of the virtual network that the block belongs to; null in the default network.</param>
     public sealed record PoolOpened(Cidr Cidr, int Reserved,
         [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] NetworkSubnet? Subnet = null) : PoolEvent
@@ -33,7 +33,7 @@ public abstract record PoolEvent : IEvent
         public override string Describe() => $"{Block.Cidr} added to the pool";
     }
 
-    /// <summary>Synced, because the node returns the block to the cluster next.</summary>
+    /// <summary>Synced to disk, because the node returns the block to the cluster next.</summary>
     public sealed record BlockRemoved(Cidr Cidr, string Reason) : PoolEvent, ISyncedEvent
     {
         public override string Describe() => $"{Cidr} removed from the pool: {Reason}";

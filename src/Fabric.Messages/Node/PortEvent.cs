@@ -12,21 +12,21 @@ public abstract record PortEvent : IEvent
 
     public abstract string Describe();
 
-    /// <summary>A CNI ADD was accepted; names are derived, nothing is touched yet.</summary>
+    /// <summary>A CNI ADD was accepted; names are chosen, but nothing is allocated or created yet.</summary>
     /// <param name="Bridge">The bridge that will be asked for a port number.</param>
     /// <param name="Pools">
     /// The address pools that will be asked, also for addresses that an IPAM plugin gave. Older events have no pools in that case.
     /// </param>
-    /// <param name="DelegatedAddresses">What the IPAM plugin gave.</param>
+    /// <param name="DelegatedAddresses">The addresses from the IPAM plugin.</param>
     /// <param name="Virtual">Null on the default network.</param>
-    /// <param name="Delegated">What else the IPAM plugin gave; null without one.</param>
+    /// <param name="Delegated">The gateways and DNS settings from the IPAM plugin; null without a plugin.</param>
     /// <param name="MadeWith">
-    /// The interface of the same container whose ADD asked for this one too, and whose DEL ends it; null for one that has calls of its own.
+    /// The container's interface whose CNI ADD and DEL also create and remove this one; null if this one gets its own CNI calls.
     /// </param>
     /// <param name="Attempt">Grows with every ADD and DEL of this attachment; late results of older attempts are ignored.</param>
     /// <param name="UserBridge">Null on Fabric's own bridge.</param>
-    /// <param name="RuntimeConfig">Null if the runtime asks for nothing else.</param>
-    /// <param name="Chains">Null if no chain has ever used the interface.</param>
+    /// <param name="RuntimeConfig">Host ports and bandwidth limits; null if the runtime requests neither.</param>
+    /// <param name="Chains">Null if no service chain has ever used the interface.</param>
     public sealed record AttachmentRequested(
         AttachmentId Attachment,
         NetworkName Network,
@@ -51,7 +51,7 @@ public abstract record PortEvent : IEvent
         [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] RuntimeConfig? RuntimeConfig = null,
         [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] ChainUse? Chains = null) : PortEvent, IInterningEvent
     {
-        /// <summary><see cref="RuntimeConfig"/>, also where a snapshot of an older release has lost it.</summary>
+        /// <summary><see cref="RuntimeConfig"/>, recovered from the digest if an older release's snapshot has dropped it.</summary>
         [JsonIgnore]
         public RuntimeConfig Runtime => RuntimeConfig ?? (MadeWith is null ? RuntimeConfig.OfDigest(ConfigurationDigest) : null) ?? RuntimeConfig.None;
 
@@ -85,8 +85,8 @@ public abstract record PortEvent : IEvent
     }
 
     /// <summary>The port forwards, and its flows are in place. The event has what the kernel and Open vSwitch answered.</summary>
-    /// <param name="LinkMadeAt">When the pod's interface was complete, with addresses and routes; null if it was found there.</param>
-    /// <param name="ForwardingAt">When Open vSwitch had opened the port and confirmed its flows; null if they were found there.</param>
+    /// <param name="LinkMadeAt">When the pod's interface was complete, with addresses and routes; null if it already existed.</param>
+    /// <param name="ForwardingAt">When Open vSwitch had opened the port and confirmed its flows; null if they already existed.</param>
     /// <param name="RoutesLeftOut">
     /// Routes that were not set, because another interface of the pod had one to the same destination. Null if all were set.
     /// </param>
@@ -104,19 +104,19 @@ public abstract record PortEvent : IEvent
                 : "");
     }
 
-    /// <summary>Something of a ready attachment has changed, or was set right.</summary>
+    /// <summary>A ready attachment was changed or repaired.</summary>
     public abstract record AttachmentChanged : PortEvent
     {
         private protected AttachmentChanged()
         {
         }
 
-        /// <summary>What the attachment became ready with. Only the form of the first releases repeats it (<see cref="AttachmentReadyForm"/>).</summary>
+        /// <summary>The attachment's original ready event. Only the legacy storage format repeats it (<see cref="AttachmentReadyForm"/>).</summary>
         [JsonIgnore]
         public AttachmentReady? Ready { get; init; }
     }
 
-    /// <summary>Somebody had changed the host's end of the link or the port on another bridge, and it was set right.</summary>
+    /// <summary>An external change to the link's host end, or to its port on a user-managed bridge, was reverted.</summary>
     /// <param name="Findings">What was found, a sentence each.</param>
     public sealed record LinkRepaired(ImmutableArray<string> Findings) : AttachmentChanged
     {
@@ -129,7 +129,7 @@ public abstract record PortEvent : IEvent
         public override string Describe() => $"the pod's link has MTU {MtuBytes} now";
     }
 
-    /// <summary>A later plugin of the list gave the pod's interface another MAC.</summary>
+    /// <summary>A chained CNI plugin changed the MAC of the pod's interface.</summary>
     public sealed record MacChanged(MacAddress Mac) : AttachmentChanged
     {
         public override string Describe() => $"the pod's interface has MAC {Mac} now";
@@ -142,7 +142,7 @@ public abstract record PortEvent : IEvent
     }
 
     /// <summary>
-    /// The port's place on a bridge that is not Fabric's, after a change of its mirrors, or because the node's state had lost it.
+    /// Records the port's settings on a user-managed bridge, after its mirrors changed or the node's state lost the settings.
     /// </summary>
     public sealed record PlaceChanged(UserBridgePort Place) : AttachmentChanged
     {
@@ -150,7 +150,7 @@ public abstract record PortEvent : IEvent
             $"the port is on bridge {Place.Bridge}, {(Place.Mirrors is { Length: > 0 } m ? $"in mirrors {string.Join(", ", m)}" : "in no mirror")}";
     }
 
-    /// <summary>Chains ask something else of the interface from now on.</summary>
+    /// <summary>The configuration that service chains require of the interface has changed.</summary>
     public sealed record ChainsChanged(ChainUse Use) : AttachmentChanged
     {
         public override string Describe() => Use.ToString();
@@ -163,7 +163,7 @@ public abstract record PortEvent : IEvent
         public override string Describe() => $"attachment failed at {Stage}: {Message}";
     }
 
-    /// <summary>Host veth and namespace are both gone: the pod died without a DEL. The attachment is released after a grace time.</summary>
+    /// <summary>Host veth and namespace are both gone: the pod died without a DEL. The attachment is released after a grace period.</summary>
     public sealed record AttachmentOrphaned(string Finding) : PortEvent
     {
         public override string Describe() => $"orphaned: {Finding}";
@@ -174,7 +174,7 @@ public abstract record PortEvent : IEvent
         public override string Describe() => $"detach requested: {Reason}";
     }
 
-    /// <summary>Flows, Open vSwitch port and pod end are gone; address and ofport can be given back.</summary>
+    /// <summary>Flows, Open vSwitch port and pod end are gone; address and ofport can be released.</summary>
     public sealed record PortUnplumbed(int Attempt) : PortEvent
     {
         public override string Describe() => "flows, Open vSwitch port and pod interface removed";
@@ -229,7 +229,7 @@ public sealed record SandboxRef(string Path, ulong Device, ulong Inode)
 public sealed record VirtualAttachment(NetworkName Network, ImmutableArray<IpAddress> Claimed);
 
 /// <summary>
-/// What an IPAM plugin gave besides addresses and routes. Fabric does not set it in the kernel, but repeats it in every answer to ADD.
+/// An IPAM plugin's gateways and DNS settings. Fabric does not apply them, but includes them in every ADD result.
 /// </summary>
 /// <param name="Gateways">One for each address, in the same order; null for an address without a gateway.</param>
 /// <param name="Dns">Empty if it gave none.</param>

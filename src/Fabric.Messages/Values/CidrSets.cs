@@ -7,9 +7,9 @@ public static class CidrSets
     /// <summary>The fewest CIDRs that cover a block without some of its subnets, in order.</summary>
     public static List<Cidr> Subtract(Cidr block, IEnumerable<Cidr> except)
     {
-        var left = new List<Cidr>();
-        Divide(block, Widest(except).AsSpan(), left);
-        return left;
+        var remaining = new List<Cidr>();
+        Divide(block, Widest(except).AsSpan(), remaining);
+        return remaining;
     }
 
     /// <summary>Removes blocks that lie within others. After sorting, a block directly follows those that contain it.</summary>
@@ -25,11 +25,11 @@ public static class CidrSets
     }
 
     /// <param name="except">Sorted, all within <paramref name="block"/>, none within another.</param>
-    private static void Divide(Cidr block, ReadOnlySpan<Cidr> except, List<Cidr> left)
+    private static void Divide(Cidr block, ReadOnlySpan<Cidr> except, List<Cidr> remaining)
     {
         if (except.IsEmpty)
         {
-            left.Add(block);
+            remaining.Add(block);
             return;
         }
         if (except[0].PrefixLength <= block.PrefixLength)
@@ -38,7 +38,7 @@ public static class CidrSets
         var split = 0;
         while (split < except.Length && except[split].Network < upper.Network)
             split++;
-        Divide(block.Subnet(block.PrefixLength + 1, 0), except[..split], left);
-        Divide(upper, except[split..], left);
+        Divide(block.Subnet(block.PrefixLength + 1, 0), except[..split], remaining);
+        Divide(upper, except[split..], remaining);
     }
 }

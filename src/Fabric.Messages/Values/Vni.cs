@@ -13,7 +13,7 @@ public readonly record struct Vni : IComparable<Vni>, IComparable, ITextValue<Vn
     /// <summary>Reserved for BFD's packets on the paths between nodes; no network has it.</summary>
     public static readonly Vni OfPaths = new(Max);
 
-    /// <summary>This key and the next 4,095 carry features' own packets between nodes. No network may have one.</summary>
+    /// <summary>The bounds of the 4,096 VNIs that are reserved for features' own packets between nodes.</summary>
     public static readonly Vni FirstReserved = new(0xFF_C000), LastReserved = new(0xFF_CFFF);
 
     public Vni(uint value)

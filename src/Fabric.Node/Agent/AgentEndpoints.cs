@@ -18,7 +18,7 @@ internal sealed class AgentEndpoints : IAsyncDisposable
     {
     }
 
-    /// <summary>Answers other agents.</summary>
+    /// <summary>Handles admin queries from other agents.</summary>
     public RemoteQuestions Questions { get; private set; } = null!;
 
     /// <exception cref="AgentException">A socket or address can't be listened on; the message names its option.</exception>
@@ -45,20 +45,20 @@ internal sealed class AgentEndpoints : IAsyncDisposable
             endpoints._open.Add(admin);
             foreach (var listener in services.GetServices<IReadOnlyListener>())
                 listener.Serve(admin.HandleReadOnlyAsync);
-            await Named("--admin-socket", options.AdminSocket, () => admin.StartAsync(options.AdminSocket, cancellationToken));
+            await StartListenerAsync("--admin-socket", options.AdminSocket, () => admin.StartAsync(options.AdminSocket, cancellationToken));
             if (options.MetricsAddress is { } metricsAddress)
             {
                 var server = new MetricsServer(reader, journal, services.GetRequiredService<NodeMetrics>(),
                     [new StateMetrics(), .. services.GetServices<IMetricSource>()], time, reports);
                 endpoints._open.Add(server);
-                await Named("--metrics-address", $"{metricsAddress}", () => server.StartAsync(metricsAddress, cancellationToken));
+                await StartListenerAsync("--metrics-address", $"{metricsAddress}", () => server.StartAsync(metricsAddress, cancellationToken));
             }
             if (options.HealthAddress is { } healthAddress)
             {
                 var guard = services.GetRequiredService<OptionGuard>();
                 var health = new HealthServer(loop, new LoopProbe(loop, time), () => readiness.HasRecovered, () => guard.Apply(readiness.Now()), time);
                 endpoints._open.Add(health);
-                await Named("--health-address", $"{healthAddress}", () => health.StartAsync(healthAddress, cancellationToken));
+                await StartListenerAsync("--health-address", $"{healthAddress}", () => health.StartAsync(healthAddress, cancellationToken));
             }
             return endpoints;
         }
@@ -71,11 +71,11 @@ internal sealed class AgentEndpoints : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
-        foreach (var door in Enumerable.Reverse(_open))
-            await door.DisposeAsync();
+        foreach (var endpoint in Enumerable.Reverse(_open))
+            await endpoint.DisposeAsync();
     }
 
-    private static async Task Named(string option, string value, Func<Task> start)
+    private static async Task StartListenerAsync(string option, string value, Func<Task> start)
     {
         try
         {
