@@ -27,7 +27,7 @@ namespace Fabric.Node.Agent;
 /// <summary>The features that are compiled into the agent.</summary>
 public static class AgentFeatures
 {
-    /// <summary>Each feature follows its dependencies, and Services follow the virtual IPs that are forwarded to them.</summary>
+    /// <summary>The order matters: each feature comes after its dependencies, and Services after the virtual IPs that are forwarded to them.</summary>
     public static void Install() => InstalledFeatures.Install(
     [
         PolicyAgentFeature.ForAgent(),

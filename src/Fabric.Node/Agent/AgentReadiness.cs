@@ -8,8 +8,8 @@ using Fabric.Messages.Cni;
 
 namespace Fabric.Node.Agent;
 
-/// <summary>Decides what STATUS and the readiness probe say: success whenever ADD can be served.</summary>
-/// <remarks>The cluster store and the peers do not count: a node that holds a pod CIDR serves without them.</remarks>
+/// <summary>Computes the result of CNI STATUS and of the readiness probe: ready whenever ADD can be served.</summary>
+/// <remarks>Readiness does not depend on the cluster store or on other nodes: a node that has a pod CIDR attaches pods without them.</remarks>
 public sealed class AgentReadiness(
     NodeFold fold, Reconciler reconciler, GatewayReconciler gateway, MembershipStatus standing, StoreContact store, JournalHealth journal,
     NodeParameters node)
@@ -18,8 +18,8 @@ public sealed class AgentReadiness(
     public bool HasRecovered { get; set; }
 
     /// <summary>
-    /// Whether the cluster store must still confirm this node's blocks before the first ADD. This is so at the first start after a boot, because a
-    /// power cut may have taken the journal's newest events.
+    /// Whether the cluster store must still confirm this node's pod CIDRs before the first ADD. True at the first start after a boot, because a
+    /// power failure may have lost the journal's newest events.
     /// </summary>
     public bool NeedsConfirmation { get; set; }
 
@@ -28,13 +28,13 @@ public sealed class AgentReadiness(
         var state = fold.State;
         if (Fault() is { } fault)
             return fault;
-        // What else is missing may be missing because of this. Only pods that suffer are worse.
-        if (Unwritable() is { } unwritable && (reconciler.IsInSync || state.Ports.IsEmpty))
+        // An unwritable journal may cause the faults below, so report it first, unless the bridge is out of sync for running pods.
+        if (JournalFault() is { } unwritable && (reconciler.IsInSync || state.Ports.IsEmpty))
             return unwritable;
         if (state.Bridge.Configured is null || state.PodCidrs.IsEmpty || standing.AssignedCidrs is { IsEmpty: true })
         {
             return NotAvailable("this node has no pod CIDR yet"
-                + (store.Fault is { } silence ? $"; the cluster store: {silence}" : WhoGivesIt()));
+                + (store.Fault is { } storeFault ? $"; the cluster store: {storeFault}" : PodCidrSourceHint()));
         }
         if (NeedsConfirmation)
         {
@@ -45,25 +45,25 @@ public sealed class AgentReadiness(
             return state.Ports.IsEmpty ? NotAvailable(reason) : new Readiness((int)CniErrorCode.NotAvailableAndImpaired, reason);
         if (reconciler.Refusals.FirstOrDefault(r => r.Kind == Bridge.Id(state.Bridge.Configured.Bridge).Kind) is { } refusal)
             return NotAvailable(refusal.ToString());
-        if (gateway.Fault is { } trouble)
-            return NotAvailable($"the gateway device: {trouble}");
+        if (gateway.Fault is { } gatewayFault)
+            return NotAvailable($"the gateway device: {gatewayFault}");
         return PoolFault(state) ?? Readiness.Ready;
     }
 
     /// <inheritdoc cref="BasicReadiness"/>
-    public Readiness Basic() => Fault() ?? Unwritable() ?? Readiness.Ready;
+    public Readiness Basic() => Fault() ?? JournalFault() ?? Readiness.Ready;
 
-    /// <summary>Why the node takes no pods at all, or null.</summary>
-    private Readiness? Fault() => !HasRecovered ? Unwritable() ?? NotAvailable("the agent is starting")
+    /// <summary>Why the node accepts no pods at all, or null.</summary>
+    private Readiness? Fault() => !HasRecovered ? JournalFault() ?? NotAvailable("the agent is starting")
         : fold.StopReason is { } stop ? NotAvailable(stop)
         : standing.Removal is { } removal
             ? NotAvailable($"this node was removed from the cluster ({removal}); it joins again once the cluster store answers")
         : standing.IsDrained ? NotAvailable($"this node is drained; fabric node undrain {node.Options.NodeName} ends that")
         : null;
 
-    private Readiness? Unwritable() => journal.Fault is { } fault ? NotAvailable($"the journal can't be written: {fault}") : null;
+    private Readiness? JournalFault() => journal.Fault is { } fault ? NotAvailable($"the journal can't be written: {fault}") : null;
 
-    private string WhoGivesIt() => node.Options.PodCidrSource == PodCidr.SourceFabric
+    private string PodCidrSourceHint() => node.Options.PodCidrSource == PodCidr.SourceFabric
         ? ", the cluster's singleton assigns it"
         : $": it is that of spec.podCIDRs of the Node object {node.Options.NodeName}, which kube-controller-manager sets if it runs "
             + "with --allocate-node-cidrs; without such an allocator use --pod-cidr-source fabric";
@@ -72,12 +72,12 @@ public sealed class AgentReadiness(
     {
         foreach (var pool in node.PoolsFor(state.PodCidrs))
         {
-            if (!state.Pools.TryGetValue(pool, out var held) || held.Cidr is not { } cidr)
+            if (!state.Pools.TryGetValue(pool, out var poolState) || poolState.Cidr is not { } cidr)
                 return NotAvailable($"pool {pool} is not open yet");
             if (standing.AssignedCidrs?.Contains(cidr) is false)
                 return NotAvailable($"pool {pool} still has {cidr}, which is no longer this node's");
-            // A node that is not ready would also refuse the pods that get their addresses from other ranges.
-            if (state.Bridge.Configured!.RoutedCidrs is null && held.CountFree() == 0)
+            // With other pod ranges configured, a full pod CIDR is no fault: an unready node would refuse those ranges' pods too.
+            if (state.Bridge.Configured!.RoutedCidrs is null && poolState.CountFree() == 0)
                 return NotAvailable($"all addresses of {cidr} are held") with { IsFull = true };
         }
         return null;

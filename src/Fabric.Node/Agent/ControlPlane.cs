@@ -108,7 +108,7 @@ internal static class ControlPlane
             var (journal, health, metrics) = (s.Make<JournalMaintenance>(), s.GetRequiredService<JournalHealth>(), s.GetService<NodeMetrics>());
             s.GetRequiredService<NodeFold>().Changed += health.Written;
             s.GetRequiredService<AgentReports>().ClockWasSet += by => journal.Record(new NodeEvent.ClockStepped(by));
-            // The record stream retries the write, and its first success shows that the disk has recovered.
+            // The node's entity retries writing this event, and the first success shows that the disk has recovered.
             health.Failed += reason => journal.Record(new NodeEvent.JournalUnwritable(reason));
             health.Failed += _ => metrics?.JournalIsWritable(false);
             health.Recovered += () => metrics?.JournalIsWritable(true);

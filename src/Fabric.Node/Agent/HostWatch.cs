@@ -27,7 +27,7 @@ internal sealed class HostWatch(NodeFold fold, IEntityHost host, HostNetworkWatc
         hostNetwork.Changed += _addresses.Wake;
         try
         {
-            await TaskGroup.RunAsync(term => [_addresses.RunAsync(term), _conntrack.RunAsync(term)], cancellationToken);
+            await TaskGroup.RunAsync(token => [_addresses.RunAsync(token), _conntrack.RunAsync(token)], cancellationToken);
         }
         finally
         {

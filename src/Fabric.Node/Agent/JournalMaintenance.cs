@@ -25,14 +25,14 @@ internal sealed class JournalMaintenance(
     /// <returns>The start's event; null if the journal could not be written in time.</returns>
     public async Task<Causation?> RecordStartAsync(bool newBoot, CancellationToken cancellationToken)
     {
-        using var late = new CancellationTokenSource(StartTimeout, time);
-        using var ended = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancellationToken);
+        using var timeout = new CancellationTokenSource(StartTimeout, time);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellationToken);
         var start = new NodeEvent.AgentStarted(
             node.Options.NodeName, node.NodeUid, identity.Incarnation, node.Version, node.BootId, newBoot);
         await host.AskAsync(NodeLife.Id(start.Node), new NodeLife.Record(start), new AskContext(CorrelationId.None, StartTimeout));
         try
         {
-            await fold.WhenFoldedAsync(fold.Journal.LastOrdering, ended.Token);
+            await fold.WhenFoldedAsync(fold.Journal.LastOrdering, linked.Token);
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
@@ -57,7 +57,7 @@ internal sealed class JournalMaintenance(
         }
     }
 
-    /// <summary>Drops the journal's oldest events that exceed the retention, but none that the fold's snapshot does not cover yet.</summary>
+    /// <summary>Drops the journal's oldest events that exceed the retention, but none that the node state's snapshot does not cover yet.</summary>
     /// <exception cref="JournalException">The journal can't be written.</exception>
     public async Task<CompactionReport> CompactAsync(Retention retention, CancellationToken cancellationToken)
     {

@@ -5,7 +5,7 @@ using Fabric.Node.Install;
 
 namespace Fabric.Node.Agent;
 
-/// <summary>Ends the agent when the host has replaced a directory or socket that it uses, so that the kubelet or systemd restarts it.</summary>
+/// <summary>Stops the agent when the host has replaced a directory or socket that it uses, so that the kubelet or systemd restarts it.</summary>
 /// <remarks>
 /// A bind mount keeps the old directory after the host has deleted or renamed it, as systemd does with <c>/run/openvswitch</c>. Only a new container gets the
 /// new one. Mounting all of <c>/run</c> would avoid the restart, but also give the agent the container runtime's socket.

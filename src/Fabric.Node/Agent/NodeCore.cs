@@ -39,22 +39,22 @@ internal sealed class NodeCore(
         return fold.StopReason is { } stop ? throw new AgentException($"{stop}; install the version that wrote it, or a newer one") : fold;
     }
 
-    /// <summary>Lets each part load its state. Call it before <see cref="RunAsync"/>.</summary>
+    /// <summary>Lets each agent component load its state. Call it before <see cref="RunAsync"/>.</summary>
     public async Task LoadAsync(CancellationToken cancellationToken)
     {
         foreach (var part in parts)
             await part.LoadAsync(cancellationToken);
     }
 
-    /// <summary>Recovers, then reconciles and runs the parts until cancelled.</summary>
+    /// <summary>Recovers, then reconciles and runs the agent's components until cancelled.</summary>
     /// <param name="replaced">The event that records the journal's replacement; null if it was not replaced.</param>
     /// <param name="recovered">Called once recovery no longer blocks ADD.</param>
     public async Task RunAsync(NodeEvent.JournalReplaced? replaced, Action recovered, CancellationToken cancellationToken)
     {
-        using var term = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        using var stopping = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         var partsMayBegin = new TaskCompletionSource();
-        await using var ended = term.Token.UnsafeRegister(_ => partsMayBegin.TrySetCanceled(term.Token), null);
-        await TaskGroup.RunAsync([RunOwnAsync(replaced, Recovered, term.Token), .. parts.Select(RunPartAsync)], term);
+        await using var registration = stopping.Token.UnsafeRegister(_ => partsMayBegin.TrySetCanceled(stopping.Token), null);
+        await TaskGroup.RunAsync([RecoverAndReconcileAsync(replaced, Recovered, stopping.Token), .. parts.Select(RunPartAsync)], stopping);
 
         void Recovered()
         {
@@ -66,42 +66,42 @@ internal sealed class NodeCore(
         {
             if (!part.BeginsAtOnce)
                 await partsMayBegin.Task;
-            await part.RunAsync(term.Token);
+            await part.RunAsync(stopping.Token);
         }
     }
 
-    private async Task RunOwnAsync(NodeEvent.JournalReplaced? replaced, Action recovered, CancellationToken cancellationToken)
+    private async Task RecoverAndReconcileAsync(NodeEvent.JournalReplaced? replaced, Action recovered, CancellationToken cancellationToken)
     {
-        using var term = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        // A node that has never run needs no confirmation: it gets its blocks from the store anyway.
-        var isKnown = fold.State.Agent is not null;
+        using var stopping = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        // A node that has never run needs no confirmation: it gets its pod CIDRs from the store anyway.
+        var hasRunBefore = fold.State.Agent is not null;
         var newBoot = fold.State.Agent is { } before && before.BootId != node.BootId;
-        var folding = fold.RunAsync(term.Token);
-        var started = await journal.RecordStartAsync(newBoot, term.Token);
-        readiness.NeedsConfirmation = isKnown && !(isBootConfirmed?.Invoke() ?? !newBoot);
+        var folding = fold.RunAsync(stopping.Token);
+        var started = await journal.RecordStartAsync(newBoot, stopping.Token);
+        readiness.NeedsConfirmation = hasRunBefore && !(isBootConfirmed?.Invoke() ?? !newBoot);
         if (replaced is not null)
         {
             journal.Record(replaced);
-            await rebuild.RunAsync(term.Token);
-            await fold.WhenFoldedAsync(fold.Journal.LastOrdering, term.Token);
+            await rebuild.RunAsync(stopping.Token);
+            await fold.WhenFoldedAsync(fold.Journal.LastOrdering, stopping.Token);
             ClusterChange.RefuseRename(node, fold.State);
         }
-        await recovery.RunAsync(node.BootId, started, term.Token);
+        await recovery.RunAsync(node.BootId, started, stopping.Token);
         // The journalled pod CIDRs stay valid until the cluster changes them, so pods can be attached while the store is unavailable.
         if (!fold.State.PodCidrs.IsEmpty)
             await podCidrs.AdoptAsync(fold.State.PodCidrs, CorrelationId.None, started);
         readiness.HasRecovered = true;
         recovered();
         if (replaced is not null)
-            await WaitForSyncAsync(term.Token);
+            await WaitForSyncAsync(stopping.Token);
         await TaskGroup.RunAsync(
             [
                 folding,
-                .. reconcilers.RunEach(term.Token),
-                EveryAsync(JournalProbeInterval, () => RetryJournalAsync(term.Token), term.Token),
-                EveryAsync(OrphanCheckInterval, () => recovery.LookForOrphansAsync(term.Token), term.Token),
-                EveryAsync(CompactionInterval, () => journal.CompactAsync(node.Options.JournalRetention, term.Token), term.Token),
-            ], term);
+                .. reconcilers.RunEach(stopping.Token),
+                EveryAsync(JournalProbeInterval, () => RetryJournalAsync(stopping.Token), stopping.Token),
+                EveryAsync(OrphanCheckInterval, () => recovery.LookForOrphansAsync(stopping.Token), stopping.Token),
+                EveryAsync(CompactionInterval, () => journal.CompactAsync(node.Options.JournalRetention, stopping.Token), stopping.Token),
+            ], stopping);
     }
 
     private async Task EveryAsync(TimeSpan interval, Func<Task> work, CancellationToken cancellationToken)
@@ -120,7 +120,7 @@ internal sealed class NodeCore(
         }
     }
 
-    /// <summary>Waits a limited time for the parts' first synchronization. A new journal is empty, and the first pass would remove their flows.</summary>
+    /// <summary>Waits, with a timeout, for the components' initial sync. Reconciling from a new, empty journal would remove their flows.</summary>
     private async Task WaitForSyncAsync(CancellationToken cancellationToken)
     {
         var started = time.GetTimestamp();
@@ -135,5 +135,5 @@ internal sealed class NodeCore(
     }
 }
 
-/// <summary>Whether the cluster store has confirmed this node's blocks since the machine booted.</summary>
+/// <summary>Whether the cluster store has confirmed this node's pod CIDRs since the machine booted.</summary>
 internal delegate bool BootConfirmed();

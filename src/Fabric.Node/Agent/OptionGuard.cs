@@ -29,7 +29,7 @@ internal sealed class OptionGuard(NodeOptions wanted, NodeFold fold, StateDirect
     private string[] _logged = [];
     private bool _hasReadStore;
 
-    /// <summary>The facts that justify a refused value after all. Set when <see cref="RunAsync"/> returns.</summary>
+    /// <summary>The cluster settings that show a previously refused option value to be correct. Set when <see cref="RunAsync"/> returns.</summary>
     public ClusterFacts? Approval { get; private set; }
 
     /// <param name="approval">The approval from the previous run in this process.</param>
@@ -46,10 +46,10 @@ internal sealed class OptionGuard(NodeOptions wanted, NodeFold fold, StateDirect
     public Task RunAsync(ClusterLink cluster, CancellationToken cancellationToken)
     {
         _cluster = cluster;
-        return TaskGroup.RunAsync(term => [WatchOverlayAsync(cluster, term), WatchServiceRangesAsync(term)], cancellationToken);
+        return TaskGroup.RunAsync(token => [WatchOverlayAsync(cluster, token), WatchServiceRangesAsync(token)], cancellationToken);
     }
 
-    /// <summary>The answer of the readiness probe.</summary>
+    /// <summary>Makes the readiness probe fail while there is a problem with an option.</summary>
     public Readiness Apply(Readiness readiness) =>
         Faults() is [_, ..] faults ? new Readiness((int)CniErrorCode.NotAvailable, string.Join("; ", faults)) : readiness;
 
@@ -68,7 +68,7 @@ internal sealed class OptionGuard(NodeOptions wanted, NodeFold fold, StateDirect
         ];
     }
 
-    /// <summary>A node is ready without its store, so a mistyped address would otherwise reach all nodes.</summary>
+    /// <summary>Reports a changed store address until it responds. A node is ready without its store, so a typo would roll out to all nodes.</summary>
     private string? StoreFault() => _hasReadStore || _previousStore is null || _previousStore == wanted.ClusterStore.ToString() ? null
         : $"the new cluster-store={wanted.ClusterStore} has not answered yet: make it reachable, or go back to {_previousStore}";
 

@@ -10,30 +10,30 @@ using Microsoft.Extensions.Logging;
 
 namespace Fabric.Node.Agent;
 
-/// <summary>Begins a journal anew from what Open vSwitch and the kernel still have, after the old one was lost.</summary>
+/// <summary>Rebuilds a lost journal from the state in Open vSwitch and the kernel.</summary>
 /// <remarks>
-/// Running pods keep running. Their addresses, port numbers and ports are taken into the new journal before the reconciler's first pass, which would
-/// otherwise remove what it does not know. Lives on the event loop.
+/// Running pods keep running. Their addresses, port numbers and ports are imported into the new journal before the reconciler's first pass, which would
+/// otherwise remove them as unknown. Lives on the event loop.
 /// </remarks>
 public sealed class Rebuild(IEnumerable<PortRecordReader> readers, IKernel kernel, NodeFold fold, IEntityHost host, NodeParameters node, TimeProvider time,
     ILogger<Rebuild> log)
 {
-    private static readonly TimeSpan AskWithin = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan AskTimeout = TimeSpan.FromSeconds(10);
 
-    private static readonly TimeSpan RetryAfter = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
 
-    /// <returns>How many attachments were taken over.</returns>
+    /// <returns>The number of imported attachments.</returns>
     public async Task<int> RunAsync(CancellationToken cancellationToken)
     {
         var records = await ReadAsync(cancellationToken);
         var links = (await kernel.ListAsync(cancellationToken)).ToDictionary(l => l.Attachment);
         var alive = records.Where(r => links.ContainsKey(r.Request.Attachment) && r.Request.BootId == node.BootId).ToArray();
-        // Such a record was written after the upgrade was finalized, which a new journal does not know yet.
+        // Records list address blocks only after the upgrade was finalized, so raise the new journal's format level to match.
         if (alive.Any(r => r.Blocks is not null))
             await fold.Journal.RaiseLevelAsync(PoolBlock.Level, cancellationToken);
         foreach (var ports in alive.Where(r => r.Network is not null).GroupBy(r => r.Network!.Network))
         {
-            // An added block without a pod may have been returned since the record was written.
+            // Keep the initial blocks and those in use. An additional block without pods may have been released since the record was written.
             var network = ports.First().Network!;
             await JoinAsync(network with { Blocks = [.. network.FirstBlocks().Union(ports.SelectMany(r => r.Blocks ?? []).Select(block => block.Cidr))] });
         }
@@ -70,12 +70,12 @@ public sealed class Rebuild(IEnumerable<PortRecordReader> readers, IKernel kerne
             catch (SwitchException e) when (e.IsTransient)
             {
                 log.LogWarning("the lost journal can't be rebuilt until Open vSwitch answers; trying again: {Reason}", e.Message);
-                await Task.Delay(RetryAfter, time, cancellationToken);
+                await Task.Delay(RetryDelay, time, cancellationToken);
             }
         }
     }
 
-    /// <summary>Joins a network as the records of its ports describe it. The cluster says later whether that still holds.</summary>
+    /// <summary>Rejoins a virtual network with the settings in its ports' records. They are reconciled with the cluster later.</summary>
     private async Task JoinAsync(NetworkEvent.NetworkJoined network)
     {
         await AskAsync(NodeNetworks.Id(node.Options.NodeName), new NodeNetworks.Command.Join(
@@ -106,7 +106,7 @@ public sealed class Rebuild(IEnumerable<PortRecordReader> readers, IKernel kerne
 
     private async Task<bool> AskAsync(PersistenceId to, ICommand command, ObjectRef? pod = null)
     {
-        var answer = await host.AskAsync(to, command, new AskContext(CorrelationId.None, AskWithin, null, pod));
+        var answer = await host.AskAsync(to, command, new AskContext(CorrelationId.None, AskTimeout, null, pod));
         if (answer is AskResult.Replied)
             return true;
         var why = answer switch

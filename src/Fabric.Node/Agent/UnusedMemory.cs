@@ -20,8 +20,8 @@ internal sealed class UnusedMemory(TimeProvider time) : BackgroundService
         await Task.Delay(StartupDelay, time, stoppingToken);
         var kept = Collect();
         await ProcessMemory.ReleaseAsync(time, stoppingToken);
-        using var looks = new PeriodicTimer(CheckInterval, time);
-        while (await looks.WaitForNextTickAsync(stoppingToken))
+        using var timer = new PeriodicTimer(CheckInterval, time);
+        while (await timer.WaitForNextTickAsync(stoppingToken))
         {
             // An idle agent allocates so little that the GC would not run, and so not release memory, for hours.
             if (GC.GetGCMemoryInfo(GCKind.Any).TotalCommittedBytes > kept + Math.Max(MinGrowthBytes, kept / 4))

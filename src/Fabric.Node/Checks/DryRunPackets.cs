@@ -4,7 +4,7 @@ using Fabric.Messages;
 
 namespace Fabric.Node.Checks;
 
-/// <summary>The connections whose verdicts a dry run compares: those that features name, and one along each path of each pod.</summary>
+/// <summary>The connections whose verdicts a dry run compares: those supplied by features, and samples to and from each local pod.</summary>
 internal static class DryRunPackets
 {
     private static readonly IpAddress[] s_external = [IpAddress.Parse("198.51.100.1"), IpAddress.Parse("2001:db8::1")];

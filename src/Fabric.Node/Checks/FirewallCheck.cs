@@ -26,7 +26,7 @@ internal static class FirewallCheck
     }
 
     /// <param name="chains">The output of <c>nft list chains</c>.</param>
-    /// <param name="rulesOf">Lists a table, given as FAMILY NAME. Tables of Service proxies are large, so only suspects are listed.</param>
+    /// <param name="rulesOf">Lists a table, given as FAMILY NAME. Tables of Service proxies are large, so only those that may block pods are listed.</param>
     private static CheckResult Of(string chains, Func<string, string> rulesOf)
     {
         var table = "";
@@ -36,12 +36,12 @@ internal static class FirewallCheck
                 table = $"{family} {name}";
             if (words is not ["type", "filter", "hook", "forward", ..])
                 continue;
-            if (table == "inet firewalld" && !rulesOf(table).Split('\n').Any(rule => Names(rule) && rule.Contains("_trusted", StringComparison.Ordinal)))
+            if (table == "inet firewalld" && !rulesOf(table).Split('\n').Any(rule => HasGateway(rule) && rule.Contains("_trusted", StringComparison.Ordinal)))
             {
                 return CheckResult.Warn(Name, $"firewalld does not trust {s_gateway}",
                     $"firewall-cmd --permanent --zone=trusted --add-interface={s_gateway}; firewall-cmd --reload");
             }
-            if (words is [.., "policy", "drop"] && !Names(rulesOf(table)))
+            if (words is [.., "policy", "drop"] && !HasGateway(rulesOf(table)))
             {
                 return CheckResult.Warn(Name, $"the table {table} drops forwarded packets by default, and has no rule for {s_gateway}",
                     $"accept forwarded packets from and to {s_gateway} (docs/install/distributions.md)");
@@ -50,5 +50,5 @@ internal static class FirewallCheck
         return CheckResult.Pass(Name, "no nftables chain drops pods' packets by default");
     }
 
-    private static bool Names(string rules) => rules.Contains($"\"{s_gateway}\"", StringComparison.Ordinal);
+    private static bool HasGateway(string rules) => rules.Contains($"\"{s_gateway}\"", StringComparison.Ordinal);
 }

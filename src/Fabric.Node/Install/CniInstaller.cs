@@ -102,7 +102,7 @@ public sealed class CniInstaller(
         }
     }
 
-    /// <summary>Writes the list. If that undoes an edit, the log names it, and the edited file is kept under a name that runtimes ignore.</summary>
+    /// <summary>Writes the conflist. If that reverts an edit, a warning is logged, and the edited file is kept under a name that runtimes ignore.</summary>
     private void Replace(ConflistReconciler list, byte[] content)
     {
         var exists = File.Exists(list.Path);

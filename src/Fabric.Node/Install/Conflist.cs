@@ -75,16 +75,16 @@ public static class Conflist
         string socket, ImmutableArray<string> portmap, JsonObject? there, IEnumerable<ImmutableArray<string>> others, bool hasIptables = false)
     {
         var plugins = there is null ? [] : PluginsOf(there).ToList();
-        var place = plugins.FindIndex(p => TypeOf(p) == Plugin);
-        var before = plugins.Take(Math.Max(place, 0)).Where(p => !IsOwn(p)).ToArray();
-        var after = plugins.Skip(Math.Max(place, 0)).Where(p => !IsOwn(p)).ToArray();
+        var ownIndex = plugins.FindIndex(p => TypeOf(p) == Plugin);
+        var before = plugins.Take(Math.Max(ownIndex, 0)).Where(p => !IsOwn(p)).ToArray();
+        var after = plugins.Skip(Math.Max(ownIndex, 0)).Where(p => !IsOwn(p)).ToArray();
         var hasPortmap = before.Concat(after).Any(p => TypeOf(p) == Portmap);
-        var fabric = OwnEntry(place < 0 ? null : plugins[place], socket, servesHostPorts: portmap.IsEmpty && !hasPortmap,
+        var fabric = OwnEntry(ownIndex < 0 ? null : plugins[ownIndex], socket, servesHostPorts: portmap.IsEmpty && !hasPortmap,
             shapesIngress: !before.Concat(after).Any(ShapesIngress));
         JsonObject[] own = portmap.IsEmpty || hasPortmap ? [fabric] : [fabric, OwnPortmap(hasIptables)];
         var versions = Versions;
-        foreach (var spoken in portmap.IsEmpty ? others : others.Prepend(portmap))
-            versions = [.. versions.Where(v => spoken.Contains(v))];
+        foreach (var supported in portmap.IsEmpty ? others : others.Prepend(portmap))
+            versions = [.. versions.Where(v => supported.Contains(v))];
         // Plugins without a common version can't be called anyway.
         if (versions.IsEmpty)
             versions = portmap.IsEmpty ? Versions : Common(portmap);
@@ -149,7 +149,7 @@ public static class Conflist
         return entry;
     }
 
-    /// <summary>The plugin <c>bandwidth</c> adds a root qdisc to the pod's host interface, and fails if Fabric's is there.</summary>
+    /// <summary>Whether this is the <c>bandwidth</c> plugin with ingress shaping. It fails if Fabric's root qdisc is already on the host veth.</summary>
     private static bool ShapesIngress(JsonNode plugin) => TypeOf(plugin) == Bandwidth
         && ((plugin[Capabilities] as JsonObject)?[Bandwidth]?.GetValueKind() == JsonValueKind.True || $"{plugin["ingressRate"]}" is not ("" or "0"));
 
@@ -157,7 +157,9 @@ public static class Conflist
     private static bool IsOwn(JsonNode plugin) => TypeOf(plugin) == Plugin
         || JsonNode.DeepEquals(plugin, OwnPortmap(hasIptables: true)) || JsonNode.DeepEquals(plugin, OwnPortmap(hasIptables: false));
 
-    /// <summary>The conditions keep host ports off virtual IPs. Their syntax chooses portmap's backend, so only a host with iptables gets them.</summary>
+    /// <summary>
+    /// Fabric's portmap entry. Its conditions keep host ports off virtual IPs. Their syntax chooses portmap's backend, so only a host with iptables gets them.
+    /// </summary>
     private static JsonObject OwnPortmap(bool hasIptables)
     {
         var entry = new JsonObject { ["type"] = Portmap, [Capabilities] = new JsonObject { [HostPorts] = true } };

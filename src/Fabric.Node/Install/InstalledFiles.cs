@@ -37,11 +37,11 @@ public sealed class InstalledFiles(string stateDir)
     /// <exception cref="IOException">The record can't be written, so the file must not be written either.</exception>
     public void WillBe(string path, ReadOnlySpan<byte> content)
     {
-        var noted = Read();
+        var recorded = Read();
         var digest = Digest(content);
-        var before = noted.GetValueOrDefault(path, []);
+        var before = recorded.GetValueOrDefault(path, []);
         if (!before.Contains(digest))
-            Write(noted.SetItem(path, [.. before, digest]));
+            Write(recorded.SetItem(path, [.. before, digest]));
     }
 
     /// <summary>Whether an agent has written this content.</summary>
@@ -71,14 +71,14 @@ public sealed class InstalledFiles(string stateDir)
             // If the list named a removed plugin, the runtime would report the node as ready but fail to start pods.
             var isChanged = File.Exists(path) && others is null && !digests.Contains(Digest(content));
             // A package or another network plugin has replaced the file.
-            var isAnothers = isChanged && Path.GetFileName(path) is RuntimeDirectories.Loopback or RuntimeDirectories.Portmap;
-            if (isChanged && !isAnothers)
+            var isThirdParty = isChanged && Path.GetFileName(path) is RuntimeDirectories.Loopback or RuntimeDirectories.Portmap;
+            if (isChanged && !isThirdParty)
             {
                 report($"{name} is left: it has been changed since Fabric wrote it");
                 isAllGone = false;
                 continue;
             }
-            if (!isAnothers && AtomicFile.Delete(path))
+            if (!isThirdParty && AtomicFile.Delete(path))
             {
                 report($"{name} removed" + (others is not { IsEmpty: false } ? ""
                     : $", including these third-party plugins: {string.Join(", ", others)}; a service mesh adds its plugin to the next network itself"));
@@ -105,8 +105,8 @@ public sealed class InstalledFiles(string stateDir)
         }
     }
 
-    private void Write(ImmutableSortedDictionary<string, ImmutableArray<string>> noted) => AtomicFile.Write(
-        RecordPath, JsonSerializer.SerializeToUtf8Bytes(noted, InstalledJson.Default.ImmutableSortedDictionaryStringImmutableArrayString),
+    private void Write(ImmutableSortedDictionary<string, ImmutableArray<string>> recorded) => AtomicFile.Write(
+        RecordPath, JsonSerializer.SerializeToUtf8Bytes(recorded, InstalledJson.Default.ImmutableSortedDictionaryStringImmutableArrayString),
         AtomicFile.Private);
 
     private static string Digest(ReadOnlySpan<byte> content) => Convert.ToHexStringLower(SHA256.HashData(content));

@@ -21,8 +21,8 @@ internal sealed class PluginVersions(string path, TimeSpan patience, TimeProvide
         ["CNI_COMMAND"] = "VERSION", ["CNI_CONTAINERID"] = "none", ["CNI_NETNS"] = "none", ["CNI_IFNAME"] = "none", ["CNI_PATH"] = "none",
     };
 
-    private (DateTime Written, long Length) _asked;
-    private ImmutableArray<string> _answer;
+    private (DateTime Written, long Length) _cachedStamp;
+    private ImmutableArray<string> _cachedVersions;
 
     /// <summary>The versions that the plugin supports; empty if it is not installed.</summary>
     /// <exception cref="IOException">The plugin gave no valid response; the message says why.</exception>
@@ -32,9 +32,9 @@ internal sealed class PluginVersions(string path, TimeSpan patience, TimeProvide
         if (!file.Exists)
             return [];
         var stamp = (file.LastWriteTimeUtc, file.Length);
-        if (_answer.IsDefault || _asked != stamp)
-            (_answer, _asked) = (Read(await RunAsync()), stamp);
-        return _answer;
+        if (_cachedVersions.IsDefault || _cachedStamp != stamp)
+            (_cachedVersions, _cachedStamp) = (Read(await RunAsync()), stamp);
+        return _cachedVersions;
     }
 
     private async Task<string> RunAsync()
@@ -95,7 +95,7 @@ internal sealed class PluginVersions(string path, TimeSpan patience, TimeProvide
         {
             // Reported below, with the plugin's actual output.
         }
-        var said = string.Join(' ', answer.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries));
-        throw new IOException($"{path} does not answer VERSION: it says '{(said.Length > 200 ? said[..200] + "…" : said)}'");
+        var output = string.Join(' ', answer.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries));
+        throw new IOException($"{path} does not answer VERSION: it says '{(output.Length > 200 ? output[..200] + "…" : output)}'");
     }
 }

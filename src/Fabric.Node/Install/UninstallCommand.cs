@@ -18,7 +18,7 @@ internal static class UninstallCommand
     /// <summary>Defines the command.</summary>
     public static Command Create(TimeProvider time)
     {
-        var shared = NodeOptionSpecs.All.Where(spec => spec.IsForUninstall).ToDictionary(spec => spec.Name, Like);
+        var shared = NodeOptionSpecs.All.Where(spec => spec.IsForUninstall).ToDictionary(spec => spec.Name, CreateSharedOption);
         var config = new Option<string?>("--config") { Description = "The agent's YAML file with options (FABRIC_CONFIG).", HelpName = "PATH" };
         var force = new Option<bool>("--force") { Description = "Continue although pods are attached. They lose their network." };
         var stay = new Option<bool>(
@@ -79,20 +79,20 @@ internal static class UninstallCommand
             signal.Cancel = true;
             end.Cancel();
         });
-        var said = "";
+        var lastOutput = "";
         try
         {
             while (true)
             {
                 var lines = new List<string>();
                 var isAllGone = await TryAsync(to(lines.Add), force, lines.Add, end.Token);
-                var isTold = probe is null || await TryAsync(() => probe.SayAsync(isAllGone, end.Token), lines.Add);
+                var isProbeUpdated = probe is null || await TryAsync(() => probe.SayAsync(isAllGone, end.Token), lines.Add);
                 lines.Add(isAllGone ? "nothing of Fabric is left on this node" : $"retrying every {RetryAfter.TotalSeconds:0} s");
                 var text = string.Join('\n', lines);
-                if (text != said)
+                if (text != lastOutput)
                     Console.WriteLine(text);
-                said = text;
-                await Task.Delay(isAllGone && isTold ? Timeout.InfiniteTimeSpan : RetryAfter, time, end.Token);
+                lastOutput = text;
+                await Task.Delay(isAllGone && isProbeUpdated ? Timeout.InfiniteTimeSpan : RetryAfter, time, end.Token);
             }
         }
         catch (OperationCanceledException)
@@ -121,7 +121,7 @@ internal static class UninstallCommand
         }
     }
 
-    private static KubernetesTarget? PlaceOf(string text) => text switch
+    private static KubernetesTarget? ParseKubernetesTarget(string text) => text switch
     {
         "off" or "auto" => null,
         "in-cluster" => new KubernetesTarget(),
@@ -130,7 +130,7 @@ internal static class UninstallCommand
 
     private static NodeObjectRemains? RemainsOf(RawOptions raw, HostCleanup[] features, List<string> errors, TimeProvider time)
     {
-        if (PlaceOf(raw.Text("kubernetes")!) is not { } place)
+        if (ParseKubernetesTarget(raw.Text("kubernetes")!) is not { } place)
             return null;
         var name = raw.Text("node-name") ?? Environment.MachineName;
         if (NodeName.Fault(name) is { } fault)
@@ -138,11 +138,11 @@ internal static class UninstallCommand
             errors.Add($"{raw.Source("node-name")} '{name}': {fault}");
             return null;
         }
-        // A feature may need the journal to find the API server, so that is removed last.
+        // A feature may need the journal to find the API server, so the journal is removed last.
         return new NodeObjectRemains(IStartStep.Locate(place, raw, time), new NodeName(name), features, time);
     }
 
-    private static Option<string?> Like(OptionSpec spec)
+    private static Option<string?> CreateSharedOption(OptionSpec spec)
     {
         var byDefault = spec.Name == "kubernetes" ? "off" : spec.DefaultText ?? spec.Default;
         return new Option<string?>(spec.Flag) { Description = $"As the agent's: {spec.Help} [default: {byDefault}]", HelpName = spec.Value };

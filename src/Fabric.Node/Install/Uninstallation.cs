@@ -37,8 +37,8 @@ public sealed class Uninstallation(
     /// <exception cref="SystemCallException">Nothing was removed: an agent is running.</exception>
     public async Task<bool> RunAsync(bool force, CancellationToken cancellationToken)
     {
-        // A running agent would put everything back within a minute.
-        using var alone = Directory.Exists(stateDir) ? FileLock.Acquire(stateDir) : null;
+        // The lock excludes a running agent, which would reinstall everything within a minute.
+        using var stateLock = Directory.Exists(stateDir) ? FileLock.Acquire(stateDir) : null;
         using var kernel = new KernelRemains(features);
         _isAllGone = true;
         await using var ovs = await OpenSwitchAsync(cancellationToken);
@@ -105,8 +105,8 @@ public sealed class Uninstallation(
         if (!Directory.Exists(stateDir))
             return;
         // Without the marker file, no agent has used the directory. It can contain only the runtime links and this uninstaller's lock.
-        var isAgents = File.Exists(Path.Combine(stateDir, MarkerFile));
-        foreach (var entry in new DirectoryInfo(stateDir).EnumerateFileSystemInfos().Where(e => isAgents || e.Name is "runtime" or "lock"))
+        var hasMarker = File.Exists(Path.Combine(stateDir, MarkerFile));
+        foreach (var entry in new DirectoryInfo(stateDir).EnumerateFileSystemInfos().Where(e => hasMarker || e.Name is "runtime" or "lock"))
         {
             if (entry is DirectoryInfo { LinkTarget: null } folder)
                 folder.Delete(recursive: true);

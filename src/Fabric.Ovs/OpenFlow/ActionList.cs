@@ -23,7 +23,7 @@ public sealed class ActionList : IReadOnlyList<FlowAction>, IEquatable<ActionLis
     /// <inheritdoc/>
     public FlowAction this[int index] => _actions[index];
 
-    /// <summary>Makes a list; also what a collection expression calls.</summary>
+    /// <summary>Creates a list. Collection expressions call this too.</summary>
     /// <exception cref="ArgumentException">An action follows goto_table, which must be last.</exception>
     public static ActionList Create(ReadOnlySpan<FlowAction> actions)
     {

@@ -1,4 +1,4 @@
 using System.Runtime.CompilerServices;
 
-// The tests read and write single messages, which the public surface has no use for.
+// The tests read and write individual messages, which the public API does not expose.
 [assembly: InternalsVisibleTo("Fabric.Ovs.Tests")]

@@ -19,7 +19,7 @@ internal sealed class BundleTransaction(OpenFlowChannel channel, uint bundle, IR
         }
 
         var first = channel.TakeXids(mods.Count + 3);
-        BridgeChange? ModAt(int place) => place >= 1 && place <= mods.Count ? mods[place - 1] : null;
+        BridgeChange? ModAt(int index) => index >= 1 && index <= mods.Count ? mods[index - 1] : null;
         var commits = mods.All(static mod => mod.IsDeletion);
         var filling = Messages(first, commits);
         if (commits)

@@ -124,7 +124,7 @@ internal static class FieldText
         _ => "<error>",
     };
 
-    /// <summary>The bits of a name of <see cref="FragmentName"/>, the ones that ovs-ofctl would send; null for another text.</summary>
+    /// <summary>The inverse of <see cref="FragmentName"/>: the value and mask that ovs-ofctl would send; null for an unknown name.</summary>
     internal static (Bits128 Value, Bits128 Mask)? FragmentBits(string name) => name switch
     {
         "no" => (0UL, 3UL),
@@ -180,7 +180,7 @@ internal static class FieldText
     }
 }
 
-/// <summary>Fields that are other names for one or more fields, as xreg0 is for reg0 and reg1.</summary>
+/// <summary>Fields that are aliases for one or more fields, as xreg0 is for reg0 and reg1.</summary>
 internal static class FieldParts
 {
     private static readonly FrozenDictionary<OxmField, (OxmField Part, int Offset)[]> Parts = OxmField.XRegisters
@@ -190,7 +190,7 @@ internal static class FieldParts
         .Append((OxmField.NwTos, [(OxmField.IpDscp, 2)]))
         .ToFrozenDictionary(pair => pair.field, pair => pair.Item2);
 
-    /// <summary>The fields that store this one, each with the offset of its lowest bit; null for a field that stores itself.</summary>
+    /// <summary>The underlying fields of an alias, each with the offset of its lowest bit; null if the field is not an alias.</summary>
     internal static (OxmField Part, int Offset)[]? Of(OxmField field) => Parts.GetValueOrDefault(field);
 
     private static (OxmField, int)[] Registers(int first, int count) =>

@@ -44,7 +44,7 @@ public sealed record Flow
     /// Reads a line of <c>ovs-ofctl dump-flows</c> (what <see cref="ToString"/> writes, with or without statistics), or what
     /// one would type for <c>add-flow</c>.
     /// </summary>
-    /// <exception cref="FormatException">The text has another form, or an action that this library can't express.</exception>
+    /// <exception cref="FormatException">The text is malformed, or has an action that this library can't express.</exception>
     public static Flow Parse(string text) =>
         TryParse(text, out var flow, out var fault) ? flow : throw new FormatException($"{fault}, in '{text}'");
 

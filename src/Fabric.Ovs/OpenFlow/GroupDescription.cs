@@ -48,7 +48,7 @@ public enum GroupType : byte
     /// <summary>One bucket, chosen by the switch.</summary>
     Select = 1,
 
-    /// <summary>The one bucket that there is.</summary>
+    /// <summary>The group has exactly one bucket.</summary>
     Indirect = 2,
 
     /// <summary>The first bucket whose watched port or group is live.</summary>

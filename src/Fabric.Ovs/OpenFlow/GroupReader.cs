@@ -8,7 +8,7 @@ internal static class GroupReader
     private const int HeaderLength = 16;
     private const int BucketHeaderLength = 8;
 
-    /// <summary>The entries of one part of a group description.</summary>
+    /// <summary>Reads the groups in one message of a multipart reply.</summary>
     internal static void Read(ReadOnlySpan<byte> body, List<GroupDescription> into)
     {
         while (body.Length > 0)

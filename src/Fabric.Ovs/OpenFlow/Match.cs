@@ -9,7 +9,7 @@ namespace Fabric.Ovs.OpenFlow;
 /// <see cref="Any"/>; each step returns a new match. A field given twice keeps the later value.
 /// </summary>
 /// <remarks>
-/// The form is canonical: fields stand in printing order, bits outside a mask are zero, all-zero masks are absent,
+/// The form is canonical: fields are in printing order, bits outside a mask are zero, all-zero masks are absent,
 /// xregN and xxregN are held as regN, vlan_tci as vlan_vid and vlan_pcp. So a match read back from Open vSwitch
 /// equals the one that was sent.
 /// </remarks>
@@ -29,14 +29,14 @@ public sealed partial class Match : IEquatable<Match>
     /// <summary>The fields in the order ovs-ofctl prints them.</summary>
     public ImmutableArray<MatchField> Fields { get; }
 
-    /// <summary>OXM entries of fields this library does not know, as received, in hexadecimal; mostly empty.</summary>
+    /// <summary>OXM entries of fields this library does not know, as received, in hexadecimal; usually empty.</summary>
     public string Opaque { get; }
 
     /// <summary>
     /// Reads a match as ovs-ofctl prints it or takes it: <c>tcp,nw_dst=10.0.0.0/8,tp_dst=80</c>, in any order, with commas or
     /// blanks; without a priority.
     /// </summary>
-    /// <exception cref="FormatException">The text has another form.</exception>
+    /// <exception cref="FormatException">The text is not a valid match.</exception>
     public static Match Parse(string text) =>
         TryParse(text, out var match, out var fault) ? match : throw new FormatException($"{fault}, in '{text}'");
 
@@ -47,7 +47,7 @@ public sealed partial class Match : IEquatable<Match>
         return FlowParser.Try(text, static text => MatchParser.Read(FlowTerms.Split(text)), out match, out fault);
     }
 
-    /// <summary>The field's value and mask, or null when the match leaves the field wild.</summary>
+    /// <summary>The field's value and mask, or null when the field is wildcarded.</summary>
     public MatchField? Find(OxmField field)
     {
         foreach (var candidate in Fields)

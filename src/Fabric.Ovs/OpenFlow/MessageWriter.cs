@@ -28,7 +28,7 @@ internal static class MessageWriter
         End(w, start);
     }
 
-    /// <param name="sendsPackets">Asks for whole packets. A connection to a management socket gets none before.</param>
+    /// <param name="sendsPackets">Requests packet-ins with whole packets. A management socket connection gets none by default.</param>
     internal static void SetConfig(WireWriter w, uint xid, FragmentHandling fragments, bool sendsPackets)
     {
         var start = Begin(w, MessageType.SetConfig, xid);
@@ -129,7 +129,7 @@ internal static class MessageWriter
         End(w, start);
     }
 
-    /// <param name="group">Whose description is wanted; OFPG_ALL for those of all.</param>
+    /// <param name="group">The group id, or OFPG_ALL for all groups.</param>
     internal static void GroupDescRequest(WireWriter w, uint group, uint xid)
     {
         var start = BeginMultipart(w, MultipartType.GroupDesc, xid);
@@ -216,7 +216,7 @@ internal static class MessageWriter
         End(w, start);
     }
 
-    /// <summary>An OXM match with its padding; prerequisites stand before what needs them.</summary>
+    /// <summary>An OXM match with its padding; prerequisite fields precede the fields that depend on them.</summary>
     internal static void Match(WireWriter w, Match match)
     {
         var start = w.Length;

@@ -4,7 +4,7 @@ namespace Fabric.Ovs.OpenFlow;
 
 /// <summary>A meter that drops what exceeds a rate (OpenFlow 1.5.1, 7.3.4.5).</summary>
 /// <param name="Id">From 1 up.</param>
-/// <param name="RateKilobits">Kilobits per second. 0 stands for a meter of another form, which this library only lists.</param>
+/// <param name="RateKilobits">Kilobits per second. 0 for a meter with unsupported flags or bands, which this library only lists.</param>
 /// <param name="BurstKilobits">The burst size in kilobits.</param>
 public sealed record Meter(uint Id, uint RateKilobits, uint BurstKilobits)
 {
@@ -35,7 +35,7 @@ public sealed record Meter(uint Id, uint RateKilobits, uint BurstKilobits)
         w.Zero(4);
     }
 
-    /// <summary>The entries of one part of a list of meters.</summary>
+    /// <summary>Reads the meters in one message of a multipart reply.</summary>
     internal static void Read(ReadOnlySpan<byte> body, List<Meter> into)
     {
         while (body.Length > 0)

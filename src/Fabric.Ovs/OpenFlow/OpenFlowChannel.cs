@@ -177,8 +177,8 @@ internal sealed class OpenFlowChannel(
             var filled = 0;
             while (true)
             {
-                var room = buffer.AsMemory(filled);
-                var count = await _socket.ReceiveAsync(room, SocketFlags.None, CancellationToken.None)
+                var freeSpace = buffer.AsMemory(filled);
+                var count = await _socket.ReceiveAsync(freeSpace, SocketFlags.None, CancellationToken.None)
                     .ConfigureAwait(false);
                 if (count == 0)
                 {

@@ -8,12 +8,12 @@ public sealed partial class OpenFlowConnection
     /// <summary>How many meters the datapath can have; 0 if it has none, as Linux before 4.15.</summary>
     public async Task<uint> CountPossibleMetersAsync(CancellationToken cancellationToken = default)
     {
-        uint most = 0;
+        uint maxMeters = 0;
         await _channel.RequestAsync(
             "read meter features", MessageWriter.MeterFeaturesRequest,
-            (type, body) => ReadMultipart(type, MultipartType.MeterFeatures, body, part => most = new WireReader(part).U32()),
+            (type, body) => ReadMultipart(type, MultipartType.MeterFeatures, body, part => maxMeters = new WireReader(part).U32()),
             cancellationToken).ConfigureAwait(false);
-        return most;
+        return maxMeters;
     }
 
     /// <summary>The meters of the bridge, by number.</summary>

@@ -11,7 +11,7 @@ public sealed partial class OpenFlowConnection
     /// If Open vSwitch refuses a message of a bundle on arrival, the bundle stays open without it, and a commit would apply the rest. So the commit
     /// is sent only after the answer to closing the bundle shows that every message was accepted. If cancelled before that, nothing is applied; if
     /// cancelled later, the outcome is unknown. The exception is a bundle of deletions alone, which is sent together with its commit and may be
-    /// applied in part. That does no harm as long as the caller learns of the refusal, and the answer comes one turn of the switch's main loop
+    /// applied in part. That does no harm as long as the caller learns of the refusal, and the reply comes one iteration of the switch's main loop
     /// earlier.
     /// </remarks>
     /// <exception cref="OpenFlowException">

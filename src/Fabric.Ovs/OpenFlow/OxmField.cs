@@ -57,7 +57,7 @@ public sealed partial class OxmField
     /// <summary>Place in the printed match, or -1 when not matchable.</summary>
     internal int MatchOrder { get; private init; } = -1;
 
-    /// <summary>Whether other fields require this one to stand before them on the wire.</summary>
+    /// <summary>Whether other fields require this one to precede them on the wire.</summary>
     internal bool IsPrerequisite { get; private init; }
 
     /// <summary>A mask with every valid bit set.</summary>

@@ -4,8 +4,8 @@ namespace Fabric.Ovs.OpenFlow;
 /// <param name="Table">The flow's table.</param>
 /// <param name="Cookie">The flow's cookie.</param>
 /// <param name="Metadata">
-/// What the switch knew of the packet there: ingress port, tunnel, registers, and its connection's state, addresses and ports. A field that is zero is
-/// missing.
+/// The packet's metadata in that table: ingress port, tunnel, registers, and its connection's state, addresses and ports. A field that is zero is
+/// omitted.
 /// </param>
 public sealed record PacketIn(byte Table, ulong Cookie, Match Metadata)
 {

@@ -7,7 +7,7 @@ internal static class ReplyReader
 {
     private const int NameLength = 16;
 
-    /// <summary>The entries of one part of a flow description (ofp_flow_desc; OpenFlow 1.5.1, 7.3.5.2).</summary>
+    /// <summary>Reads the flows in one message of a multipart reply (ofp_flow_desc; OpenFlow 1.5.1, 7.3.5.2).</summary>
     internal static void ReadFlows(ReadOnlySpan<byte> body, List<FlowStatistics> into)
     {
         while (body.Length >= 2)
@@ -20,7 +20,7 @@ internal static class ReplyReader
         }
     }
 
-    /// <summary>The entries of one part of a port description.</summary>
+    /// <summary>Reads the ports in one message of a multipart reply.</summary>
     internal static void ReadPorts(ReadOnlySpan<byte> body, List<PortDescription> into)
     {
         while (body.Length > 0)

@@ -29,10 +29,10 @@ internal sealed class SimpleRequest(
 
     internal override bool OnError(uint xid, ushort type, ushort code)
     {
-        var place = (int)unchecked(xid - FirstXid);
-        var mod = change?.Invoke(place);
+        var index = (int)unchecked(xid - FirstXid);
+        var mod = change?.Invoke(index);
         _error ??= new OpenFlowException(type, code, mod is null ? operation : $"{operation}: {mod}", mod);
-        if (place != Count - 1) return false;
+        if (index != Count - 1) return false;
 
         // The reply to the last message would end the request. That message was refused, so there is no reply.
         _done.TrySetException(_error);

@@ -25,7 +25,7 @@ internal sealed class WireWriter : IDisposable
         if (buffer.Length > 0) ArrayPool<byte>.Shared.Return(buffer);
     }
 
-    /// <summary>Takes back everything written after the first <paramref name="length"/> bytes.</summary>
+    /// <summary>Discards everything written after the first <paramref name="length"/> bytes.</summary>
     internal void Truncate(int length) => Length = length;
 
     internal void U8(byte value) => Take(1)[0] = value;
@@ -73,7 +73,7 @@ internal sealed class WireWriter : IDisposable
     internal void SetU16(int at, int value) =>
         BinaryPrimitives.WriteUInt16BigEndian(_buffer.AsSpan(at, 2), checked((ushort)value));
 
-    /// <summary>An OXM entry: header, value, and the mask when it leaves a bit out.</summary>
+    /// <summary>An OXM entry: header, value, and the mask unless all its bits are set.</summary>
     internal void Oxm(OxmField field, Bits128 value, Bits128 mask)
     {
         var masked = mask != field.FullMask;

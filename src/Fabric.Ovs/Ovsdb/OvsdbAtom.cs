@@ -55,7 +55,7 @@ public readonly struct OvsdbAtom : IEquatable<OvsdbAtom>, IComparable<OvsdbAtom>
     public static OvsdbAtom Uuid(Guid value) => new(OvsdbAtomKind.Uuid, uuid: value);
 
     /// <summary>
-    /// The row that an insert of the same transaction named so; throws <see cref="ArgumentException"/> unless the name
+    /// Refers to a row inserted in the same transaction by its uuid-name; throws <see cref="ArgumentException"/> unless the name
     /// is an identifier, <c>[a-zA-Z_][a-zA-Z0-9_]*</c> (RFC 7047, section 3.1).
     /// </summary>
     public static OvsdbAtom NamedUuid(string name)

@@ -33,7 +33,7 @@ public sealed class OvsdbClient : IAsyncDisposable
 
     /// <summary>
     /// Connects and reads the schema. Throws <see cref="FormatException"/> for a malformed endpoint, and
-    /// <see cref="OvsdbException"/> when the server is not reachable (transient) or does not have the database (not).
+    /// <see cref="OvsdbException"/> when the server is not reachable (transient) or does not have the database (permanent).
     /// </summary>
     public static async Task<OvsdbClient> ConnectAsync(
         string endpoint,
@@ -71,7 +71,7 @@ public sealed class OvsdbClient : IAsyncDisposable
     }
 
     /// <summary>
-    /// Applies all operations or none, and gives back one result for each. Throws <see cref="OvsdbException"/>; see
+    /// Applies all operations or none, and returns one result for each. Throws <see cref="OvsdbException"/>; see
     /// <see cref="OvsdbException.IsOutcomeUnknown"/>. When cancelled after it was sent, the transaction may still be
     /// committed.
     /// </summary>
@@ -91,7 +91,7 @@ public sealed class OvsdbClient : IAsyncDisposable
     }
 
     /// <summary>
-    /// Watches tables; completes when the first snapshot is there. Throws <see cref="OvsdbException"/>, for example for
+    /// Watches tables; completes when the first snapshot has arrived. Throws <see cref="OvsdbException"/>, for example for
     /// a table that does not exist.
     /// </summary>
     public async Task<OvsdbMonitor> MonitorAsync(

@@ -14,7 +14,7 @@ internal sealed class OvsdbConnection(OvsdbEndpoint endpoint, string database, T
     // Bounded for backpressure: if the loop falls behind, callers and the socket reader wait.
     private readonly Channel<OvsdbInput> _inbox = Channel.CreateBounded<OvsdbInput>(new BoundedChannelOptions(1024) { SingleReader = true });
 
-    private Task _owner = Task.CompletedTask;
+    private Task _loop = Task.CompletedTask;
     private long _lastId;
     private volatile OvsdbSchema? _schema;
     private volatile bool _connected;
@@ -26,7 +26,7 @@ internal sealed class OvsdbConnection(OvsdbEndpoint endpoint, string database, T
     private Task _pumps = Task.CompletedTask;
     private TimeSpan _backoff = options.InitialBackoff;
     private Task _reconnecting = Task.CompletedTask;
-    private bool _heard;
+    private bool _hasReceived;
     private bool _probing;
 
     private OvsdbMonitors Monitors => field ??= new(database, Ask, () => _backoff = options.InitialBackoff);
@@ -43,14 +43,14 @@ internal sealed class OvsdbConnection(OvsdbEndpoint endpoint, string database, T
     public async Task StartAsync(CancellationToken cancellation)
     {
         var session = await OvsdbSession.OpenAsync(endpoint, options.ConnectTimeout, time, cancellation).ConfigureAwait(false);
-        _owner = Task.Run(() => RunAsync(session), CancellationToken.None);
+        _loop = Task.Run(() => RunAsync(session), CancellationToken.None);
     }
 
     public async ValueTask DisposeAsync()
     {
         await _disposing.CancelAsync().ConfigureAwait(false);
         _inbox.Writer.TryComplete();
-        await _owner.ConfigureAwait(false);
+        await _loop.ConfigureAwait(false);
     }
 
     public void TryPost(OvsdbInput input) => _inbox.Writer.TryWrite(input);
@@ -115,7 +115,7 @@ internal sealed class OvsdbConnection(OvsdbEndpoint endpoint, string database, T
                 Receive(received.Message);
                 break;
             case OvsdbInput.Lost lost when lost.Session == _session:
-                Lose(lost.Cause);
+                OnConnectionLost(lost.Cause);
                 break;
             case OvsdbInput.Connected connected:
                 Attach(connected.Session);
@@ -136,7 +136,7 @@ internal sealed class OvsdbConnection(OvsdbEndpoint endpoint, string database, T
     private void Attach(OvsdbSession session)
     {
         _session = session;
-        (_heard, _probing) = (true, false);
+        (_hasReceived, _probing) = (true, false);
         _pumps = PumpAsync(session);
         Ask("get_schema", writer => writer.WriteStringValue(database), reply =>
         {
@@ -166,7 +166,7 @@ internal sealed class OvsdbConnection(OvsdbEndpoint endpoint, string database, T
         await TryPostAsync(new OvsdbInput.Lost(session, cause)).ConfigureAwait(false);
     });
 
-    private void Lose(Exception cause)
+    private void OnConnectionLost(Exception cause)
     {
         _session = null;
         _connected = false;
@@ -235,25 +235,25 @@ internal sealed class OvsdbConnection(OvsdbEndpoint endpoint, string database, T
 
     private void Receive(JsonElement message)
     {
-        _heard = true;
+        _hasReceived = true;
         try
         {
             if (message.TryGetProperty("method", out var method) && method.ValueKind is JsonValueKind.String)
-                Notified(method.GetString()!, message);
+                HandleNotification(method.GetString()!, message);
             else
-                Answered(message);
+                HandleReply(message);
         }
         catch (Exception exception) when (exception is FormatException or InvalidOperationException
             or KeyNotFoundException or IndexOutOfRangeException or JsonException)
         {
             // The rest of the stream can't be trusted, so reconnect.
             var session = _session!;
-            Lose(new FormatException($"The server sent {message}: {exception.Message}", exception));
+            OnConnectionLost(new FormatException($"The server sent {message}: {exception.Message}", exception));
             session.Dispose();
         }
     }
 
-    private void Notified(string method, JsonElement message)
+    private void HandleNotification(string method, JsonElement message)
     {
         var parameters = message.GetProperty("params");
         switch (method)
@@ -271,7 +271,7 @@ internal sealed class OvsdbConnection(OvsdbEndpoint endpoint, string database, T
         }
     }
 
-    private void Answered(JsonElement message)
+    private void HandleReply(JsonElement message)
     {
         var id = message.GetProperty("id");
         if (id.ValueKind is not JsonValueKind.Number || !_pending.Remove(id.GetInt64(), out var pending))
@@ -284,9 +284,9 @@ internal sealed class OvsdbConnection(OvsdbEndpoint endpoint, string database, T
 
     private void Probe()
     {
-        if (_session is null || _heard)
+        if (_session is null || _hasReceived)
         {
-            (_heard, _probing) = (false, false);
+            (_hasReceived, _probing) = (false, false);
             return;
         }
 

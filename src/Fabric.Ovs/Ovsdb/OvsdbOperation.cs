@@ -13,8 +13,8 @@ public abstract record OvsdbOperation
     public sealed override string ToString() => OvsdbJson.ToText(writer => OvsdbJson.WriteOperation(writer, this));
 
     /// <summary>
-    /// Inserts a row; other operations of the transaction may refer to it by <paramref name="UuidName"/>. Columns left
-    /// out get their defaults. A row of a table that is no root vanishes silently at commit unless something refers to
+    /// Inserts a row; other operations of the transaction may refer to it by <paramref name="UuidName"/>. Omitted
+    /// columns get their defaults. A row of a non-root table is silently garbage-collected at commit unless something refers to
     /// it.
     /// </summary>
     public sealed record Insert(string Table, OvsdbRow Row, string? UuidName = null) : OvsdbOperation;

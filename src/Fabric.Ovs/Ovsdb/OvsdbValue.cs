@@ -82,7 +82,7 @@ public sealed class OvsdbValue : IEquatable<OvsdbValue>
     public OvsdbAtom? this[OvsdbAtom key] =>
         IsMap && Keys.BinarySearch(key) is >= 0 and var index ? Values[index] : default(OvsdbAtom?);
 
-    /// <summary>A map from text to text as a dictionary; pairs of other types are left out.</summary>
+    /// <summary>A map from text to text as a dictionary; pairs of other types are skipped.</summary>
     public ImmutableSortedDictionary<string, string> ToTextMap()
     {
         var builder = ImmutableSortedDictionary.CreateBuilder<string, string>(StringComparer.Ordinal);

@@ -9,7 +9,7 @@ namespace Fabric.Ovs.Ovsdb;
 internal static class TableCache
 {
     /// <summary>
-    /// <c>table-updates2</c> of ovsdb-server(7), section 4.1.14. Columns left out of a new row have their default. The
+    /// <c>table-updates2</c> of ovsdb-server(7), section 4.1.14. Columns omitted from a new row have their default. The
     /// difference of a column that holds at most one element is its new value; that of a set or map holds what to toggle.
     /// </summary>
     internal static OvsdbSnapshot Apply2(OvsdbSnapshot before, MonitoredColumns columns, JsonElement updates) =>

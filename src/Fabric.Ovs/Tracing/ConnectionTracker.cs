@@ -6,16 +6,16 @@ namespace Fabric.Ovs.Tracing;
 /// <summary>Simulates <c>ct(…)</c> with the states that the trace's caller has supplied.</summary>
 internal sealed class ConnectionTracker(ImmutableArray<ConnectionState> answers)
 {
-    private static readonly OxmField[] Written =
+    private static readonly OxmField[] ConntrackFields =
     [
         OxmField.CtState, OxmField.CtZone, OxmField.CtMark, OxmField.CtLabel, OxmField.CtNwSrc, OxmField.CtNwDst, OxmField.CtIpv6Src,
         OxmField.CtIpv6Dst, OxmField.CtNwProto, OxmField.CtTpSrc, OxmField.CtTpDst,
     ];
 
-    private int _asked;
+    private int _nextIndex;
 
     /// <summary>The packet without connection state, as the actions after <c>ct(…)</c> get it.</summary>
-    internal static Packet Forget(Packet packet) => Written.Aggregate(packet, (packet, field) => packet.With(field, 0));
+    internal static Packet Forget(Packet packet) => ConntrackFields.Aggregate(packet, (packet, field) => packet.With(field, 0));
 
     /// <summary>
     /// The packet as it enters the table of <c>ct(table=…)</c>; null if a translation or a write can't be simulated. Without a table, the result only
@@ -24,8 +24,8 @@ internal sealed class ConnectionTracker(ImmutableArray<ConnectionState> answers)
     internal Packet? Track(CtAction ct, Packet packet)
     {
         if (ct.Table is null) return ct.Actions is [NatAction { Flags: not NatFlags.None }, ..] ? null : packet;
-        var state = _asked < answers.Length ? answers[_asked] : ConnectionState.New;
-        _asked++;
+        var state = _nextIndex < answers.Length ? answers[_nextIndex] : ConnectionState.New;
+        _nextIndex++;
         var zone = ct.ZoneField is { } field ? packet[field] : ct.Zone;
         var tracked = Forget(packet)
             .With(OxmField.CtState, (uint)(state.State | CtStates.Trk)).With(OxmField.CtZone, zone)

@@ -12,7 +12,7 @@ namespace Fabric.Ovs.Tracing;
 /// </summary>
 /// <remarks>
 /// Flows of one table with the same priority and the same mask form a group. At most one flow of a group matches a packet, and it is found by the
-/// packet's values. If two flows of equal priority match, OpenFlow leaves open which one counts, and Open vSwitch does so for two conjunctions. Here
+/// packet's values. If two flows of equal priority match, OpenFlow leaves the winner undefined, as Open vSwitch does for two conjunctions. Here
 /// that depends on the flows alone, not on the order in which they were added.
 /// </remarks>
 public sealed class FlowTables
@@ -92,7 +92,7 @@ public sealed class FlowTables
             }
 
             if (!flows.TryGetValue(shape.Mask.WithValues(field => packet[field]), out var flow)) continue;
-            // At an equal priority, an ordinary flow goes before all conjunctions.
+            // At an equal priority, an ordinary flow takes precedence over all conjunctions.
             if (!IsClause(flow)) return flow;
             if (conjunctive) clauses.Add(flow);
         }

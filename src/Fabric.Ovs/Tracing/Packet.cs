@@ -9,7 +9,7 @@ namespace Fabric.Ovs.Tracing;
 /// </summary>
 public sealed class Packet : IEquatable<Packet>
 {
-    private static readonly ImmutableHashSet<OxmField> OfTheSwitch =
+    private static readonly ImmutableHashSet<OxmField> MetadataFields =
     [
         OxmField.PktMark, OxmField.ConjId, OxmField.CtState, OxmField.CtZone, OxmField.CtMark, OxmField.CtLabel, OxmField.CtNwSrc,
         OxmField.CtNwDst, OxmField.CtIpv6Src, OxmField.CtIpv6Dst, OxmField.CtNwProto, OxmField.CtTpSrc, OxmField.CtTpDst,
@@ -45,8 +45,8 @@ public sealed class Packet : IEquatable<Packet>
     public UInt128 this[Subfield subfield] => this[subfield.Field] >> subfield.Offset & MaskOf(subfield);
 
     /// <summary>
-    /// The packet that has the values of a match: <c>Packet.From(Match.Any.InPort(11).Tcp().NwSrc(address))</c>. An IP packet for
-    /// which it names no TTL has 64.
+    /// Creates a packet from the values of a match: <c>Packet.From(Match.Any.InPort(11).Tcp().NwSrc(address))</c>. An IP packet's
+    /// TTL defaults to 64.
     /// </summary>
     public static Packet From(Match match)
     {
@@ -85,7 +85,7 @@ public sealed class Packet : IEquatable<Packet>
     /// <summary>
     /// The packet as another host sees it: with its headers and those of its tunnel, but without registers, connection state and ingress port.
     /// </summary>
-    public Packet OnTheWire() => new(_values.RemoveRange(OfTheSwitch));
+    public Packet OnTheWire() => new(_values.RemoveRange(MetadataFields));
 
     /// <summary>The fields in which another packet differs from this one.</summary>
     public IEnumerable<FieldChange> ChangesTo(Packet other)

@@ -22,8 +22,8 @@ public static class ConntrackLimits
         var limits = ImmutableArray.CreateBuilder<ConntrackLimit>();
         if (await ConntrackDump.CountAsync(vswitchd, datapathType, cancellation).ConfigureAwait(false) is { } count
             && await CallAsync("dpctl/ct-get-maxconns").ConfigureAwait(false) is { } text
-            && uint.TryParse(text.AsSpan().Trim(), NumberStyles.None, CultureInfo.InvariantCulture, out var most))
-            limits.Add(new ConntrackLimit(null, count, most));
+            && uint.TryParse(text.AsSpan().Trim(), NumberStyles.None, CultureInfo.InvariantCulture, out var maxEntries))
+            limits.Add(new ConntrackLimit(null, count, maxEntries));
         if (zones.Count > 0 && await CallAsync("dpctl/ct-get-limits", $"zone={string.Join(',', zones)}").ConfigureAwait(false) is { } lines)
             limits.AddRange(Parse(lines));
         return limits.ToImmutable();
@@ -42,15 +42,15 @@ public static class ConntrackLimits
         }
     }
 
-    /// <summary>Reads lines like <c>zone=5,limit=1000,count=12</c>. A limit of 0 is none.</summary>
+    /// <summary>Reads lines like <c>zone=5,limit=1000,count=12</c>. A limit of 0 means unlimited.</summary>
     internal static IEnumerable<ConntrackLimit> Parse(string lines)
     {
         foreach (var line in lines.Split('\n'))
         {
             var values = line.Split(',').Select(part => part.Split('=')).Where(part => part.Length == 2)
                 .ToDictionary(part => part[0], part => uint.TryParse(part[1], NumberStyles.None, CultureInfo.InvariantCulture, out var value) ? value : 0);
-            if (values.TryGetValue("zone", out var zone) && values.GetValueOrDefault("limit") is > 0 and var most)
-                yield return new ConntrackLimit((int)zone, values.GetValueOrDefault("count"), most);
+            if (values.TryGetValue("zone", out var zone) && values.GetValueOrDefault("limit") is > 0 and var maxEntries)
+                yield return new ConntrackLimit((int)zone, values.GetValueOrDefault("count"), maxEntries);
         }
     }
 }

@@ -20,7 +20,7 @@ public sealed class UnixctlClient(string socketPath)
     /// <summary>The control socket.</summary>
     public string SocketPath { get; } = socketPath;
 
-    /// <summary>Finds the daemon that runs in <paramref name="runFolder"/> (OVS_RUNDIR, mostly /run/openvswitch) by its pid file.</summary>
+    /// <summary>Finds the daemon that runs in <paramref name="runFolder"/> (OVS_RUNDIR, usually /run/openvswitch) by its pid file.</summary>
     /// <exception cref="UnixctlException">There is no pid file, so it does not run.</exception>
     public static UnixctlClient Find(string runFolder, string program = "ovs-vswitchd")
     {
@@ -39,7 +39,7 @@ public sealed class UnixctlClient(string socketPath)
         }
     }
 
-    /// <summary>Calls a command and gives back what it prints.</summary>
+    /// <summary>Calls a command and returns its output.</summary>
     /// <exception cref="UnixctlException">The daemon is not there, or answers with an error, which the message has.</exception>
     public async Task<string> CallAsync(string command, IReadOnlyList<string> arguments, CancellationToken cancellation)
     {
@@ -58,21 +58,21 @@ public sealed class UnixctlClient(string socketPath)
     public async IAsyncEnumerable<string> ReadLinesAsync(
         string command, IReadOnlyList<string> arguments, [EnumeratorCancellation] CancellationToken cancellation)
     {
-        var begun = "";
+        var partialLine = "";
         await foreach (var part in ReadPartsAsync(command, arguments, cancellation).ConfigureAwait(false))
         {
             var start = 0;
             for (var end = part.IndexOf('\n', StringComparison.Ordinal); end >= 0; end = part.IndexOf('\n', start))
             {
-                yield return begun + part[start..end];
-                (begun, start) = ("", end + 1);
+                yield return partialLine + part[start..end];
+                (partialLine, start) = ("", end + 1);
             }
 
-            begun += part[start..];
-            Check(begun.Length, command);
+            partialLine += part[start..];
+            Check(partialLine.Length, command);
         }
 
-        if (begun.Length > 0) yield return begun;
+        if (partialLine.Length > 0) yield return partialLine;
     }
 
     private void Check(int length, string command)
@@ -92,9 +92,9 @@ public sealed class UnixctlClient(string socketPath)
         });
         var reply = new UnixctlReply();
         var buffer = new byte[PartBytes];
-        for (var isAsked = false; !reply.IsComplete; isAsked = true)
+        for (var isSent = false; !reply.IsComplete; isSent = true)
         {
-            var count = await ExchangeAsync(socket, isAsked ? default : request, buffer, operation, cancellation).ConfigureAwait(false);
+            var count = await ExchangeAsync(socket, isSent ? default : request, buffer, operation, cancellation).ConfigureAwait(false);
             if (reply.Read(buffer.AsSpan(0, count)) is { Length: > 0 } text) yield return text;
         }
 
@@ -132,7 +132,7 @@ public sealed class UnixctlClient(string socketPath)
     }
 }
 
-/// <summary>Thrown when a daemon could not be asked, or refused a command.</summary>
+/// <summary>Thrown when a daemon could not be reached, or refused a command.</summary>
 public sealed class UnixctlException : Exception
 {
     internal UnixctlException(string operation, string reason, bool isTransient, Exception? inner = null)

@@ -52,7 +52,7 @@ internal sealed class ClientConnection(ActorSystem system, string node, ClientOb
         }
     }
 
-    /// <summary>The actor's name can be reused only after the actor has stopped.</summary>
+    /// <summary>Stops the client actor and waits for it, because its name can be reused only afterwards.</summary>
     private static async Task StopAsync(IActorRef client)
     {
         try

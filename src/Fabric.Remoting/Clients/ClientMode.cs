@@ -4,7 +4,9 @@ using Fabric.Cluster;
 
 namespace Fabric.Remoting;
 
-/// <summary>Runs an agent without a member slot: it is a cluster client, and polls the store for a free slot.</summary>
+/// <summary>
+/// Runs an agent without a member slot (the lease needed to join the Akka cluster): it is a cluster client, and polls the store for a free slot.
+/// </summary>
 internal sealed class ClientMode(ClusterContext context)
 {
     private FrozenDictionary<string, (long Number, long Since)> _renewals = FrozenDictionary<string, (long, long)>.Empty;

@@ -9,7 +9,7 @@ internal sealed class ClientObservations(ChangeSignal changed)
     private volatile ImmutableHashSet<string> _connectedNodes = [];
     private volatile bool _isConnected;
 
-    /// <summary>The nodes whose agents are connected to any member; known to control members only.</summary>
+    /// <summary>The nodes whose agents are connected to any member; known only to members with the control role.</summary>
     public ImmutableHashSet<string> ConnectedNodes
     {
         get => _connectedNodes;

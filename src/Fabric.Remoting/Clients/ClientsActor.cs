@@ -7,7 +7,7 @@ using AkkaCluster = Akka.Cluster.Cluster;
 namespace Fabric.Remoting;
 
 /// <summary>
-/// Runs on each member. Tracks the cluster clients connected to it, and reports them to the control members, one of which runs the singletons.
+/// Runs on each member. Tracks the cluster clients connected to it, and reports them to the members with the control role, one of which runs the singletons.
 /// </summary>
 /// <remarks>Thousands of clients are spread over all members, so each member has few. Akka's receptionist detects failed clients.</remarks>
 internal sealed class ClientsActor : ReceiveActor, IWithTimers

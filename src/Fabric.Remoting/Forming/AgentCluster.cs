@@ -37,7 +37,7 @@ public sealed class AgentCluster(
         : null;
 
     /// <summary>The nodes that may run the cluster's singletons, in order of preference; empty while none is known.</summary>
-    /// <remarks>A member leaves out unreachable members before they are downed. A client reads the candidates from the store.</remarks>
+    /// <remarks>A member excludes unreachable members before they are downed. A client reads the candidates from the store.</remarks>
     public ImmutableArray<string> Candidates => Status.IsUp ? _context.Observations.Candidates : Status.ControlNodes;
 
     /// <summary>Whether the other agents reach this one. An isolated member finds most of them unreachable.</summary>

@@ -54,7 +54,7 @@ internal sealed class ClusterContext(
         ? new HeldSlot(store, number, version, Vacant, options.LeaseDuration, time)
         : null;
 
-    /// <summary>Keeps a system that has not joined connected to a member, until cancelled.</summary>
+    /// <summary>Keeps an actor system that has not joined the cluster connected to a member, until cancelled.</summary>
     public Task ConnectAsClientAsync(ActorSystem system, CancellationToken cancellationToken) =>
         new ClientConnection(system, options.Node, Observations.Clients, time).RunAsync(Contacts, cancellationToken);
 

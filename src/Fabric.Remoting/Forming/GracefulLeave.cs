@@ -24,7 +24,7 @@ internal sealed class GracefulLeave(ClusterContext context, LeaseObserver slots)
             await Quiet.Delay(PollInterval, context.Time, cancellationToken);
     }
 
-    /// <summary>The store shows that a member is leaving before gossip does.</summary>
+    /// <summary>Whether another reachable member stays in the cluster. The store shows that a member is leaving before gossip does.</summary>
     private bool HasRemainingMember()
     {
         var leaving = slots.IsReady

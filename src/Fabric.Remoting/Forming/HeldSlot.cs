@@ -4,10 +4,10 @@ using Fabric.Messages;
 
 namespace Fabric.Remoting;
 
-/// <summary>A member slot that this agent holds or has held: its record, and when the lease must be renewed.</summary>
+/// <summary>This agent's current or former member slot (its lease for Akka cluster membership): the record, and when to renew it.</summary>
 internal sealed class HeldSlot(IClusterStore store, int number, long version, SlotRecord record, TimeSpan duration, TimeProvider time)
 {
-    /// <summary>Three minutes by default, as long as the lease of a node whose agent is reachable.</summary>
+    /// <summary>Multiplies the duration of a rarely renewed lease: three minutes by default, like the lease of a node with a reachable agent.</summary>
     private const int LongLeaseFactor = 12;
 
     private readonly HeldLease _lease = Lease(store, number, version, record.Instance, duration, time);

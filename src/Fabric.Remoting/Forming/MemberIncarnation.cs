@@ -52,7 +52,7 @@ internal sealed class MemberIncarnation(ClusterContext context, ClusterSystem sy
             return new IncarnationEnd(reason);
         if (IsSplitBrain(snapshot))
             return new IncarnationEnd($"cluster {joiner.Epoch} has split: this agent joins the part with the first member slot") { JoinsFirstSlot = true };
-        // A record that was deleted or rolled back must not wait for the next rare renewal.
+        // If the slot's record was deleted or rolled back, switch to the short lease, so that it is rewritten promptly.
         var isStored = snapshot.Slots.Any(s => s.Number == slot.Number && s.Record?.Uid == slot.Record.Uid);
         slot.Record = slot.Record with
         {
@@ -80,6 +80,6 @@ internal sealed record IncarnationEnd(string Reason)
 {
     public bool NeedsOtherSlot { get; init; }
 
-    /// <summary>After a split brain, any other seed node may belong to the part that this agent has left.</summary>
+    /// <summary>Whether to use only the lowest slot as seed node. After a split brain, any other may be on the side that this agent has left.</summary>
     public bool JoinsFirstSlot { get; init; }
 }

@@ -30,14 +30,14 @@ internal sealed record MemberSlotSelector(int Slots, int MaxControlSlots)
         && FindFree(snapshot, 0, ControlSlots, node) is not null;
 
     /// <summary>
-    /// Whether a member may hold a long lease. Every member watches all slots, so the renewals cost the square of their number. Only the control members must
-    /// show that the cluster is alive, as long as one of them is in it.
+    /// Whether a member may hold a long lease. Every member watches all slots, so renewal traffic grows quadratically. While the cluster has a
+    /// live control member, only control members need short leases to show that it is alive.
     /// </summary>
-    /// <param name="epoch">Of the cluster that the member is up in; 0: in none.</param>
+    /// <param name="epoch">The epoch of the cluster in which the member is up; 0 if there is none.</param>
     public bool MayRenewRarely(ClusterSnapshot snapshot, int slot, long epoch) =>
         !IsControl(slot) && epoch > 0 && snapshot.Slots.Any(s => s.IsAlive && IsControl(s.Number) && s.Record?.Epoch == epoch);
 
-    /// <summary>Each agent starts searching at a different slot, so that a hundred agents that start at once do not all try the same one.</summary>
+    /// <summary>Finds a free slot. Each agent starts at a different one, so that agents that start together do not all try the same one.</summary>
     private static (int, long)? FindFree(ClusterSnapshot snapshot, int first, int end, string node)
     {
         var taken = snapshot.Slots.Where(s => s.IsAlive).Select(s => s.Number).ToHashSet();

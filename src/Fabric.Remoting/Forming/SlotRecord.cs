@@ -13,7 +13,7 @@ internal sealed record SlotRecord(string Node, string Instance, string? Address 
 {
     private const string NamePrefix = RemotingJson.Prefix + "seat-";
 
-    /// <summary>The lease is a long one, so it does not show that the agent is alive.</summary>
+    /// <summary>Whether the lease has the long duration, in which case it does not show that the agent is alive.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool IsRenewedRarely { get; init; }
 

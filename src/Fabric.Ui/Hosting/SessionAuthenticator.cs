@@ -57,7 +57,7 @@ internal sealed class SessionAuthenticator
     private static bool IsPublic(HttpContext context) => context.Request.Path.Value is "/_blazor/initializers" or "/_blazor/disconnect"
         || HttpMethods.IsGet(context.Request.Method) && context.GetEndpoint()?.Metadata.Any(m => m is ComponentTypeMetadata or IAllowAnonymous) == true;
 
-    /// <summary>Browsers can't set headers on a WebSocket, so SignalR passes the key in the query string.</summary>
+    /// <summary>Reads the session key. Browsers can't set headers on a WebSocket, so SignalR passes the key in the query string.</summary>
     private static string? SecretOf(HttpRequest request) =>
         request.Headers.Authorization.ToString().Split(' ') is ["Bearer", var key] ? key : request.Query["access_token"];
 

@@ -103,7 +103,7 @@ internal sealed class ClusterJournals(UiRequest request) : IJournalOrigin
     }
 
     /// <summary>The node's archived journals, oldest first.</summary>
-    /// <param name="before">Where its agent's own journal begins; null if it has no agent.</param>
+    /// <param name="before">The start time of the agent's live journal; null if it has no agent.</param>
     private async Task<List<NodeJournal>> RestoreAsync(ClusterHistory history, NodeName node, DateTimeOffset? before, CancellationToken cancellationToken)
     {
         var journals = new List<NodeJournal>();
@@ -117,7 +117,7 @@ internal sealed class ClusterJournals(UiRequest request) : IJournalOrigin
             journals.Add(journal with { Installation = folder, LeftAt = period.To });
         }
 
-        // A dead member is still shown as it last was.
+        // A node that is down but still a member stays visible, in its last known state.
         if (before is null)
             journals[^1] = journals[^1] with { LeftAt = history.IsMember(node) ? null : history.LeftAt(node) ?? restored.Periods[^1].To };
         return journals;

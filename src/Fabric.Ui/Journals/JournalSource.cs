@@ -40,7 +40,7 @@ internal sealed class JournalSource : IAsyncDisposable
     /// <summary>The admin socket of the agent that supplies the journals; null when reading files.</summary>
     public string? AdminSocket => (_origin as ClusterJournals)?.AdminSocket;
 
-    /// <summary>By node, and a reinstalled node's oldest first. Don't keep them: they are closed some time after a refresh replaces them.</summary>
+    /// <summary>The open journals, sorted by node and then oldest first. Don't keep them: they are closed some time after a refresh replaces them.</summary>
     public ImmutableArray<NodeJournal> Nodes => _current.Nodes;
 
     /// <summary>The nodes whose journals could not be opened or refreshed, each with the reason.</summary>

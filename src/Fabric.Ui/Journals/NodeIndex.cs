@@ -108,7 +108,7 @@ internal sealed class NodeIndex(NodeJournal journal, NodeTopology? topology)
         }
     }
 
-    /// <summary>Computes the ordering of <see cref="NodeHistory.MomentAsync"/> for a whole second from the index, without reading the journal.</summary>
+    /// <summary>Computes the position of <see cref="NodeHistory.MomentAsync"/> for a whole second from the index, without reading the journal.</summary>
     private long OrderingAt(long second)
     {
         var seconds = Seconds;
@@ -121,7 +121,7 @@ internal sealed class NodeIndex(NodeJournal journal, NodeTopology? topology)
         return low == seconds.Length ? journal.History.Horizon.LastOrdering : _minOrderings[low] - 1;
     }
 
-    /// <summary>For each second the lowest ordering of its events and all later ones.</summary>
+    /// <summary>For each second, the lowest journal position of its events and all later ones.</summary>
     private static long[] MinOrderings(ImmutableArray<JournalSecond> seconds)
     {
         var first = new long[seconds.Length];

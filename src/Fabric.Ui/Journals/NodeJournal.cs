@@ -7,10 +7,10 @@ namespace Fabric.Ui.Journals;
 /// <param name="Folder">The temporary folder of a fetched copy, deleted on disposal; null if this object does not own the file.</param>
 internal sealed record NodeJournal(NodeName Node, NodeHistory History, string? Folder) : IAsyncDisposable
 {
-    /// <summary>Set for a deleted node, and for a journal that has a successor. Later moments don't show it.</summary>
+    /// <summary>When the node was deleted or its next journal began; null otherwise. The web UI ignores this journal from then on.</summary>
     public DateTimeOffset? LeftAt { get; init; }
 
-    /// <summary>Set if another journal of the node has the time before.</summary>
+    /// <summary>When this journal took over from the node's previous one; null if there is none.</summary>
     public DateTimeOffset? Since { get; init; }
 
     /// <summary>Tells a node's journals apart. It stays the same when one is reopened with more events.</summary>
@@ -18,7 +18,7 @@ internal sealed record NodeJournal(NodeName Node, NodeHistory History, string? F
 
     public (NodeName, string) Key => (Node, Installation);
 
-    /// <summary>Divides the time among one node's journals, so that each moment has at most one.</summary>
+    /// <summary>Sets the time ranges of one node's journals so that they don't overlap.</summary>
     /// <param name="journals">Oldest first.</param>
     public static IEnumerable<NodeJournal> Chain(IReadOnlyList<NodeJournal> journals) => journals.Select((journal, i) => journal with
     {

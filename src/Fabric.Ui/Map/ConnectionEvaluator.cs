@@ -16,7 +16,7 @@ internal sealed class ConnectionEvaluator
     public MapConnection Evaluate(MapConnection connection, IReadOnlyDictionary<string, NodeState> nodes)
     {
         var (egress, ingress) = (nodes.GetValueOrDefault(connection.Source), nodes.GetValueOrDefault(connection.Target));
-        // No rule selects a deleted pod, but that has denied nothing.
+        // A deleted pod matches no allow rule, so evaluating its past connections would report a false denial.
         if (!connection.HasRecordedDenial && (egress is null && IsPod(connection.Source) || ingress is null && IsPod(connection.Target)))
             return connection;
         if (!_verdicts.TryGetValue((connection.Connection, connection.Network), out var cached)

@@ -9,7 +9,7 @@ namespace Fabric.Ui.Reach;
 
 /// <summary>Searches increasingly long periods of the journals until it finds the cause of a packet's verdict.</summary>
 /// <remarks>
-/// The periods are aligned to the hour of the moment, so dragging within an hour starts no new search, and the same URL gives the same result. Use it on the
+/// Periods are aligned to the hour, so dragging the timeline within an hour starts no new search, and the same URL gives the same result. Use it on the
 /// Blazor circuit's synchronization context. <paramref name="changed"/> is called there too, except for progress updates.
 /// </remarks>
 /// <param name="at">The moment that is to be explained.</param>

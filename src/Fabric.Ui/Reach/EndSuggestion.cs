@@ -14,7 +14,7 @@ public sealed record EndSuggestion(string Name, bool IsPod, string Details)
     /// <summary>All nodes have the same Services, but one that has just joined may have none yet, so a few are tried.</summary>
     private const int MaxNodesTried = 3;
 
-    /// <summary>All pods and Services of a moment, by name.</summary>
+    /// <summary>All pods and Services at a point in time, sorted by name.</summary>
     /// <param name="at">Null for the latest moment.</param>
     internal static async Task<ImmutableArray<EndSuggestion>> AtAsync(ClusterIndex cluster, DateTimeOffset? at, CancellationToken cancellationToken)
     {

@@ -7,7 +7,7 @@ using Fabric.Ui.Journals;
 
 namespace Fabric.Ui.Resources;
 
-/// <summary>The Services of a moment, with their endpoints and their traffic.</summary>
+/// <summary>The Services at a point in time, with their endpoints and their traffic.</summary>
 /// <param name="ServedBy">The node whose journal of Services was read; null if no node has one.</param>
 internal sealed record ServiceList(NodeName? ServedBy, ImmutableArray<ServiceList.Row> Rows)
 {

@@ -7,7 +7,7 @@ using Fabric.Ui.Traffic;
 
 namespace Fabric.Ui.Timeline;
 
-/// <summary>A mark for each minute in which policies denied connections. One caller at a time.</summary>
+/// <summary>Builds a timeline marker for each minute in which policies denied connections. Not thread-safe.</summary>
 internal sealed class DenialMarks(JournalSource journals, TrafficSource traffic)
 {
     private ImmutableArray<Mark> _marks = [];

@@ -16,7 +16,7 @@ public abstract partial record FlowAction
     {
     }
 
-    /// <summary>Whether this is an OpenFlow instruction, which stands outside of the action list on the wire.</summary>
+    /// <summary>Whether this is an OpenFlow instruction, which is encoded outside the action list.</summary>
     internal virtual bool IsInstruction => false;
 
     /// <summary>The text of ovs-ofctl.</summary>

@@ -3,7 +3,7 @@ using System.Text;
 
 namespace Fabric.Ovs.OpenFlow;
 
-/// <summary>Searches a table as if the packet came in on a port, executes what matches, and comes back.</summary>
+/// <summary>Looks the packet up in a table, optionally with another ingress port, runs the matching flow, and then continues.</summary>
 /// <param name="Port">The ingress port to match on; <see cref="OfPort.InPort"/> leaves it as it is.</param>
 /// <param name="Table">The table; 255 is the current one.</param>
 /// <param name="WithConnectionTuple">Match on the original tuple of the packet's connection (ct).</param>

@@ -25,7 +25,7 @@ internal static class ActionParser
             "drop" => throw new FormatException("drop can't be combined with other actions"),
             "output" => OfPort.TryRead(argument, out port)
                 ? FlowAction.Output(port)
-                : FlowAction.Output(FieldNames.ReadSubfield(Needed(term, argument))),
+                : FlowAction.Output(FieldNames.ReadSubfield(RequireArgument(term, argument))),
             "CONTROLLER" or "controller" when NumberText.TryRead(argument, out var length) && length <= ushort.MaxValue =>
                 new OutputAction(OfPort.Controller, (ushort)length),
             "controller" when ReadController(argument) is { } controller => controller,
@@ -39,20 +39,20 @@ internal static class ActionParser
             "dec_ttl" when argument is null => FlowAction.DecTtl,
             "pop_vlan" or "strip_vlan" => FlowAction.PopVlan,
             "push_vlan" => FlowAction.PushVlan((ushort)NumberText.Read(argument, ushort.MaxValue, name)),
-            "ct" => CtParser.Read(Needed(term, argument), match),
+            "ct" => CtParser.Read(RequireArgument(term, argument), match),
             "ct_clear" => FlowAction.CtClear,
             "conjunction" => ReadConjunction(term, argument),
-            "learn" => LearnParser.Read(Needed(term, argument)),
+            "learn" => LearnParser.Read(RequireArgument(term, argument)),
             "note" => FlowAction.Note(NumberText.ReadBytes(argument?.Replace(".", "", StringComparison.Ordinal), name)),
             "action" or "instruction" when argument?.StartsWith("0x", StringComparison.Ordinal) == true =>
                 new OpaqueAction(Convert.ToHexStringLower(NumberText.ReadBytes(argument[2..], name)), name == "instruction"),
-            _ when OlderName(name) is { } field => SetField(FieldNames.FindInMatch(field, match), Needed(term, argument)),
+            _ when LegacyActionField(name) is { } field => SetField(FieldNames.FindInMatch(field, match), RequireArgument(term, argument)),
             _ => throw new FormatException($"the action '{term}' is not supported"),
         };
     }
 
     /// <summary>The field that an action of OpenFlow 1.0 writes.</summary>
-    private static string? OlderName(string action) => action switch
+    private static string? LegacyActionField(string action) => action switch
     {
         "mod_dl_src" or "mod_dl_dst" or "mod_nw_src" or "mod_nw_dst" or "mod_nw_tos" or "mod_nw_ecn" or "mod_nw_ttl" or
             "mod_tp_src" or "mod_tp_dst" => action[4..],
@@ -98,7 +98,7 @@ internal static class ActionParser
 
     private static ResubmitAction ReadResubmit(string term, string? argument)
     {
-        var parts = Needed(term, argument).Split(',');
+        var parts = RequireArgument(term, argument).Split(',');
         if (parts.Length > 3 || (parts.Length == 3 && parts[2] != "ct"))
             throw new FormatException($"'{term}' is not resubmit(PORT,TABLE) or resubmit(PORT,TABLE,ct)");
         return new ResubmitAction(
@@ -109,7 +109,7 @@ internal static class ActionParser
 
     private static ConjunctionAction ReadConjunction(string term, string? argument)
     {
-        if (Needed(term, argument).Split(',') is not [var id, var place] || place.Split('/') is not [var clause, var clauses])
+        if (RequireArgument(term, argument).Split(',') is not [var id, var place] || place.Split('/') is not [var clause, var clauses])
             throw new FormatException($"'{term}' is not conjunction(ID,CLAUSE/CLAUSES)");
         var (k, n) = (Octet(term, clause.Trim()), Octet(term, clauses.Trim()));
         return n is >= 2 and <= 64 && k >= 1 && k <= n
@@ -118,9 +118,9 @@ internal static class ActionParser
     }
 
     private static (string From, string To) Arrow(string term, string? argument) =>
-        Needed(term, argument).Split("->") is [var from, var to] ? (from, to) : throw new FormatException($"'{term}' lacks its ->FIELD");
+        RequireArgument(term, argument).Split("->") is [var from, var to] ? (from, to) : throw new FormatException($"'{term}' lacks its ->FIELD");
 
-    private static string Needed(string term, string? argument) =>
+    private static string RequireArgument(string term, string? argument) =>
         argument ?? throw new FormatException($"the action '{term}' needs an argument");
 
     private static byte Octet(string term, string? argument) => (byte)NumberText.Read(argument, 255, term);

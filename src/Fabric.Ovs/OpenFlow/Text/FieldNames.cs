@@ -6,7 +6,7 @@ namespace Fabric.Ovs.OpenFlow;
 internal static class FieldNames
 {
     // Aliases that are neither a field's canonical name nor its printed one.
-    private static readonly (string, OxmField)[] Others =
+    private static readonly (string, OxmField)[] Aliases =
     [
         ("tunnel_id", OxmField.TunId), ("ip_proto", OxmField.NwProto), ("ip_ecn", OxmField.NwEcn),
         ("OXM_OF_ETH_SRC", OxmField.EthSrc), ("OXM_OF_ETH_DST", OxmField.EthDst), ("OXM_OF_ETH_TYPE", OxmField.EthType),
@@ -19,7 +19,7 @@ internal static class FieldNames
     private static readonly FrozenDictionary<string, OxmField> ByName = OxmRegistry.All
         .SelectMany(field => new[] { (field.Name, field), (field.NxmName, field) })
         .Concat(OxmRegistry.All.Select(field => (field.MatchName, field)))
-        .Concat(Others)
+        .Concat(Aliases)
         .DistinctBy(pair => pair.Item1, StringComparer.OrdinalIgnoreCase)
         .ToFrozenDictionary(pair => pair.Item1, pair => pair.Item2, StringComparer.OrdinalIgnoreCase);
 
@@ -67,9 +67,9 @@ internal static class FieldNames
         var bits = text[(open + 1)..^1];
         if (bits.Length == 0) return field;
         var dots = bits.IndexOf("..", StringComparison.Ordinal);
-        var most = (UInt128)(field.Bits - 1);
-        var first = (int)NumberText.Read(dots < 0 ? bits : bits[..dots], most, text);
-        var last = dots < 0 ? first : (int)NumberText.Read(bits[(dots + 2)..], most, text);
+        var maxBit = (UInt128)(field.Bits - 1);
+        var first = (int)NumberText.Read(dots < 0 ? bits : bits[..dots], maxBit, text);
+        var last = dots < 0 ? first : (int)NumberText.Read(bits[(dots + 2)..], maxBit, text);
         return first <= last ? field[first, last] : throw new FormatException($"the bits of '{text}' end before they begin");
     }
 }

@@ -54,7 +54,7 @@ public sealed class OpenVSwitchDatabase : IAsyncDisposable
     }
 
     /// <summary>
-    /// Commits the transaction and gives back its configuration number for <see cref="WaitAppliedAsync"/>. The rows are
+    /// Commits the transaction and returns its <c>next_cfg</c> value for <see cref="WaitAppliedAsync"/>. The rows are
     /// in <see cref="Monitor"/> when this completes.
     /// </summary>
     public async Task<long> CommitAsync(OvsdbTransaction transaction, CancellationToken cancellation = default)
@@ -117,7 +117,7 @@ public sealed class OpenVSwitchDatabase : IAsyncDisposable
     }
 
     /// <summary>
-    /// Adds all ports in one transaction and gives back its configuration number; their ofports come later
+    /// Adds all ports in one transaction and returns its <c>next_cfg</c> value; their ofports come later
     /// (<see cref="WaitForOfportAsync"/>). Errors as for <see cref="OpenVSwitchTransactions.AddPorts"/>.
     /// </summary>
     public Task<long> AddPortsAsync(

@@ -71,7 +71,7 @@ public static class OpenVSwitchTransactions
         new OvsdbOperation.Select(OpenVSwitchRow.Table, [], ["next_cfg"]));
 
     /// <summary>
-    /// While true, an ovs-vswitchd that starts leaves the datapath's old flows alone, until this is false again. Flows,
+    /// Sets <c>flow-restore-wait</c>. A starting ovs-vswitchd keeps the datapath's old flows until it is cleared. Flows,
     /// groups and meters are gone after any restart and must be installed before that.
     /// </summary>
     public static OvsdbTransaction FlowRestoreWait(bool wait)

@@ -4,12 +4,12 @@ using Fabric.History;
 
 namespace Fabric.Archive.Agent;
 
-/// <summary>The admin routes through which commands read the history server, and learn whether they need it.</summary>
+/// <summary>The admin routes through which the CLI reads the history server, and learns how far back this node's own history goes.</summary>
 internal sealed class ArchiveProxy(ServerConnection server, Uploader uploader, NodeReader reader, EventLoop loop, TimeProvider time) : IAdminRoutes
 {
     private static readonly TimeSpan s_flushTimeout = TimeSpan.FromSeconds(1);
 
-    /// <summary>Each answer passes through the agent's memory.</summary>
+    /// <summary>Limits concurrent requests, because each response is buffered in the agent's memory.</summary>
     private readonly SemaphoreSlim _requests = new(4);
 
     public IEnumerable<AdminRoute> Routes =>
@@ -45,7 +45,7 @@ internal sealed class ArchiveProxy(ServerConnection server, Uploader uploader, N
         try
         {
             var horizon = await NodeExport.ReadHorizonAsync(reader.JournalPath, request.Aborted);
-            // The command will read this node from the archive.
+            // The range begins before the local history, so the CLI will read the archive. Upload the newest history first.
             if (since < horizon)
                 await loop.RunAsync(() => uploader.FlushAsync(s_flushTimeout));
             await request.WriteAsync(new NodeHorizon(horizon), ArchiveJson.Default.NodeHorizon);

@@ -15,7 +15,7 @@ namespace Fabric.Archive.Agent;
 /// <summary>Gives <c>fabric policy test</c> the connections of dead and deleted nodes.</summary>
 internal sealed class ArchivedConnections(ServerConnection server, TimeProvider time, ILogger<ArchivedConnections> log) : IArchivedConnections, ISegmentSource
 {
-    /// <summary>The answer names the nodes that were not read in this time.</summary>
+    /// <summary>The timeout for reading all archived nodes. The policy test's result lists the nodes that were not read.</summary>
     private static readonly TimeSpan s_timeout = TimeSpan.FromSeconds(45);
 
     public async Task<List<ConnectionsAnswer>> ReadAsync(

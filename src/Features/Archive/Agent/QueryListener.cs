@@ -7,7 +7,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Fabric.Archive.Agent;
 
-/// <summary>Lets the history server read the agents on its users' behalf.</summary>
+/// <summary>Serves the read-only admin API over mutual TLS, so that the history server can query agents for its users.</summary>
 internal sealed class QueryListener(NodeName node, ArchiveOptions options, TimeProvider time, ILogger<QueryListener> log) : IAgentPart, IReadOnlyListener
 {
     private readonly TaskCompletionSource<RequestDelegate> _admin = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -27,7 +27,7 @@ internal sealed class QueryListener(NodeName node, ArchiveOptions options, TimeP
             }
             catch (HttpSocketException e)
             {
-                // The pod network must not depend on it.
+                // Retry instead of stopping the agent: the pod network must not depend on this listener.
                 log.LogWarning("the history server can't query this agent; free the port, or change --history-query-address: {Reason}", e.Message);
                 await Task.Delay(backoff.Next(), time, cancellationToken);
             }

@@ -9,7 +9,7 @@ internal sealed class ServerConnection : IDisposable
 {
     private static readonly TimeSpan s_requestTimeout = TimeSpan.FromMinutes(1);
 
-    /// <summary>New connections spread over new replicas, and use renewed certificates.</summary>
+    /// <summary>Connections are recycled, so that they spread over new replicas, and use renewed certificates.</summary>
     private static readonly TimeSpan s_connectionLifetime = TimeSpan.FromMinutes(10);
 
     private readonly ArchiveOptions _options;
@@ -63,7 +63,7 @@ internal sealed class ServerConnection : IDisposable
         }
     }
 
-    /// <summary>The handler takes the stream as it is, so each connection can read the certificates again.</summary>
+    /// <summary>Does the TLS handshake here instead of in the HTTP handler, so that each connection reloads the certificates.</summary>
     private async ValueTask<Stream> ConnectAsync(CancellationToken cancellationToken)
     {
         var host = _options.Url?.IdnHost ?? _service?.ClusterIp ?? throw new IOException("that Service does not exist, or has no ClusterIP");

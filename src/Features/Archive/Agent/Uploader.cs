@@ -9,7 +9,7 @@ using Microsoft.Extensions.Logging;
 namespace Fabric.Archive.Agent;
 
 /// <summary>Uploads the node's history at intervals. The node's own files are the only buffer, so an absent server costs no memory.</summary>
-/// <remarks>Lives on the event loop, and reads and sends off it.</remarks>
+/// <remarks>Runs on the event loop. File reads and uploads run on the thread pool.</remarks>
 /// <param name="traffic">Null if flow records are off.</param>
 internal sealed class Uploader(ArchiveOptions options, ServerConnection server, StateDirectory directory, Func<NodeState> state, TimeProvider time,
     ILogger<Uploader> log, Func<double> jitter, ITrafficFile? traffic = null) : IAgentPart, IStatusSource, IMetricSource
@@ -18,11 +18,11 @@ internal sealed class Uploader(ArchiveOptions options, ServerConnection server, 
     private const int PauseFactor = 4;
 
     /// <summary>A grace period, so that a server restart is not reported as a fault.</summary>
-    private static readonly TimeSpan s_tolerance = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan s_gracePeriod = TimeSpan.FromMinutes(1);
 
     private static readonly TimeSpan s_stopTimeout = TimeSpan.FromSeconds(2);
 
-    private readonly SemaphoreSlim _turn = new(1);
+    private readonly SemaphoreSlim _uploadLock = new(1);
     private readonly Backoff _backoff = new(TimeSpan.FromSeconds(1), options.Interval);
     private readonly DateTimeOffset _started = time.GetUtcNow();
     private NodeExport? _export;
@@ -44,7 +44,7 @@ internal sealed class Uploader(ArchiveOptions options, ServerConnection server, 
         }
         finally
         {
-            // The node may be about to be deleted.
+            // Upload once more at shutdown, because the node may be about to be deleted.
             await UploadWithinAsync(s_stopTimeout);
             server.Dispose();
         }
@@ -55,7 +55,7 @@ internal sealed class Uploader(ArchiveOptions options, ServerConnection server, 
 
     public AgentStatus AddTo(AgentStatus status)
     {
-        var isLate = Lag > options.Interval + s_tolerance;
+        var isLate = Lag > options.Interval + s_gracePeriod;
         if (!isLate && _archivedUntil is not null)
             return status.WithObjectCondition(new NodeCondition(ArchiveFeature.Condition, IsTrue: true, "Current", "the history server has this node's history"));
         var message = $"this node's newest history is not archived: {_fault ?? "it is being uploaded"}";
@@ -85,7 +85,7 @@ internal sealed class Uploader(ArchiveOptions options, ServerConnection server, 
 
     private async Task UploadAsync(CancellationToken cancellationToken)
     {
-        await _turn.WaitAsync(cancellationToken);
+        await _uploadLock.WaitAsync(cancellationToken);
         try
         {
             await CatchUpAsync(cancellationToken);
@@ -103,7 +103,7 @@ internal sealed class Uploader(ArchiveOptions options, ServerConnection server, 
         }
         finally
         {
-            _turn.Release();
+            _uploadLock.Release();
         }
     }
 
@@ -122,7 +122,7 @@ internal sealed class Uploader(ArchiveOptions options, ServerConnection server, 
             var took = time.GetElapsedTime(began);
             await Task.Run(() => server.SendAsync(ArchiveRoutes.Segment, segment.Bytes, cancellationToken), cancellationToken);
             (_archivedUntil, _sentBytes) = (segment.Id.To, _sentBytes + segment.Bytes.Length);
-            if (now - segment.Id.To > options.Interval + s_tolerance)
+            if (now - segment.Id.To > options.Interval + s_gracePeriod)
                 await Task.Delay(took * PauseFactor, time, cancellationToken);
         }
         _export = export;

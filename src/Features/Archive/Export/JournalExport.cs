@@ -24,7 +24,7 @@ internal sealed class JournalExport(NodeHistory history, FeatureJournal? feature
         position.Ordering >= await history.FirstStateAsync(cancellationToken)
         && (await EventAtAsync(position.Ordering) is { } e ? e.Crc32C == position.Checksum : position.Ordering == history.Horizon.DroppedThrough);
 
-    /// <param name="position">Null if the series has nothing of this journal yet.</param>
+    /// <param name="position">Where the previous segment ended; null if the current series of segments has no data of this journal yet.</param>
     /// <returns>Null if the journal begins after the segment.</returns>
     public async Task<JournalPosition?> WriteAsync(SegmentId segment, JournalPosition? position)
     {

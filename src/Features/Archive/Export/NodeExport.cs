@@ -6,7 +6,7 @@ using Fabric.Messages;
 namespace Fabric.Archive;
 
 /// <summary>Cuts a node's files into consecutive segments, while its agent writes them. One thread at a time.</summary>
-/// <remarks>It assumes that each segment reaches the archive. After a failure, make a new one from the archive's position.</remarks>
+/// <remarks>It assumes that each segment reaches the archive. After a failure, create a new instance from the archive's position.</remarks>
 /// <param name="journal">The path of the node's journal. The other files are beside it.</param>
 public sealed class NodeExport(NodeName node, string journal, UploadPosition start)
 {
@@ -56,7 +56,7 @@ public sealed class NodeExport(NodeName node, string journal, UploadPosition sta
         }
         if (segment?.Bytes.Length > MaxSegmentBytes && _lengthIndex + 1 < s_maxLengths.Length)
         {
-            // The reader would omit the rows of the discarded segment.
+            // Retry with a shorter segment and a new reader: the old reader would omit the rows of the discarded segment.
             (_lengthIndex, _traffic) = (_lengthIndex + 1, new TrafficChangeReader(TrafficFile.Beside(journal)));
             return await ReadNextAsync(identity, now, cancellationToken);
         }

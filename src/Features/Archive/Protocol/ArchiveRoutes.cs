@@ -11,10 +11,10 @@ public static class ArchiveRoutes
 
     public const string Nodes = "/v1/history/nodes", Segments = "/v1/history/segments", Segment = "/v1/history/segment", Index = "/v1/history/index";
 
-    /// <summary>Only for uploads.</summary>
+    /// <summary>Returns where a node's next upload begins. Only the uploader uses it.</summary>
     public const string Position = "/v1/history/position";
 
-    /// <summary>Only on agents.</summary>
+    /// <summary>Returns the time from which a node's own files are complete. Only agents serve it.</summary>
     public const string Horizon = "/v1/history/horizon";
 
     public static string RangeQuery(DateTimeOffset? since, DateTimeOffset? until) =>

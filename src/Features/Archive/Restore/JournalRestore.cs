@@ -10,7 +10,7 @@ internal sealed class JournalRestore(string path) : IDisposable
     private JournalPosition? _end;
     private long _droppedThrough = long.MaxValue;
 
-    /// <param name="key">Without the file's name. A kind of record that only a later version knows is ignored.</param>
+    /// <param name="key">The record's key without the file name prefix. Record kinds from later versions are ignored.</param>
     public void Add(string key, BinaryReader value)
     {
         if (key.Split('/') is not [var kind, var text] || !long.TryParse(text, CultureInfo.InvariantCulture, out var number))
@@ -33,7 +33,7 @@ internal sealed class JournalRestore(string path) : IDisposable
         }
     }
 
-    /// <summary>Call it after the records of each segment.</summary>
+    /// <summary>Records the position at which a segment ends. Call it after adding each segment's records.</summary>
     public void Reach(JournalPosition position) => _end = position;
 
     public void Finish() => _builder.Finish(_end!.Level, Math.Min(_droppedThrough, _end.Ordering), _end.Ordering);

@@ -11,11 +11,11 @@ public sealed class RangeRestore(ISegmentSource source, HistoryRange range)
 {
     private const int MaxAttempts = 3;
 
-    /// <summary>A diagnosis also reads the attempts just before its range.</summary>
+    /// <summary>The margin before the range, because a diagnosis also reads the connection attempts just before it.</summary>
     private static readonly TimeSpan s_lookBack = TimeSpan.FromMinutes(5);
 
     /// <summary>How far back a point-in-time query looks for causes.</summary>
-    private static readonly TimeSpan s_causes = TimeSpan.FromDays(1);
+    private static readonly TimeSpan s_causeLookBack = TimeSpan.FromDays(1);
 
     private long _usedBytes;
 
@@ -23,7 +23,7 @@ public sealed class RangeRestore(ISegmentSource source, HistoryRange range)
     public long MaxBytes { get; init; } = 256 << 20;
 
     public Task<SegmentList> ListAsync(NodeName node, CancellationToken cancellationToken) =>
-        source.ListAsync(node, range.Since - s_lookBack ?? range.Until - s_causes, range.Until + TrafficChangeReader.MaxDelay, cancellationToken);
+        source.ListAsync(node, range.Since - s_lookBack ?? range.Until - s_causeLookBack, range.Until + TrafficChangeReader.MaxDelay, cancellationToken);
 
     /// <param name="folder">It is created.</param>
     /// <exception cref="HistoryException">The archive has no usable data for that node and time.</exception>
@@ -51,7 +51,7 @@ public sealed class RangeRestore(ISegmentSource source, HistoryRange range)
 
     private static string Text(DateTimeOffset time) => Rfc3339TimeConverter.Text(time);
 
-    /// <summary>The newest hours that fit into the limit.</summary>
+    /// <summary>Selects the segments of the newest hours that fit the size limit, and counts them against it.</summary>
     private List<StoredSegment> Reserve(ImmutableArray<StoredSegment> segments)
     {
         var chosen = new List<StoredSegment>();

@@ -31,7 +31,7 @@ public static partial class IndexTerms
     /// <summary>Validates a term or a search prefix, because both become parts of storage keys.</summary>
     public static bool IsValid(string? term) => term is not null && Valid().IsMatch(term);
 
-    /// <summary>Runtimes other than Kubernetes allow arbitrary names. A collision only costs an unnecessary read.</summary>
+    /// <summary>Makes a name safe for keys: runtimes other than Kubernetes allow arbitrary names. A collision only costs an unnecessary read.</summary>
     private static string Escape(string name) => string.Concat(name.Take(MaxName).Select(c => char.IsAsciiLetterOrDigit(c) || c == '-' ? c : '_'));
 
     [GeneratedRegex(@"\A(addresses|pods/[A-Za-z0-9_-]{1,58})/[A-Za-z0-9_-]{0,58}=?\z")]

@@ -70,7 +70,7 @@ public sealed class Segment
         var newer = new HashSet<string>(StringComparer.Ordinal);
         for (var i = parts.Count - 1; i >= 0; i--)
         {
-            // The oldest is by far the largest, and its keys need not be kept.
+            // The oldest segment is by far the largest and is read last, so its keys are not added to the set.
             foreach (var (key, value) in parts[i].Records())
             {
                 if (i == 0 ? !newer.Contains(key) : newer.Add(key))

@@ -16,10 +16,10 @@ public static class HistoryApi
     /// <summary>A wildcard node name that selects any reachable agent.</summary>
     public const string AnyAgent = "-";
 
-    /// <summary>Tells an agent on which node's behalf it answers.</summary>
+    /// <summary>The header that names a request's target node. An agent forwards requests for other nodes.</summary>
     public const string NodeHeader = "Fabric-Node";
 
-    /// <summary>The port on which the history server accepts the API server, and the port on which agents accept the history server.</summary>
+    /// <summary>The port on which the history server listens for the API server, and the one on which agents listen for the history server.</summary>
     public const int Port = 9447, AgentPort = 9448;
 
     /// <summary>Takes a <see cref="Question"/>, and returns <see cref="AnswerPart"/>s as NDJSON.</summary>
@@ -33,7 +33,7 @@ public static class HistoryApi
     public static ResourceAccess AgentReadPermission(string verb) => new(verb, Group, Agents, Subresource);
 }
 
-/// <summary>A team's command line.</summary>
+/// <summary>A CLI command that the history server runs for a namespace-scoped user.</summary>
 /// <param name="Input">Its standard input.</param>
 public sealed record Question(ImmutableArray<string> Arguments, byte[]? Input = null)
 {

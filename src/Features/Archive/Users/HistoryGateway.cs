@@ -12,7 +12,7 @@ namespace Fabric.Archive;
 
 /// <summary>
 /// Runs <c>kubectl fabric</c> through the history server. For a user with cluster-wide access, the command runs locally on the agents' data. For a
-/// team, it runs on the server, which returns only its output.
+/// namespace-scoped user, it runs on the server, which returns only its output.
 /// </summary>
 internal sealed class HistoryGateway : IAgentGateway
 {
@@ -35,7 +35,7 @@ internal sealed class HistoryGateway : IAgentGateway
 
         await Console.Error.WriteLineAsync($"fabric: you have no right to ask about namespace {candidates[0]}. Name yours with -n, or ask an administrator "
             + "for the role fabric-namespace-viewer, which comes with the history server.");
-        // A role may allow exec for single pods only.
+        // Fall back to kubectl exec if the user may list the agent pods. Exec itself is not checked: a role may allow it for single pods only.
         var toListAgents = new ResourceAccess("list", "", "pods", "", Namespace: AgentPods.Namespace);
         return await IsAllowedAsync(proxy, toListAgents, interrupt.Token) ? null : ExitCode.Unreachable;
     }
@@ -83,7 +83,7 @@ internal sealed class HistoryGateway : IAgentGateway
     private static async Task<int> RunForClusterAsync(KubectlProxy proxy, PluginCommand command, CancellationToken cancellationToken)
     {
         await RequireServerAsync(proxy, cancellationToken);
-        // Each replica uses another agent, and a command needs the same node for all its requests.
+        // Pick one node for all of the command's requests, because each server replica would choose a different agent.
         using var any = new AgentClient(proxy.AddressOf(HistoryApi.AgentPath(HistoryApi.AnyAgent)));
         var node = command.Node is { } named
             ? CommonOptions.ParseNode(named)
@@ -97,8 +97,8 @@ internal sealed class HistoryGateway : IAgentGateway
     {
         await RequireServerAsync(proxy, cancellationToken);
         var (arguments, input) = await command.PackAsync();
-        var question = new Question(command.Node is { } node ? [.. arguments, "--node", node] : [.. arguments], input);
-        var bytes = JsonSerializer.SerializeToUtf8Bytes(question, HistoryApiJson.Default.Question);
+        var request = new Question(command.Node is { } node ? [.. arguments, "--node", node] : [.. arguments], input);
+        var bytes = JsonSerializer.SerializeToUtf8Bytes(request, HistoryApiJson.Default.Question);
         if (bytes.Length > Question.MaxBytes)
             throw new CommandException(ExitCode.Usage, Question.TooLarge);
 

@@ -20,7 +20,7 @@ internal sealed class KubectlProxy : IDisposable
         // A gateway such as Rancher's has a path in the server's URL.
         _process = kubectl.Start(["proxy", $"--unix-socket={Socket}", "--accept-hosts=.*", $"--accept-paths={paths}", "--append-server-path"],
             redirected: true, hasInput: true, isQuiet: true);
-        // It logs each cancelled request, and would block on a full pipe.
+        // Drain stderr: kubectl logs each cancelled request, and would block on a full pipe.
         var errors = _process.StandardError.ReadToEndAsync(CancellationToken.None);
         if (await _process.StandardOutput.ReadLineAsync(cancellationToken) is null)
             throw new CommandException(ExitCode.Unreachable, $"kubectl proxy can't be started: {(await errors).Trim()}");

@@ -5,7 +5,7 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace Fabric.Bgp.Agent;
 
-/// <summary>Also needed with BGP off, to withdraw the routes that a previous agent advertised.</summary>
+/// <summary>Adds BGP to the agent. It is also needed with BGP off, to withdraw the routes that a previous agent advertised.</summary>
 public sealed class BgpAgentFeature : AgentFeature
 {
     public override IEnumerable<OptionSpec> Options => BgpOptions.Specs;
@@ -22,7 +22,7 @@ public sealed class BgpAgentFeature : AgentFeature
 
     public override void AddHostServices(IServiceCollection services, NodeOptions options) => services.AddBgp(options.Bgp);
 
-    /// <summary>FRR's sockets, and its configuration with the peers' passwords.</summary>
+    /// <summary>On uninstall, removes FRR's sockets, and its configuration with the peers' passwords.</summary>
     public override HostCleanup CleanupOf(RawOptions options) => new()
     {
         RemoveFiles = () => FrrFiles.Remove(options.Text("bgp-dir")!),

@@ -8,7 +8,7 @@ namespace Fabric.Bgp.Agent;
 /// <param name="peers">Null if the host's own daemon has the sessions.</param>
 internal sealed class BgpExports(IReadOnlyList<BgpPeer>? peers, KubeRouterSettings kubeRouter)
 {
-    /// <summary>Enough to leave an ECMP group, at routers that ignore the graceful shutdown community.</summary>
+    /// <summary>The AS path prepends that take a last-resort route out of ECMP on routers that ignore the graceful shutdown community.</summary>
     private const int LastResortPrepend = 3;
 
     private readonly Dictionary<(string Advertisements, bool IsV6, bool IsForKubeRouter, bool IsLastResort), BgpExport?> _known = [];

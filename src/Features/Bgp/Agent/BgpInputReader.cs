@@ -17,7 +17,9 @@ namespace Fabric.Bgp.Agent;
 internal sealed class BgpInputReader(BgpObjectSource objects, ServiceAddressSource services, OwnNode own, NodeFold fold, ClusterAssignments addresses,
     MembershipStatus standing, Reconciler reconciler, ISwitch ovs, HostNetworkWatch hostNetwork, NodeOptions options, TimeProvider time)
 {
-    /// <summary>A restart of ovs-vswitchd is shorter, and the kernel datapath forwards meanwhile.</summary>
+    /// <summary>
+    /// Service routes are withdrawn after an Open vSwitch outage this long. A restart is shorter, and the kernel datapath forwards meanwhile.
+    /// </summary>
     private static readonly TimeSpan OvsTimeout = TimeSpan.FromSeconds(5);
 
     private long _ovsSeenAt = time.GetTimestamp();
@@ -60,10 +62,10 @@ internal sealed class BgpInputReader(BgpObjectSource objects, ServiceAddressSour
         hostNetwork.Changed += HostChanged;
         try
         {
-            await TaskGroup.RunAsync(term =>
+            await TaskGroup.RunAsync(token =>
             [
-                objects.Changed.SubscribeAsync(changed, term), own.Changed.SubscribeAsync(changed, term), addresses.Changes.SubscribeAsync(changed, term),
-                objects.RunAsync(term), services.RunAsync(changed, term),
+                objects.Changed.SubscribeAsync(changed, token), own.Changed.SubscribeAsync(changed, token), addresses.Changes.SubscribeAsync(changed, token),
+                objects.RunAsync(token), services.RunAsync(changed, token),
             ], cancellationToken);
         }
         finally

@@ -12,7 +12,7 @@ internal sealed class BgpJournal(IEntityHost host, NodeFold fold, NodeOptions op
     private const int MaxRoutesPerEvent = 500;
 
     /// <summary>A session's start is computed from its uptime, which FRR gives in whole seconds. A larger difference means that it has restarted.</summary>
-    private static readonly TimeSpan SameStart = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan StartTolerance = TimeSpan.FromSeconds(3);
 
     private readonly SliceWriter<BgpState, BgpEvent> _writer =
         new(host, fold, BgpEvent.Stream(options.NodeName), (e, source, number) => e with { Source = source, SequenceNr = number });
@@ -32,7 +32,7 @@ internal sealed class BgpJournal(IEntityHost host, NodeFold fold, NodeOptions op
 
     private static BgpSessionChanged? ChangeOf(BgpSession? known, BgpSession now)
     {
-        if (known?.State == now.State && (!now.IsEstablished || (known.Since - now.Since).Duration() < SameStart))
+        if (known?.State == now.State && (!now.IsEstablished || (known.Since - now.Since).Duration() < StartTolerance))
             now = now with { Since = known.Since };
         return known is not null && known.Learned.SequenceEqual(now.Learned) && known == now with { Learned = known.Learned }
             ? null : new BgpSessionChanged(now, false);
@@ -42,13 +42,13 @@ internal sealed class BgpJournal(IEntityHost host, NodeFold fold, NodeOptions op
     {
         var withdrawn = state.Routes.Values.Where(route => !plan.Routes.ContainsKey(route.Prefix)).Select(route => new BgpWithdrawal(route.Prefix,
             reason ?? plan.Withheld.GetValueOrDefault(route.Prefix) ?? $"{route.Because} no longer has it here, or no BGPAdvertisement and BGPPeer select it"));
-        foreach (var some in withdrawn.Chunk(MaxRoutesPerEvent))
-            yield return new BgpRoutesChanged([], [], [.. some]);
-        // All at once, because an event with exports drops those that no route uses yet.
+        foreach (var batch in withdrawn.Chunk(MaxRoutesPerEvent))
+            yield return new BgpRoutesChanged([], [], [.. batch]);
+        // Put all exports (a route's peers and attributes) in the first event: an event with exports drops earlier ones that no route uses yet.
         var exports = plan.Exports.Any(export => !state.Exports.ContainsKey(export.Tag)) ? plan.Exports : [];
-        foreach (var some in plan.Routes.Values.Where(route => route != state.Routes.GetValueOrDefault(route.Prefix)).Chunk(MaxRoutesPerEvent))
+        foreach (var batch in plan.Routes.Values.Where(route => route != state.Routes.GetValueOrDefault(route.Prefix)).Chunk(MaxRoutesPerEvent))
         {
-            yield return new BgpRoutesChanged(exports, [.. some], []);
+            yield return new BgpRoutesChanged(exports, [.. batch], []);
             exports = [];
         }
     }

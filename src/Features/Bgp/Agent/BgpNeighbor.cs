@@ -8,7 +8,7 @@ namespace Fabric.Bgp.Agent;
 /// <param name="PeerAsn">Null accepts any AS other than the local one.</param>
 internal sealed record BgpNeighbor(string Name, IpAddress? Address, InterfaceName? Interface, uint? PeerAsn, uint LocalAsn)
 {
-    /// <summary>RFC 4271 suggests the hold time, and RFC 4724's implementations use the restart time.</summary>
+    /// <summary>The default hold time is RFC 4271's suggestion. The restart time is the usual one in RFC 4724 implementations.</summary>
     public const uint DefaultPort = 179, DefaultHoldSeconds = 90, DefaultRestartSeconds = 120;
 
     public uint Port { get; init; } = DefaultPort;
@@ -33,7 +33,7 @@ internal sealed record BgpNeighbor(string Name, IpAddress? Address, InterfaceNam
 
     public BfdTimers? Bfd { get; init; }
 
-    /// <summary>The routes that the node learns.</summary>
+    /// <summary>The prefixes that the node accepts from this peer.</summary>
     public ImmutableArray<PrefixRange> Accepted { get; init; } = [];
 
     /// <summary>The address or interface. A node has at most one session with each.</summary>

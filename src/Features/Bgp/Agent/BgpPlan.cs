@@ -8,7 +8,7 @@ namespace Fabric.Bgp.Agent;
 
 /// <summary>The inputs of a node's BGP configuration. They are immutable, so equal inputs need no new plan.</summary>
 /// <param name="Subnets">The subnets of the node's underlay addresses.</param>
-/// <param name="Pools">The pools, and their addresses that are in use; null until they have been read, if no advertisement names a pool.</param>
+/// <param name="Pools">The pools, and their addresses that are in use; null if not read yet, which is allowed only if no advertisement names a pool.</param>
 /// <param name="Trouble">Why the node should get no traffic for virtual IPs; null if it may.</param>
 internal sealed record BgpInputs(NodeObject Node, BridgeEvent.BridgeConfigured Bridge, ImmutableArray<Cidr> Subnets, bool HasPodCidrs, BgpObjectSet Objects,
     ServiceAddresses Services, IOutboundAddresses? Outbound, ClusterAddresses.State? Pools, string? Trouble, ImmutableArray<HostAddress> HostAddresses)

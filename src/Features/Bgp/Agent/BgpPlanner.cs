@@ -48,7 +48,7 @@ internal sealed class BgpPlanner(BgpInputs inputs, NodeOptions options)
         IsForKubeRouter = same.Any(c => c.IsForKubeRouter), IsLastResort = same.All(c => c.IsLastResort),
     };
 
-    /// <summary>Other nodes' advertisements count too, and addresses in this node's subnets are reached by ARP and NDP.</summary>
+    /// <summary>The allocated addresses that no advertisement selects on any node, except those in this node's subnets, which ARP and NDP cover.</summary>
     private IEnumerable<IpAddress> Unselected()
     {
         var services = inputs.Services.Services.Values
@@ -60,7 +60,7 @@ internal sealed class BgpPlanner(BgpInputs inputs, NodeOptions options)
                 : inputs.Objects.Advertisements.Any(a => Selects(a, BgpRouteKind.LoadBalancerIP, address) || Selects(a, BgpRouteKinds.Outbound, address))));
     }
 
-    /// <summary>FRR takes the first global IPv6 address that it has seen on the session's interface, which may be a virtual IP.</summary>
+    /// <summary>Chooses the IPv6 next hop. FRR would take the first global address that it saw on the interface, which may be a virtual IP.</summary>
     private IpAddress? Ipv6NextHopOf(BgpNeighbor neighbor)
     {
         if (neighbor.Address is { IsV6: true } || !neighbor.Families.Contains(true))
@@ -79,7 +79,7 @@ internal sealed class BgpPlanner(BgpInputs inputs, NodeOptions options)
     private IpAddress RouterId() => inputs.Bridge.Vteps.Where(vtep => !vtep.IsV6).Cast<IpAddress?>().FirstOrDefault()
         ?? IpAddress.V4(BinaryPrimitives.ReadUInt32BigEndian(SHA256.HashData(Encoding.UTF8.GetBytes(options.NodeName.Value))) >> 1 | 1 << 24);
 
-    /// <summary>If two objects conflict, the older one wins.</summary>
+    /// <summary>This node's peers. If two BGPPeers conflict, the older one wins.</summary>
     private List<BgpPeer> Peers(KubeRouterSettings kubeRouter)
     {
         var peers = new List<BgpPeer>();
@@ -114,7 +114,7 @@ internal sealed class BgpPlanner(BgpInputs inputs, NodeOptions options)
 
     private IEnumerable<BgpCandidate> ServiceCandidates()
     {
-        var (trouble, isCordoned) = (inputs.Trouble ?? WhyNotBalanced(), inputs.Node.HasTaint(CordonTaint));
+        var (nodeFault, isCordoned) = (inputs.Trouble ?? LoadBalancerExclusion(), inputs.Node.HasTaint(CordonTaint));
         var slices = inputs.Services.Slices.Values.ToLookup(slice => (slice.Service, slice.IsV6));
         return
             from service in inputs.Services.Services
@@ -126,14 +126,14 @@ internal sealed class BgpPlanner(BgpInputs inputs, NodeOptions options)
             select new BgpCandidate(Host(address.Address), address.Kind, $"Service {service.Key}", selecting)
             {
                 IsForKubeRouter = address.Annotated == true,
-                // With the policy Local, traffic follows the pods.
+                // With traffic policy Local, routes follow the pods, so cordoning does not lower their preference.
                 IsLastResort = isCordoned && !address.IsLocal,
-                WhyNot = trouble ?? (!own.Any(slice => slice.IsServing) ? $"Service {service.Key} has no ready endpoint"
+                WhyNot = nodeFault ?? (!own.Any(slice => slice.IsServing) ? $"Service {service.Key} has no ready endpoint"
                     : address.IsLocal && !own.Any(slice => slice.IsReadyHere) ? $"Service {service.Key} has no ready endpoint on this node" : null),
             };
     }
 
-    private string? WhyNotBalanced() =>
+    private string? LoadBalancerExclusion() =>
         !options.VirtualIps.IgnoresExcludeLabel && inputs.Node.Metadata.Labels?.ContainsKey(NodeObservation.ExcludeLabel) == true
             ? $"this node has the label {NodeObservation.ExcludeLabel}"
         : inputs.Node.Metadata.DeletionTimestamp is not null || inputs.Node.HasTaint(NodeObject.DeletionTaint) ? "this node is about to be deleted"
@@ -145,7 +145,7 @@ internal sealed class BgpPlanner(BgpInputs inputs, NodeOptions options)
         && (advertisement.Pools.IsEmpty || !kind.IsOfPool()
             || PoolsOf(address).Any(advertisement.Pools.Contains));
 
-    /// <summary>The pools that have an address now. An address stays in use when its pool shrinks or goes, and then still counts as that pool's.</summary>
+    /// <summary>The pools that contain an address. An allocated address still counts as its pool's after that pool shrinks or is deleted.</summary>
     private IEnumerable<string> PoolsOf(IpAddress address) =>
         inputs.Pools?.Pools.Where(pool => pool.Value.Any(range => range.Contains(address))).Select(pool => pool.Key).ToList() is [_, ..] present ? present
         : inputs.Pools?.Held.GetValueOrDefault(address, []).Select(use => use.Pool) ?? [];

@@ -18,7 +18,7 @@ internal sealed class BgpReconciler(BgpInputReader inputs, IBgpSpeaker speaker, 
 
     private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1), AuditInterval = TimeSpan.FromSeconds(30);
 
-    /// <summary>Changes come in bursts, and each plan reads all Services.</summary>
+    /// <summary>The minimum delay between passes. Changes come in bursts, and each plan reads all Services.</summary>
     private static readonly TimeSpan MinPause = TimeSpan.FromMilliseconds(50);
 
     private readonly AsyncSignal _wake = new();
@@ -38,7 +38,7 @@ internal sealed class BgpReconciler(BgpInputReader inputs, IBgpSpeaker speaker, 
     public string? Unselected { get; private set; }
 
     public Task RunAsync(CancellationToken cancellationToken) =>
-        TaskGroup.RunAsync(term => [inputs.RunAsync(_wake.Set, term), ReconcileAsync(term)], cancellationToken);
+        TaskGroup.RunAsync(token => [inputs.RunAsync(_wake.Set, token), ReconcileAsync(token)], cancellationToken);
 
     private async Task ReconcileAsync(CancellationToken cancellationToken)
     {
@@ -50,7 +50,7 @@ internal sealed class BgpReconciler(BgpInputReader inputs, IBgpSpeaker speaker, 
                     _planned = (now, await Task.Run(() => new BgpPlanner(now, options).Plan(), cancellationToken));
                 await PassAsync(_planned.Value.Plan, cancellationToken);
             }
-            Note([.. ((string?[])[inputs.Fault, SpeakerFault, _refused.FirstOrDefault(), _journalFault]).OfType<string>(), .. _planned?.Plan.Faults ?? []]);
+            Report([.. ((string?[])[inputs.Fault, SpeakerFault, _refused.FirstOrDefault(), _journalFault]).OfType<string>(), .. _planned?.Plan.Faults ?? []]);
             await Task.Delay(SpeakerFault is null ? MinPause : PollInterval, time, cancellationToken);
             await _wake.WaitAsync(PollInterval, time, cancellationToken);
         }
@@ -96,7 +96,7 @@ internal sealed class BgpReconciler(BgpInputReader inputs, IBgpSpeaker speaker, 
         return fault is null;
     }
 
-    private void Note(ImmutableArray<string> faults)
+    private void Report(ImmutableArray<string> faults)
     {
         foreach (var fault in faults.Except(Faults).Where(fault => fault != inputs.Fault))
             log.LogWarning("BGP: {Problem}", fault);

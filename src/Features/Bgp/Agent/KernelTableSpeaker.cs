@@ -49,7 +49,7 @@ internal sealed class KernelTableSpeaker(int table) : IBgpSpeaker
     }
 
     /// <summary>Removes the routes of an agent that had other options.</summary>
-    /// <param name="keptTable">0: none.</param>
+    /// <param name="keptTable">The table whose routes are kept; 0 clears all tables.</param>
     public static void Clear(int keptTable)
     {
         using var host = RouteNetlink.Open();

@@ -50,7 +50,7 @@ internal sealed record SliceSummary(ObjectKey Service, bool IsV6, bool IsServing
             (slice.Endpoints ?? []).Any(e => e.NodeName == node.Value && e.Conditions?.Ready != false));
 }
 
-/// <summary>Follows Services and EndpointSlices, from the first time that they are needed. Lives on the event loop.</summary>
+/// <summary>Watches Services and EndpointSlices, from the first time that they are needed. Lives on the event loop.</summary>
 internal sealed class ServiceAddressSource
 {
     private readonly Informer<ServiceObject, RoutableService> _services;
@@ -79,8 +79,9 @@ internal sealed class ServiceAddressSource
     public async Task RunAsync(Action changed, CancellationToken cancellationToken)
     {
         await _needed.WaitAsync(cancellationToken);
-        await TaskGroup.RunAsync(term =>
-            [_services.Changed.SubscribeAsync(changed, term), _slices.Changed.SubscribeAsync(changed, term), _services.RunAsync(term), _slices.RunAsync(term)],
+        await TaskGroup.RunAsync(token =>
+            [_services.Changed.SubscribeAsync(changed, token), _slices.Changed.SubscribeAsync(changed, token),
+                _services.RunAsync(token), _slices.RunAsync(token)],
             cancellationToken);
     }
 }

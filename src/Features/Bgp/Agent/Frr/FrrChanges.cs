@@ -4,7 +4,7 @@ namespace Fabric.Bgp.Agent;
 internal static class FrrChanges
 {
     /// <summary>
-    /// Keeps a new neighbor down until it is complete. It would send its OPEN without an address family, and routers then refuse it for a minute or more.
+    /// Keeps a new neighbor down until fully configured. Otherwise its OPEN has no address family, and routers then refuse it for a minute or more.
     /// </summary>
     public const string DefaultShutdown = "bgp default shutdown";
 
@@ -36,7 +36,7 @@ internal static class FrrChanges
             string[] changes =
             [
                 .. present.Select(PrefixOf).Where(prefix => prefix is not null && !prefixes.Contains(prefix)).Select(prefix => $"no network {prefix}"),
-                // A command replaces the one with another route map.
+                // A changed route map needs no removal: the new command replaces the old one.
                 .. lines.Where(line => !present.Contains(line) || stale.Any(key => line.StartsWith($"neighbor {key} ", StringComparison.Ordinal))),
             ];
             if (changes.Length > 0)
@@ -47,7 +47,7 @@ internal static class FrrChanges
         return commands;
     }
 
-    /// <summary>FRR does not print the default restart time.</summary>
+    /// <summary>Whether a setting is in effect. FRR does not print the default restart time.</summary>
     private static bool Has(FrrState running, string setting)
     {
         const string RestartTime = "bgp graceful-restart restart-time ";

@@ -5,7 +5,7 @@ using Fabric.Messages;
 
 namespace Fabric.Bgp.Agent;
 
-/// <summary>A plan as the commands of bgpd and bfdd.</summary>
+/// <summary>Renders the desired BGP state as bgpd and bfdd commands.</summary>
 /// <remarks>
 /// FRR prints many commands differently from how they were given, so text can't tell what has changed. Filters and BFD profiles therefore have their content in
 /// their names, and each neighbor has a hash of its settings as its description.

@@ -9,7 +9,7 @@ namespace Fabric.Bgp.Agent;
 internal sealed class FrrSessions(TimeProvider time)
 {
     /// <summary>bgpd walks its whole table to list a neighbor's routes, so they are read again only when their number changes, or after this time.</summary>
-    private static readonly TimeSpan LearnedAge = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan LearnedRoutesTtl = TimeSpan.FromSeconds(30);
 
     private Dictionary<string, (int Count, long At, ImmutableArray<Cidr> Prefixes)> _learned = [];
 
@@ -24,10 +24,10 @@ internal sealed class FrrSessions(TimeProvider time)
             var found = all.GetValueOrDefault(neighbor.Key) ?? new FrrNeighbor(LastResetDueTo: "FRR has refused its settings");
             var isUp = found.BgpState == BgpSession.Established;
             var count = isUp ? found.AddressFamilyInfo?.Values.Sum(family => family.AcceptedPrefixCounter) ?? 0 : 0;
-            if (!_learned.TryGetValue(neighbor.Key, out var routes) || routes.Count != count || time.GetElapsedTime(routes.At) > LearnedAge)
+            if (!_learned.TryGetValue(neighbor.Key, out var routes) || routes.Count != count || time.GetElapsedTime(routes.At) > LearnedRoutesTtl)
                 routes = (count, time.GetTimestamp(), count == 0 ? [] : await ReadLearnedAsync(bgpd, neighbor, cancellationToken));
             learned[neighbor.Key] = routes;
-            // The states between Idle and Established alternate every few seconds while a router does not answer.
+            // Report all states but Established as Down: they alternate every few seconds while a router does not answer.
             sessions.Add(new BgpSession(neighbor.Name, neighbor.Key, neighbor.PeerAsn, neighbor.LocalAsn, isUp ? BgpSession.Established : "Down",
                 isUp ? null : ReasonOf(found, !unresolved.Contains(neighbor.Key)), found.PeerBfdInfo?.Status?.ToLowerInvariant(), count, routes.Prefixes,
                 isUp && found.BgpTimerUpMsec is { } up ? time.GetUtcNow().AddMilliseconds(-up) : time.GetUtcNow()));
@@ -36,7 +36,7 @@ internal sealed class FrrSessions(TimeProvider time)
         return sessions.ToImmutable();
     }
 
-    /// <summary>FRR words the same reason differently from version to version.</summary>
+    /// <summary>Why a session is down. FRR words the same reason differently from version to version.</summary>
     private static string ReasonOf(FrrNeighbor neighbor, bool hasRoute) => neighbor switch
     {
         { LastResetDueTo: { } cause, LastNotificationReason: { } notification } when cause.Contains("Notification", StringComparison.OrdinalIgnoreCase) =>
@@ -50,7 +50,7 @@ internal sealed class FrrSessions(TimeProvider time)
         _ => neighbor.LastResetDueTo,
     };
 
-    /// <summary>The neighbors without a route. The last reset can't tell: an attempt may fail before zebra answers, and its reason stays.</summary>
+    /// <summary>The neighbors without a route. The last reset reason is unreliable: an attempt may fail before zebra answers, and its reason stays.</summary>
     /// <remarks>FRR 8.4 has no JSON for this. A line reads <c>192.0.2.1 invalid, #paths 0, peer 192.0.2.1</c>.</remarks>
     private static async Task<HashSet<string>> ReadUnresolvedAsync(VtyConnection bgpd, CancellationToken cancellationToken) =>
     [

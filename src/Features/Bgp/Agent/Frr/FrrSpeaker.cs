@@ -7,7 +7,7 @@ namespace Fabric.Bgp.Agent;
 /// <summary>Drives the FRR that <c>fabric-frr</c> runs: by commands while it runs, and by the files that it starts with.</summary>
 internal sealed class FrrSpeaker(string directory, TimeProvider time) : IBgpSpeaker
 {
-    /// <summary>FRR does not run as root. The directory keeps other users out.</summary>
+    /// <summary>World-readable, because FRR does not run as root. The directory keeps other users out.</summary>
     private const UnixFileMode FileMode = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead | UnixFileMode.OtherRead;
 
     private static readonly Version s_minVersion = new(8, 4);

@@ -10,7 +10,7 @@ internal sealed class FrrState
 
     public uint? Asn { get; private set; }
 
-    /// <summary>The instance's own commands.</summary>
+    /// <summary>The commands directly under <c>router bgp</c>.</summary>
     public HashSet<string> Settings { get; } = [];
 
     /// <summary>The number of commands of each filter. An agent that was killed may have left one incomplete.</summary>

@@ -33,7 +33,7 @@ internal sealed class VtyConnection(string path, TimeProvider time) : IDisposabl
         await ShowAsync("configure terminal", cancellationToken);
         foreach (var command in commands)
         {
-            // FRR repeats an unknown command in its answer.
+            // FRR echoes an unknown command, so omit its output for a command with a password.
             if (await RunAsync(command, cancellationToken) is (false, var output))
                 refused.Add(command.Split(" password ") is [var start, _] ? $"FRR refuses the password of {start.Trim()}" : $"FRR refuses '{command.Trim()}': {output.Trim()}");
         }

@@ -15,7 +15,7 @@ internal sealed record BgpObjectSet(
 /// <param name="Object">KIND NAME</param>
 internal sealed record BgpObjectFault(string Object, string Message);
 
-/// <summary>Follows the BGPPeers, their Secrets and the BGPAdvertisements. Lives on the event loop.</summary>
+/// <summary>Watches the BGPPeers, their Secrets and the BGPAdvertisements. Lives on the event loop.</summary>
 internal sealed class BgpObjectSource(IKubernetesApi api, NodeOptions options, TimeProvider time, ILogger<BgpObjectSource> log, Func<double> jitter)
 {
     private readonly Informer<BgpPeerObject, BgpPeerObject> _peers = new(api, BgpPeerObject.Resource, ObjectQuery.All, o => o, time, log, jitter);
@@ -23,7 +23,7 @@ internal sealed class BgpObjectSource(IKubernetesApi api, NodeOptions options, T
     private readonly Informer<BgpAdvertisementObject, BgpAdvertisementObject> _advertisements =
         new(api, BgpAdvertisementObject.Resource, ObjectQuery.All, o => o, time, log, jitter);
 
-    // One watch for each, because RBAC grants Secrets by name.
+    // One watch per Secret, because RBAC grants Secrets by name.
     private readonly Dictionary<string, FollowedSecret> _secrets = new(StringComparer.Ordinal);
     private (long Changes, BgpObjectSet Set)? _read;
 
@@ -33,7 +33,7 @@ internal sealed class BgpObjectSource(IKubernetesApi api, NodeOptions options, T
 
     public IEnumerable<BgpAdvertisementObject> Advertisements => _advertisements.Objects.Values;
 
-    /// <summary>Why the objects can't be followed at present; null if they can.</summary>
+    /// <summary>Why the objects can't be watched at present; null if they can.</summary>
     public string? Fault => (_peers.Fault ?? _advertisements.Fault)?.Message;
 
     private string Namespace => options.Kubernetes!.Namespace;
@@ -60,10 +60,10 @@ internal sealed class BgpObjectSource(IKubernetesApi api, NodeOptions options, T
     {
         try
         {
-            await TaskGroup.RunAsync(term =>
+            await TaskGroup.RunAsync(token =>
             [
-                _peers.RunAsync(term), _advertisements.RunAsync(term), _advertisements.Changed.SubscribeAsync(Changed.Raise, term),
-                _peers.Changed.SubscribeAsync(() => FollowSecrets(term), term),
+                _peers.RunAsync(token), _advertisements.RunAsync(token), _advertisements.Changed.SubscribeAsync(Changed.Raise, token),
+                _peers.Changed.SubscribeAsync(() => WatchSecrets(token), token),
             ], cancellationToken);
         }
         finally
@@ -100,7 +100,7 @@ internal sealed class BgpObjectSource(IKubernetesApi api, NodeOptions options, T
         var informer => informer.Objects.Values.First().Data ?? ImmutableSortedDictionary<string, byte[]>.Empty,
     };
 
-    private void FollowSecrets(CancellationToken cancellationToken)
+    private void WatchSecrets(CancellationToken cancellationToken)
     {
         foreach (var name in _secrets.Keys.Except(SecretNames).ToList())
         {
@@ -109,12 +109,12 @@ internal sealed class BgpObjectSource(IKubernetesApi api, NodeOptions options, T
         }
         foreach (var name in SecretNames.Except(_secrets.Keys).ToList())
         {
-            // The peer's status says what is wrong with its Secret.
+            // No logger, because the BGPPeer's status reports problems with its Secret.
             var informer = new Informer<SecretObject, SecretObject>(
                 api, SecretObject.Resource, new ObjectQuery(Namespace, FieldSelector: $"metadata.name={name}"), o => o, time, NullLogger.Instance, jitter);
             var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
             _secrets[name] = new FollowedSecret(informer, stop);
-            _ = TaskGroup.RunAsync(term => [informer.Changed.SubscribeAsync(Changed.Raise, term), informer.RunAsync(term)], stop.Token);
+            _ = TaskGroup.RunAsync(token => [informer.Changed.SubscribeAsync(Changed.Raise, token), informer.RunAsync(token)], stop.Token);
         }
         Changed.Raise();
     }
