@@ -35,18 +35,18 @@ internal static class KubectlPlugin
         else if (args is [var joined, ..] && joined.StartsWith("--node=", StringComparison.Ordinal))
             (node, args) = (joined["--node=".Length..], args[1..]);
         args = WithNamespaceLast(args);
-        var isPage = args is [UiCommand.Name, ..];
-        if (isPage && page is null)
+        var isWebUi = args is [UiCommand.Name, ..];
+        if (isWebUi && page is null)
             throw UiCommand.ExecUiProgram();
         // Files are on this machine, and --help needs no cluster.
-        if (isPage && NeedsNoCluster(args))
+        if (isWebUi && NeedsNoCluster(args))
             return await FabricCommand.InvokeAsync(args, page);
         var (pods, call) = (new AgentPods(kubectl), new PluginCommand(kubectl, node, args, local => FabricCommand.InvokeAsync(local, page)));
         if (await pods.IsExecForbiddenAsync() && await RunWithoutExecAsync(call) is { } exitCode)
             return exitCode;
         if (await pods.ChooseAsync(node) is not { } pod)
             return ExitCode.Unreachable;
-        if (isPage)
+        if (isWebUi)
         {
             // The web UI runs locally for the browser, and reaches the agent through a relay.
             await using var relay = new AdminRelay(() =>

@@ -10,12 +10,12 @@ public abstract record Decision
     {
     }
 
-    /// <summary>The events to append, perhaps none, and the answer that the asker gets once they are in the journal.</summary>
+    /// <summary>The events to append, perhaps none, and the reply that the caller gets once they are in the journal.</summary>
     public sealed record Accepted(ImmutableArray<IEvent> Events, IReply? Reply = null) : Decision;
 
     /// <summary>
-    /// The events to append; the answer comes later, with the <see cref="Effect.Answer"/> or <see cref="Effect.Refuse"/> that
-    /// names the same topic. Every asker that waits for the topic then gets it.
+    /// The events to append; the reply comes later, with the <see cref="Effect.Answer"/> or <see cref="Effect.Refuse"/> that
+    /// names the same topic. Every caller that waits for the topic then gets it.
     /// </summary>
     public sealed record Waiting(ImmutableArray<IEvent> Events, string Topic) : Decision;
 

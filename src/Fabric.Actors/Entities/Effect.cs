@@ -12,10 +12,10 @@ public abstract record Effect
     {
     }
 
-    /// <summary>Answers every asker that waits for <paramref name="Topic"/>. There may be none left.</summary>
+    /// <summary>Replies to every caller that waits for <paramref name="Topic"/>. There may be none left.</summary>
     public sealed record Answer(string Topic, IReply Reply) : Effect;
 
-    /// <summary>Rejects every asker that waits for <paramref name="Topic"/>.</summary>
+    /// <summary>Rejects every caller that waits for <paramref name="Topic"/>.</summary>
     public sealed record Refuse(string Topic, Rejection Reason) : Effect;
 
     /// <summary>Asks another entity. The outcome returns as <see cref="AskOutcome"/> with the same attempt number.</summary>

@@ -55,7 +55,7 @@ public interface IRecordEntity<TState> : IEntity<TState>
     IEvent Gap(TState state, DateTimeOffset from, DateTimeOffset to, string reason);
 }
 
-/// <summary>Whether a stream's appends gate its effects (docs/reference/actors.md).</summary>
+/// <summary>Whether a stream's effects wait until its events are persisted (docs/reference/actors.md).</summary>
 public enum StreamKind
 {
     /// <summary>Write-ahead: an effect runs only after its event is persisted.</summary>
@@ -67,7 +67,7 @@ public enum StreamKind
 
 public static class EntityStates
 {
-    /// <summary>The manifest and the form of an entity's snapshots.</summary>
+    /// <summary>The manifest and the JSON contract of an entity's snapshots.</summary>
     public static (string Manifest, JsonTypeInfo Json) StoredState<TState>(this IEntity<TState> entity)
         where TState : class => (entity.StateManifest, entity.StateJson);
 }

@@ -2,7 +2,7 @@ using Akka.Actor;
 
 namespace Fabric.Actors;
 
-/// <summary>Ends asks whose time is up, with one timer for all of them.</summary>
+/// <summary>Times out overdue asks, with one timer for all of them.</summary>
 /// <remarks>A timer for each ask would triple the ask's allocations. Use it on the loop's thread only.</remarks>
 internal sealed class Deadlines : IDisposable
 {

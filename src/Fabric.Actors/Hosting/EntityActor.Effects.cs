@@ -3,7 +3,7 @@ using Fabric.Messages;
 
 namespace Fabric.Actors;
 
-// The part of an entity's actor that answers askers and carries out effects.
+// The part of an entity's actor that replies to callers and carries out effects.
 internal sealed partial class EntityActor<TState>
 {
     private readonly SortedDictionary<string, List<IActorRef>> _waiters = new(StringComparer.Ordinal);

@@ -35,9 +35,9 @@ internal sealed partial class EntityActor<TState>
         Context.Stop(Self);
     }
 
-    /// <summary>Whether all readers of the stream can read these events. If not, the asker is told.</summary>
+    /// <summary>Whether all readers of the stream can read these events. If not, the caller gets Unavailable.</summary>
     /// <remarks>A reader that met an event which it does not know would stop following the stream.</remarks>
-    /// <param name="level">The highest level that may be written.</param>
+    /// <param name="level">The highest format level that may be written.</param>
     private bool IsReadable(ImmutableArray<IEvent> events, out int level)
     {
         var readable = level = shared!.EventLevel(events.Aggregate(_state, entity.Evolve));

@@ -6,7 +6,7 @@ using Fabric.Messages;
 
 namespace Fabric.Actors;
 
-/// <summary>One entity: decides on a command, persists its events, evolves, answers, reacts.</summary>
+/// <summary>The actor of one entity: it validates a command, persists and applies its events, replies, and runs their effects.</summary>
 /// <remarks>
 /// Akka.Persistence holds back further commands until the events of the current one are in the journal. It stops an actor that can't write or read
 /// its stream; <see cref="EntitySupervisor"/> then starts the next one, which recovers from the journal.
@@ -165,7 +165,7 @@ internal sealed partial class EntityActor<TState>(EntitySlot slot, IEntity<TStat
         slot.SequenceNr = Math.Max(slot.SequenceNr, commit[^1].SequenceNr);
         _lastCorrelation = commit[^1].Request.Correlation;
         shared?.OnState(slot.Id, _state, slot.SequenceNr);
-        // This comes before the effects: a waiting asker must be registered first, because an effect may already answer its topic.
+        // This comes before the effects: a waiting caller must be registered first, because an effect may already answer its topic.
         answer();
         foreach (var e in commit)
         {

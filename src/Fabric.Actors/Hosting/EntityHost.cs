@@ -105,7 +105,7 @@ public sealed partial class EntityHost : IEntityHost, IDisposable
     public void Activate(PersistenceId id) => Deliver(id, Request.Wake, ActorRefs.Nobody);
 
     /// <summary>Lets a passivated entity recover from this state instead of its stored snapshot. Call it right before a command.</summary>
-    /// <param name="hlc">Of the state's last event.</param>
+    /// <param name="hlc">The hybrid logical clock timestamp of the state's last event.</param>
     internal void Seed(PersistenceId id, object state, long sequenceNr, Hlc hlc)
     {
         if (sequenceNr == 0 || _slots.ContainsKey(id))
@@ -113,7 +113,7 @@ public sealed partial class EntityHost : IEntityHost, IDisposable
         Observe(id, hlc);
         var slot = SlotOf(id);
         slot.Cached = new CachedState(state, sequenceNr, CorrelationId.None);
-        // The stored snapshot is not known. This way, the writer that passes the next multiple saves one.
+        // The stored snapshot's number is unknown. Assume the last multiple of SnapshotEvery, so that the writer that passes the next one saves a snapshot.
         slot.SnapshotSequenceNr = sequenceNr - sequenceNr % Options.SnapshotEvery;
     }
 
@@ -204,7 +204,7 @@ public sealed partial class EntityHost : IEntityHost, IDisposable
         }
     }
 
-    // The asker gets the failure too, but damage concerns the whole file and not only this entity.
+    // The caller gets the failure too, but damage concerns the whole file and not only this entity.
     internal void ReportDamage(PersistenceId id, JournalException failure)
     {
         if (failure.IsDamage)

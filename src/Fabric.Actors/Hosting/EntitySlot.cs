@@ -43,7 +43,7 @@ internal sealed class EntitySlot(PersistenceId id, EntityKind kind, EntityHost h
 
     public long LastActive { get; set; }
 
-    /// <summary>Why the last actor stopped, which is also the answer to waiting askers. Null if it was idle.</summary>
+    /// <summary>Why the last actor stopped, which is also the reply to waiting callers. Null if it was idle.</summary>
     public AskResult.Unavailable? StopReason { get; set; }
 
     /// <summary>Whether the last actor could not read its stream. The next one could not either.</summary>

@@ -17,8 +17,8 @@ public interface IEntityHost
     void Activate(PersistenceId id);
 }
 
-/// <summary>Where a command comes from and how long its asker waits.</summary>
-/// <param name="Deadline">After it the asker gets <see cref="AskResult.Unavailable"/>; the command may still be carried out.</param>
+/// <summary>Where a command comes from and how long its caller waits.</summary>
+/// <param name="Deadline">After it the caller gets <see cref="AskResult.Unavailable"/>; the command may still be carried out.</param>
 public sealed record AskContext(CorrelationId Correlation, TimeSpan Deadline, Causation? Causation = null, ObjectRef? ObjectRef = null)
 {
     /// <summary>Whether the entity first replays the events that other agents have appended to its stream.</summary>

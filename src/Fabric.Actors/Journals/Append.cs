@@ -7,8 +7,8 @@ namespace Fabric.Actors;
 /// <param name="ExpectedSequenceNr">The append succeeds only if this is the stream's last sequence number.</param>
 /// <param name="Events">At least one, numbered from <paramref name="ExpectedSequenceNr"/> + 1, all with the same commit id.</param>
 /// <param name="Texts">
-/// All texts that the events refer to by id, including those of removed things and those already stored. Each text is stored once, and stays as long
-/// as the events of the last append that carried it (docs/journal-format.md, interned text).
+/// All texts that the events refer to by id, including those of removed items and those already stored. Each text is stored once, and stays as long
+/// as the events of the last append that included it (docs/journal-format.md, interned text).
 /// </param>
 public sealed record Append(
     PersistenceId Stream,

@@ -3,7 +3,7 @@ using System.Threading.Channels;
 
 namespace Fabric.Actors;
 
-/// <summary>Hands every committed batch to every follower, in order.</summary>
+/// <summary>Publishes every committed batch of events to every subscriber (follower), in order.</summary>
 /// <remarks>
 /// The caller publishes while it holds its commit lock, so followers see commit order; the lock here only guards the list, since
 /// a token may be cancelled on any thread.

@@ -54,9 +54,9 @@ public abstract record EventCriterion
 }
 
 /// <summary>A search for events in a journal.</summary>
-/// <param name="From">The first ordering that is searched.</param>
-/// <param name="Through">The last ordering that is searched.</param>
-/// <param name="Limit">The most events to return.</param>
+/// <param name="From">The first journal position that is searched.</param>
+/// <param name="Through">The last journal position that is searched.</param>
+/// <param name="Limit">The maximum number of events to return.</param>
 /// <param name="NewestFirst">Whether to search backwards from <paramref name="Through"/>, and return the events in that order.</param>
 public sealed record EventSearch(
     EventCriterion Criterion, long From = 1, long Through = long.MaxValue, int Limit = int.MaxValue, bool NewestFirst = false);

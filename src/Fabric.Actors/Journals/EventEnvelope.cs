@@ -45,7 +45,7 @@ public sealed record EventEnvelope
 
     /// <summary>
     /// CRC-32C of stream, sequence number, commit id, HLC, wall time, manifest, correlation, causation, object reference and
-    /// payload. Ordering is left out: the journal assigns it after the writer has sealed the envelope.
+    /// payload. Ordering is excluded: the journal assigns it after the writer has computed the checksum.
     /// </summary>
     public uint Checksum() => ChecksumOf(Checksums.Text(Crc32c.Start, Stream.Value), SequenceNr, CommitId, Hlc,
         WallTime.ToUnixTimeMilliseconds(), Manifest, Correlation.Value, Causation, ObjectRef, Payload.Span);

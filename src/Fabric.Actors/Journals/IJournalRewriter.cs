@@ -20,7 +20,7 @@ public interface IJournalRewriter
 
 /// <summary>The part of a journal that is copied.</summary>
 /// <param name="After">Events after this position are copied; 0 for all retained events.</param>
-/// <param name="Through">The ordering of the last event that is copied.</param>
+/// <param name="Through">The position of the last event that is copied.</param>
 /// <param name="State">
 /// A snapshot of the node's state at <paramref name="After"/>, from which the copy is replayed; null if the copy has one or needs none.
 /// </param>

@@ -20,7 +20,7 @@ public interface INodeJournal : IJournal
     /// <summary>Reads the range of retained events, including the position after which the history is complete.</summary>
     ValueTask<JournalHorizon> ReadHorizonAsync(CancellationToken cancellationToken);
 
-    /// <summary>All events from an ordering on, in order.</summary>
+    /// <summary>All events from a journal position on, in order.</summary>
     IAsyncEnumerable<EventEnvelope> ReadAllAsync(long fromOrdering, CancellationToken cancellationToken);
 
     /// <summary>Returns the events that match the search, in the requested order.</summary>
@@ -55,7 +55,7 @@ public interface INodeJournal : IJournal
     /// <param name="foldedOrdering">The journal position of the latest stored snapshot of the node's state.</param>
     /// <param name="liveTexts">
     /// The texts that the state at <paramref name="foldedOrdering"/> refers to. All others are dropped once no remaining event's
-    /// append has carried them; null drops no texts.
+    /// append included them; null drops no texts.
     /// </param>
     ValueTask<CompactionReport> CompactAsync(Retention retention, long foldedOrdering, IReadOnlySet<long>? liveTexts,
         DateTimeOffset now, CancellationToken cancellationToken);

@@ -6,7 +6,7 @@ namespace Fabric.Actors;
 /// <summary>Counts and sizes of what a journal's file holds.</summary>
 /// <param name="LogBytes">The write-ahead log, which is not in the file yet.</param>
 /// <param name="FreeBytes">Pages of the file that hold nothing.</param>
-/// <param name="States">The orderings of the state snapshots, oldest first; any state from the first one on can be rebuilt.</param>
+/// <param name="States">The journal positions of the state snapshots, oldest first; any state from the first one on can be rebuilt.</param>
 /// <param name="Retention">The retention of the last compaction; null if there was none.</param>
 /// <param name="Uncovered">The oldest event that no snapshot of its stream covers: compaction keeps it, however old it is.</param>
 public sealed record JournalSummary(
@@ -24,7 +24,7 @@ public sealed record JournalSummary(
     DateTimeOffset? CompactedAt,
     JournalPlace? Uncovered)
 {
-    /// <summary>The first ordering from which on every state can be rebuilt; null if there is none.</summary>
+    /// <summary>The first journal position from which every state can be rebuilt; null if there is none.</summary>
     public long? StatesFrom => Horizon.DroppedThrough == 0 ? Horizon.FirstOrdering
         : States.Where(s => s >= Horizon.DroppedThrough).Cast<long?>().FirstOrDefault();
 }
@@ -42,7 +42,7 @@ public sealed record JournalPlace(long Ordering, PersistenceId Stream, long Sequ
 /// <summary>The range of events that a node journal has.</summary>
 /// <param name="FirstOrdering">0 in an empty journal.</param>
 /// <param name="LastOrdering">0 in an empty journal.</param>
-/// <param name="DroppedThrough">The highest ordering that was ever dropped; 0 if none was. No event after it is missing; earlier ones may be.</param>
+/// <param name="DroppedThrough">The highest journal position that was ever dropped; 0 if none was. No event after it is missing; earlier ones may be.</param>
 /// <param name="SizeBytes">The journal's size on disk, or in memory.</param>
 public sealed record JournalHorizon(
     long FirstOrdering, DateTimeOffset? FirstTime, long LastOrdering, DateTimeOffset? LastTime,

@@ -21,13 +21,15 @@ public sealed class RepeatLimiter(TimeProvider time)
     /// <summary>The streams that are being slowed.</summary>
     public IReadOnlyList<PersistenceId> Looping => [.. _bursts.Where(burst => IsLooping(burst.Value)).Select(burst => burst.Key)];
 
-    /// <summary>A sentence for each of them.</summary>
+    /// <summary>A warning for the operator about each stream that is being slowed.</summary>
     public IEnumerable<string> Faults => Looping.Select(stream =>
         $"the stream {stream} keeps repeating its events, so it is slowed to protect the history. "
         + "If fabric events shows no object that keeps changing, report this with a support bundle");
 
     /// <summary>Call it before computing the stream's next events.</summary>
-    /// <remarks>The delay counts from the last event. Otherwise a round without events would add another, which would look like a pause.</remarks>
+    /// <remarks>
+    /// The delay counts from the last event. Otherwise a reconcile pass that writes nothing would add a second delay, and the loop would seem to have ended.
+    /// </remarks>
     public Task WaitAsync(PersistenceId stream, CancellationToken cancellationToken = default) =>
         _bursts.TryGetValue(stream, out var burst) && IsLooping(burst) && Delay - time.GetElapsedTime(burst.LastAt) is { Ticks: > 0 } rest
             ? Task.Delay(rest, time, cancellationToken)

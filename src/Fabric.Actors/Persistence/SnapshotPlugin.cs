@@ -70,11 +70,11 @@ public sealed class SnapshotPlugin : ActorBase
     /// <summary>Reads the snapshot back to verify it, then prunes the events that it covers, except the last <paramref name="keepEvents"/>.</summary>
     private static async Task PruneAsync(Snapshot snapshot, int keepEvents, EntitySlot slot)
     {
-        var (journal, life) = (slot.Kind.Journal, slot.Host.Stopping);
-        if (await journal.ReadSnapshotAsync(snapshot.Stream, life) is not { } stored || stored.SequenceNr < snapshot.SequenceNr)
+        var (journal, stopping) = (slot.Kind.Journal, slot.Host.Stopping);
+        if (await journal.ReadSnapshotAsync(snapshot.Stream, stopping) is not { } stored || stored.SequenceNr < snapshot.SequenceNr)
             throw new JournalException($"save snapshot of {snapshot.Stream}", "it can't be read back", isTransient: true);
         if (snapshot.SequenceNr > keepEvents)
-            await journal.PruneAsync(snapshot.Stream, snapshot.SequenceNr - keepEvents, life);
+            await journal.PruneAsync(snapshot.Stream, snapshot.SequenceNr - keepEvents, stopping);
     }
 }
 

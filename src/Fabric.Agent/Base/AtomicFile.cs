@@ -4,7 +4,7 @@ using Fabric.Linux.State;
 namespace Fabric.Agent.Base;
 
 /// <summary>Writes files atomically: a file has its old content or its new one, even after a power cut.</summary>
-/// <remarks>Each call's change is on the disk before the call returns, so a note can be made durable before the file that it describes.</remarks>
+/// <remarks>Each call's change is on the disk before the call returns, so changes to several files become durable in the order of the calls.</remarks>
 public static class AtomicFile
 {
     public const UnixFileMode Private = UnixFileMode.UserRead | UnixFileMode.UserWrite;
@@ -19,17 +19,17 @@ public static class AtomicFile
     public static void Write(string path, ReadOnlySpan<byte> content, UnixFileMode mode)
     {
         // Runtimes read every *.conf and *.conflist in their directory, so the temporary name has a different extension.
-        var beside = BesideOf(path);
+        var temporaryPath = BesideOf(path);
         var options = new FileStreamOptions { Mode = FileMode.Create, Access = FileAccess.Write, UnixCreateMode = mode };
-        using (var file = new FileStream(beside, options))
+        using (var file = new FileStream(temporaryPath, options))
         {
             file.Write(content);
             // The umask reduces the mode at creation, and a file left by an earlier attempt keeps its own mode.
             File.SetUnixFileMode(file.SafeFileHandle, mode);
             file.Flush(flushToDisk: true);
         }
-        File.Move(beside, path, overwrite: true);
-        SyncNames(path);
+        File.Move(temporaryPath, path, overwrite: true);
+        SyncDirectory(path);
     }
 
     /// <summary>As <see cref="Write"/>, but does nothing if the file is already up to date, so that a full disk causes no failure.</summary>
@@ -44,10 +44,10 @@ public static class AtomicFile
     /// <exception cref="IOException">The file may still exist, or exist again after a power cut.</exception>
     public static bool Delete(string path)
     {
-        var isThere = File.Exists(path);
+        var existed = File.Exists(path);
         File.Delete(path);
-        SyncNames(path);
-        return isThere;
+        SyncDirectory(path);
+        return existed;
     }
 
     /// <summary>The path of the new content while it is written. A crash may leave this file behind.</summary>
@@ -58,7 +58,7 @@ public static class AtomicFile
         File.Exists(path) && File.GetUnixFileMode(path) == mode && new FileInfo(path).Length == content.Length
         && File.ReadAllBytes(path).AsSpan().SequenceEqual(content);
 
-    private static void SyncNames(string path)
+    private static void SyncDirectory(string path)
     {
         try
         {

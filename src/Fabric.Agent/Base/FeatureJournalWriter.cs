@@ -29,12 +29,12 @@ public sealed class FeatureJournalWriter : IAsyncDisposable
     private long _snapshotBytes;
 
     private FeatureJournalWriter(
-        FeatureJournal feature, INodeJournal journal, StreamHead head, PastSlice past, EntityHost beside, HlcClock clock, Retention retention)
+        FeatureJournal feature, INodeJournal journal, StreamHead head, PastSlice past, EntityHost primaryHost, HlcClock clock, Retention retention)
     {
         (_feature, Events, _stream, _clock, _retention) = (feature, journal, head.Stream, clock, retention);
         (_sequenceNr, _ordering, State) = (head.LastSequenceNr, past.Ordering, past.State);
         _recorder = new FeatureRecorder(_stream.Kind);
-        _host = beside.StartSecondary(_stream.Kind, feature.Events.OwnCatalog!);
+        _host = primaryHost.StartSecondary(_stream.Kind, feature.Events.OwnCatalog!);
         _host.Register(_recorder, journal);
     }
 
@@ -68,7 +68,7 @@ public sealed class FeatureJournalWriter : IAsyncDisposable
     }
 
     /// <param name="journal">Disposed together with this object.</param>
-    /// <param name="host">The node's entities, beside which <see cref="FeatureRecorder"/> runs.</param>
+    /// <param name="host">The node's entity host. <see cref="FeatureRecorder"/> runs in its actor system.</param>
     /// <param name="clock">The node's clock. Sharing it orders the events of both journals consistently.</param>
     /// <exception cref="AgentException">It holds an event that only a newer version knows.</exception>
     /// <exception cref="JournalException">It is damaged.</exception>
@@ -96,8 +96,8 @@ public sealed class FeatureJournalWriter : IAsyncDisposable
     {
         try
         {
-            if (_unconfirmed is not null && await AppendAsync(null) is { } still)
-                return still;
+            if (_unconfirmed is not null && await AppendAsync(null) is { } earlierFault)
+                return earlierFault;
 
             foreach (var change in changesFrom(State))
             {
@@ -154,7 +154,7 @@ public sealed class FeatureJournalWriter : IAsyncDisposable
 
         await Events.SaveSnapshotAsync(
             new Snapshot(_feature.SnapshotId, _ordering, _feature.SnapshotManifest, reading.Hlc, payload.WrittenMemory), cancellationToken);
-        // Compaction drops only events covered by a snapshot of their own stream. The fold's snapshot has all their data.
+        // Compaction drops only events covered by a snapshot of their own stream. An empty one is enough: the snapshot above has all their data.
         await Events.SaveSnapshotAsync(new Snapshot(_stream, _sequenceNr, _recorder.StateManifest, reading.Hlc, "{}"u8.ToArray()), cancellationToken);
         (_bytesSince, _snapshotBytes) = (0, payload.WrittenCount);
         await Events.CompactAsync(_retention, _ordering, null, reading.Wall, cancellationToken);

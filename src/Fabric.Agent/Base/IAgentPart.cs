@@ -10,7 +10,10 @@ public interface IAgentPart
     /// <summary>Whether the part starts at once. Other parts wait until the node has recovered and the kernel and Open vSwitch match its state.</summary>
     bool BeginsAtOnce => false;
 
-    /// <summary>Whether the journal has the data that the part follows. After a lost journal, flows stay unchanged until all parts have synced.</summary>
+    /// <summary>
+    /// Whether the part has journalled the current state of the objects that it watches. After a lost journal, flows stay unchanged until all parts have
+    /// synced.
+    /// </summary>
     bool HasSynced => true;
 
     /// <summary>Loads the part's share of the node's state, before the state is compared with the kernel and Open vSwitch.</summary>

@@ -20,9 +20,9 @@ public sealed class JournalHealth
 
     public void WriteFailed(string reason)
     {
-        var isNews = Fault is null;
+        var isFirstFailure = Fault is null;
         Fault = reason;
-        if (isNews)
+        if (isFirstFailure)
             Failed?.Invoke(reason);
     }
 

@@ -25,7 +25,7 @@ public sealed class StateDirectory : IDisposable
     /// <summary>Generated randomly at the first start, so a reinstalled node is a new node.</summary>
     public string Uid { get; }
 
-    /// <summary>Increases at each start and after a removal from the cluster. It is on disk before anything is written under it.</summary>
+    /// <summary>Increases at each start and after a removal from the cluster. It is on disk before any event is written with it.</summary>
     public long Incarnation { get; private set; }
 
     /// <summary>Raises the incarnation. A lower value is ignored.</summary>
@@ -34,11 +34,11 @@ public sealed class StateDirectory : IDisposable
     {
         if (to <= Incarnation)
             return;
-        TryCount(Path, to);
+        TrySaveIncarnation(Path, to);
         Incarnation = to;
     }
 
-    /// <summary>Whether the cluster store has confirmed this node's blocks since the machine booted.</summary>
+    /// <summary>Whether the cluster store has confirmed this node's pod CIDRs since the machine booted.</summary>
     public bool IsBootConfirmed(string bootId) =>
         File.Exists(ConfirmedBootPath) && File.ReadAllText(ConfirmedBootPath).Trim() == bootId;
 
@@ -48,7 +48,7 @@ public sealed class StateDirectory : IDisposable
             WriteSynced(ConfirmedBootPath, bootId);
     }
 
-    /// <summary>Records the Kubernetes cluster. Another one than before revokes the store's confirmation.</summary>
+    /// <summary>Records the Kubernetes cluster's uid. If it has changed, the cluster store must confirm this node's pod CIDRs again.</summary>
     public void RememberKubernetesCluster(string uid)
     {
         var path = System.IO.Path.Combine(Path, "kubernetes-cluster");
@@ -58,7 +58,7 @@ public sealed class StateDirectory : IDisposable
         WriteSynced(path, uid);
     }
 
-    /// <summary>Records the API server's certificate authorities. If none of the previous ones remains, that revokes the store's confirmation.</summary>
+    /// <summary>Records the API server's certificate authorities. If all have changed, the cluster store must confirm the pod CIDRs again.</summary>
     public void RememberKubernetesAuthorities(ImmutableArray<string> fingerprints)
     {
         var path = System.IO.Path.Combine(Path, "kubernetes-authorities");
@@ -106,13 +106,13 @@ public sealed class StateDirectory : IDisposable
     /// <summary>Whether an agent has ever started with the directory.</summary>
     public static bool IsInUse(string path) => File.Exists(IncarnationPath(path));
 
-    /// <summary>Makes sure that the incarnation is on disk before anything is written under it.</summary>
+    /// <summary>Makes sure that the incarnation is on disk before any event is written with it.</summary>
     /// <exception cref="IOException">The incarnation can't be written.</exception>
     /// <exception cref="UnauthorizedAccessException">The incarnation can't be written.</exception>
     public static void EnsureCounted(string path, long incarnation)
     {
-        if (LastIn(path) < incarnation)
-            Count(IncarnationPath(path), incarnation);
+        if (ReadIncarnation(path) < incarnation)
+            WriteIncarnation(IncarnationPath(path), incarnation);
     }
 
     /// <remarks>An agent that has run here before also starts on a disk that can't be written now.</remarks>
@@ -124,11 +124,11 @@ public sealed class StateDirectory : IDisposable
         try
         {
             var uid = ReadOrWrite(System.IO.Path.Combine(path, "node-uid"), () => Convert.ToHexStringLower(RandomNumberGenerator.GetBytes(8)));
-            var incarnation = LastIn(path) + 1;
+            var incarnation = ReadIncarnation(path) + 1;
             if (incarnation == 1)
                 EnsureCounted(path, incarnation);
             else
-                TryCount(path, incarnation);
+                TrySaveIncarnation(path, incarnation);
             return new StateDirectory(path, owner, uid, incarnation);
         }
         catch
@@ -151,11 +151,11 @@ public sealed class StateDirectory : IDisposable
         return text;
     }
 
-    private static long LastIn(string directory) =>
+    private static long ReadIncarnation(string directory) =>
         File.Exists(IncarnationPath(directory))
         && long.TryParse(File.ReadAllText(IncarnationPath(directory)), NumberStyles.None, CultureInfo.InvariantCulture, out var last) ? last : 0;
 
-    private static void TryCount(string directory, long incarnation)
+    private static void TrySaveIncarnation(string directory, long incarnation)
     {
         try
         {
@@ -168,7 +168,7 @@ public sealed class StateDirectory : IDisposable
     }
 
     /// <summary>A full disk has no space for a second file, so the number then overwrites the old one in place, in the same block.</summary>
-    private static void Count(string path, long incarnation)
+    private static void WriteIncarnation(string path, long incarnation)
     {
         var text = incarnation.ToString(CultureInfo.InvariantCulture);
         try

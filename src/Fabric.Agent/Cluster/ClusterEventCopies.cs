@@ -21,7 +21,7 @@ public sealed class ClusterEventCopies(IEntityHost host, NodeFold fold, ILogger<
             envelope.Stream, envelope.SequenceNr, envelope.Manifest, envelope.Hlc, JsonElement.Parse(envelope.Payload.Span), envelope.Event!.Describe()),
         new AskContext(envelope.Correlation, AskTimeout, envelope.Causation, envelope.ObjectRef));
 
-    /// <summary>Copies a rebuild, with the number and clock reading of its snapshot.</summary>
+    /// <summary>Copies the event that reports a stream's rebuild from the nodes, with the sequence number and timestamp of the new snapshot.</summary>
     public Task CopyAsync(PersistenceId stream, long sequenceNr, Hlc hlc, StreamRebuilt e) => HasCopy(stream, sequenceNr) ? Task.CompletedTask : WriteAsync(
         new ClusterEventObserved(
             stream, sequenceNr, ClusterEvents.Catalog.ManifestOf(e), hlc, JsonElement.Parse(ClusterEvents.Catalog.Encode(e)), e.Describe()),

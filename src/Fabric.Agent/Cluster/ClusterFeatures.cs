@@ -19,7 +19,7 @@ public static class ClusterFeatureRegistration
             state => inUse?.Invoke(s.GetRequiredService<NodeParameters>(), state)))
         .AddSingleton<StreamFollower>(s => s.GetRequiredService<StreamFollower<TState>>());
 
-    /// <summary>The node that holds the singleton lease runs the controller. It is created for each term.</summary>
+    /// <summary>The node that holds the singleton lease runs the controller. It is created each time a node becomes the leader.</summary>
     public static IServiceCollection AddSingletonController(
         this IServiceCollection services, Func<IServiceProvider, SingletonTerm, ISingletonController> create) =>
         services.AddSingleton<SingletonControllerFactory>(s => term => create(s, term));

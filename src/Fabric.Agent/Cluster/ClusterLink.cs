@@ -10,10 +10,10 @@ using Microsoft.Extensions.Logging;
 
 namespace Fabric.Agent.Cluster;
 
-/// <summary>This node's side of the cluster: its own contribution, and the cluster streams that it follows.</summary>
+/// <summary>Connects this node to the cluster store: it maintains the node's membership, and follows the cluster's event streams.</summary>
 /// <param name="here">The parts of this node that the cluster's streams act on.</param>
 /// <param name="kubernetes">Null outside Kubernetes.</param>
-/// <param name="confirmed">Called on the loop once this node has read and adopted its blocks from the store.</param>
+/// <param name="confirmed">Called on the loop once this node has read and applied its pod CIDRs from the store.</param>
 /// <remarks>
 /// Every cluster event is copied into the node's journal before it is acted on, so the mesh survives a restart without the store. Lives on the event loop. An
 /// unreachable store blocks nothing here.
@@ -131,11 +131,11 @@ public sealed class ClusterLink(
                 await follower.SnapshotStoredAsync(stored);
         };
         here.Networks.Connect(Operations, _networks);
-        await TaskGroup.RunAsync(term =>
+        await TaskGroup.RunAsync(groupToken =>
             [
-                .. _followers.Select(f => f.RunAsync(context, term)),
-                _networkMeshes.RunAsync(term), _part.RunAsync(term), level.RunAsync(term),
-                replicas.AuditAsync(() => IsSingleton, () => _contact.IsInterrupted(SingletonLeaseRecord.LeaseName), term),
+                .. _followers.Select(f => f.RunAsync(context, groupToken)),
+                _networkMeshes.RunAsync(groupToken), _part.RunAsync(groupToken), level.RunAsync(groupToken),
+                replicas.AuditAsync(() => IsSingleton, () => _contact.IsInterrupted(SingletonLeaseRecord.LeaseName), groupToken),
             ], cancellationToken);
     }
 
@@ -168,8 +168,8 @@ public sealed class ClusterLink(
         var conditions = ImmutableArray.CreateBuilder<string>();
         if (StoreFault is { } fault)
             conditions.Add($"the cluster store: {fault}");
-        if (kubernetes?.Fault is { } silence)
-            conditions.Add($"the Kubernetes API: {silence}");
+        if (kubernetes?.Fault is { } apiFault)
+            conditions.Add($"the Kubernetes API: {apiFault}");
         if (_podCidrs?.Unused is { IsEmpty: false } unused)
             conditions.Add($"--cluster-cidr {string.Join(", ", unused)} is not among the cluster's CIDRs: correct the option, or add it with fabric cidr add");
         conditions.AddRange(_part?.Singletons?.Faults ?? []);
@@ -199,7 +199,7 @@ public sealed class ClusterLink(
 /// <summary>The host functions that the cluster code needs.</summary>
 /// <param name="OpenStore">Fails with <see cref="JournalException"/> while the store can't be reached.</param>
 /// <param name="RaiseIncarnation">Stores a higher incarnation; fails with <see cref="IOException"/>.</param>
-/// <param name="ConfirmBoot">Records that the store has confirmed this node's blocks since the machine booted.</param>
+/// <param name="ConfirmBoot">Records that the store has confirmed this node's pod CIDRs since the machine booted.</param>
 public sealed record ClusterAccess(Func<IClusterStore> OpenStore, Action<long> RaiseIncarnation, Action ConfirmBoot, ICheckpointStore Checkpoints);
 
 /// <summary>The parts of this node that the cluster's streams act on.</summary>

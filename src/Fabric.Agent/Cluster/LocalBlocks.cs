@@ -6,7 +6,7 @@ using Fabric.Messages;
 
 namespace Fabric.Agent.Cluster;
 
-/// <summary>Grows and shrinks this node's address pools, and reserves room in them for the ADDs in progress.</summary>
+/// <summary>Grows and shrinks this node's address pools, and reserves capacity in them for the ADDs in progress.</summary>
 /// <remarks>
 /// Take a block from the cluster before adding it, and return it only after removing it. Then no crash lets this node assign an address that another node may
 /// own. Methods return the failure, or null. Lives on the event loop.
@@ -28,7 +28,7 @@ public sealed class LocalBlocks(NodeFold fold, IEntityHost host, TimeProvider ti
 
     public AddressPool.State StateOf(PersistenceId pool) => fold.State.Pools.GetValueOrDefault(pool) ?? s_empty;
 
-    /// <summary>Reserves room for one address until <see cref="EndReservations"/>, if the pool has any.</summary>
+    /// <summary>Reserves capacity for one address until <see cref="EndReservations"/>, if the pool has any.</summary>
     public bool TryReserve(PersistenceId pool, AttachmentId attachment)
     {
         var state = StateOf(pool);
@@ -43,7 +43,7 @@ public sealed class LocalBlocks(NodeFold fold, IEntityHost host, TimeProvider ti
     {
         while (!TryReserve(pool, attachment))
         {
-            // A DEL may have made room meanwhile.
+            // A DEL may have freed an address meanwhile.
             if (await grow() is { } failure)
                 return TryReserve(pool, attachment) ? null : failure;
         }
@@ -90,7 +90,7 @@ public sealed class LocalBlocks(NodeFold fold, IEntityHost host, TimeProvider ti
         return await WhenFoldedAsync() ? null : new AskResult.Unavailable($"the change of {to} is journalled, but not applied yet");
     }
 
-    /// <summary>It has a timeout, because nothing is folded once the agent is stopping.</summary>
+    /// <summary>Waits until the node's state includes all journalled events. Returns false after a timeout, because a stopping agent applies none.</summary>
     public async Task<bool> WhenFoldedAsync()
     {
         using var timeout = new CancellationTokenSource(TimeSpan.FromSeconds(2), time);

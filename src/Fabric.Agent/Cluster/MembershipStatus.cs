@@ -26,9 +26,9 @@ public sealed class MembershipStatus(NodeParameters node, IEntityHost host, Node
 
     public void Removed(FormerMember former, Causation? cause)
     {
-        var isNews = Removal is null;
+        var wasMember = Removal is null;
         (_isRemoved, _reason) = (true, former.Reason);
-        if (isNews)
+        if (wasMember)
             Record(new NodeEvent.RemovedFromCluster(former.Reason, time.GetUtcNow()), cause);
     }
 

@@ -14,7 +14,7 @@ public sealed class MeshFollower(NodeParameters node, IEntityHost host, NodeFold
     : StreamFollower<VtepMesh.State>(new VtepMesh(), joined is null ? VtepMesh.Id(node.Network) : VtepMesh.Id(joined.Network, joined.Vni),
         inUse: state => joined is null ? StateInUse.Mesh(node, state) : StateInUse.Mesh(node, state, joined.Network))
 {
-    /// <summary>How many tunnels change at a time. Their actors leave memory before the next ones start.</summary>
+    /// <summary>How many tunnels change at a time. Their actors are passivated before the next ones start.</summary>
     private const int BatchSize = 256;
 
     private static readonly TimeSpan ResyncInterval = TimeSpan.FromSeconds(2);
@@ -39,7 +39,7 @@ public sealed class MeshFollower(NodeParameters node, IEntityHost host, NodeFold
     public bool IsCarriedOut => State is { } state && !Changes(state).Any();
 
     public override Task RunAsync(FollowContext context, CancellationToken cancellationToken) =>
-        TaskGroup.RunAsync(term => [base.RunAsync(context, term), ReconcileTunnelsAsync(context.Time, term)], cancellationToken);
+        TaskGroup.RunAsync(groupToken => [base.RunAsync(context, groupToken), ReconcileTunnelsAsync(context.Time, groupToken)], cancellationToken);
 
     /// <summary>Also reconciles periodically: a journal write may have failed, and the next mesh event may not come for a long time.</summary>
     private async Task ReconcileTunnelsAsync(TimeProvider time, CancellationToken cancellationToken)
@@ -61,8 +61,8 @@ public sealed class MeshFollower(NodeParameters node, IEntityHost host, NodeFold
 
     private async Task ChangeAsync(List<Change> changes, CancellationToken cancellationToken)
     {
-        // Thousands of tunnels then cost one bundle and one nft transaction.
-        using var together = changes.Count > BatchSize ? fold.DeferChanged() : null;
+        // Thousands of tunnels then cost one OpenFlow bundle and one nft transaction.
+        using var deferral = changes.Count > BatchSize ? fold.DeferChanged() : null;
         foreach (var batch in changes.Chunk(BatchSize))
         {
             cancellationToken.ThrowIfCancellationRequested();

@@ -79,9 +79,9 @@ public sealed class NetworkMeshes(NodeParameters node, IEntityHost host, NodeFol
         }
         foreach (var (id, network) in wanted)
         {
-            if (_running.TryGetValue(id, out var there) && there.Follower.Joined == network)
+            if (_running.TryGetValue(id, out var existing) && existing.Follower.Joined == network)
                 continue;
-            if (there.Run is not null)
+            if (existing.Run is not null)
                 await EndAsync(id);
             var follower = new MeshFollower(node, host, fold, network);
             var end = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);

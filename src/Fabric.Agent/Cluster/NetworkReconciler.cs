@@ -11,7 +11,7 @@ namespace Fabric.Agent.Cluster;
 
 /// <summary>
 /// Joins a virtual network when its first pod arrives, and leaves it some time after its last pod is gone. It also corrects the cluster's record of this node's
-/// blocks and claims.
+/// address blocks and claims (single addresses outside those blocks).
 /// </summary>
 /// <remarks>
 /// Lives on the event loop. To join, it writes the cluster's stream, then the journal, then the pools. To leave, it closes the pools, then writes the journal,
@@ -32,7 +32,7 @@ public sealed class NetworkReconciler(
     /// <summary>The networks for which no request to return blocks is still in flight: the store has answered this node's latest request.</summary>
     private readonly HashSet<NetworkName> _settled = [];
 
-    /// <summary>Without it, a claim could be released just after an ADD has acquired it again.</summary>
+    /// <summary>Serializes the work on each network. Otherwise a claim could be released just after an ADD has acquired it again.</summary>
     private readonly KeyedLock<NetworkName> _locks = new();
     private ClusterOperations? _cluster;
     private NetworksFollower? _known;
@@ -50,11 +50,11 @@ public sealed class NetworkReconciler(
         [.. network.FirstBlocks().Select(b => AddressPool.Id(network.Network.Value, b.IsV6))];
 
     /// <summary>
-    /// Makes the network usable for an attachment, and keeps it so until the use is disposed of. Contacts the cluster store only for a network that this node
-    /// is not in, for an address outside its blocks, or when they are full.
+    /// Makes the network usable for an attachment, and keeps it so until the returned handle is disposed of. Contacts the cluster store only for a network that
+    /// this node is not in, for an address outside its blocks, or when they are full.
     /// </summary>
     /// <param name="pod">The pod behind the request, if it is known.</param>
-    /// <returns>Either the use, or the failure: rejected by the cluster's decision, or unavailable.</returns>
+    /// <returns>Either the handle, or the failure: Rejected if the cluster refuses, or Unavailable.</returns>
     public async Task<(Use? Use, AskResult? Failure)> UseAsync(NetworkName network, AttachmentId attachment,
         ImmutableArray<IpAddress> addresses, CorrelationId correlation, ObjectRef? pod, CancellationToken cancellationToken)
     {

@@ -8,7 +8,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Fabric.Agent.Cluster;
 
-/// <summary>This node's part in the cluster: its lease, and the singletons while it holds their lease.</summary>
+/// <summary>Maintains this node's lease in the cluster store, and runs the cluster singletons while the node is the leader.</summary>
 /// <param name="host">This node's entities. The actors of the cluster's entities run in the same host.</param>
 /// <param name="raiseIncarnation">Stores a higher incarnation.</param>
 /// <param name="tryLeave">Called at shutdown. Tries to release the node's blocks, and returns whether the node leaves permanently.</param>
@@ -136,14 +136,14 @@ public sealed class NodePart(IClusterStore store, NodeParameters node, EntityHos
         {
             StoreFaulted = fault => contact.Report(SingletonLeaseRecord.LeaseName, fault),
         };
-        using var term = new CancellationTokenSource();
-        var singletons = _singletons.RunAsync(term.Token);
+        using var stopSingletons = new CancellationTokenSource();
+        var singletons = _singletons.RunAsync(stopSingletons.Token);
         var end = await lease.RunAsync(membership);
         // Announce the shutdown before releasing the singletons, so that the next leader sees it in its first pass.
         if (end is NodeLeaseEnd.Stopped && cancellationToken.IsCancellationRequested)
             await AnnounceShutdownAsync(lease);
         // Cancel on this loop: the cancelled tasks must not continue on another thread.
-        term.Cancel();
+        stopSingletons.Cancel();
         await singletons;
         contact.Forget(SingletonLeaseRecord.LeaseName);
         if (end is NodeLeaseEnd.Displaced displaced)
@@ -167,8 +167,8 @@ public sealed class NodePart(IClusterStore store, NodeParameters node, EntityHos
     private async Task AnnounceShutdownAsync(NodeLease lease)
     {
         var leaves = await tryLeave();
-        if (await lease.RecordShutdownAsync(leaves ? NodeLeaseState.Left : NodeLeaseState.Stopped) is { } trouble)
-            _log.LogWarning("the agent's shutdown could not be recorded in the cluster store, so the node will be reported as unreachable: {Reason}", trouble);
+        if (await lease.RecordShutdownAsync(leaves ? NodeLeaseState.Left : NodeLeaseState.Stopped) is { } failure)
+            _log.LogWarning("the agent's shutdown could not be recorded in the cluster store, so the node will be reported as unreachable: {Reason}", failure);
         else if (leaves)
             _log.LogInformation("this node is drained and has no attachments, so it left the cluster and released its pod CIDR");
     }

@@ -17,7 +17,7 @@ internal sealed class OverlayChangeController(SingletonTerm term, NodeParameters
         var isAlone = fold.State.Tunnels.IsEmpty && mesh.State.Joined.Keys.All(member => member == options.NodeName);
         if (!isAlone && OptionReview.OverlayFault(options, OverlaySettings.Of(opened)) is not null)
             return null;
-        // The next round clears the fault that this one has reported for the mesh.
+        // Requeue even after a success: the next reconcile pass clears the mesh fault that this pass has reported.
         return term.RetryIfFailed(await mesh.AskAsync(term.Settings.Meshes[0] with { Replaces = true }, cancellationToken)) ?? SingletonTerm.RetryAfter;
     }
 }

@@ -6,8 +6,8 @@ using Microsoft.Extensions.Logging;
 
 namespace Fabric.Agent.Cluster;
 
-/// <summary>Passes this node's blocks and the cluster's CIDRs to the reconciler.</summary>
-/// <param name="confirmed">Called after the first adoption, once the stream of blocks has been read to its end.</param>
+/// <summary>Passes this node's pod CIDRs (blocks) and the cluster's CIDRs to the reconciler.</summary>
+/// <param name="confirmed">Called once the stream has been read to its end and the node has applied its pod CIDRs.</param>
 public sealed class PodCidrFollower(NodeParameters node, PodCidrReconciler blocks, Action confirmed, ILogger<PodCidrFollower> log)
     : StreamFollower<PodCidr.State>(new PodCidr(), PodCidr.Id(node.Options.ClusterName), inUse: state => StateInUse.PodCidrs(node, state))
 {
@@ -45,7 +45,7 @@ public sealed class PodCidrFollower(NodeParameters node, PodCidrReconciler block
                 ? blocks.WithdrawAsync("the cluster has assigned no pod CIDR to this node", cause)
                 : blocks.AdoptAsync(own, CorrelationId.None, cause));
         }
-        // Confirm only after the adoption: before it, an ADD would get an address of the old block.
+        // Confirm only after the pod CIDRs are applied. Before that, an ADD would get an address of the old block.
         if (isFirst && !own.IsEmpty)
             confirmed();
     }

@@ -99,7 +99,7 @@ public sealed class PodCidrReconciler(
         return true;
     }
 
-    /// <summary>Repeats the part of the last adoption that the journal refused.</summary>
+    /// <summary>Retries the steps of the last AdoptAsync that could not be journalled.</summary>
     /// <remarks>
     /// Compare with the node's state to find what is missing. The adoption event goes to a record stream, which replies even if the write failed.
     /// </remarks>

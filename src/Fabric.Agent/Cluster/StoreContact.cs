@@ -5,8 +5,8 @@ namespace Fabric.Agent.Cluster;
 
 /// <summary>Tracks when the cluster store last answered this node, and why it is unavailable.</summary>
 /// <remarks>
-/// Each user of the store reports separately, because the store may allow reads but not writes. Each reason is logged once until all users have recovered.
-/// Lives on the event loop.
+/// Each user (a component that uses the store) reports separately, because the store may allow reads but not writes. Each reason is logged once until all users
+/// have recovered. Lives on the event loop.
 /// </remarks>
 public sealed class StoreContact(TimeProvider time, ILogger<StoreContact> log)
 {
@@ -27,10 +27,10 @@ public sealed class StoreContact(TimeProvider time, ILogger<StoreContact> log)
     /// <param name="user">The user that the store has answered.</param>
     public void Reached(string user)
     {
-        var isNews = LastAt is null;
+        var isFirstContact = LastAt is null;
         LastAt = time.GetUtcNow();
         Forget(user);
-        if (isNews)
+        if (isFirstContact)
             Changes.Raise();
     }
 

@@ -27,7 +27,8 @@ public abstract class StreamFollower
 /// <inheritdoc/>
 /// <param name="history">How the node's journal stores the stream's states, for history queries; null if it does not store them.</param>
 /// <param name="inUse">
-/// For a stream without history: derives the state that the node's pods depend on. A rebuild adds it if the replica is older than the journal.
+/// For a stream without history: derives the state that the node's pods depend on. A rebuild of the cluster store adds that state if this node's replica of the
+/// stream is older than its journal.
 /// </param>
 public class StreamFollower<TState>(
     IReplicatedEntity<TState> entity, PersistenceId id, FollowedStream<TState>? history = null, Func<NodeState, TState?>? inUse = null) : StreamFollower
@@ -55,7 +56,7 @@ public class StreamFollower<TState>(
         var journalled = new StreamPosition(context.Fold.State.Observed.GetValueOrDefault(Id), StreamPosition.UnknownHlc);
         var replica = new StreamReplica<TState>(entity, Id, context.Replicas, journalled, () => ReadInUseAsync(context.Fold, cancellationToken));
         await TaskGroup.RunAsync(
-            term => [replica.RunAsync(term), FollowAsync(context, replica, term), .. _record is null ? [] : (Task[])[_record.RunAsync(term)]],
+            token => [replica.RunAsync(token), FollowAsync(context, replica, token), .. _record is null ? [] : (Task[])[_record.RunAsync(token)]],
             cancellationToken);
     }
 
@@ -76,25 +77,25 @@ public class StreamFollower<TState>(
                     if (Concerns(folded.Envelope.Event!))
                     {
                         await context.Copies.CopyAsync(folded.Envelope);
-                        Note(folded.Envelope);
+                        RecordCause(folded.Envelope);
                     }
                     if (State is not null)
-                        await TakeAsync(folded.State, context.Contact);
+                        await ApplyStateAsync(folded.State, context.Contact);
                     break;
                 case FoldStep<TState>.CaughtUp up:
                     context.Contact.Reached(Id.ToString());
                     SequenceNr = up.SequenceNr;
-                    await TakeAsync(up.State, context.Contact);
+                    await ApplyStateAsync(up.State, context.Contact);
                     break;
-                case FoldStep<TState>.SnapshotLoaded jumped:
-                    (SequenceNr, Hlc) = (jumped.SequenceNr, jumped.Hlc);
-                    if (jumped.Rebuilt is { } rebuilt)
-                        await context.Copies.CopyAsync(Id, jumped.SequenceNr, jumped.Hlc, rebuilt);
+                case FoldStep<TState>.SnapshotLoaded loaded:
+                    (SequenceNr, Hlc) = (loaded.SequenceNr, loaded.Hlc);
+                    if (loaded.Rebuilt is { } rebuilt)
+                        await context.Copies.CopyAsync(Id, loaded.SequenceNr, loaded.Hlc, rebuilt);
                     // A snapshot does not show which events caused its state, only that the state was reached by then.
                     _causes.Clear();
-                    _newest = new Causation(Id, jumped.SequenceNr);
+                    _newest = new Causation(Id, loaded.SequenceNr);
                     if (State is not null)
-                        await TakeAsync(jumped.State, context.Contact);
+                        await ApplyStateAsync(loaded.State, context.Contact);
                     break;
                 case FoldStep<TState>.Interrupted interrupted:
                     context.Contact.Interrupted(Id.ToString(), interrupted.Reason);
@@ -112,7 +113,7 @@ public class StreamFollower<TState>(
 
     private async Task<TState?> ReadInUseAsync(NodeFold fold, CancellationToken cancellationToken)
     {
-        // A node without running pods claims nothing: its journal may be of an earlier cluster.
+        // A node without running pods reports no state in use: its journal may be from an earlier cluster.
         if (!fold.State.Ports.Values.Any(port => port.IsWanted && !port.IsOrphaned))
             return null;
         if (history is null)
@@ -124,7 +125,7 @@ public class StreamFollower<TState>(
     /// <summary>Whether this node acts on such an event, so that its journal needs a copy.</summary>
     protected virtual bool Concerns(IEvent e) => true;
 
-    /// <summary>The subject of an event, if <see cref="CauseOf"/> will be asked for that subject; else null.</summary>
+    /// <summary>The key, such as a node's name, under which <see cref="CauseOf"/> finds this event; null if it is never looked up.</summary>
     protected virtual string? SubjectOf(IEvent e) => null;
 
     /// <summary>Acts on a state: the first one at the stream's end, then each later one. Then <see cref="StoreContact.Changes"/> is raised.</summary>
@@ -134,14 +135,14 @@ public class StreamFollower<TState>(
     public Causation? CauseOf(string? subject = null) =>
         subject is not null && _causes.TryGetValue(subject, out var cause) ? cause : _newest;
 
-    private void Note(EventEnvelope envelope)
+    private void RecordCause(EventEnvelope envelope)
     {
         _newest = new Causation(Id, envelope.SequenceNr);
         if (SubjectOf(envelope.Event!) is { } subject)
             _causes[subject] = _newest;
     }
 
-    private async Task TakeAsync(TState state, StoreContact contact)
+    private async Task ApplyStateAsync(TState state, StoreContact contact)
     {
         State = state;
         await ActAsync(state);

@@ -65,7 +65,7 @@ internal sealed class UnderlayWatch(NodeOptions options, NodeParameters node, Ti
         }
     }
 
-    /// <summary>Compares once.</summary>
+    /// <summary>Compares the host's addresses and path MTU with those in use, once.</summary>
     internal (string? Change, string? Fault) Look(ImmutableArray<IpAddress> peers, ImmutableArray<IpAddress> named)
     {
         try

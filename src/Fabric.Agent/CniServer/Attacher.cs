@@ -55,13 +55,13 @@ internal sealed class Attacher(
         if (use?.Joined.Uplink is { } uplink && await kernel.FindMtuAsync(uplink.Interface, cancellationToken) is { } lan)
             node = node with { MtuBytes = lan };
         var wanted = Wanted(request, sandbox, node, use);
-        if ((MissingFamily(wanted, request) ?? CniOutcomes.MtuFault(wanted, request)) is { } unfit)
-            return (null, unfit);
+        if ((MissingFamily(wanted, request) ?? CniOutcomes.MtuFault(wanted, request)) is { } invalid)
+            return (null, invalid);
         var (grant, denied) = addresses is null ? default : await addresses.GrantAsync(request, wanted, cancellationToken);
         if (grant is not null)
             wanted = wanted with { Pools = grant.Pools, RequestedAddresses = grant.Addresses, Mac = request.Configuration.Mac ?? grant.Mac ?? wanted.Mac };
-        if ((denied ?? await steps.PrepareAsync(request, cancellationToken)) is { } unprepared)
-            return (null, unprepared);
+        if ((denied ?? await steps.PrepareAsync(request, cancellationToken)) is { } prepareError)
+            return (null, prepareError);
         return await AskPortAsync(request, wanted, sandbox, ipam, cancellationToken);
     }
 
@@ -70,18 +70,18 @@ internal sealed class Attacher(
     {
         var attachment = wanted.Attachment;
         // A retry while the first attempt's plugin runs waits for that attempt, and then finds it attached.
-        using var turn = ipam is null ? null : await pending.TakeAsync(attachment, cancellationToken);
+        using var addLock = ipam is null ? null : await pending.TakeAsync(attachment, cancellationToken);
         var known = fold.State.Ports.GetValueOrDefault(attachment, PortState.Absent);
         var needsLease = ipam is not null && known.Stage == PortStage.Absent;
         if (needsLease)
         {
-            var (leased, refusal) = await delegated.LeaseAsync(wanted, request, ipam!, turn!, cancellationToken);
+            var (leased, refusal) = await delegated.LeaseAsync(wanted, request, ipam!, addLock!, cancellationToken);
             if (leased is null)
                 return (null, refusal);
-            if (CniOutcomes.MtuFault(leased, request) is { } small)
+            if (CniOutcomes.MtuFault(leased, request) is { } mtuError)
             {
                 await ipam!.UndoAsync(cancellationToken);
-                return (null, small);
+                return (null, mtuError);
             }
             wanted = leased;
         }

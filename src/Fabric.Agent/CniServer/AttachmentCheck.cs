@@ -28,7 +28,7 @@ internal sealed class AttachmentCheck(
         if (!reconciler.IsInSync || differences.Count > 0)
         {
             // Open vSwitch does not answer. That says nothing about the attachment.
-            if (!await PassesAsync(port, cancellationToken) && !reconciler.IsInSync)
+            if (!await TryReconcileAsync(port, cancellationToken) && !reconciler.IsInSync)
             {
                 return CniErrors.TryAgainLater(
                     $"{attachment} can't be checked: Open vSwitch does not answer, or is not in sync yet", request.Correlation);
@@ -47,7 +47,7 @@ internal sealed class AttachmentCheck(
         if (differences.Count == 0 && seen!.Mac != port.Request.Mac)
         {
             await host.AskPortAsync(request, new Port.Command.LearnMac(port.Attempt, seen.Mac));
-            if (!await PassesAsync(port, cancellationToken))
+            if (!await TryReconcileAsync(port, cancellationToken))
                 return CniErrors.TryAgainLater($"the MAC of {attachment} has changed, and Open vSwitch does not let it pass yet", request.Correlation);
         }
         if (differences.Count > 0)
@@ -61,16 +61,16 @@ internal sealed class AttachmentCheck(
         await links.RepairAsync([port], cancellationToken) ?? await gateway.RepairAsync(port, cancellationToken);
 
     /// <summary>Waits for one reconcile pass; false if it does not end in time. A fault that the pass repairs is no reason to replace the pod.</summary>
-    private async Task<bool> PassesAsync(PortState port, CancellationToken cancellationToken)
+    private async Task<bool> TryReconcileAsync(PortState port, CancellationToken cancellationToken)
     {
         using var deadline = new CancellationTokenSource(PassTimeout, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(deadline.Token, cancellationToken);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(deadline.Token, cancellationToken);
         try
         {
-            await reconciler.AuditAsync(either.Token);
+            await reconciler.AuditAsync(linked.Token);
             // The pass is over once a missing port is in the database again; Open vSwitch opens it some milliseconds later.
-            if (ovs.Ports.TryGetValue(port.Request!.HostInterface, out var there) && there is { OfPort: null, Error: null })
-                await reconciler.WhenForwardingAsync(port.Request.Attachment, either.Token);
+            if (ovs.Ports.TryGetValue(port.Request!.HostInterface, out var ovsPort) && ovsPort is { OfPort: null, Error: null })
+                await reconciler.WhenForwardingAsync(port.Request.Attachment, linked.Token);
             return true;
         }
         catch (SwitchException)
@@ -87,14 +87,14 @@ internal sealed class AttachmentCheck(
     private async Task CompareSwitchAsync(PortState port, List<string> differences, CancellationToken cancellationToken)
     {
         var wanted = port.Request!;
-        if (!ovs.Ports.TryGetValue(wanted.HostInterface, out var there))
+        if (!ovs.Ports.TryGetValue(wanted.HostInterface, out var ovsPort))
             differences.Add($"Open vSwitch has no port {wanted.HostInterface}");
-        else if (there.Error is { Length: > 0 } error)
+        else if (ovsPort.Error is { Length: > 0 } error)
             differences.Add($"Open vSwitch's port {wanted.HostInterface} is broken: {error}");
-        else if (there.OfPort is null)
+        else if (ovsPort.OfPort is null)
             differences.Add($"Open vSwitch has not opened port {wanted.HostInterface}");
-        else if (there.OfPort != port.OfPort)
-            differences.Add($"Open vSwitch's port {wanted.HostInterface} has ofport {there.OfPort}, not {port.OfPort}");
+        else if (ovsPort.OfPort != port.OfPort)
+            differences.Add($"Open vSwitch's port {wanted.HostInterface} has ofport {ovsPort.OfPort}, not {port.OfPort}");
         else if (!await HasFlowsAsync(wanted.Attachment, cancellationToken))
             differences.Add("flows are missing or changed");
     }

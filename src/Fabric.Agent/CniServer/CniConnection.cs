@@ -7,7 +7,7 @@ using Microsoft.Win32.SafeHandles;
 
 namespace Fabric.Agent.CniServer;
 
-/// <summary>One connection of the CNI binary: a request, rounds of delegated plugins, a result (docs/reference/cni.md).</summary>
+/// <summary>One connection of the CNI binary: its request, any requests to it to run delegated plugins, and the result (docs/reference/cni.md).</summary>
 /// <remarks>Serves one caller at a time. A peer that stalls loses its connection, and does not delay other calls.</remarks>
 public sealed class CniConnection(Socket peer, TimeProvider time) : ICniExecutor, IDisposable
 {
@@ -27,13 +27,13 @@ public sealed class CniConnection(Socket peer, TimeProvider time) : ICniExecutor
         try
         {
             using var deadline = new CancellationTokenSource(RequestTimeout, time);
-            using var either = CancellationTokenSource.CreateLinkedTokenSource(deadline.Token, cancellationToken);
+            using var linked = CancellationTokenSource.CreateLinkedTokenSource(deadline.Token, cancellationToken);
             var header = new byte[CniProtocol.HeaderLength];
-            var first = await UnixPeer.ReceiveAsync(peer, header, either.Token);
+            var first = await UnixPeer.ReceiveAsync(peer, header, linked.Token);
             descriptor = first.Descriptor;
             if (first.Count == 0)
                 return null;
-            await FillAsync(header, first.Count, either.Token);
+            await FillAsync(header, first.Count, linked.Token);
             var fault = CniFrameHeader.Read(header, out var frame);
             if (fault == CniFrameFault.OtherVersion)
             {
@@ -43,7 +43,7 @@ public sealed class CniConnection(Socket peer, TimeProvider time) : ICniExecutor
             if (fault != CniFrameFault.None || frame.Kind != CniFrameKind.Request)
                 throw new CniPeerException($"the peer's first frame is not a request: {fault}, {frame.Kind}");
             var payload = new byte[frame.PayloadLength];
-            await FillAsync(payload, 0, either.Token);
+            await FillAsync(payload, 0, linked.Token);
             fault = CniRequestFrame.Decode(payload, out var request);
             if (request is null)
                 throw new CniPeerException($"the peer's request can't be decoded: {fault}");
@@ -66,16 +66,16 @@ public sealed class CniConnection(Socket peer, TimeProvider time) : ICniExecutor
     {
         await SendBytesAsync(round.Encode(), cancellationToken);
         using var deadline = new CancellationTokenSource(ExecTimeout, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(deadline.Token, cancellationToken);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(deadline.Token, cancellationToken);
         try
         {
             var header = new byte[CniProtocol.HeaderLength];
-            await FillAsync(header, 0, either.Token);
+            await FillAsync(header, 0, linked.Token);
             var fault = CniFrameHeader.Read(header, out var frame);
             if (fault != CniFrameFault.None || frame.Kind != CniFrameKind.ExecResult)
                 throw new CniPeerException($"the peer's frame is not a plugin's result: {fault}, {frame.Kind}");
             var payload = new byte[frame.PayloadLength];
-            await FillAsync(payload, 0, either.Token);
+            await FillAsync(payload, 0, linked.Token);
             fault = CniExecResultFrame.Decode(payload, out var result);
             return result is not null && result.Id == round.Id
                 ? result
@@ -131,11 +131,11 @@ public sealed class CniConnection(Socket peer, TimeProvider time) : ICniExecutor
     private async Task SendBytesAsync(ReadOnlyMemory<byte> bytes, CancellationToken cancellationToken)
     {
         using var deadline = new CancellationTokenSource(SendTimeout, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(deadline.Token, cancellationToken);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(deadline.Token, cancellationToken);
         try
         {
             while (bytes.Length > 0)
-                bytes = bytes[await peer.SendAsync(bytes, SocketFlags.None, either.Token)..];
+                bytes = bytes[await peer.SendAsync(bytes, SocketFlags.None, linked.Token)..];
         }
         catch (SocketException e)
         {

@@ -18,7 +18,7 @@ internal sealed class CniService(
     {
         if (chained.FirstOrDefault(plugin => plugin.Serves(request.Configuration)) is { } other)
             return await other.HandleAsync(request, cancellationToken);
-        using var loan = sandbox is not null && request.Attachment is { } attachment ? sandboxes.Register(attachment, sandbox) : null;
+        using var registration = sandbox is not null && request.Attachment is { } attachment ? sandboxes.Register(attachment, sandbox) : null;
         var ipam = request.Configuration.Ipam is not null ? new IpamRounds(executor, request) : null;
         if (request.Command == CniCommand.Add)
             return await AddAsync(request, sandbox!, ipam, cancellationToken);

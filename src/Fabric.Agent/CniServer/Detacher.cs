@@ -39,13 +39,13 @@ public sealed class Detacher(IEntityHost host, Reconciler reconciler, DetachWith
         var command = new Port.Command.Detach(request.Attachment!.Value, reason);
         // Send the command even while Open vSwitch is down: a DEL of an attachment that does not exist succeeds without it.
         if (!reconciler.IsInSync)
-            return Named(await host.AskPortAsync(request, command, OvsOutageTimeout.MaxOutage));
+            return WithOvsReason(await host.AskPortAsync(request, command, OvsOutageTimeout.MaxOutage));
         var end = new TaskCompletionSource<AskResult>(TaskCreationOptions.RunContinuationsAsynchronously);
         _ = ForwardAsync(host.AskPortAsync(request, command), end);
         using (reconciler.OutageExpired.Register(() => end.TrySetResult(new AskResult.Unavailable(OvsUnavailable))))
             return await end.Task;
 
-        AskResult Named(AskResult result) =>
+        AskResult WithOvsReason(AskResult result) =>
             result is AskResult.Unavailable && !reconciler.IsInSync ? new AskResult.Unavailable(OvsUnavailable) : result;
     }
 

@@ -25,9 +25,9 @@ internal sealed class HostPortClaims(NodeFold fold, Func<CniSettings> settings)
         var attachment = request.Attachment!.Value;
         if (Validate(request, ports) is { } error)
             return error;
-        foreach (var (other, its, pod) in Held().Where(h => h.Attachment != attachment))
+        foreach (var (other, otherPorts, pod) in PortsInUse().Where(h => h.Attachment != attachment))
         {
-            if (ports.FirstOrDefault(p => its.Any(p.Overlaps)) is { } taken)
+            if (ports.FirstOrDefault(p => otherPorts.Any(p.Overlaps)) is { } taken)
                 return CniErrors.HostPortTaken(taken, pod is null ? $"container {other.Container}" : $"pod {pod}", request.Correlation);
         }
         _pending[attachment] = request;
@@ -40,7 +40,7 @@ internal sealed class HostPortClaims(NodeFold fold, Func<CniSettings> settings)
             _pending.Remove(request.Attachment.Value);
     }
 
-    private IEnumerable<(AttachmentId Attachment, ImmutableArray<HostPort> Ports, PodRef? Pod)> Held() =>
+    private IEnumerable<(AttachmentId Attachment, ImmutableArray<HostPort> Ports, PodRef? Pod)> PortsInUse() =>
         fold.State.Ports.Values.Where(p => p is { IsOrphaned: false, Stage: PortStage.Requested or PortStage.Plumbing or PortStage.Ready })
             .Select(p => (p.Request!.Attachment, p.Request.Runtime.HostPorts, p.Request.Pod))
             .Concat(_pending.Select(u => (u.Key, u.Value.Configuration.Runtime.HostPorts, u.Value.Args.Pod)));
@@ -53,10 +53,10 @@ internal sealed class HostPortClaims(NodeFold fold, Func<CniSettings> settings)
             return CniErrors.InvalidConfiguration(
                 Key, string.Join(", ", ports), $"absent on virtual network {network}: the node does not reach its pods", request.Correlation);
         }
-        if (ports.FirstOrDefault(p => p.Address is { } address && !settings().Pools.Any(pool => Port.IsPoolOf(pool, address))) is { Address: { } without })
+        if (ports.FirstOrDefault(p => p.Address is { } address && !settings().Pools.Any(pool => Port.IsPoolOf(pool, address))) is { Address: { } hostIp })
         {
             return CniErrors.InvalidConfiguration(
-                Key, $"hostIP {without}", $"of another family: pods have no {(without.IsV6 ? "IPv6" : "IPv4")} addresses here", request.Correlation);
+                Key, $"hostIP {hostIp}", $"of another family: pods have no {(hostIp.IsV6 ? "IPv6" : "IPv4")} addresses here", request.Correlation);
         }
         return fold.State.Bridge.Configured is { Overlay: not OverlayKind.Gre } bridge
             && ports.FirstOrDefault(p => p.Protocol == "udp" && p.Port == bridge.OverlayPort) is { } tunnels

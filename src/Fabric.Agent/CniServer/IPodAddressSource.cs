@@ -9,7 +9,7 @@ public interface IPodAddressSource
 {
     /// <summary>Called for each interface on Fabric's bridge, before its attachment is journalled.</summary>
     /// <param name="wanted">The attachment as it would be without the feature.</param>
-    /// <returns>Neither a grant nor an error if it is to stay so.</returns>
+    /// <returns>Both null to leave the attachment unchanged.</returns>
     ValueTask<(AddressGrant? Grant, CniError? Error)> GrantAsync(CniRequest request, PortEvent.AttachmentRequested wanted, CancellationToken cancellationToken);
 
     /// <summary>Called when the ADD has succeeded or failed.</summary>

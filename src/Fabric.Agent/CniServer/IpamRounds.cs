@@ -5,15 +5,15 @@ using Fabric.Messages.Cni;
 
 namespace Fabric.Agent.CniServer;
 
-/// <summary>Sends one call's rounds with its IPAM plugin to the CNI binary, which runs the plugin on the host.</summary>
+/// <summary>Runs the IPAM plugin of one CNI call. Each run is an exec request to the CNI binary, which starts the plugin on the host.</summary>
 public sealed class IpamRounds(ICniExecutor executor, CniRequest request)
 {
-    private uint _rounds;
+    private uint _lastExecId;
 
     /// <summary>Forwards the call to the plugin.</summary>
     /// <exception cref="CniPeerException">The binary has disconnected.</exception>
     public async Task<IpamOutcome> ForwardAsync(CancellationToken cancellationToken) =>
-        await RunAsync(DelegatedIpam.Run(request, ++_rounds), cancellationToken);
+        await RunAsync(DelegatedIpam.Run(request, ++_lastExecId), cancellationToken);
 
     /// <summary>Forwards an ADD. If a DEL came while the plugin ran, the addresses are returned to it at once.</summary>
     /// <exception cref="CniPeerException">The binary has disconnected.</exception>
@@ -36,7 +36,7 @@ public sealed class IpamRounds(ICniExecutor executor, CniRequest request)
     /// <summary>Releases the addresses that the plugin assigned for this ADD.</summary>
     /// <exception cref="CniPeerException">The binary has disconnected.</exception>
     public Task UndoAsync(CancellationToken cancellationToken) =>
-        RunAsync(DelegatedIpam.Undo(request, ++_rounds), cancellationToken);
+        RunAsync(DelegatedIpam.Undo(request, ++_lastExecId), cancellationToken);
 
     /// <summary>The addresses and routes that a port should have.</summary>
     /// <param name="needsDefaultRoute">Whether the gateway of each family gets the default route if the plugin returned none.</param>
@@ -53,7 +53,7 @@ public sealed class IpamRounds(ICniExecutor executor, CniRequest request)
         return ([.. result.Ips.Select(i => i.Address)], [.. routes]);
     }
 
-    private async Task<IpamOutcome> RunAsync(CniExecFrame? round, CancellationToken cancellationToken) => round is null
+    private async Task<IpamOutcome> RunAsync(CniExecFrame? exec, CancellationToken cancellationToken) => exec is null
         ? new IpamOutcome.Done()
-        : DelegatedIpam.Interpret(request, await executor.ExecuteAsync(round, cancellationToken));
+        : DelegatedIpam.Interpret(request, await executor.ExecuteAsync(exec, cancellationToken));
 }

@@ -28,8 +28,8 @@ public static class LinkComparison
     {
         var previous = request.Configuration.PrevResult!;
         var ifName = request.Attachment!.Value.IfName;
-        var place = previous.Interfaces.ToList().FindIndex(i => IsPodEnd(i, ifName));
-        Compare(seen, ifName, MacOf(previous, ifName), previous.Ips.Where(i => i.Interface == place).Select(i => i.Address), previous.Routes, differences);
+        var index = previous.Interfaces.ToList().FindIndex(i => IsPodEnd(i, ifName));
+        Compare(seen, ifName, MacOf(previous, ifName), previous.Ips.Where(i => i.Interface == index).Select(i => i.Address), previous.Routes, differences);
     }
 
     private static void Compare(

@@ -25,7 +25,7 @@ public sealed class PendingAdds
             turn.IsDetached = true;
     }
 
-    /// <summary>One ADD's turn, from before its plugin runs until it is answered.</summary>
+    /// <summary>One ADD's lock on its attachment, held from before its IPAM plugin runs until the reply.</summary>
     public sealed class Turn(Action end) : IDisposable
     {
         private readonly TaskCompletionSource _ended = new();

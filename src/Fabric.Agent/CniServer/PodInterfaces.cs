@@ -33,7 +33,7 @@ internal sealed class PodInterfaces(
         var (wanted, invalid) = FurtherInterfaceReader.Read(texts, pod, attachment.IfName, request.Correlation);
         if (wanted is null)
             return (null, invalid);
-        using var turn = await _addsInProgress.TakeAsync(attachment, cancellationToken);
+        using var addLock = await _addsInProgress.TakeAsync(attachment, cancellationToken);
         var made = new List<CniRequest>();
         var own = WithPrimarySettings(request, wanted);
         // The kernel keeps the first of two default routes, so the interface that should have the default route comes first.
@@ -48,7 +48,7 @@ internal sealed class PodInterfaces(
                 made.Add(own);
         }
         error ??= await AttachAllAsync(wanted.Others.Except(first));
-        if (error is null && turn.IsDetached)
+        if (error is null && addLock.IsDetached)
             error = CniErrors.TryAgainLater($"{attachment} was detached while being attached", request.Correlation);
         if (error is null)
             return (result, null);
@@ -73,8 +73,8 @@ internal sealed class PodInterfaces(
         var error = await PluginOf(request).CheckAsync(request, sandbox, ipam, cancellationToken);
         foreach (var further in SecondariesOf(request.Attachment!.Value))
         {
-            var its = RequestOf(further, request);
-            error ??= await PluginOf(its).CheckAsync(its, sandbox, null, cancellationToken);
+            var secondary = RequestOf(further, request);
+            error ??= await PluginOf(secondary).CheckAsync(secondary, sandbox, null, cancellationToken);
         }
         return error;
     }
@@ -84,21 +84,21 @@ internal sealed class PodInterfaces(
     {
         var attachment = request.Attachment!.Value;
         _addsInProgress.Detach(attachment);
-        var others = SecondariesOf(attachment).Select(DelFurtherAsync).ToArray();
+        var others = SecondariesOf(attachment).Select(DelSecondaryAsync).ToArray();
         var error = await PluginOf(request).DelAsync(request, sandbox, ipam, cancellationToken);
         foreach (var other in others)
             error = await other is { } failure ? error ?? failure : error;
         return error;
 
-        async Task<CniError?> DelFurtherAsync(AttachmentId further)
+        async Task<CniError?> DelSecondaryAsync(AttachmentId further)
         {
-            using var loan = sandbox is null ? null : sandboxes.Register(further, sandbox);
-            var its = RequestOf(further, request);
-            return await PluginOf(its).DelAsync(its, sandbox, null, cancellationToken);
+            using var registration = sandbox is null ? null : sandboxes.Register(further, sandbox);
+            var secondary = RequestOf(further, request);
+            return await PluginOf(secondary).DelAsync(secondary, sandbox, null, cancellationToken);
         }
     }
 
-    /// <summary>The attachment that the runtime knows: this one, or the one that it was created with.</summary>
+    /// <summary>The attachment that the runtime knows. For a secondary interface, that is the one whose ADD created it.</summary>
     public static AttachmentId FirstOf(PortEvent.AttachmentRequested request) =>
         request.Attachment with { IfName = request.MadeWith ?? request.Attachment.IfName };
 
@@ -165,7 +165,7 @@ internal sealed class PodInterfaces(
 
     private async Task<CniError?> AttachAsync(FurtherInterface further, CniRequest request, Sandbox sandbox, CancellationToken cancellationToken)
     {
-        using var loan = sandboxes.Register(request.Attachment!.Value, sandbox);
+        using var registration = sandboxes.Register(request.Attachment!.Value, sandbox);
         var (_, error) = await AddOneAsync(request, sandbox, null, cancellationToken);
         if (error is null)
             return null;
@@ -186,7 +186,7 @@ internal sealed class PodInterfaces(
 
     private async Task UndoAsync(CniRequest made, Sandbox sandbox)
     {
-        using var loan = sandboxes.Register(made.Attachment!.Value, sandbox);
+        using var registration = sandboxes.Register(made.Attachment!.Value, sandbox);
         await detacher.DetachAsync(made, "another interface of the pod could not be attached");
     }
 }

@@ -14,22 +14,22 @@ public sealed record CniResult(
         if (previous is null)
             return this;
         var interfaces = previous.Interfaces.ToList();
-        var places = Interfaces.Select(own =>
+        var positions = Interfaces.Select(own =>
         {
-            var place = interfaces.FindIndex(i => i.Name == own.Name && i.Sandbox == own.Sandbox);
-            if (place < 0)
+            var position = interfaces.FindIndex(i => i.Name == own.Name && i.Sandbox == own.Sandbox);
+            if (position < 0)
             {
                 interfaces.Add(own);
                 return interfaces.Count - 1;
             }
-            interfaces[place] = own;
-            return place;
+            interfaces[position] = own;
+            return position;
         }).ToArray();
         // Without a list of interfaces an index refers to nothing. Drop it, or it would refer to an interface that is added here.
         var before = previous.Interfaces.IsEmpty ? previous.Ips.Select(ip => ip with { Interface = null }) : previous.Ips;
         return new CniResult(
             [.. interfaces],
-            [.. before.Union(Ips.Select(ip => ip with { Interface = ip.Interface is { } index ? places[index] : null }))],
+            [.. before.Union(Ips.Select(ip => ip with { Interface = ip.Interface is { } index ? positions[index] : null }))],
             [.. previous.Routes.Union(Routes)],
             Dns.After(previous.Dns));
     }

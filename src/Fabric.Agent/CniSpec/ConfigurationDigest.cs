@@ -19,7 +19,7 @@ namespace Fabric.Agent.CniSpec;
 /// </remarks>
 public static class ConfigurationDigest
 {
-    private static readonly ImmutableHashSet<string> LeftOut = ImmutableHashSet.Create(
+    private static readonly ImmutableHashSet<string> IgnoredKeys = ImmutableHashSet.Create(
         StringComparer.Ordinal, "prevResult", "cniVersion", "cniVersions", "agentSocket", "capabilities", "args", "runtimeConfig",
         "disableCheck", "disableGC", "loadOnlyInlinedPlugins", CniProtocol.FlatFileKey, CniProtocol.FlatFilePathKey, CniProtocol.DeviceInfoKey,
         CniProtocol.ShapesIngressKey);
@@ -31,7 +31,7 @@ public static class ConfigurationDigest
         {
             json.WriteStartObject();
             json.WriteStartObject("configuration");
-            foreach (var member in Sorted(configuration).Where(m => !IsLeftOut(m.Key)))
+            foreach (var member in Sorted(configuration).Where(m => !IsIgnored(m.Key)))
             {
                 json.WritePropertyName(member.Key);
                 Write(json, member.Value);
@@ -63,7 +63,7 @@ public static class ConfigurationDigest
     internal static bool IsWithAnnotations(string digest, string plain) =>
         digest.Length > plain.Length && digest[plain.Length] == ';' && digest.StartsWith(plain, StringComparison.Ordinal);
 
-    private static bool IsLeftOut(string name) => LeftOut.Contains(name) || name.StartsWith("cni.dev/", StringComparison.Ordinal);
+    private static bool IsIgnored(string name) => IgnoredKeys.Contains(name) || name.StartsWith("cni.dev/", StringComparison.Ordinal);
 
     private static void Write(Utf8JsonWriter json, JsonElement value)
     {

@@ -16,7 +16,7 @@ public static class DelegatedIpam
     // CNI 1.1.0 introduced GC and STATUS: plugins of an older configuration don't know the commands.
     private const string FirstWithGcAndStatus = "1.1.0";
 
-    /// <summary>The round that forwards this call to its IPAM plugin, or null if there is nothing to forward.</summary>
+    /// <summary>The exec request that makes the CNI binary forward this call to its IPAM plugin, or null if there is nothing to forward.</summary>
     public static CniExecFrame? Run(CniRequest request, uint id)
     {
         ArgumentNullException.ThrowIfNull(request);
@@ -28,7 +28,7 @@ public static class DelegatedIpam
         return new CniExecFrame(id, ipam.Type, [], configuration.Raw);
     }
 
-    /// <summary>The round that releases the addresses which the plugin assigned for this ADD.</summary>
+    /// <summary>The exec request (a DEL) that releases the addresses which the plugin assigned for this ADD.</summary>
     public static CniExecFrame? Undo(CniRequest request, uint id) => Run(request, id) is { } run
         ? run with { Environment = [new CniOverride("CNI_COMMAND", "DEL")] }
         : null;

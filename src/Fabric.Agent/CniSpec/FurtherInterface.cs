@@ -7,7 +7,7 @@ namespace Fabric.Agent.CniSpec;
 /// <param name="Place">Where it is defined, for messages: the annotation, its pod and the element.</param>
 /// <param name="Network">Null: the default network.</param>
 /// <param name="Address">Null: the next free one.</param>
-/// <param name="Mac">Null: derived.</param>
+/// <param name="Mac">Null: derived from the attachment's id.</param>
 /// <param name="Gateway">Null: the network's.</param>
 /// <param name="IsDefaultGateway">Whether the pod's default route uses this interface.</param>
 /// <param name="Routes">Additional routes through this interface.</param>

@@ -1,7 +1,7 @@
 namespace Fabric.Agent.CniSpec;
 
 /// <summary>A pod's annotations about secondary interfaces, as text that is not validated yet.</summary>
-/// <param name="Key">The annotation that applies: of those on the pod, the one from the newest generation.</param>
+/// <param name="Key">The annotation that applies: of those on the pod, the one in the newest ovn4nfv format.</param>
 /// <param name="Text">Null if the pod has only routes.</param>
 /// <param name="Routes"><see cref="RoutesKey"/></param>
 public sealed record InterfaceAnnotations(string Key, string? Text, string? Routes)
@@ -20,7 +20,7 @@ public sealed record InterfaceAnnotations(string Key, string? Text, string? Rout
     /// <summary>The annotation in which Multus reports a pod's interfaces. Fabric writes it if there is no Multus.</summary>
     public const string StatusKey = "k8s.v1.cni.cncf.io/network-status";
 
-    /// <summary>The annotation in which the tools of that generation expect the pod's assigned addresses.</summary>
+    /// <summary>The annotation in which the tools of that ovn4nfv version expect the pod's assigned addresses.</summary>
     public string NoteKey => NoteKeyOf(Key);
 
     /// <summary>The current value of that annotation; null if it is missing.</summary>

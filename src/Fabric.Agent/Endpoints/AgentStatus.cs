@@ -13,7 +13,7 @@ namespace Fabric.Agent.Endpoints;
 
 /// <summary>A snapshot of the node, taken on the event loop. Immutable: any thread may read it at any time.</summary>
 /// <param name="Programmed">The flows that Open vSwitch has confirmed.</param>
-/// <param name="Paths">Empty where BFD is off.</param>
+/// <param name="Paths">The BFD status of the path to each peer; empty if BFD is off.</param>
 /// <param name="Actors">The entities' actors.</param>
 /// <param name="ActorRestarts">How often they have failed and recovered since the agent's start.</param>
 public sealed record AgentStatus(

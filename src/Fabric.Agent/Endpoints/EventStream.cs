@@ -18,7 +18,7 @@ public sealed class EventStream(INodeJournal journal, EventCatalog catalog, Even
         using var following = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         try
         {
-            // Follow before the end of the journal is read, so that no event is lost between the history and the live feed.
+            // Subscribe before the end of the journal is read, so that no event is lost between the history and the live feed.
             var feed = query.Follow ? journal.Follow(following.Token) : null;
             var through = journal.LastOrdering;
             var past = new EventReader(journal, query, filter).ReadAsync(through, cancellationToken);
@@ -45,7 +45,7 @@ public sealed class EventStream(INodeJournal journal, EventCatalog catalog, Even
         }
         finally
         {
-            // A follower that is not cancelled keeps its batches in memory.
+            // A subscription that is not cancelled keeps its batches in memory.
             await following.CancelAsync();
         }
     }

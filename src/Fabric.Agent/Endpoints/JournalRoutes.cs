@@ -64,9 +64,9 @@ public sealed class JournalRoutes(NodeReader reader, INodeJournal journal, Verif
             foreach (var left in Directory.GetFiles(Path.GetDirectoryName(bundle)!, $"{Path.GetFileName(bundle)}*"))
                 File.Delete(left);
             // Allow for the copy and its compressed form. A full disk would prevent pods from being attached.
-            var room = 3 * FeatureJournal.All.Select(own => own.PathBeside(path)).Prepend(path).Select(SymbolicLinks.Follow).Sum(f => f.Exists ? f.Length : 0);
-            if (new DriveInfo(Path.GetDirectoryName(bundle)!).AvailableFreeSpace < room)
-                throw new AdminException(503, $"a copy of the journal needs {room >> 20} MiB of free space beside {path}: free some disk space");
+            var bytes = 3 * FeatureJournal.All.Select(own => own.PathBeside(path)).Prepend(path).Select(SymbolicLinks.Follow).Sum(f => f.Exists ? f.Length : 0);
+            if (new DriveInfo(Path.GetDirectoryName(bundle)!).AvailableFreeSpace < bytes)
+                throw new AdminException(503, $"a copy of the journal needs {bytes >> 20} MiB of free space beside {path}: free some disk space");
             await using (var history = await NodeHistory.OpenAsync(path, cancellationToken))
             {
                 var from = since is { } start ? await JournalBundle.FindStartAsync(history, start, cancellationToken) : null;

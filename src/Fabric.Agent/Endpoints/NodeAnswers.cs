@@ -85,8 +85,8 @@ public static class NodeAnswers
         var conditions = ImmutableArray.CreateBuilder<string>();
         conditions.AddRange(status.Cluster?.Stalls ?? []);
         conditions.AddRange(status.Cluster?.Conditions ?? []);
-        if (status.Remoting?.Fault is { } alone)
-            conditions.Add($"the other agents: {alone}");
+        if (status.Remoting?.Fault is { } remotingFault)
+            conditions.Add($"the other agents: {remotingFault}");
         if (status.UnderlayFault is { } fault)
             conditions.Add($"the underlay: {fault}");
         if (PeersOfOtherFamily(status.State) is { Length: > 0 } peers)

@@ -7,7 +7,7 @@ using Fabric.Datapath.Reconcile;
 
 namespace Fabric.Agent.Endpoints;
 
-/// <summary>Reads the agent's parts; created and used on the event loop.</summary>
+/// <summary>Collects the status of the agent's components; created and used on the event loop.</summary>
 /// <param name="readiness">Whether ADD can be served.</param>
 /// <param name="sources">The features' status sources.</param>
 /// <param name="remoting">Null if remoting is off.</param>
@@ -22,7 +22,7 @@ internal sealed class NodeView(AgentIdentity identity, NodeFold fold, Reconciler
 
     public AgentStatus Read() => ReadBriefly() with { Programmed = [.. reconciler.Programmed.All], Actors = host.Entities() };
 
-    /// <summary>Leaves out flows and actors, of which there are thousands.</summary>
+    /// <summary>Reads the status without flows and actors, of which there are thousands.</summary>
     public AgentStatus ReadBriefly() => _sources.Aggregate(
         new AgentStatus(time.GetUtcNow(), identity, readiness(), fold.State, ovs.IsConnected, reconciler.IsInSync, ovs.Version, reconciler.ReconciledOrdering,
             [], ovs.Paths, [], host.Restarts, cluster.Read())

@@ -59,13 +59,13 @@ public sealed class OperationRoutes(EventLoop loop, NodeReader reader, IClusterO
     private async Task<OperationOutcome> OnLoopAsync(
         Func<CancellationToken, Task<OperationOutcome>> operation, CancellationToken cancellationToken)
     {
-        using var late = new CancellationTokenSource(Deadline, time);
-        using var ended = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancellationToken);
+        using var timeout = new CancellationTokenSource(Deadline, time);
+        using var ended = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellationToken);
         try
         {
             return await loop.RunAsync(() => operation(ended.Token)).WaitAsync(ended.Token);
         }
-        catch (OperationCanceledException) when (late.IsCancellationRequested)
+        catch (OperationCanceledException) when (timeout.IsCancellationRequested)
         {
             return new OperationOutcome.Unavailable($"the cluster store did not answer within {Deadline.TotalSeconds:0} s");
         }

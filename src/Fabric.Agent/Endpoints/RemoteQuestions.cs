@@ -41,7 +41,7 @@ public sealed class RemoteQuestions(Func<HttpContext, Task> answer, Func<string,
 
     public bool IsSubscription(string request) => request.Contains('?', StringComparison.Ordinal) && find(PathOf(request)) is { IsLasting: true };
 
-    private static string PathOf(string question) => question.IndexOf('?', StringComparison.Ordinal) is >= 0 and var end ? question[..end] : question;
+    private static string PathOf(string target) => target.IndexOf('?', StringComparison.Ordinal) is >= 0 and var end ? target[..end] : target;
 
     private sealed class Lifetime : IHttpRequestLifetimeFeature
     {

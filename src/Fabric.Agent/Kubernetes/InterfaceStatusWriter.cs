@@ -25,11 +25,11 @@ public sealed class InterfaceStatusWriter(IKubernetesApi api, IKnownPods pods, F
 
     private async Task<bool> TryWriteAsync(CancellationToken cancellationToken)
     {
-        foreach (var (pod, notes) in Missing().ToList())
+        foreach (var (pod, annotations) in Missing().ToList())
         {
             // The patch fails for another pod of the same name, which has a different uid, and for a pod that Multus has updated meanwhile.
-            var metadata = new JsonObject { ["uid"] = pod.Uid, ["annotations"] = notes };
-            if (notes.ContainsKey(InterfaceAnnotations.StatusKey) && pod.Version.Length > 0)
+            var metadata = new JsonObject { ["uid"] = pod.Uid, ["annotations"] = annotations };
+            if (annotations.ContainsKey(InterfaceAnnotations.StatusKey) && pod.Version.Length > 0)
                 metadata["resourceVersion"] = pod.Version;
             var patch = new JsonObject { ["metadata"] = metadata };
             try
@@ -44,7 +44,7 @@ public sealed class InterfaceStatusWriter(IKubernetesApi api, IKnownPods pods, F
             }
             catch (KubernetesException e)
             {
-                _writes.Failed($"annotation {string.Join(", ", notes.Select(n => n.Key))} of pod {pod.Namespace}/{pod.Name} could not be written", e);
+                _writes.Failed($"annotation {string.Join(", ", annotations.Select(n => n.Key))} of pod {pod.Namespace}/{pod.Name} could not be written", e);
                 return false;
             }
         }
@@ -55,37 +55,37 @@ public sealed class InterfaceStatusWriter(IKubernetesApi api, IKnownPods pods, F
     private IEnumerable<(PodSummary Pod, JsonObject Notes)> Missing()
     {
         var ports = state().Ports;
-        foreach (var further in ports.Values.Where(p => p is { Stage: PortStage.Ready, Request.MadeWith: not null })
+        foreach (var secondaries in ports.Values.Where(p => p is { Stage: PortStage.Ready, Request.MadeWith: not null })
                      .GroupBy(p => p.Request!.Attachment with { IfName = p.Request.MadeWith!.Value }))
         {
-            if (ports.GetValueOrDefault(further.Key) is { Stage: PortStage.Ready, Request.Pod: { } pod } first
-                && pods.Find(pod.Namespace, pod.Name) is { Annotations.Interfaces: { } asked } known && known.IsFor(pod)
-                && AnnotationsOf(asked, first, [.. further]) is { Count: > 0 } notes)
-                yield return (known, notes);
+            if (ports.GetValueOrDefault(secondaries.Key) is { Stage: PortStage.Ready, Request.Pod: { } pod } first
+                && pods.Find(pod.Namespace, pod.Name) is { Annotations.Interfaces: { } requested } known && known.IsFor(pod)
+                && AnnotationsOf(requested, first, [.. secondaries]) is { Count: > 0 } annotations)
+                yield return (known, annotations);
         }
     }
 
     /// <summary>The annotations that differ from their desired values.</summary>
-    private static JsonObject AnnotationsOf(InterfaceAnnotations asked, PortState first, PortState[] further)
+    private static JsonObject AnnotationsOf(InterfaceAnnotations requested, PortState first, PortState[] secondaries)
     {
-        var notes = new JsonObject();
-        if (Text(asked, first, further) is var text && text != asked.Note)
-            notes[asked.NoteKey] = text;
-        if (NetworkStatus.Of(asked.Status, first, further) is { } status)
-            notes[InterfaceAnnotations.StatusKey] = status;
-        return notes;
+        var annotations = new JsonObject();
+        if (Text(requested, first, secondaries) is var text && text != requested.Note)
+            annotations[requested.NoteKey] = text;
+        if (NetworkStatus.Of(requested.Status, first, secondaries) is { } status)
+            annotations[InterfaceAnnotations.StatusKey] = status;
+        return annotations;
     }
 
-    private static string Text(InterfaceAnnotations asked, PortState first, IEnumerable<PortState> further)
+    private static string Text(InterfaceAnnotations requested, PortState first, IEnumerable<PortState> secondaries)
     {
-        var list = new JsonArray([.. further.Select(p => Entry(p, p.Request!.Attachment.IfName.Value, isFurther: true))]);
+        var list = new JsonArray([.. secondaries.Select(p => Entry(p, p.Request!.Attachment.IfName.Value, isSecondary: true))]);
         // ONAP's plugin never created the pod's primary interface.
-        if (asked.Key == InterfaceAnnotations.NfnKey)
-            list.Add((JsonNode)Entry(first, "*", isFurther: false));
+        if (requested.Key == InterfaceAnnotations.NfnKey)
+            list.Add((JsonNode)Entry(first, "*", isSecondary: false));
         return list.ToJsonString();
     }
 
-    private static JsonObject Entry(PortState port, string name, bool isFurther)
+    private static JsonObject Entry(PortState port, string name, bool isSecondary)
     {
         var route = port.Request!.Routes.FirstOrDefault(r => r.Destination.PrefixLength == 0 && port.Ready!.RoutesLeftOut?.Contains(r) != true);
         var entry = new JsonObject
@@ -95,7 +95,7 @@ public sealed class InterfaceStatusWriter(IKubernetesApi api, IKnownPods pods, F
             ["gateway_ip"] = (route?.Gateway ?? port.Assigned.Values.OrderBy(a => a.Address.Address).Select(a => (IpAddress?)a.Gateway).FirstOrDefault())
                 ?.ToString() ?? "",
         };
-        if (isFurther)
+        if (isSecondary)
             entry["defaultGateway"] = route is null ? "false" : "true";
         entry["interface"] = name;
         return entry;

@@ -15,13 +15,13 @@ public sealed class KnownPods : IKnownPods
 
     /// <param name="jitter">Returns a number from 0 to 1 that lengthens a delay, so that the nodes don't send their requests at the same time.</param>
     public KnownPods(IKubernetesApi api, NodeName node, TimeProvider time, ILogger<KnownPods> log, Func<double> jitter) =>
-        _pods = new Informer<PodObject, PodSummary>(api, PodObject.Resource, IKnownPods.Query(node.Value), Note, time, log, jitter)
+        _pods = new Informer<PodObject, PodSummary>(api, PodObject.Resource, IKnownPods.Query(node.Value), Summarize, time, log, jitter)
         {
             // Otherwise each agent start would make etcd read all pods of the cluster. A pod that is missing here is fetched at its ADD.
             TakesCached = true,
-            OnChanged = (key, note) =>
+            OnChanged = (key, summary) =>
             {
-                if (note is null)
+                if (summary is null)
                     Gone?.Invoke(key.Namespace!, key.Name);
             },
         };
@@ -44,12 +44,12 @@ public sealed class KnownPods : IKnownPods
 
     public Task RunAsync(CancellationToken cancellationToken) => _pods.RunAsync(cancellationToken);
 
-    private PodSummary Note(PodObject pod)
+    private PodSummary Summarize(PodObject pod)
     {
-        var note = PodSummary.Of(pod);
-        Changed?.Invoke(note);
+        var summary = PodSummary.Of(pod);
+        Changed?.Invoke(summary);
         Received?.Invoke(pod.Metadata);
-        return note;
+        return summary;
     }
 }
 

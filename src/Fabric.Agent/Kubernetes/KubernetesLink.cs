@@ -56,7 +56,7 @@ public sealed class KubernetesLink : IKubernetesPart, IAgentPart
     /// <summary>Reports something about a pod as an Event on it.</summary>
     public void Report(PodRef pod, string reason, string message) => _events.Report(pod, reason, message);
 
-    /// <summary>Must receive the outcomes of pods' calls.</summary>
+    /// <summary>Reports failed CNI calls as Events on pods. It must receive the outcome of each ADD and DEL.</summary>
     public IPodCallObserver Calls => _events;
 
     public string? Fault => _own.Fault;
@@ -76,5 +76,5 @@ public sealed class KubernetesLink : IKubernetesPart, IAgentPart
 
     /// <summary>Follows the API's objects until cancelled.</summary>
     public Task RunAsync(CancellationToken cancellationToken) =>
-        TaskGroup.RunAsync(term => [_own.RunAsync(term), _pods.RunAsync(term), _events.RunAsync(term)], cancellationToken);
+        TaskGroup.RunAsync(groupToken => [_own.RunAsync(groupToken), _pods.RunAsync(groupToken), _events.RunAsync(groupToken)], cancellationToken);
 }

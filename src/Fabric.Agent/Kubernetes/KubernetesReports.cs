@@ -20,12 +20,12 @@ internal sealed class KubernetesReports(IKubernetesApi api, KubernetesLink link,
     public async Task RunAsync(CancellationToken cancellationToken)
     {
         var options = node.Options;
-        await TaskGroup.RunAsync(term =>
+        await TaskGroup.RunAsync(groupToken =>
         [
             new NodeObjectReconciler(api, link.Own, options.NodeName, options.StartupTaint, readiness, () => reconciler.Outage, time,
-                loggers.CreateLogger<NodeObjectReconciler>()).RunAsync(term),
-            new NodeNetworkReporter(api, link.Own, node, view.ReadBriefly, time, loggers.CreateLogger<NodeNetworkReporter>(), jitter).RunAsync(term),
-            new InterfaceStatusWriter(api, link.Pods, state, time, loggers.CreateLogger<InterfaceStatusWriter>()).RunAsync(term),
+                loggers.CreateLogger<NodeObjectReconciler>()).RunAsync(groupToken),
+            new NodeNetworkReporter(api, link.Own, node, view.ReadBriefly, time, loggers.CreateLogger<NodeNetworkReporter>(), jitter).RunAsync(groupToken),
+            new InterfaceStatusWriter(api, link.Pods, state, time, loggers.CreateLogger<InterfaceStatusWriter>()).RunAsync(groupToken),
         ], cancellationToken);
     }
 }

@@ -18,14 +18,14 @@ internal static class NetworkStatus
     public static string? Of(string? present, PortState first, IReadOnlyCollection<PortState> further)
     {
         // Multus can be absent only if the runtime itself calls Fabric for the pod's primary interface.
-        if (first.Request!.Attachment.IfName.Value != PodAnnotations.Interface || present is not null && !Names(present, [first, .. further]))
+        if (first.Request!.Attachment.IfName.Value != PodAnnotations.Interface || present is not null && !ListsAll(present, [first, .. further]))
             return null;
         var text = new JsonArray([Entry(first, isDefault: true), .. further.Select(p => Entry(p, isDefault: false))]).ToJsonString();
         return text == present ? null : text;
     }
 
     /// <summary>Whether a text lists all these interfaces. Multus lists only the interfaces that it requested itself.</summary>
-    private static bool Names(string text, IEnumerable<PortState> ports)
+    private static bool ListsAll(string text, IEnumerable<PortState> ports)
     {
         try
         {

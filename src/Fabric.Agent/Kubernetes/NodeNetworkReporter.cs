@@ -29,7 +29,7 @@ public sealed class NodeNetworkReporter(
     public static TimeSpan WriteEvery { get; } = TimeSpan.FromSeconds(30);
 
     /// <summary>The shorter interval is below the DaemonSet's minReadySeconds, so that a finished rollout shows ready nodes.</summary>
-    private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(2), LookEveryUntilReady = TimeSpan.FromSeconds(0.5);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(2), PollIntervalUntilReady = TimeSpan.FromSeconds(0.5);
 
     private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(2);
 
@@ -38,7 +38,7 @@ public sealed class NodeNetworkReporter(
 
     private readonly Backoff _backoff = new(TimeSpan.FromSeconds(30));
     private NodeNetworkStatus? _written;
-    private string? _answered;
+    private string? _handledMarkVersion;
     private string? _lastError;
 
     /// <summary>Keeps the object up to date until cancelled, and then marks the agent as stopped.</summary>
@@ -46,7 +46,7 @@ public sealed class NodeNetworkReporter(
     {
         try
         {
-            await TaskGroup.RunAsync(term => [_stored.RunAsync(term), ReportAsync(term)], cancellationToken);
+            await TaskGroup.RunAsync(groupToken => [_stored.RunAsync(groupToken), ReportAsync(groupToken)], cancellationToken);
         }
         finally
         {
@@ -79,7 +79,7 @@ public sealed class NodeNetworkReporter(
         while (true)
         {
             // The watch may deliver the absence mark again after it has been overwritten.
-            var mark = _stored.Objects.Values.FirstOrDefault(o => AgentAbsence.IsSetOn(o) && o.Metadata.ResourceVersion != _answered);
+            var mark = _stored.Objects.Values.FirstOrDefault(o => AgentAbsence.IsSetOn(o) && o.Metadata.ResourceVersion != _handledMarkVersion);
             var now = facts();
             var status = NodeNetworkReport.Of(now, node, mark?.Status ?? _written);
             var earned = time.GetElapsedTime(writtenAt) / WriteEvery;
@@ -87,11 +87,11 @@ public sealed class NodeNetworkReporter(
                 || (earned >= 1 && (mark is not null || IsOutdated() || !NodeNetworkReport.SaysTheSame(status, _written)));
             if (!isDue)
             {
-                await Task.Delay(now.Readiness.IsReady ? PollInterval : LookEveryUntilReady, time, cancellationToken);
+                await Task.Delay(now.Readiness.IsReady ? PollInterval : PollIntervalUntilReady, time, cancellationToken);
             }
             else if (await TryWriteAsync(status, cancellationToken))
             {
-                _answered = mark?.Metadata.ResourceVersion ?? _answered;
+                _handledMarkVersion = mark?.Metadata.ResourceVersion ?? _handledMarkVersion;
                 (credit, writtenAt) = (Math.Min(Burst, credit + earned) - 1, time.GetTimestamp());
             }
             else

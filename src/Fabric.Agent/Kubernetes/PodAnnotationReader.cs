@@ -47,7 +47,7 @@ public sealed class PodAnnotationReader(
     public ValueTask<PodAnnotations> ReadAsync(PodRef pod, CancellationToken cancellationToken) =>
         pods.Find(pod.Namespace, pod.Name) is { } known && known.IsFor(pod)
             ? new ValueTask<PodAnnotations>(known.Annotations)
-            : new ValueTask<PodAnnotations>(AskAsync(pod, cancellationToken));
+            : new ValueTask<PodAnnotations>(FetchAsync(pod, cancellationToken));
 
     /// <summary>The pod of an ADD in progress, from the watch or as it was fetched for that ADD; null if it could not be read.</summary>
     public PodSummary? Find(PodRef pod) => pods.Find(pod.Namespace, pod.Name) is { } known && known.IsFor(pod) ? known : _fetched.GetValueOrDefault(pod);
@@ -64,13 +64,13 @@ public sealed class PodAnnotationReader(
             OnPodChanged(known);
     }
 
-    private async Task<PodAnnotations> AskAsync(PodRef pod, CancellationToken cancellationToken)
+    private async Task<PodAnnotations> FetchAsync(PodRef pod, CancellationToken cancellationToken)
     {
         using var deadline = new CancellationTokenSource(AskWithin, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(deadline.Token, cancellationToken);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(deadline.Token, cancellationToken);
         try
         {
-            var found = PodSummary.Of(await api.GetAsync(PodObject.Resource, pod.Namespace, pod.Name, either.Token));
+            var found = PodSummary.Of(await api.GetAsync(PodObject.Resource, pod.Namespace, pod.Name, linked.Token));
             _fault = null;
             // With another uid, the pod of this ADD is gone, and the annotations are its successor's.
             return Fetched(pod, found.IsFor(pod) ? found : PodSummary.Without(pod));
@@ -107,18 +107,18 @@ public sealed class PodAnnotationReader(
         return PodAnnotations.Unread;
     }
 
-    private void OnPodChanged(PodSummary note)
+    private void OnPodChanged(PodSummary changed)
     {
-        var key = (note.Namespace, note.Name);
+        var key = (changed.Namespace, changed.Name);
         if (_unread.Count == 0 || !_unread.TryGetValue(key, out var attached))
             return;
         _unread.Remove(key);
-        if (!note.IsFor(attached.Pod))
+        if (!changed.IsFor(attached.Pod))
             return;
         // Start from the plain configuration, to see what the annotations would have added to it.
         var plain = attached.Configuration with { Annotations = AnnotationUse.None };
-        var (wanted, error) = AnnotatedConfiguration.Of(plain, note.Annotations, attached.Pod, CorrelationId.None);
-        var further = note.Annotations.Interfaces;
+        var (wanted, error) = AnnotatedConfiguration.Of(plain, changed.Annotations, attached.Pod, CorrelationId.None);
+        var further = changed.Annotations.Interfaces;
         if (error is not null || wanted!.Annotations != AnnotationUse.None || further is not null)
         {
             ignored(attached.Pod, "the Kubernetes API did not answer when this pod was attached, so its annotations "

@@ -67,9 +67,9 @@ public sealed class PodEvents(IKubernetesApi api, NodeName node, TimeProvider ti
 
     /// <summary>Writes until cancelled; events that are still unwritten then are lost.</summary>
     public Task RunAsync(CancellationToken cancellationToken) =>
-        TaskGroup.RunAsync(term => [TakeAsync(term), WriteAsync(term)], cancellationToken);
+        TaskGroup.RunAsync(groupToken => [ProcessCallsAsync(groupToken), WriteAsync(groupToken)], cancellationToken);
 
-    private async Task TakeAsync(CancellationToken cancellationToken)
+    private async Task ProcessCallsAsync(CancellationToken cancellationToken)
     {
         while (await _calls.Reader.WaitToReadAsync(cancellationToken))
         {

@@ -17,7 +17,7 @@ public sealed class PodsLeftBehind(Func<IEnumerable<PodSummary>?> pods, ILogger<
     private ImmutableArray<PodSummary> _found;
     private bool _hasBegun;
 
-    /// <summary>Before this part runs, the state may lack attachments.</summary>
+    /// <summary>Enables the report. Before the agent has recovered and calls this, its state may lack attachments.</summary>
     public Task RunAsync(CancellationToken cancellationToken)
     {
         _hasBegun = true;
@@ -33,18 +33,18 @@ public sealed class PodsLeftBehind(Func<IEnumerable<PodSummary>?> pods, ILogger<
     /// <param name="attached">All pods that the agent has attached. The agent must have finished its recovery.</param>
     public ImmutableArray<string> Names(IEnumerable<PodRef> attached)
     {
-        if (pods() is not { } there)
+        if (pods() is not { } current)
             return [];
         if (_found.IsDefault)
         {
             var known = attached.ToLookup(p => (p.Namespace, p.Name));
-            _found = [.. there.Where(p => p.HasPodNetwork && !known[(p.Namespace, p.Name)].Any(p.IsFor))];
+            _found = [.. current.Where(p => p.HasPodNetwork && !known[(p.Namespace, p.Name)].Any(p.IsFor))];
             if (!_found.IsEmpty)
                 log.LogWarning("{Problem}", Sentence([.. _found.Select(p => $"{p.Namespace}/{p.Name}")])!);
         }
         else if (!_found.IsEmpty)
         {
-            var uids = there.Where(p => p.HasPodNetwork).Select(p => p.Uid).ToHashSet(StringComparer.Ordinal);
+            var uids = current.Where(p => p.HasPodNetwork).Select(p => p.Uid).ToHashSet(StringComparer.Ordinal);
             _found = [.. _found.Where(p => uids.Contains(p.Uid))];
         }
         return [.. _found.Select(p => $"{p.Namespace}/{p.Name}")];

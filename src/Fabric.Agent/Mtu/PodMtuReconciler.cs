@@ -15,7 +15,7 @@ public sealed class PodMtuReconciler(IKernel kernel, LinkReconciler links, NodeF
 
     private Task _last = Task.CompletedTask;
 
-    /// <summary>May be repeated, also after a crash between the journal and the kernel.</summary>
+    /// <summary>Changes the pods' MTU. It may be repeated, also after a crash between the journal write and the kernel call.</summary>
     /// <param name="isAffected">Selects the attachments on Fabric's bridge that get the new MTU.</param>
     /// <returns>False if it must be repeated, because a pod is still being attached or its change was not journalled.</returns>
     /// <exception cref="KernelException">The kernel rejects the change.</exception>
@@ -29,16 +29,16 @@ public sealed class PodMtuReconciler(IKernel kernel, LinkReconciler links, NodeF
         try
         {
             await earlier;
-            foreach (var port in Following().Where(port => port.Stage == PortStage.Ready).ToList())
+            foreach (var port in AffectedPorts().Where(port => port.Stage == PortStage.Ready).ToList())
                 await ChangeAsync(port, fromBytes, toBytes, cancellationToken);
         }
         finally
         {
             done.SetResult();
         }
-        return Following().All(port => port.Request!.MtuBytes == toBytes);
+        return AffectedPorts().All(port => port.Request!.MtuBytes == toBytes);
 
-        IEnumerable<PortState> Following() => fold.State.Ports.Values.Where(port =>
+        IEnumerable<PortState> AffectedPorts() => fold.State.Ports.Values.Where(port =>
             port is { Stage: PortStage.Requested or PortStage.Plumbing or PortStage.Ready, IsOrphaned: false }
             && port.Request is { UserBridge: null } request && isAffected(request) && (request.MtuBytes == fromBytes || request.MtuBytes == toBytes));
     }

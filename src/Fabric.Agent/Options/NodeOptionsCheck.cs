@@ -78,8 +78,8 @@ public sealed class NodeOptionsCheck(RawOptions raw, ICollection<string> errors)
     {
         var errors = new List<string>();
         var check = new NodeOptionsCheck(raw, errors);
-        var place = check.Kubernetes(check.ClusterStore());
-        return errors.Count == 0 ? place : null;
+        var apiTarget = check.Kubernetes(check.ClusterStore());
+        return errors.Count == 0 ? apiTarget : null;
     }
 
     private void CheckTogether(NodeOptions options)
@@ -185,9 +185,9 @@ public sealed class NodeOptionsCheck(RawOptions raw, ICollection<string> errors)
         return text;
     }
 
-    private int PrefixLength(string name, int least, int most, Cidr cluster)
+    private int PrefixLength(string name, int min, int max, Cidr cluster)
     {
-        var length = _values.Number(name, least, most);
+        var length = _values.Number(name, min, max);
         // A default Cidr stands for "no cluster CIDR of that family": then the length is never used.
         if (cluster != default && length <= cluster.PrefixLength)
             errors.Add($"{raw.Source(name)}: /{length} blocks do not fit into --cluster-cidr {cluster}");

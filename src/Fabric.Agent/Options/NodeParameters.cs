@@ -23,7 +23,7 @@ public sealed record NodeParameters(
     /// <inheritdoc cref="BridgeEvent.BridgeConfigured.SetsTunnelSource"/>
     public bool SetsTunnelSource { get; init; }
 
-    /// <summary>How this version treats the cluster's streams.</summary>
+    /// <summary>The event catalog, snapshot interval and retention of the cluster's streams.</summary>
     public StreamRules Streams { get; init; } = StreamRules.Default;
 
     /// <summary>The default network: one for each cluster.</summary>

@@ -29,7 +29,10 @@ public sealed record OptionReview(NodeOptions Effective, ImmutableArray<string> 
     public static string? OverlayFault(NodeOptions options, OverlaySettings peers) =>
         Unconfirmed(options, [.. OverlaySettings.Of(options).ChangesFrom(peers)], $"would cut this node off from the others, which use {peers}");
 
-    /// <summary>The bridge always has the cluster's CIDRs, but features also use the option to tell pods from other addresses.</summary>
+    /// <summary>
+    /// Why --cluster-cidr does not match the cluster, or null. The bridge always has the cluster's CIDRs, but features also use the option to tell pods from
+    /// other addresses.
+    /// </summary>
     public static string? ClusterCidrFault(NodeOptions options, NodeState state)
     {
         var used = state.Bridge.Configured?.PodCidrRanges ?? [];

@@ -33,13 +33,13 @@ public sealed class AgentRemoting(NodeOptions options, IPEndPoint address, Singl
     /// </summary>
     private static readonly TimeSpan LeaveTimeout = TimeSpan.FromSeconds(15);
 
-    /// <summary>An agent that can't continue does not wait for the others.</summary>
+    /// <summary>How long an aborted agent waits for remoting to stop. It does not wait for a graceful leave.</summary>
     private static readonly TimeSpan AbortTimeout = TimeSpan.FromMilliseconds(700);
 
     /// <summary>After this time, an agent that has not joined since its start counts as cut off, like an agent that has lost contact.</summary>
     private static readonly TimeSpan FirstContactTimeout = TimeSpan.FromSeconds(10);
 
-    /// <summary>An agent that has lost contact with the others rejoins with a new actor system, if it can.</summary>
+    /// <summary>The time that an agent gets to rejoin with a new actor system, before lost contact is reported as a fault.</summary>
     private static readonly TimeSpan RejoinTimeout = TimeSpan.FromSeconds(15);
 
     private readonly Contact _contact = new(time);
@@ -75,14 +75,14 @@ public sealed class AgentRemoting(NodeOptions options, IPEndPoint address, Singl
     /// <param name="cancellationToken">Stops it within a second.</param>
     public async Task RunAsync(IRemoteRequestHandler answers, CancellationToken leave, CancellationToken cancellationToken)
     {
-        using var asked = CancellationTokenSource.CreateLinkedTokenSource(leave, cancellationToken);
-        while (!asked.IsCancellationRequested)
+        using var stopping = CancellationTokenSource.CreateLinkedTokenSource(leave, cancellationToken);
+        while (!stopping.IsCancellationRequested)
         {
             try
             {
-                await ParticipateAsync(answers, asked.Token, cancellationToken);
+                await ParticipateAsync(answers, stopping.Token, cancellationToken);
             }
-            catch (OperationCanceledException) when (asked.IsCancellationRequested)
+            catch (OperationCanceledException) when (stopping.IsCancellationRequested)
             {
                 return;
             }
@@ -93,7 +93,7 @@ public sealed class AgentRemoting(NodeOptions options, IPEndPoint address, Singl
             }
             try
             {
-                await Task.Delay(ReopenDelay, time, asked.Token);
+                await Task.Delay(ReopenDelay, time, stopping.Token);
             }
             catch (OperationCanceledException)
             {
@@ -115,13 +115,13 @@ public sealed class AgentRemoting(NodeOptions options, IPEndPoint address, Singl
             throw new IOException($"this agent is not connected to the others{((_cluster?.JoinFault ?? _lastError) is { } why ? $": {why}" : "")}");
         if (UnreachableIn(cluster).Contains(node.Value))
             throw new IOException($"node {node}'s agent does not answer {options.NodeName}; 'fabric members' shows whether other nodes reach it");
-        // While slots are free, each running agent has one.
+        // While member slots are free, each running agent has one, so an agent without a slot is stopped.
         var isStopped = status.IsUp && cluster.Members.Length + status.NonMembers.Length < options.ClusterSeats && !status.NonMembers.Contains(node.Value);
-        var place = cluster.Members.FirstOrDefault(m => m.Node == node.Value)?.Address ?? (isStopped ? null
+        var target = cluster.Members.FirstOrDefault(m => m.Node == node.Value)?.Address ?? (isStopped ? null
             : status.AddressOf(node.Value) ?? (underlay is null ? null : AgentCluster.AddressOf(new IPEndPoint(underlay, address.Port))));
-        if (place is null)
+        if (target is null)
             throw new IOException($"node {node}'s agent is not in the cluster of agents; 'fabric members' shows which are");
-        await RemoteRequest.CopyAsync(system, place, question, begin, answer, cancellationToken);
+        await RemoteRequest.CopyAsync(system, target, question, begin, answer, cancellationToken);
     }
 
     /// <summary>
@@ -136,18 +136,18 @@ public sealed class AgentRemoting(NodeOptions options, IPEndPoint address, Singl
         if (_cluster is not { Status: { System: { } system } status } cluster)
             throw new IOException("this agent is not connected to the others");
         var isMember = !status.IsClient;
-        var place = isMember ? cluster.Members.FirstOrDefault(m => m.Node == holder?.Value)?.Address : cluster.Contacts.Current;
-        if (place is null)
+        var target = isMember ? cluster.Members.FirstOrDefault(m => m.Node == holder?.Value)?.Address : cluster.Contacts.Current;
+        if (target is null)
             throw new IOException("no agent is known to run the singletons");
-        using var silent = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        var watching = isMember ? CancelWhenSilentAsync(cluster, holder!.Value, silent) : Task.CompletedTask;
+        using var abort = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        var watching = isMember ? CancelWhenUnreachableAsync(cluster, holder!.Value, abort) : Task.CompletedTask;
         try
         {
-            await RemoteRequest.CopyAsync(system, place, question(isMember), Begin, answer, silent.Token);
+            await RemoteRequest.CopyAsync(system, target, question(isMember), Begin, answer, abort.Token);
         }
         catch (IOException)
         {
-            cluster.Contacts.Unreachable(place);
+            cluster.Contacts.Unreachable(target);
             throw;
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
@@ -156,7 +156,7 @@ public sealed class AgentRemoting(NodeOptions options, IPEndPoint address, Singl
         }
         finally
         {
-            await silent.CancelAsync();
+            await abort.CancelAsync();
             await watching;
         }
 
@@ -165,13 +165,13 @@ public sealed class AgentRemoting(NodeOptions options, IPEndPoint address, Singl
             if (code == (int)HttpStatusCode.OK)
                 cluster.Contacts.Served();
             else
-                cluster.Contacts.Refused(place);
+                cluster.Contacts.Refused(target);
             begin(code);
         }
     }
 
-    /// <summary>The Akka cluster detects an unreachable agent sooner than a caller that is waiting for its response.</summary>
-    private async Task CancelWhenSilentAsync(AgentCluster cluster, NodeName node, CancellationTokenSource silent)
+    /// <summary>Cancels a request when its target becomes unreachable. The Akka cluster detects that sooner than the waiting caller.</summary>
+    private async Task CancelWhenUnreachableAsync(AgentCluster cluster, NodeName node, CancellationTokenSource abort)
     {
         try
         {
@@ -180,10 +180,10 @@ public sealed class AgentRemoting(NodeOptions options, IPEndPoint address, Singl
                 var seen = cluster.StatusChanged.Count;
                 if (!cluster.Members.Any(m => m.Node == node.Value && !m.IsUnreachableFrom(options.NodeName.Value)))
                 {
-                    await silent.CancelAsync();
+                    await abort.CancelAsync();
                     return;
                 }
-                await cluster.StatusChanged.WaitAsync(seen, silent.Token);
+                await cluster.StatusChanged.WaitAsync(seen, abort.Token);
             }
         }
         catch (OperationCanceledException)
@@ -212,10 +212,10 @@ public sealed class AgentRemoting(NodeOptions options, IPEndPoint address, Singl
                 Log = Log,
             },
         }, store, certificates, time, Report);
-        using var term = new CancellationTokenSource();
+        using var scope = new CancellationTokenSource();
         _lastError = null;
         _cluster = cluster;
-        var work = TaskGroup.RunAsync([certificates.RunAsync(term.Token), ForwardAsync(cluster, leave, term.Token), cluster.RunAsync(leave)], term);
+        var work = TaskGroup.RunAsync([certificates.RunAsync(scope.Token), ForwardAsync(cluster, leave, scope.Token), cluster.RunAsync(leave)], scope);
         try
         {
             await work.WaitAsync(leave);
@@ -227,7 +227,7 @@ public sealed class AgentRemoting(NodeOptions options, IPEndPoint address, Singl
         }
         finally
         {
-            await term.CancelAsync();
+            await scope.CancelAsync();
             _cluster = null;
             if (!leave.IsCancellationRequested)
                 placement.Propose([]);

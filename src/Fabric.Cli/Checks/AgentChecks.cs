@@ -79,8 +79,8 @@ internal sealed class AgentChecks(Kubectl kubectl, KubectlReader api)
                 + string.Concat(answer.Conditions.Take(1).Select(cause => $": {cause}")), $"kubectl fabric --node {node.Name} status"),
             { Readiness.Ready: false } => CheckResult.Fail(Name, $"not ready: {string.Join("; ", answer.Readiness.Reasons)}", logs),
             _ when ready?.Status != "True" => CheckResult.Fail(Name, $"its NodeNetwork is not ready: {ready?.Message ?? "the agent has written none"}", logs),
-            _ when ConditionOf(reported, "AgentsReachable") is { Status: "False" } alone =>
-                CheckResult.Warn(Name, $"{alone.Message}", "kubectl fabric members"),
+            _ when ConditionOf(reported, "AgentsReachable") is { Status: "False" } isolated =>
+                CheckResult.Warn(Name, $"{isolated.Message}", "kubectl fabric members"),
             { Remoting.Unreachable: [var peer, ..] unreachable } =>
                 CheckResult.Warn(Name, $"{unreachable.Length} other agents don't answer, such as that of {peer}", "kubectl fabric members"),
             _ when reported!.FailingPeers is [var peer, ..] =>

@@ -54,9 +54,9 @@ internal sealed class PodTraces : IAsyncDisposable
         var probe = sent.Probe;
         if (Results.Count > 0 || probe.Kind == ProbeKind.Dns)
             return null;
-        var question = new PacketQuery(new PacketEnd($"{sent.Source.Namespace}/{sent.Source.Name}", null), new PacketEnd(null, probe.Address),
+        var query = new PacketQuery(new PacketEnd($"{sent.Source.Namespace}/{sent.Source.Name}", null), new PacketEnd(null, probe.Address),
             probe.Kind is ProbeKind.Udp or ProbeKind.UdpWhole ? PacketProtocol.Udp : PacketProtocol.Tcp, (ushort)probe.Port, IsEstablished: false);
-        var exchange = await _evaluator.AskAsync(_journals!.Nodes, question, _run.Interrupted);
+        var exchange = await _evaluator.AskAsync(_journals!.Nodes, query, _run.Interrupted);
         return new ProbeTrace(exchange.IsAnswered, exchange.Packet?.End is PacketOutcome.ToHost, exchange.ToString(),
             ITraceStep.All.Select(step => step.FindOverride(exchange)).OfType<string>().FirstOrDefault());
     }

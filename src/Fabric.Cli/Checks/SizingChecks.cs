@@ -9,11 +9,11 @@ namespace Fabric.Cli;
 /// <param name="all">All nodes of the cluster, also those that are not checked.</param>
 internal sealed class SizingChecks(ImmutableArray<ClusterNode> all)
 {
-    private const string Page = "docs/reference/large-clusters.md";
+    private const string ManualPage = "docs/reference/large-clusters.md";
     private const long Mebi = 1 << 20;
 
     /// <summary>Neighbor table entries reserved for a node's pods and other neighbors.</summary>
-    private const int FurtherNeighbors = 512;
+    private const int ReservedNeighbors = 512;
 
     /// <summary>The first row is the chart's default.</summary>
     public static ImmutableArray<AgentSize> Sizes { get; } = [new(300, 100, 250), new(2000, 200, 400), new(5000, 300, 600)];
@@ -26,26 +26,26 @@ internal sealed class SizingChecks(ImmutableArray<ClusterNode> all)
         const string Name = "agent-resources";
         var size = Sizes.FirstOrDefault(size => all.Length <= size.Nodes) ?? Sizes[^1];
         if (all.Length > size.Nodes)
-            yield return CheckResult.Warn(Name, $"the cluster has {all.Length} nodes, and Fabric is measured with up to {size.Nodes}", $"see {Page}");
+            yield return CheckResult.Warn(Name, $"the cluster has {all.Length} nodes, and Fabric is measured with up to {size.Nodes}", $"see {ManualPage}");
         if (resources.Cpu * 1000 < size.Millicores || resources.MemoryBytes < size.MemoryMiB * Mebi)
         {
             yield return CheckResult.Warn(Name, $"the agents request less CPU or memory than {all.Length} nodes need",
-                $"set agent.resources.requests to cpu: {size.Millicores}m and memory: {size.MemoryMiB}Mi ({Page})");
+                $"set agent.resources.requests to cpu: {size.Millicores}m and memory: {size.MemoryMiB}Mi ({ManualPage})");
         }
         if (resources.MemoryLimitBytes < LimitFactor * size.MemoryMiB * Mebi)
         {
             yield return CheckResult.Warn(Name, $"the leader of {all.Length} nodes may exceed the agents' memory limit",
-                $"remove agent.resources.limits.memory, or set it to {LimitFactor * size.MemoryMiB}Mi ({Page})");
+                $"remove agent.resources.limits.memory, or set it to {LimitFactor * size.MemoryMiB}Mi ({ManualPage})");
         }
     }
 
     public IEnumerable<CheckResult> Neighbors(NodeReport report) =>
         from table in report.NeighborTables ?? []
         let nodes = all.Count(node => node.Addresses.Any(table.Subnet.Contains))
-        where nodes + FurtherNeighbors > table.Limit
-        let needed = BitOperations.RoundUpToPowerOf2((uint)(nodes + FurtherNeighbors))
+        where nodes + ReservedNeighbors > table.Limit
+        let needed = BitOperations.RoundUpToPowerOf2((uint)(nodes + ReservedNeighbors))
         select CheckResult.Warn("neighbor-table", $"{nodes} nodes are in {table.Subnet}, and the kernel's neighbor table holds {table.Limit} entries",
-            $"set the sysctl net.{(table.Subnet.IsV6 ? "ipv6" : "ipv4")}.neigh.default.gc_thresh3 to {needed} ({Page})");
+            $"set the sysctl net.{(table.Subnet.IsV6 ? "ipv6" : "ipv4")}.neigh.default.gc_thresh3 to {needed} ({ManualPage})");
 }
 
 /// <summary>The recommended resource requests for an agent in a cluster of up to <paramref name="Nodes"/> nodes.</summary>

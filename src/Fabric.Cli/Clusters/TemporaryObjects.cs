@@ -87,7 +87,7 @@ internal sealed class TemporaryObjects : IAsyncDisposable
             var statuses = list["items"]!.AsArray().ToDictionary(pod => (string)pod!["metadata"]!["name"]!, pod => pod!["status"]);
             var seen = names.Select(name => Read(name, statuses.GetValueOrDefault(name))).ToList();
             if (!seen.Contains(null) || Stopwatch.GetElapsedTime(began) > timeout)
-                return await Task.WhenAll(seen.Select(async (pod, i) => pod ?? await LateAsync(names[i], (string)pods[i].Spec["nodeName"]!, timeout)));
+                return await Task.WhenAll(seen.Select(async (pod, i) => pod ?? await TimedOutAsync(names[i], (string)pods[i].Spec["nodeName"]!, timeout)));
         }
     }
 
@@ -133,7 +133,7 @@ internal sealed class TemporaryObjects : IAsyncDisposable
         return fault is null ? null : new TemporaryPod(Namespace, name, [], fault);
     }
 
-    private async Task<TemporaryPod> LateAsync(string name, string node, TimeSpan timeout)
+    private async Task<TemporaryPod> TimedOutAsync(string name, string node, TimeSpan timeout)
     {
         var api = new KubectlReader(_kubectl);
         var nodes = await api.ListAsync(NodeObject.Resource, new ObjectQuery(FieldSelector: $"metadata.name={node}"), 0, null, null, _interrupted);

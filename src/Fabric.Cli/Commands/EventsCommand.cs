@@ -76,12 +76,12 @@ internal sealed class EventsCommand(CommonOptions common)
         }
         if (parsed.GetValue(common.AllNodes))
             return await AskAllAsync(query, parsed, output, now, cancellationToken);
-        using var home = common.Connect(parsed);
-        var node = await FindNodeAsync(home, query, cancellationToken);
-        if (node is { } other && !query.Follow && await TryReadArchiveAsync(home, other, query, parsed, output, now, cancellationToken))
+        using var localAgent = common.Connect(parsed);
+        var node = await FindNodeAsync(localAgent, query, cancellationToken);
+        if (node is { } other && !query.Follow && await TryReadArchiveAsync(localAgent, other, query, parsed, output, now, cancellationToken))
             return ExitCode.Ok;
         using var remote = node is null ? null : new AgentClient(parsed.GetValue(common.AdminSocket)!, node);
-        var agent = remote ?? home;
+        var agent = remote ?? localAgent;
         await using var answer = agent.GetLinesAsync(AdminPaths.Events + EventQueryText.Format(query), cancellationToken)
             .GetAsyncEnumerator(cancellationToken);
         bool any;
@@ -143,7 +143,7 @@ internal sealed class EventsCommand(CommonOptions common)
         if (query.Follow)
             throw new CommandException(ExitCode.Usage, "--follow follows the events of one node: leave out --all-nodes");
         using var agent = common.Connect(parsed, asksAll: true);
-        var silent = new List<(NodeName Node, string Fault)>();
+        var unreachable = new List<(NodeName Node, string Fault)>();
         using var history = await ClusterHistory.OpenAsync(agent, RangeOf(query), cancellationToken);
         var nodes = await history.ListNodesAsync();
         var restored = await NodeQuery.ForEachAsync(nodes, history.RestoreAsync, cancellationToken);
@@ -152,9 +152,9 @@ internal sealed class EventsCommand(CommonOptions common)
             own is null ? EventsOfAsync(node) : EventsOf(own, query, cancellationToken).Select(entry => entry with { Node = node }));
         await WriteAsync([.. events], query, parsed, output, now, cancellationToken);
         await output.FlushAsync(cancellationToken);
-        foreach (var (node, fault) in silent)
+        foreach (var (node, fault) in unreachable)
             await NodeQuery.ReportNoResponseAsync(common, parsed, node, fault, cancellationToken);
-        return silent.Count == 0 ? ExitCode.Ok : ExitCode.Unreachable;
+        return unreachable.Count == 0 ? ExitCode.Ok : ExitCode.Unreachable;
 
         async IAsyncEnumerable<EventEntry> EventsOfAsync(NodeName node)
         {
@@ -169,7 +169,7 @@ internal sealed class EventsCommand(CommonOptions common)
                 }
                 catch (CommandException e)
                 {
-                    silent.Add((node, e.Message));
+                    unreachable.Add((node, e.Message));
                     yield break;
                 }
                 yield return AgentClient.Read(lines.Current, AdminJson.Default.EventEntry) with { Node = node };

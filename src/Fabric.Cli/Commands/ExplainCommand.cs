@@ -9,7 +9,7 @@ namespace Fabric.Cli;
 /// <summary><c>fabric explain flow|port|ip|drop</c></summary>
 internal sealed class ExplainCommand(CommonOptions common, Action<Command, string[]> example)
 {
-    private readonly PastQuestion _question = new(common);
+    private readonly PastQuestion _pastQuery = new(common);
 
     public static Command Make(CommonOptions common, Action<Command, string[]> example) => new ExplainCommand(common, example).Make();
 
@@ -32,45 +32,45 @@ internal sealed class ExplainCommand(CommonOptions common, Action<Command, strin
         return explain;
     }
 
-    private Command Subcommand(string name, (string Name, string Description) argument, string promise,
+    private Command Subcommand(string name, (string Name, string Description) argument, string description,
         Func<string, ParseResult, CancellationToken, Task<int>> run, params string[] examples)
     {
-        var asked = new Argument<string>("what") { HelpName = argument.Name, Description = argument.Description };
-        var command = new Command(name, promise) { asked };
-        _question.AddTo(command, hasMoment: true);
-        command.SetAction((parsed, cancellationToken) => run(parsed.GetValue(asked)!, parsed, cancellationToken));
+        var input = new Argument<string>("what") { HelpName = argument.Name, Description = argument.Description };
+        var command = new Command(name, description) { input };
+        _pastQuery.AddTo(command, hasMoment: true);
+        command.SetAction((parsed, cancellationToken) => run(parsed.GetValue(input)!, parsed, cancellationToken));
         example(command, examples);
         return command;
     }
 
-    private async Task<int> FlowAsync(string asked, ParseResult parsed, CancellationToken cancellationToken)
+    private async Task<int> FlowAsync(string input, ParseResult parsed, CancellationToken cancellationToken)
     {
         FlowQuery query;
         try
         {
-            query = FlowQuery.Parse(asked);
+            query = FlowQuery.Parse(input);
         }
         catch (FormatException e)
         {
-            throw new CommandException(ExitCode.Usage, $"'{asked}' does not name a flow: {e.Message}", e);
+            throw new CommandException(ExitCode.Usage, $"'{input}' does not name a flow: {e.Message}", e);
         }
-        await _question.AnswerAsync(parsed, (history, moment) => ExplainQuestion.FlowAsync(history, moment, asked, query, cancellationToken),
+        await _pastQuery.AnswerAsync(parsed, (history, moment) => ExplainQuestion.FlowAsync(history, moment, input, query, cancellationToken),
             () => DiagnosticsJson.Default.FlowsExplained, (a, output, now) => new CauseView(output, now).Write(a), cancellationToken);
         return ExitCode.Ok;
     }
 
-    private async Task<int> PortAsync(string asked, ParseResult parsed, CancellationToken cancellationToken)
+    private async Task<int> PortAsync(string input, ParseResult parsed, CancellationToken cancellationToken)
     {
-        await _question.AnswerAsync(parsed, (history, moment) => ExplainQuestion.PortAsync(history, moment, asked, cancellationToken),
-            () => DiagnosticsJson.Default.PortsExplained, (a, output, now) => new CauseView(output, now).Write(a), cancellationToken, Subject.Of(asked));
+        await _pastQuery.AnswerAsync(parsed, (history, moment) => ExplainQuestion.PortAsync(history, moment, input, cancellationToken),
+            () => DiagnosticsJson.Default.PortsExplained, (a, output, now) => new CauseView(output, now).Write(a), cancellationToken, Subject.Of(input));
         return ExitCode.Ok;
     }
 
-    private async Task<int> AddressAsync(string asked, ParseResult parsed, CancellationToken cancellationToken)
+    private async Task<int> AddressAsync(string input, ParseResult parsed, CancellationToken cancellationToken)
     {
-        var address = IpCommand.Address(asked);
-        await _question.AnswerAsync(parsed, (history, moment) => ExplainQuestion.AddressAsync(history, moment, address, cancellationToken),
-            () => DiagnosticsJson.Default.AddressExplained, (a, output, now) => new CauseView(output, now).Write(a), cancellationToken, Subject.Of(asked));
+        var address = IpCommand.Address(input);
+        await _pastQuery.AnswerAsync(parsed, (history, moment) => ExplainQuestion.AddressAsync(history, moment, address, cancellationToken),
+            () => DiagnosticsJson.Default.AddressExplained, (a, output, now) => new CauseView(output, now).Write(a), cancellationToken, Subject.Of(input));
         return ExitCode.Ok;
     }
 }

@@ -154,10 +154,10 @@ internal static class FabricCommand
         return tree;
     }
 
-    private static Command Answer<T>(CommonOptions common, string name, string promise, string path,
+    private static Command Answer<T>(CommonOptions common, string name, string description, string path,
         Func<JsonTypeInfo<T>> json, Action<T, TextWriter> write, Func<T, int>? exitCode = null)
     {
-        var command = new Command(name, promise);
+        var command = new Command(name, description);
         command.SetAction((parsed, cancellationToken) =>
             NodeQuery.AskAsync(common, parsed, path, json(), write, exitCode, cancellationToken));
         return command;

@@ -14,34 +14,34 @@ internal static class IpCommand
     public static Command Make(CommonOptions common, Action<Command, string[]> example)
     {
         var options = new HistoryOptions();
-        var question = new PastQuestion(common, options);
-        var asked = new Argument<string>("address") { HelpName = "ADDRESS", Description = "A pod's address" };
-        var history = new Command("history", "Lists the pods that have had an address, when, and why each released it.") { asked };
-        question.AddTo(history, hasMoment: false);
+        var query = new PastQuestion(common, options);
+        var argument = new Argument<string>("address") { HelpName = "ADDRESS", Description = "A pod's address" };
+        var history = new Command("history", "Lists the pods that have had an address, when, and why each released it.") { argument };
+        query.AddTo(history, hasMoment: false);
         history.SetAction(async (parsed, cancellationToken) =>
         {
-            var address = Address(parsed.GetValue(asked)!);
-            if (await OfSeveralNodesAsync(common, options, parsed, address, cancellationToken) is { } held)
+            var address = Address(parsed.GetValue(argument)!);
+            if (await OfSeveralNodesAsync(common, options, parsed, address, cancellationToken) is { } owners)
             {
-                await Answer.WriteAsync(common, parsed, held, () => DiagnosticsJson.Default.AddressHeld, WriteOfCluster);
+                await Answer.WriteAsync(common, parsed, owners, () => DiagnosticsJson.Default.AddressHeld, WriteOfCluster);
                 return ExitCode.Ok;
             }
-            await question.AnswerAsync(parsed,
+            await query.AnswerAsync(parsed,
                 async (journal, moment) => new AddressHeld(
                     address, await new AddressHistory(journal).OfAsync(address, cancellationToken), PastAnswers.AsOf(journal, moment)),
-                () => DiagnosticsJson.Default.AddressHeld, Write, cancellationToken, Subject.Of(parsed.GetValue(asked)!));
+                () => DiagnosticsJson.Default.AddressHeld, Write, cancellationToken, Subject.Of(parsed.GetValue(argument)!));
             return ExitCode.Ok;
         });
         example(history, ["fabric ip history 10.244.1.3", "fabric ip history 10.244.1.3 --all-nodes"]);
         return new Command("ip", "Shows the history of an address.") { history };
     }
 
-    /// <exception cref="CommandException">The text is no address.</exception>
+    /// <exception cref="CommandException">The text is not an IP address.</exception>
     public static IpAddress Address(string text) => IpAddress.TryParse(text, null, out var address)
         ? address
         : throw new CommandException(ExitCode.Usage, $"'{text}' is not an IPv4 or IPv6 address");
 
-    /// <returns>Null if one node's journal is to answer.</returns>
+    /// <returns>Null if the caller should query a single node's journal instead.</returns>
     private static async Task<AddressHeld?> OfSeveralNodesAsync(
         CommonOptions common, HistoryOptions options, ParseResult parsed, IpAddress address, CancellationToken cancellationToken)
     {
@@ -71,12 +71,12 @@ internal static class IpCommand
         }
     }
 
-    private static void WriteOfCluster(AddressHeld held, TextWriter output)
+    private static void WriteOfCluster(AddressHeld owners, TextWriter output)
     {
-        if (held.Holders.IsEmpty)
-            output.Write($"no pod got or released {held.Address} as far as the journals reach; fabric explain ip {held.Address} says what it is\n");
+        if (owners.Holders.IsEmpty)
+            output.Write($"no pod got or released {owners.Address} as far as the journals reach; fabric explain ip {owners.Address} says what it is\n");
         else
-            new CauseView(output, DateTimeOffset.UtcNow).Write(held);
+            new CauseView(output, DateTimeOffset.UtcNow).Write(owners);
     }
 
     private static void Write(AddressHeld a, TextWriter output, DateTimeOffset now)

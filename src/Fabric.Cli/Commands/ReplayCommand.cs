@@ -88,9 +88,9 @@ internal sealed class ReplayCommand(CommonOptions common)
             if (!step)
                 continue;
             await output.FlushAsync(cancellationToken);
-            if (Ask() is not { } further)
+            if (PromptForStep() is not { } count)
                 break;
-            skip = further;
+            skip = count;
         }
         var summary = ReplaySummary.Of(state, events, null);
         if (isJson)
@@ -100,7 +100,7 @@ internal sealed class ReplayCommand(CommonOptions common)
     }
 
     /// <returns>How many events to advance until one is shown again; null to end.</returns>
-    private static long? Ask()
+    private static long? PromptForStep()
     {
         while (true)
         {
@@ -111,9 +111,9 @@ internal sealed class ReplayCommand(CommonOptions common)
                     return null;
                 case "":
                     return 1;
-                case var text when long.TryParse(text.TrimStart('n', ' '), NumberStyles.None, CultureInfo.InvariantCulture, out var further)
-                    && further > 0:
-                    return further;
+                case var text when long.TryParse(text.TrimStart('n', ' '), NumberStyles.None, CultureInfo.InvariantCulture, out var count)
+                    && count > 0:
+                    return count;
             }
         }
     }

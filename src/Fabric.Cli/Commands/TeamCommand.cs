@@ -6,7 +6,7 @@ using Fabric.CommandLine.Commands;
 namespace Fabric.Cli;
 
 /// <summary>
-/// Runs a command on a server for a team, whose access is limited to one namespace. The arguments are untrusted, and the team sees all output.
+/// Runs a command on a server for a namespace-scoped user (a "team"). The arguments are untrusted, and the user sees all output.
 /// </summary>
 internal static class TeamCommand
 {

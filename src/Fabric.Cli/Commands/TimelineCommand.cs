@@ -10,7 +10,7 @@ namespace Fabric.Cli;
 /// <summary><c>fabric timeline POD</c></summary>
 internal sealed class TimelineCommand(CommonOptions common)
 {
-    private readonly PastQuestion _question = new(common);
+    private readonly PastQuestion _pastQuery = new(common);
     private readonly Argument<string?> _pod = new("pod")
     {
         HelpName = "POD|ID", Description = "A pod (NAMESPACE/NAME), or a container's id", Arity = ArgumentArity.ZeroOrOne,
@@ -27,7 +27,7 @@ internal sealed class TimelineCommand(CommonOptions common)
     {
         var command = new Command("timeline",
             "Shows how long each step of attaching and detaching a pod took.") { _pod, _correlation };
-        _question.AddTo(command, hasMoment: false);
+        _pastQuery.AddTo(command, hasMoment: false);
         command.SetAction(RunAsync);
         return command;
     }
@@ -38,7 +38,7 @@ internal sealed class TimelineCommand(CommonOptions common)
         var correlation = parsed.GetValue(_correlation) is { Length: > 0 } id ? new CorrelationId(id) : (CorrelationId?)null;
         if (pod is null == correlation is null)
             throw new CommandException(ExitCode.Usage, "name either a pod or a request: fabric timeline default/web-0, or --correlation ID");
-        await _question.AnswerAsync(parsed, async (history, moment) => new TimelineShown(pod ?? correlation!.Value.Value, correlation is { } request
+        await _pastQuery.AnswerAsync(parsed, async (history, moment) => new TimelineShown(pod ?? correlation!.Value.Value, correlation is { } request
             ? await TimelineQuestion.OfRequestAsync(history, request, cancellationToken)
             : await TimelineQuestion.OfPodAsync(history, pod!, cancellationToken), PastAnswers.AsOf(history, moment)),
             () => DiagnosticsJson.Default.TimelineShown, (a, output, now) => new TimelineView(output, now).Write(a), cancellationToken,

@@ -44,9 +44,9 @@ internal sealed class TraceCommand
         });
     }
 
-    private Command Make(string name, string promise, Func<ParseResult, CancellationToken, Task<int>> run)
+    private Command Make(string name, string description, Func<ParseResult, CancellationToken, Task<int>> run)
     {
-        var command = new Command(name, promise) { _history.At, _history.Journals, _switch.RunDirectory };
+        var command = new Command(name, description) { _history.At, _history.Journals, _switch.RunDirectory };
         _packet.AddTo(command);
         command.SetAction(run);
         return command;
@@ -75,10 +75,10 @@ internal sealed class TraceCommand
 
     private async Task<TraceAnswer> AnswerAsync(ParseResult parsed, CancellationToken cancellationToken)
     {
-        var question = _packet.Question(parsed);
+        var query = _packet.Question(parsed);
         var at = HistoryOptions.Bound(parsed.GetValue(_history.At), _history.At.Name, DateTimeOffset.UtcNow);
-        await using var journals = await JournalSet.OpenAsync(await _history.FindAsync(parsed, cancellationToken, Subject.Of(question)), cancellationToken);
+        await using var journals = await JournalSet.OpenAsync(await _history.FindAsync(parsed, cancellationToken, Subject.Of(query)), cancellationToken);
         await using var evaluator = await CreateEvaluatorAsync(parsed, journals, at, cancellationToken);
-        return await TraceQuestion.AskAsync(journals, question, evaluator, cancellationToken);
+        return await TraceQuestion.AskAsync(journals, query, evaluator, cancellationToken);
     }
 }

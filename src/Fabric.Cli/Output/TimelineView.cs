@@ -4,7 +4,7 @@ using Fabric.History;
 
 namespace Fabric.Cli;
 
-/// <summary>Attempts to attach and detach, stage by stage, with a bar that shows where the time went.</summary>
+/// <summary>Prints a pod's attach and detach attempts, stage by stage, with a bar that shows where the time went.</summary>
 internal sealed class TimelineView(TextWriter output, DateTimeOffset now)
 {
     private const int BarWidth = 24;
@@ -14,9 +14,9 @@ internal sealed class TimelineView(TextWriter output, DateTimeOffset now)
         var shown = "";
         foreach (var run in a.Runs)
         {
-            var whose = $"{(run.Pod is { } pod ? $"{pod}, uid {pod.Uid}, " : "")}{Words.ShortIds(run.Attachment.ToString())}";
-            if (whose != shown)
-                output.Write($"{shown = whose}\n");
+            var heading = $"{(run.Pod is { } pod ? $"{pod}, uid {pod.Uid}, " : "")}{Words.ShortIds(run.Attachment.ToString())}";
+            if (heading != shown)
+                output.Write($"{shown = heading}\n");
             Write(run);
         }
     }

@@ -28,7 +28,7 @@ internal sealed class ProbeSession : IAsyncDisposable
     public async Task<IReadOnlyList<ProbeResult>> SendAsync(IEnumerable<Probe> probes, CancellationToken cancellationToken) =>
         (await AskAsync(new ProbeRequest(_token, [], [.. probes]), cancellationToken)).Results;
 
-    /// <summary>A killed kubectl would leave the probe running, and the next check would find the node's ports taken.</summary>
+    /// <summary>Closes the probe's input first. Only killing kubectl would leave it running, and the next check would find the ports in use.</summary>
     public async ValueTask DisposeAsync()
     {
         await Kubectl.WriteAsync(_kubectl, []);

@@ -14,8 +14,10 @@ internal static class AddressQuestion
     public static async Task<AddressHeld> OfJournalsAsync(IpAddress address, IEnumerable<string> journals, CancellationToken cancellationToken) =>
         Merge(address, await Task.WhenAll(journals.Select(journal => ReadAsync(address, journal, null, cancellationToken))));
 
-    /// <summary>Reads the nodes that the archive names, those that the address was routed to, and the one whose pod CIDR has it now.</summary>
-    /// <returns>Null if only the last of these can know the address.</returns>
+    /// <summary>
+    /// Reads the journals of the nodes that had the address according to the archive, those that it was routed to, and the one whose pod CIDR contains it now.
+    /// </summary>
+    /// <returns>Null if only the pod CIDR's current node can have records of the address.</returns>
     public static async Task<AddressHeld?> OfClusterAsync(
         IpAddress address, string? ownJournal, AgentClient agent, ClusterHistory history, CancellationToken cancellationToken)
     {

@@ -47,17 +47,17 @@ internal static class MergedEvents
     private static async Task NextAsync(
         PriorityQueue<IAsyncEnumerator<EventEntry>, (Hlc, NodeName, long)> heads, IAsyncEnumerator<EventEntry> journal)
     {
-        var isThere = false;
+        var hasNext = false;
         try
         {
-            isThere = await journal.MoveNextAsync();
+            hasNext = await journal.MoveNextAsync();
         }
         finally
         {
-            if (!isThere)
+            if (!hasNext)
                 await journal.DisposeAsync();
         }
-        if (isThere)
+        if (hasNext)
             heads.Enqueue(journal, (journal.Current.Hlc, journal.Current.Node.GetValueOrDefault(), journal.Current.Ordering));
     }
 }

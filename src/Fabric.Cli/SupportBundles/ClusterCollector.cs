@@ -12,7 +12,7 @@ using Fabric.Messages;
 
 namespace Fabric.Cli;
 
-/// <summary>Collects a cluster's objects, and each node's part, through kubectl.</summary>
+/// <summary>Collects a cluster's objects, and each node's support bundle files, through kubectl.</summary>
 internal sealed partial class ClusterCollector(Kubectl kubectl, SupportBundle bundle, DateTimeOffset since, CancellationToken cancellationToken)
 {
     /// <summary>One pod on each line, beginning with its namespace and name. Whole Pod objects may have secrets in their environment.</summary>
@@ -32,7 +32,7 @@ internal sealed partial class ClusterCollector(Kubectl kubectl, SupportBundle bu
     private readonly ParallelOptions _parallel = new() { MaxDegreeOfParallelism = 8, CancellationToken = cancellationToken };
 
     /// <param name="named">Empty: all nodes.</param>
-    /// <returns>Whether every node's part is there.</returns>
+    /// <returns>Whether the files of every node were collected.</returns>
     public async Task<bool> CollectAsync(string[] named)
     {
         var api = new KubectlReader(kubectl);
@@ -75,7 +75,7 @@ internal sealed partial class ClusterCollector(Kubectl kubectl, SupportBundle bu
         });
     }
 
-    /// <summary>k3s publishes its arguments and environment in annotations, and an etcd store's URI may have a password.</summary>
+    /// <summary>Removes secrets: k3s publishes its arguments and environment in annotations, and an etcd store's URI may have a password.</summary>
     private static string WithoutSecrets(string json)
     {
         var list = JsonNode.Parse(json)!;

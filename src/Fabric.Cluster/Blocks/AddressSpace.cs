@@ -4,13 +4,13 @@ using Fabric.Messages;
 
 namespace Fabric.Cluster;
 
-/// <summary>Why a block is quarantined: its previous owner's pods may still have its addresses.</summary>
+/// <summary>The release of an address block. The block is quarantined, because its previous owner's pods may still have its addresses.</summary>
 /// <param name="Uid">The previous owner, which may get the block back during the quarantine.</param>
 public sealed record BlockRelease(DateTimeOffset Since, string Uid);
 
 /// <summary>Decides which blocks and single addresses of some subnets are free, for all entities that assign them to nodes.</summary>
 /// <param name="owners">The assigned blocks.</param>
-/// <param name="quarantined">Released blocks, and released addresses as blocks of one.</param>
+/// <param name="quarantined">Released blocks, and released addresses as /32 or /128 blocks.</param>
 /// <param name="claimed">The addresses that are assigned singly.</param>
 public sealed class AddressSpace(ImmutableArray<NetworkSubnet> subnets, IEnumerable<(Cidr Block, NodeName Node)> owners,
     ImmutableSortedDictionary<Cidr, BlockRelease> quarantined, IEnumerable<IpAddress> claimed)
@@ -39,7 +39,7 @@ public sealed class AddressSpace(ImmutableArray<NetworkSubnet> subnets, IEnumera
             : null;
     }
 
-    /// <summary>Says where the blocks of a family are, when none is free.</summary>
+    /// <summary>Explains why no block of an IP family is free: how many are assigned, quarantined or have claimed addresses.</summary>
     public string DescribeExhausted(bool isV6) => string.Join("; ", subnets.Where(subnet => subnet.Cidr.IsV6 == isV6).Select(DescribeExhausted));
 
     public static string ListNodes(IReadOnlyCollection<NodeName> nodes)

@@ -36,7 +36,7 @@ public sealed class ClusterEntities : IAsyncDisposable
     /// This node. The commit ids contain its uid, because incarnations are counted for each uid: a reinstalled machine has the same name, and its
     /// incarnations start again.
     /// </param>
-    /// <param name="mayRetry">Called after a write conflict: whether this agent may still decide. Null always retries.</param>
+    /// <param name="mayRetry">Called after a write conflict: whether this agent may retry the command. Null always retries.</param>
     public ClusterEntities(EntityHost agentHost, string supervisor, IClusterStore store, string cluster, StreamRules rules, NodeRef writer, long incarnation,
         Func<bool>? mayRetry = null)
     {
@@ -87,7 +87,7 @@ public sealed class ClusterEntities : IAsyncDisposable
         return entity;
     }
 
-    /// <param name="id">One of <see cref="VtepMesh"/>'s.</param>
+    /// <param name="id">The persistence id of a <see cref="VtepMesh"/>.</param>
     public ClusterEntity<VtepMesh.State> Mesh(PersistenceId id)
     {
         if (!_meshes.TryGetValue(id, out var mesh))

@@ -2,7 +2,7 @@ using Fabric.Messages;
 
 namespace Fabric.Actors;
 
-/// <summary>Writes a part of a journal into a new file, for reading: events keep their orderings and numbers, and may be added in any order.</summary>
+/// <summary>Writes a part of a journal into a new file, for reading: events keep their positions and sequence numbers, and may be added in any order.</summary>
 /// <remarks>
 /// A stream whose first events are omitted gets a placeholder snapshot, so that it does not look damaged (docs/journal-format.md, copies).
 /// </remarks>
@@ -28,7 +28,7 @@ public sealed class JournalBuilder : IDisposable
         _connection.Execute("BEGIN IMMEDIATE");
     }
 
-    /// <param name="lastOrdering">The position of the last append that carried it.</param>
+    /// <param name="lastOrdering">The position of the last append that included the text.</param>
     /// <param name="isIntact">A damaged text never gets a valid checksum.</param>
     public void AddText(InternedText text, long lastOrdering, bool isIntact = true)
     {

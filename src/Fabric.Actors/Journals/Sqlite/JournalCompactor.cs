@@ -35,7 +35,7 @@ internal sealed class JournalCompactor(SqliteNodeJournal journal, JournalWriteQu
         return new CompactionReport(tally.Dropped, texts, first, tally.Held, tally.HeldBy, before, after);
     }
 
-    // Events are chosen on a reader's connection and deleted on the writer's. The choice stays right in between, because snapshots only advance.
+    // Events are chosen on a reader's connection and deleted on the writer's. The selection stays valid meanwhile, because snapshots only advance.
     private async Task<Tally> DropEventsAsync(
         Retention retention, long folded, DateTimeOffset now, CancellationToken cancellationToken)
     {

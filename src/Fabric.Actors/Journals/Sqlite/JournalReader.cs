@@ -3,7 +3,7 @@ using Fabric.Messages;
 
 namespace Fabric.Actors;
 
-/// <summary>A connection that reads: it sees one state of the file for as long as its transaction lasts.</summary>
+/// <summary>A read-only connection. It sees a consistent snapshot of the file for as long as its transaction lasts.</summary>
 internal sealed partial class JournalReader : IDisposable
 {
     private readonly SqliteConnection _connection;
@@ -96,7 +96,7 @@ internal sealed partial class JournalReader : IDisposable
         }
     }
 
-    /// <summary>The next events after an ordering, with what compaction needs to know of them.</summary>
+    /// <summary>The next events after a journal position, with what compaction needs to know of them.</summary>
     public List<CompactionCandidate> Candidates(long after, int limit)
     {
         var found = new List<CompactionCandidate>(limit);
@@ -114,7 +114,7 @@ internal sealed partial class JournalReader : IDisposable
         return found;
     }
 
-    /// <summary>Ids after <paramref name="after"/> of texts that no append has carried since an ordering.</summary>
+    /// <summary>Ids after <paramref name="after"/> of texts that no append has included since a journal position.</summary>
     public List<long> StaleTexts(long after, long before, int limit)
     {
         using var select = _connection.PrepareOnce(
@@ -145,7 +145,7 @@ internal sealed partial class JournalReader : IDisposable
         return select.Bind(1, ordering).Scalar() is { } time ? DateTimeOffset.FromUnixTimeMilliseconds(time) : null;
     }
 
-    /// <param name="isWanted">Takes a text's id, and the position of the last append that carried it.</param>
+    /// <param name="isWanted">Takes a text's id, and the position of the last append that included it.</param>
     public IEnumerable<StoredText> Texts(Func<long, long, bool> isWanted)
     {
         using var select = _connection.PrepareOnce("SELECT id, text, crc32c, last_ordering FROM text ORDER BY id");

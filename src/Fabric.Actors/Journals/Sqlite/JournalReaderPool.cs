@@ -13,7 +13,7 @@ internal sealed class JournalReaderPool(string path) : IDisposable
     /// <summary>Opens a connection now, so that an unreadable file fails at once.</summary>
     public void Open() => _readers.Add(new JournalReader(JournalFile.OpenReader(path)));
 
-    /// <summary>A reader that sees one state of the file until it is returned.</summary>
+    /// <summary>A reader that sees a consistent snapshot of the file until it is returned.</summary>
     public JournalReader Take()
     {
         ObjectDisposedException.ThrowIf(_isDisposed, this);

@@ -56,7 +56,7 @@ internal sealed partial class JournalWriter
 
     public void DropEvents(IReadOnlyCollection<long> orderings) => InTransaction(() => Delete(orderings));
 
-    /// <summary>Drops the folds' snapshots that are older than a dropped event, except each fold's newest one.</summary>
+    /// <summary>Drops the snapshots of folds (projections of the whole journal) that are older than a dropped event, except each fold's newest.</summary>
     public void DropFoldSnapshots() => InTransaction(() => _connection.Execute("""
         DELETE FROM snapshot WHERE pid IN (SELECT pid FROM head WHERE last_sequence_nr = 0)
           AND sequence_nr < (SELECT value FROM meta WHERE key = 'dropped_through')
@@ -72,7 +72,7 @@ internal sealed partial class JournalWriter
         note.Bind(1, "compacted_at").Bind(2, now.ToUnixTimeMilliseconds()).Run();
     });
 
-    /// <summary>Drops texts unless an append has carried them again since they were chosen.</summary>
+    /// <summary>Drops texts unless an append has included them again since compaction selected them.</summary>
     public int DropTexts(IReadOnlyCollection<long> ids, long before)
     {
         var dropped = 0;

@@ -78,7 +78,7 @@ internal sealed unsafe class LogCheckpointer : IDisposable
             lock (_gate)
                 (inLog, done) = _connection.Checkpoint(SqliteNative.CheckpointPassive);
         }
-        // If a reader still needs old frames the log can't start over: try again after some more frames, not at each commit.
+        // If a reader still needs old frames the WAL can't be reset: try again after some more frames, not at each commit.
         Volatile.Write(ref _startAt, inLog + StartFrames / 4);
     }
 }

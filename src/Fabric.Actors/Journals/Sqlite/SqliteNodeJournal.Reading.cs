@@ -47,7 +47,7 @@ public sealed partial class SqliteNodeJournal
         return ValueTask.CompletedTask;
     }
 
-    /// <summary>The events with these orderings, in the order given; null if one of them is not in the journal.</summary>
+    /// <summary>The events at these journal positions, in the order given; null if one of them is not in the journal.</summary>
     public ValueTask<ImmutableArray<EventEnvelope>?> ReadEachAsync(IReadOnlyCollection<long> orderings, CancellationToken cancellationToken) =>
         orderings.Count == 0 ? new(ImmutableArray<EventEnvelope>.Empty) : ReadNow(r => r.ReadEach(orderings), cancellationToken);
 
@@ -115,7 +115,7 @@ public sealed partial class SqliteNodeJournal
         }
     }
 
-    /// <summary>The ordering of the newest event whose append carried a text; null if no text has the id.</summary>
+    /// <summary>The position of the newest event whose append included a text; null if no text has the id.</summary>
     public ValueTask<long?> ReadTextOrderingAsync(long id, CancellationToken cancellationToken) =>
         ReadNow(r => r.LastOrderingOf(id), cancellationToken);
 
@@ -161,7 +161,7 @@ public sealed partial class SqliteNodeJournal
         }
     }
 
-    /// <summary>For each text the newest event whose append carried it; an id that is not known is missing in the answer.</summary>
+    /// <summary>For each text, the position of the newest event whose append included it. Unknown ids are omitted.</summary>
     public ValueTask<ImmutableDictionary<long, long>> ReadTextOrderingsAsync(
         IReadOnlyCollection<long> ids, CancellationToken cancellationToken) => ReadNow(r =>
         {

@@ -7,7 +7,7 @@ namespace Fabric.Actors;
 /// <summary>A node's journal in one SQLite file with a write-ahead log (docs/journal-format.md).</summary>
 /// <remarks>
 /// One connection writes (<see cref="JournalWriteQueue"/>). Reads have their own connections and never block an append. Each read sees one state of the
-/// file until it ends; finish or dispose of an enumeration, or the log can't start over. One process writes a file; any number may read it.
+/// file until it ends; finish or dispose of an enumeration, or the WAL can't be reset. One process writes a file; any number may read it.
 /// </remarks>
 public sealed partial class SqliteNodeJournal : INodeJournal
 {

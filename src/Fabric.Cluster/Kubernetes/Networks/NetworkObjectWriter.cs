@@ -127,7 +127,7 @@ internal sealed class NetworkObjectWriter(IKubernetesApi api, TimeProvider time,
         return MinRetryAfter;
     }
 
-    /// <summary>The API server drops fields that its schema lacks, so repeating such a write would achieve nothing.</summary>
+    /// <summary>Whether this write was already made. The API server drops fields that its schema lacks, so repeating it would achieve nothing.</summary>
     private static bool IsRepeatedWrite(Written? written, NetworkObject stored, NetworkResult result, NetworkObjectChange change) =>
         written is not null && written.Object.Metadata.ResourceVersion == stored.Metadata.ResourceVersion
         && written.Result == result && written.Change == change.GetType();
