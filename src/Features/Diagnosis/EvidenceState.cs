@@ -18,7 +18,7 @@ public sealed record EvidenceState(ImmutableSortedDictionary<string, ServiceReco
     public EvidenceState Apply(EvidenceRecorded e) => new(
         Services.RemoveRange(e.RemovedServices).SetItems(e.Services.Select(service => KeyValuePair.Create(service.Key, service))),
         Slices.RemoveRange(e.RemovedSlices).SetItems(e.Slices.Select(slice => KeyValuePair.Create(slice.Key, slice))),
-        e.Faults.Aggregate(Faults, (lasting, fault) => fault.To is null ? lasting.SetItem(fault.Key, fault) : lasting.Remove(fault.Key)),
+        e.Faults.Aggregate(Faults, (active, fault) => fault.To is null ? active.SetItem(fault.Key, fault) : active.Remove(fault.Key)),
         e.HasServices ?? HasServices);
 
     /// <summary>The event that builds this state from the empty state.</summary>

@@ -15,7 +15,7 @@ public sealed class DnsIndex(DnsState state, NodeState node)
     public IEnumerable<DnsAnswer> Find(TrafficEnd pod, IpAddress address) =>
         AttachmentsOf(pod).SelectMany(attachment => state.Find(attachment, address)).OrderBy(answer => answer.Status).ThenByDescending(answer => answer.At);
 
-    /// <summary>A StatefulSet's pod has the name of its predecessor, but not its answers.</summary>
+    /// <summary>The pod's attachments. A recreated StatefulSet pod has the same name, but must not get the previous pod's answers.</summary>
     private IEnumerable<AttachmentId> AttachmentsOf(TrafficEnd pod)
     {
         var named = _pods[$"{pod}"];

@@ -38,7 +38,7 @@ public sealed record EgressState(
         Pods.GetValueOrDefault(pod)?.Number is { } number ? Ways.GetValueOrDefault(number)?.ExitOf(isV6)?.Address : null;
 
     IEnumerable<(IpAddress Address, string Owner)> IOutboundAddresses.HeldBy(NodeName node) =>
-        from way in Ways.Values from exit in way.Exits where exit.Node == node select (exit.Address, $"EgressAddress {way.Name}");
+        from path in Ways.Values from exit in path.Exits where exit.Node == node select (exit.Address, $"EgressAddress {path.Name}");
 
     IStateSlice IStateSlice.Apply(IEvent e) => e is EgressChanged change ? Apply(change) : this;
 

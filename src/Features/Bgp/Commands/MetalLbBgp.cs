@@ -7,11 +7,11 @@ using Fabric.VirtualIps;
 
 namespace Fabric.Bgp;
 
-/// <summary>The specs of Fabric's BGPPeers and BGPAdvertisements for those of MetalLB.</summary>
+/// <summary>Converts the specs of MetalLB's BGPPeers and BGPAdvertisements to Fabric's.</summary>
 /// <remarks>Each method throws a <see cref="FormatException"/> if there is no equivalent.</remarks>
 internal sealed partial class MetalLbBgp(ILookup<string?, MetalLbObject> objects, ICollection<string> warnings)
 {
-    /// <summary>MetalLB's advertisements name their peers, and Fabric's select them.</summary>
+    /// <summary>A label with the peer's name: MetalLB's advertisements list peers by name, but Fabric's select them by label.</summary>
     public const string NameLabel = "fabric.cni.dev/peer";
 
     /// <summary>FRR's defaults, which MetalLB's BFD profiles have too.</summary>

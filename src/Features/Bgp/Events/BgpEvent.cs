@@ -13,7 +13,7 @@ public abstract record BgpEvent : FeatureEvent
     public static PersistenceId Stream(NodeName node) => new(StreamKind, node.Value);
 }
 
-/// <summary>A session is new, has another state or other learned routes, or is gone.</summary>
+/// <summary>A session was added or removed, or its state or learned routes changed.</summary>
 public sealed record BgpSessionChanged(BgpSession Session, bool IsRemoved) : BgpEvent
 {
     public override string Summarize() => $"the BGP session with {Session} is " + (IsRemoved ? "removed"

@@ -4,7 +4,7 @@ using Fabric.Messages;
 
 namespace Fabric.Bgp;
 
-/// <summary>BGP in <c>diff</c>, and in <c>why</c> for an address.</summary>
+/// <summary>Adds BGP sessions and routes to <c>fabric diff</c> and <c>fabric why ADDRESS</c>.</summary>
 internal sealed class BgpHistory : IDiffSource, IAddressSource
 {
     public IEnumerable<StateItem> Items(NodeState state, NodeName node)

@@ -29,7 +29,7 @@ internal sealed class ForeignTunnels(string plugin, string closeReason, NodeFold
         fold.Changed += WakeIfChanged;
         try
         {
-            await TaskGroup.RunAsync(term => [peers.RunAsync(term), peers.Changed.SubscribeAsync(wake.Set, term), FollowAsync(term)], cancellationToken);
+            await TaskGroup.RunAsync(token => [peers.RunAsync(token), peers.Changed.SubscribeAsync(wake.Set, token), FollowAsync(token)], cancellationToken);
         }
         finally
         {

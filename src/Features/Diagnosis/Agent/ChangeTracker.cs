@@ -15,7 +15,7 @@ internal sealed class ChangeTracker(Action<ObjectChange> changed, Func<string, b
     /// <summary>An older object came from a list, and is not reported as created. The margin allows for clock skew and watch reconnects.</summary>
     private static readonly TimeSpan s_maxCreationAge = TimeSpan.FromMinutes(1);
 
-    /// <summary>Creation times have whole seconds.</summary>
+    /// <summary>One second early, because creation timestamps are truncated to seconds.</summary>
     private readonly DateTimeOffset _started = time.GetUtcNow().AddSeconds(-1);
 
     private readonly Dictionary<(string Kind, ObjectKey Key), (byte[] Fields, FieldManagers? Writers)> _known = [];
@@ -46,7 +46,7 @@ internal sealed class ChangeTracker(Action<ObjectChange> changed, Func<string, b
             _known.Remove(key);
     }
 
-    /// <summary>Other annotations may hold anything, so they are never recorded.</summary>
+    /// <summary>Serializes the spec (or else the labels) and Fabric's annotations. Other annotations may hold anything, so they are omitted.</summary>
     private static byte[] FieldsOf(ObjectMeta metadata, JsonElement? spec)
     {
         var buffer = new ArrayBufferWriter<byte>();
@@ -66,7 +66,7 @@ internal sealed class ChangeTracker(Action<ObjectChange> changed, Func<string, b
         return buffer.WrittenSpan.ToArray();
     }
 
-    /// <summary>A node may begin to watch Services long after its start.</summary>
+    /// <summary>Whether a Service is from the initial list rather than new. The watch may begin long after the agent starts.</summary>
     private bool IsListedService(string kind, ObjectMeta metadata) => kind == Service && time.GetUtcNow() - metadata.CreationTimestamp > s_maxCreationAge;
 
     private void Report(string kind, ObjectKey key, string action, ImmutableArray<FieldChange> fields, string? manager)

@@ -12,13 +12,13 @@ internal sealed class EvidenceRecorder(Func<CancellationToken, Task<FeatureJourn
     ILogger<EvidenceRecorder> log)
     : IAgentPart, IStatusSource, IFaultLog
 {
-    /// <summary>While the journal can't be written, further observations are lost.</summary>
+    /// <summary>The queue limit while the journal can't be written. Further observations are dropped.</summary>
     private const int MaxPending = 4096;
 
     private static readonly TimeSpan s_pause = TimeSpan.FromSeconds(1), s_retry = TimeSpan.FromSeconds(10);
 
     private readonly AsyncSignal _wake = new();
-    private readonly SemaphoreSlim _turn = new(1);
+    private readonly SemaphoreSlim _lock = new(1);
     private readonly Dictionary<string, NodeFault> _activeFaults = [];
     private readonly List<NodeFault> _faults = [];
     private readonly List<ObjectChange> _changes = [];
@@ -82,7 +82,7 @@ internal sealed class EvidenceRecorder(Func<CancellationToken, Task<FeatureJourn
 
     public async Task FlushAsync()
     {
-        await _turn.WaitAsync();
+        await _lock.WaitAsync();
         try
         {
             if (!_isDue || _isClosed)
@@ -96,7 +96,7 @@ internal sealed class EvidenceRecorder(Func<CancellationToken, Task<FeatureJourn
         }
         finally
         {
-            _turn.Release();
+            _lock.Release();
         }
     }
 

@@ -18,7 +18,7 @@ internal sealed class EvidenceServer(
 {
     private const int PageSize = 500;
 
-    /// <summary>A query holds its time range in memory.</summary>
+    /// <summary>Limits concurrent queries, because each loads its whole time range into memory.</summary>
     private readonly SemaphoreSlim _queries = new(2);
 
     public IEnumerable<AdminRoute> Routes =>

@@ -21,7 +21,7 @@ internal sealed class ListenerScanner(Func<NodeState> state, EvidenceRecorder re
     private static readonly TimeSpan s_renewal = TimeSpan.FromSeconds(45);
 
     private readonly AsyncSignal _wake = new();
-    private readonly SemaphoreSlim _turn = new(1);
+    private readonly SemaphoreSlim _lock = new(1);
     private readonly HashSet<TrafficEnd> _due = [];
     private readonly List<ListenerScan> _recent = [];
 
@@ -44,7 +44,7 @@ internal sealed class ListenerScanner(Func<NodeState> state, EvidenceRecorder re
 
     public async Task FlushAsync()
     {
-        await _turn.WaitAsync();
+        await _lock.WaitAsync();
         try
         {
             _recent.RemoveAll(scan => (time.GetUtcNow() - scan.At).Duration() > s_renewal);
@@ -55,7 +55,7 @@ internal sealed class ListenerScanner(Func<NodeState> state, EvidenceRecorder re
         }
         finally
         {
-            _turn.Release();
+            _lock.Release();
         }
     }
 
@@ -74,10 +74,10 @@ internal sealed class ListenerScanner(Func<NodeState> state, EvidenceRecorder re
     {
         try
         {
-            using var there = LinuxSandbox.Find(sandbox);
-            if (there is null)
+            using var netns = LinuxSandbox.Find(sandbox);
+            if (netns is null)
                 return null;
-            var listeners = ListeningPorts.ReadSockets(there).GroupBy(socket => socket.Port, socket => ScopeOf(socket.Address, address))
+            var listeners = ListeningPorts.ReadSockets(netns).GroupBy(socket => socket.Port, socket => ScopeOf(socket.Address, address))
                 .Select(port => new Listener((ushort)port.Key, port.Min())).OrderBy(listener => listener.Port).ToImmutableArray();
             return listeners.Length <= MaxListeners ? listeners : null;
         }

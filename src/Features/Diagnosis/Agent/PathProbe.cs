@@ -21,7 +21,7 @@ internal sealed class PathProbe(Ping ping, TimeProvider time)
     /// <exception cref="KernelException">This node can't send probes.</exception>
     public async Task<NodeFault?> RunAsync(NodeState state, NodeName peer, bool isV6, NodeFault? known, CancellationToken cancellationToken)
     {
-        // A peer with a key of its own runs another network plugin.
+        // A peer with its own tunnel key runs another network plugin.
         if (state.Bridge.Configured is not { } bridge || state.Tunnels.GetValueOrDefault(peer) is not { Key: null } tunnel
             || Of(bridge.PodCidrs) is not [var own, ..] || Of(tunnel.PodCidrs) is not [var other, ..])
             return null;
@@ -40,7 +40,7 @@ internal sealed class PathProbe(Ping ping, TimeProvider time)
 
         Cidr[] Of(ImmutableArray<Cidr> cidrs) => [.. cidrs.Where(cidr => cidr.IsV6 == isV6 && cidr.Size > 2)];
 
-        // Between the gateway addresses, flows would send the probe directly even if pods use the tunnel.
+        // Ping between the hosts' source addresses towards pods. Traffic between gateway addresses may bypass the tunnel that pods use.
         Task<bool> PassesAsync(int bytes, TimeSpan timeout) =>
             ping(GatewayEndpoint.IdentityOf(own), GatewayEndpoint.IdentityOf(other), bytes, timeout, cancellationToken);
 

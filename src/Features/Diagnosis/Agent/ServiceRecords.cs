@@ -12,7 +12,7 @@ internal static class ServiceRecords
 {
     public static ServiceRecord Of(ServiceObject service)
     {
-        // A Service of another proxy has addresses too.
+        // Read it without its metadata, so that a Service labelled for another proxy is not skipped.
         var (metadata, served) = (service.Metadata, ServiceObjectReader.Read(service with { Metadata = new ObjectMeta() }));
         var selector = service.Spec?.Selector is { IsEmpty: false } labels ? string.Join(',', labels.Select(label => $"{label.Key}={label.Value}")) : null;
         return new ServiceRecord(metadata.Namespace!, metadata.Name!, served?.Addresses ?? [], PortsOf(service.Spec?.Ports), selector,

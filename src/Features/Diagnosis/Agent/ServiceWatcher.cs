@@ -58,10 +58,10 @@ internal sealed class ServiceWatcher(IKubernetesApi api, Func<NodeState> state, 
         var services = new Watched<ServiceObject, ServiceRecord>(Watch(ServiceObject.Resource, Read), EvidenceJson.Default.ServiceRecord);
         var slices = new Watched<EndpointSliceObject, SliceRecord>(Watch(EndpointSliceObject.Resource, ServiceRecords.Of), EvidenceJson.Default.SliceRecord);
         recorder.ServiceChanges = recorded => services.Informer.HasSynced && slices.Informer.HasSynced ? Changes(recorded) : [];
-        return TaskGroup.RunAsync(term =>
+        return TaskGroup.RunAsync(token =>
         [
-            services.Informer.RunAsync(term), services.Informer.Changed.SubscribeAsync(recorder.Schedule, term),
-            slices.Informer.RunAsync(term), slices.Informer.Changed.SubscribeAsync(recorder.Schedule, term), WhileRecorderAsync(term),
+            services.Informer.RunAsync(token), services.Informer.Changed.SubscribeAsync(recorder.Schedule, token),
+            slices.Informer.RunAsync(token), slices.Informer.Changed.SubscribeAsync(recorder.Schedule, token), WhileRecorderAsync(token),
         ], cancellationToken);
 
         // The slices come first, so that a new Service is never recorded without its endpoints.
@@ -123,7 +123,7 @@ internal sealed class ServiceWatcher(IKubernetesApi api, Func<NodeState> state, 
             _isInSync = true;
         }
 
-        /// <summary>Records with arrays don't compare by value.</summary>
+        /// <summary>Serializes a record for comparison, because records with arrays don't compare by value.</summary>
         private byte[] Encode(TRecord? record) => record is null ? [] : JsonSerializer.SerializeToUtf8Bytes(record, _json);
     }
 }

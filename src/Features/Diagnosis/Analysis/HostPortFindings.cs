@@ -19,7 +19,7 @@ internal static class HostPortFindings
         }
     }
 
-    /// <summary>The member list has only underlay addresses. Flow records also know a node by its other addresses.</summary>
+    /// <summary>The node with this address. The flow record is checked first, because the member list has only underlay addresses.</summary>
     private static NodeName? NodeOf(EvidenceSource source, TrafficEnd end) =>
         end.Kind == TrafficEndKind.Node ? end.Node : source.OwnerOf(end.Address) is { } owner && owner.Has(end.Address) ? owner.Name : null;
 

@@ -74,7 +74,7 @@ internal sealed class OutcomeFindings(EvidenceSource source, IReadOnlyDictionary
     {
         var last = failures[^1];
         var next = route.Attempts.Find(p => (leg is null || p.Leg == leg) && p.Attempt.Time > last.Time && p.Attempt.Outcome != last.Outcome).Attempt;
-        // The last of a minute's successes says nothing about when they resumed.
+        // Only a minute's first and last successes have timestamps, and the last does not show when connections recovered.
         var resumed = next is { IsSuccess: true, Previous: not null } ? last.Time.AddSeconds(1) : next?.Time;
         var end = new[] { next?.Time, resumed, (leg?.Period ?? route.Client.Period).To }.Min()!.Value;
         // The rules must allow the connection by now: otherwise a rule finding would already explain the denial.
@@ -97,7 +97,7 @@ internal sealed class OutcomeFindings(EvidenceSource source, IReadOnlyDictionary
             : finding;
     }
 
-    /// <summary>The exit in effect at the median failure, because the first and last failures may overlap with a change.</summary>
+    /// <summary>How packets left the pod network midway through the failures. The first and last failures may overlap with a change.</summary>
     private static Exit? ExitOf(Leg leg, List<Attempt> failures)
     {
         var middle = failures[0].Time + (failures[^1].Time - failures[0].Time) / 2;
@@ -200,7 +200,7 @@ internal sealed class OutcomeFindings(EvidenceSource source, IReadOnlyDictionary
                     $"tcpdump -ni any host {leg.Address}"),
             };
         }
-        // At another namespace's pod, a team's masqueraded attempts are indistinguishable from other clients', so they are hidden too.
+        // A namespace-scoped user can't see masqueraded attempts at another namespace's pod: they are indistinguishable from other clients'.
         var isHidden = source.Team?.Owns(pod) == false && leg.Packet.Source.Address != route.Source;
         if (leg.Target.Node is not { } node || isHidden || !recording.Contains(node) || source.EndOf(node) < failures[^1].Time)
             return silent with { Evidence = [$"The packets left {first}. Whether they arrived is not known."] };

@@ -51,7 +51,7 @@ internal sealed class PolicyFindings(IReadOnlyDictionary<NodeName, NodeEvidence>
         bool HasServicePort(NearMiss near) => near.IsOtherPort && near.Rule.Ports?.Any(ports => ports.Contains((byte)route.Protocol, route.Port)) == true;
     }
 
-    /// <summary>The last change of each policy that decides.</summary>
+    /// <summary>The last change of each policy that determines the verdict.</summary>
     public ImmutableArray<ObjectChange> LastChangesOf(PolicyVerdict verdict, DateTimeOffset before)
     {
         var policies = (verdict.Rule is { } rule ? [rule.Policy] : verdict.Isolating).Select(policy => $"{policy}").ToHashSet();

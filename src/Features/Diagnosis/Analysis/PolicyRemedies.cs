@@ -24,7 +24,7 @@ internal sealed class PolicyRemedies(Func<NodeName?, string?, PodInfo?> labelsOf
         return Combine([first, StepFor(atTarget, labelsOf(leg.Target.Node, atTarget.Pod.Key), route.Client, isPeerAPod: true)]);
     }
 
-    /// <summary>A rule for the masquerading node's address would admit every client.</summary>
+    /// <summary>Suggests how to avoid masquerading, because a rule for the node's address would admit every client.</summary>
     private static Remedy ForMasqueraded(Route route)
     {
         if (route.Client.Pod is not null)
@@ -78,7 +78,7 @@ internal sealed class PolicyRemedies(Func<NodeName?, string?, PodInfo?> labelsOf
             Warning: PolicyRemedy.WarningFor(peer));
     }
 
-    /// <summary>With kube-proxy a rule must match all endpoints, which the Service's selector does.</summary>
+    /// <summary>Allows a LoadBalancer Service by its pod selector, because with kube-proxy a rule must match all endpoints.</summary>
     private static Step ForLoadBalancer(Route route, PolicyVerdict verdict, PodInfo? pod)
     {
         var (advice, service) = (PolicyRemedy.ForLoadBalancer(verdict), route.Service?.Versions[^1].Service);

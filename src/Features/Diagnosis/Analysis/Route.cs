@@ -41,7 +41,7 @@ internal sealed class Route(ConnectionEnd client, IpAddress source, PacketProtoc
 
     public IEnumerable<NodeName> Nodes => Legs.SelectMany(leg => leg.Nodes).Concat(new[] { client.Node, Entry }.OfType<NodeName>()).Distinct();
 
-    /// <summary>Whether the client made an attempt on this route.</summary>
+    /// <summary>Whether the attempt belongs to this route.</summary>
     public bool Has(Attempt attempt)
     {
         var flow = attempt.Flow;

@@ -7,7 +7,7 @@ namespace Fabric.Diagnosis;
 /// <summary>The routes of a connection, and its clients' attempts to any destination.</summary>
 internal sealed record RoutePlan(Connection Connection, List<Route> Routes, List<Attempt> Attempts, List<string> Notes)
 {
-    /// <summary>Whether pairs of a client and a target that exist at the end were left out, because there are too many.</summary>
+    /// <summary>Whether some client-target pairs that still exist at the end of the time range were skipped, because there are too many.</summary>
     public bool IsSample { get; init; }
 }
 

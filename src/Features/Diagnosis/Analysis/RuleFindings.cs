@@ -105,7 +105,7 @@ internal sealed class RuleFindings(EvidenceSource source, IReadOnlyDictionary<Pa
             leg.Paths.Add((period, nodes));
     }
 
-    /// <summary>Where the packet is handed to the host. The details may name objects of any namespace, so a team sees only the node.</summary>
+    /// <summary>Where the packet is handed to the host. Details may name any namespace, so a namespace-scoped user sees only the node.</summary>
     private PacketOutcome.ToHost? ExitOf(Exchange exchange) => exchange.Packet?.End switch
     {
         PacketOutcome.ToHost exit => source.Team is null ? exit : new PacketOutcome.ToHost(exit.Node),
@@ -167,7 +167,7 @@ internal sealed class RuleFindings(EvidenceSource source, IReadOnlyDictionary<Pa
         return finding with { Origin = finding.Changes.IsEmpty && finding.Period.From == result.From ? OriginOf(chain) : null };
     }
 
-    /// <summary>An event may name any namespace's objects, so a team gets none.</summary>
+    /// <summary>Describes the root-cause event. Null for a namespace-scoped user, because an event may name any namespace's objects.</summary>
     private string? OriginOf(CauseChain? chain) =>
         source.Team is null && chain?.Origin is { } link ? $"{Wording.Time(link.Time)}  {Words.ShortIds(link.Text)}" : null;
 

@@ -63,7 +63,7 @@ internal sealed class ServiceRoutes(EvidenceSource source, Connection connection
         return route;
     }
 
-    /// <summary>Other Services may have the same endpoints.</summary>
+    /// <summary>Whether the client connected to this Service. The endpoint does not show that, because Services may share endpoints.</summary>
     private bool IsAddressed(TrafficFlow flow) => connection.Target.Address is { } named ? flow.RequestedAddress == named : timeline.IsAddressedBy(flow);
 
     private ushort NumberOf(PortRecord port) => IsNodePort ? port.NodePort : port.Port;
@@ -120,7 +120,7 @@ internal sealed class ServiceRoutes(EvidenceSource source, Connection connection
         return ready.Select(e => e with { Period = e.Period.Intersect(period) }).Concat(terminating);
     }
 
-    /// <summary>kube-proxy masquerades more clients than Fabric's proxy does.</summary>
+    /// <summary>Whether kube-proxy handles the route. It masquerades more clients than Fabric's proxy does.</summary>
     private async Task<bool> IsTranslatedByHostAsync(Route route)
     {
         var node = route.Entry ?? source.Home;

@@ -33,15 +33,15 @@ internal sealed class StaleAddressFindings(IReadOnlyDictionary<NodeName, NodeEvi
     private void AddCached(Route route, Leg leg)
     {
         var removed = leg.Target.Period.To;
-        var holders = evidence.Values.SelectMany(node => node.Pods).Where(pod => pod.Addresses.Contains(leg.Address)).ToList();
+        var owners = evidence.Values.SelectMany(node => node.Pods).Where(pod => pod.Addresses.Contains(leg.Address)).ToList();
         var failures = route.ClientAttempts.FindAll(a => a.Outcome is TrafficOutcome.Unanswered or TrafficOutcome.Unreachable && a.Time >= removed
             && (a.Flow.Target.Address, a.Protocol, a.Flow.Port) == (leg.Address, route.Protocol, leg.Port)
-            && !holders.Exists(pod => pod.Period.Contains(a.Time)));
+            && !owners.Exists(pod => pod.Period.Contains(a.Time)));
         if (failures.Count == 0)
             return;
         route.Attempts.AddRange(failures.Except(route.Attempts.Select(p => p.Attempt)).Select(attempt => (attempt, (Leg?)leg)).ToList());
         route.Attempts.Sort((one, other) => one.Attempt.Time.CompareTo(other.Attempt.Time));
-        // Without a successor, the client has no better address.
+        // Another finding may explain the failures, e.g. that no replacement pod exists. The client then has no better address.
         if (failures.TrueForAll(a => route.Findings.Exists(other => other.Explains(a, leg, default))))
             return;
         var period = new Period(removed, AbandonedAt(route, failures, end)).Intersect(route.Client.Period);

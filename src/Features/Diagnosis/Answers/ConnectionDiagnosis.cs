@@ -10,7 +10,7 @@ internal sealed class ConnectionDiagnosis(EvidenceSource source, RoutePlan plan,
 {
     private const int MaxLegs = 64;
 
-    private readonly List<Route> _lasting = plan.Routes.FindAll(route => route.Client.Period.IsOpen);
+    private readonly List<Route> _current = plan.Routes.FindAll(route => route.Client.Period.IsOpen);
     private readonly List<Attempt> _successes = [.. plan.Routes.SelectMany(route => route.Attempts, (_, p) => p.Attempt).Where(attempt => attempt.IsSuccess)];
 
     private string From => plan.Connection.Source.Name;
@@ -36,7 +36,7 @@ internal sealed class ConnectionDiagnosis(EvidenceSource source, RoutePlan plan,
         }
         catch (UnknownNameException e) when (e.IsHidden)
         {
-            // A client whose DNS lookup fails never connects, so its team can't see the destination.
+            // A client whose DNS lookup fails never connects, so the destination is hidden from a namespace-scoped user.
             var unresolved = new Party($"{target}", []) { Domain = target.Kind == EndKind.Domain ? target.Name : $"{target.Name}.{target.Namespace}" };
             if (await AskAsync(source, new Connection(clients, unresolved, protocol, port)) is { IsFailing: true } answer)
                 return answer;
@@ -54,27 +54,27 @@ internal sealed class ConnectionDiagnosis(EvidenceSource source, RoutePlan plan,
 
     private static bool FailsWholly(Route route)
     {
-        var lasting = route.Findings.FindAll(finding => finding.Period.IsOpen && !finding.IsPartial);
-        return lasting.Count > 0 && route.Legs.TrueForAll(leg => !leg.Period.IsOpen || lasting.Exists(finding => finding.Concerns(leg)));
+        var ongoing = route.Findings.FindAll(finding => finding.Period.IsOpen && !finding.IsPartial);
+        return ongoing.Count > 0 && route.Legs.TrueForAll(leg => !leg.Period.IsOpen || ongoing.Exists(finding => finding.Concerns(leg)));
     }
 
     private DiagnosisAnswer Answer()
     {
         var incidents = LookupIncidents().Concat(Incidents.Of([plan], source.Range.Since)).OrderByDescending(i => i.To ?? DateTimeOffset.MaxValue).ToList();
         var nodes = plan.Routes.SelectMany(route => route.Nodes).Distinct().ToImmutableArray();
-        // A team sees a route only if it has recorded attempts, and those may be on a missing node.
+        // A namespace-scoped user sees a route only if it has recorded attempts, and those may be on a missing node.
         var needed = nodes.Union(lookups.SelectMany(lookup => lookup.Routes).SelectMany(route => route.Nodes))
             .Union(source.Team is null ? [] : plan.Connection.Source.Ends.Select(client => client.Node).OfType<NodeName>());
         ImmutableArray<UnresponsiveNode> missing = [.. needed.Where(source.Missing.ContainsKey).Order().Select(node => new UnresponsiveNode(node, source.Missing[node]))];
         var isGone = !plan.Connection.Source.Ends.Any(client => client.Period.IsOpen && !client.Addresses.IsEmpty);
         var (status, summary) = isGone ? Gone(incidents) : incidents is [{ To: null } first, ..] ? Failing(first) : NotFailing(incidents, missing);
-        var telling = plan.Routes.SelectMany(route => route.Findings).Where(finding => finding.Leg is not null).MaxBy(finding => finding.Period.To)?.Leg
+        var mostRelevant = plan.Routes.SelectMany(route => route.Findings).Where(finding => finding.Leg is not null).MaxBy(finding => finding.Period.To)?.Leg
             ?? plan.Routes.SelectMany(route => route.Legs).MaxBy(leg => leg.Period.To);
         var notes = plan.Notes.Union(Notes(status)).Union(source.Gaps);
         return new DiagnosisAnswer(status, summary, source.Range.Since, source.End, [.. incidents], [.. notes], missing)
         {
             NamesFirstIncident = status is DiagnosisStatus.Fails or DiagnosisStatus.Partly && incidents.Count > 0,
-            Trace = (telling?.Packet, nodes),
+            Trace = (mostRelevant?.Packet, nodes),
         };
     }
 
@@ -121,7 +121,7 @@ internal sealed class ConnectionDiagnosis(EvidenceSource source, RoutePlan plan,
 
     private (DiagnosisStatus, string) Failing(Incident incident)
     {
-        var passed = _lasting.SelectMany(route => route.Attempts.Where(p => p.Attempt.IsSuccess && route.Findings.Exists(f =>
+        var passed = _current.SelectMany(route => route.Attempts.Where(p => p.Attempt.IsSuccess && route.Findings.Exists(f =>
             f is { Cause: Cause.Policy or Cause.Dropped, Period.IsOpen: true } && f.Leg == p.Leg
             && f.Period.Contains(p.Attempt.Time, -2 * Attempt.Skew)))).ToList();
         if (incident is { Cause: Cause.Policy or Cause.Dropped, IsOfLookup: false } && passed.Count > 0)
@@ -130,7 +130,7 @@ internal sealed class ConnectionDiagnosis(EvidenceSource source, RoutePlan plan,
             return (DiagnosisStatus.Partly, $"{From} still reached {To} at {last}, although {incident.When} {incident.Reason}. Run fabric verify.");
         }
         var ofLookup = lookups.SelectMany(lookup => lookup.Routes).Where(route => route.Client.Period.IsOpen).ToList();
-        return _lasting.TrueForAll(FailsWholly) && !plan.IsSample || incident.Cause == Cause.Lookup || incident.IsOfLookup && ofLookup.TrueForAll(FailsWholly)
+        return _current.TrueForAll(FailsWholly) && !plan.IsSample || incident.Cause == Cause.Lookup || incident.IsOfLookup && ofLookup.TrueForAll(FailsWholly)
             ? (DiagnosisStatus.Fails, $"{From} can't reach {To} {incident.When}: {incident.Reason}.")
             : (DiagnosisStatus.Partly, $"Some connections from {From} to {To} fail {incident.When}: {incident.Reason}.");
     }
@@ -151,14 +151,14 @@ internal sealed class ConnectionDiagnosis(EvidenceSource source, RoutePlan plan,
             [var only] => $" It failed {only.When}.",
             [var last, ..] all => $" It failed {all.Count} times, last {last.When}.",
         };
-        var legs = _lasting.SelectMany(route => route.Legs).Where(leg => leg.Period.IsOpen).ToList();
+        var legs = _current.SelectMany(route => route.Legs).Where(leg => leg.Period.IsOpen).ToList();
         var unknown = !missing.IsEmpty ? $"the evidence of {Wording.List(missing.Select(node => node.Node.Value))} is missing"
             : legs.Count == 0 && source.Team is not null ? "no attempt to its present addresses was recorded"
             : legs.Count == 0 ? "the destination's addresses are not known"
             : legs.Exists(leg => !leg.IsFollowed) ? "its packets could not be traced through the pod network" : null;
         if (unknown is not null)
             return (DiagnosisStatus.Unknown, $"It is not known whether {From} reaches {To}: {unknown}.{earlier}");
-        var recent = _lasting.SelectMany(route => route.Attempts.Where(p => p.Attempt.IsSuccess && Counts(route, p.Attempt, p.Leg)), (_, p) => p.Attempt)
+        var recent = _current.SelectMany(route => route.Attempts.Where(p => p.Attempt.IsSuccess && Counts(route, p.Attempt, p.Leg)), (_, p) => p.Attempt)
             .ToList();
         if (recent.Count == 0)
             return (DiagnosisStatus.Allowed,
@@ -177,7 +177,7 @@ internal sealed class ConnectionDiagnosis(EvidenceSource source, RoutePlan plan,
     private IEnumerable<string> Notes(DiagnosisStatus status)
     {
         // Behind another node's node port, only the endpoint's node knows which one was chosen.
-        var idle = _lasting.SelectMany(route => route.Legs).Where(leg => leg.Period.IsOpen
+        var idle = _current.SelectMany(route => route.Legs).Where(leg => leg.Period.IsOpen
             && !_successes.Exists(a => a.Flow.Target.Address == leg.Address) && !leg.Arrivals.Exists(arrival => arrival.IsSuccess));
         if (status == DiagnosisStatus.Works && idle.Select(leg => $"{leg.Target}").ToList() is [_, ..] unused)
             yield return $"No attempt to {Wording.List(unused)} was observed. The rules allow it.";

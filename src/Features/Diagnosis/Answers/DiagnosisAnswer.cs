@@ -90,7 +90,7 @@ public enum DiagnosisStatus
     Fails,
 }
 
-/// <summary>The JSON for a question that is not about one packet.</summary>
+/// <summary>The JSON output for a query that is not about one packet.</summary>
 internal sealed record DiagnosisDocument(DiagnosisAnswer Diagnosis);
 
 [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, Converters = [typeof(Rfc3339TimeConverter)])]

@@ -82,7 +82,7 @@ internal sealed class FailureSurvey(EvidenceSource source, string scope, Func<At
             (a.Flow.TranslatedSource ?? a.Flow.Source.Address, a.Flow.Target.Address, a.Flow.Protocol, a.Flow.Port);
     }
 
-    /// <param name="nodes">Those with the pods in question.</param>
+    /// <param name="nodes">The nodes that run the queried pods.</param>
     private async Task<DiagnosisAnswer> AnswerAsync(IEnumerable<NodeName> nodes)
     {
         // An attempt that never arrived is known only to its client's node, which may be any.
@@ -117,7 +117,7 @@ internal sealed class FailureSurvey(EvidenceSource source, string scope, Func<At
         };
     }
 
-    /// <summary>The address of a removed pod never works again, but that is a failure only while its client still uses it.</summary>
+    /// <summary>Ends each finding about a removed pod's address when the client stops using it. The address itself never works again.</summary>
     private void EndAbandonedAddresses(Route route)
     {
         for (var i = 0; i < route.Findings.Count; i++)
@@ -143,8 +143,8 @@ internal sealed class FailureSurvey(EvidenceSource source, string scope, Func<At
         var (last, clients) = (attempts[^1], new List<ConnectionEnd>());
         foreach (var same in attempts.GroupBy(attempt => attempt.Flow.Source.Address).OrderByDescending(same => same.Max(a => a.Time)).Take(MaxLegs))
         {
-            var holders = (await _names.AddressAsync(same.Key)).Ends;
-            clients.AddRange(holders.Where(end => holders.Length == 1 || same.Any(attempt => end.Period.Contains(attempt.Time, Attempt.Skew))));
+            var owners = (await _names.AddressAsync(same.Key)).Ends;
+            clients.AddRange(owners.Where(end => owners.Length == 1 || same.Any(attempt => end.Period.Contains(attempt.Time, Attempt.Skew))));
         }
         var name = clients.Find(client => client.Pod is not null)?.Pod is { } pod ? Workloads.OfPodName(pod) : last.Flow.Source.WorkloadName;
         return new Connection(new Party(name, [.. clients]), await _names.TargetOfAsync(last.Flow), last.Protocol,

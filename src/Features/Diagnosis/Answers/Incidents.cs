@@ -54,7 +54,7 @@ internal static class Incidents
     }
 
     /// <summary>
-    /// Only a minute's first and last failures have timestamps. The attempts of an incident between them are counted with the adjacent incidents.
+    /// Whether the incident lies between a minute's first and last failure. Only those have timestamps, so adjacent incidents count its attempts.
     /// </summary>
     private static bool LiesBetweenFailures(List<Part> parts, Period period) => parts.Exists(part => !part.Finding.IsMomentary
         && part.Route.Attempts.Exists(p => p.Attempt is { IsSuccess: false, Count: > 1 } a && a.Previous < period.From && a.Time > period.To));

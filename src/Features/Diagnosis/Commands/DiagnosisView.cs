@@ -30,8 +30,8 @@ internal static class DiagnosisView
             yield return $"… and {answer.Incidents.Length - maxIncidents} more; --verbose shows all.";
         }
         // A cause with few attempts, such as a blocked DNS lookup, may matter most.
-        foreach (var lasting in answer.Incidents.Skip(maxIncidents).Where(incident => incident.To is null))
-            yield return $"✗ {lasting.When}: {lasting.Reason}.";
+        foreach (var ongoing in answer.Incidents.Skip(maxIncidents).Where(incident => incident.To is null))
+            yield return $"✗ {ongoing.When}: {ongoing.Reason}.";
         var limits = answer.Limits.ToList();
         foreach (var line in limits.Count == 0 ? [] : limits.Select(note => $"! {note}").Prepend(""))
             yield return line;

@@ -97,7 +97,7 @@ internal sealed class WhyCommand(CommonOptions common)
                 ? new DiagnosisAnswer(DiagnosisStatus.Fails, e.Message, source.Range.Since, source.End, [], [], [])
                 : throw new CommandException(ExitCode.Wrong, e.Message, e);
         }
-        // Journal events cover all namespaces, so teams can't see them.
+        // Journal events cover all namespaces, so namespace-scoped users can't see them.
         var events = to is not null && common.Team is null && (common.IsJson(parsed) || parsed.GetValue(common.Verbose))
             ? await EventsAsync(session, parsed, answer, since ?? new EventBound(null, source.Range.Since), until)
             : null;
@@ -177,13 +177,13 @@ internal sealed class WhyCommand(CommonOptions common)
     /// <summary>The causal chain for the specified packet or, if the flows alone can't trace that, for the most relevant one.</summary>
     private async Task<WhyAnswer?> EventsAsync(WhySession session, ParseResult parsed, DiagnosisAnswer answer, EventBound since, EventBound? until)
     {
-        var (named, telling, cancellationToken) = (PacketIn(parsed), answer.Trace.Packet, session.Source.Cancellation);
+        var (named, relevant, cancellationToken) = (PacketIn(parsed), answer.Trace.Packet, session.Source.Cancellation);
         await using var journals = await JournalSet.OpenAsync(await session.JournalsAsync(answer.Trace.Nodes), cancellationToken);
-        if ((named ?? telling) is not { } packet || journals.Histories.Count == 0)
+        if ((named ?? relevant) is not { } packet || journals.Histories.Count == 0)
             return null;
         var why = await WhyQuestion.AskAsync(journals, packet, since, until, cancellationToken);
-        if (telling is not null && packet != telling && !why.Reaches(telling.Target.Address!.Value))
-            why = await WhyQuestion.AskAsync(journals, telling, since, until, cancellationToken);
+        if (relevant is not null && packet != relevant && !why.Reaches(relevant.Target.Address!.Value))
+            why = await WhyQuestion.AskAsync(journals, relevant, since, until, cancellationToken);
         return parsed.GetValue(_noConfirm) ? await why.AnswerAsync(cancellationToken) : await why.ConfirmAsync(ProgressLine.Interrupt, cancellationToken);
     }
 

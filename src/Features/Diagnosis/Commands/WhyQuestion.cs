@@ -11,13 +11,13 @@ namespace Fabric.Diagnosis;
 /// </summary>
 internal sealed class WhyQuestion
 {
-    // Confirm only the newest flips: a verdict that flaps all night need not be checked a thousand times.
+    // Confirm only the newest verdict changes: a verdict that flaps all night need not be checked a thousand times.
     private const int MaxConfirmed = 5;
 
-    private readonly VerdictHistory _story;
+    private readonly VerdictHistory _verdicts;
     private readonly EventBound _since;
 
-    private WhyQuestion(VerdictHistory story, EventBound since) => (_story, _since) = (story, since);
+    private WhyQuestion(VerdictHistory verdicts, EventBound since) => (_verdicts, _since) = (verdicts, since);
 
     /// <param name="until">Null: the journals' end.</param>
     /// <param name="progress">Gets the time up to which the journals are read.</param>
@@ -35,12 +35,12 @@ internal sealed class WhyQuestion
     }
 
     /// <summary>Whether the flows ever forwarded the packet to a pod, through a Service, or towards this address.</summary>
-    public bool Reaches(IpAddress address) => _story.Flips.Select(flip => flip.After).Append(_story.First).Append(_story.Last)
+    public bool Reaches(IpAddress address) => _verdicts.Flips.Select(flip => flip.After).Append(_verdicts.First).Append(_verdicts.Last)
         .Any(exchange => exchange.Ends?.Target is not null || exchange.Ends?.Connection.Target == address || !exchange.Destination.Findings.IsEmpty);
 
     /// <summary>Answers from the journals alone.</summary>
     public Task<WhyAnswer> AnswerAsync(CancellationToken cancellationToken) =>
-        WhyReport.OfAsync(_story, _since, ImmutableDictionary<VerdictFlip, bool>.Empty, cancellationToken);
+        WhyReport.OfAsync(_verdicts, _since, ImmutableDictionary<VerdictFlip, bool>.Empty, cancellationToken);
 
     /// <summary>
     /// Returns the answer, and whether a private Open vSwitch with the historical flows confirms it. Without Open vSwitch, the answer stays
@@ -50,17 +50,17 @@ internal sealed class WhyQuestion
     public async Task<WhyAnswer> ConfirmAsync(Action<string> tell, CancellationToken cancellationToken)
     {
         var confirmed = ImmutableDictionary<VerdictFlip, bool>.Empty;
-        if (!_story.Flips.IsEmpty)
+        if (!_verdicts.Flips.IsEmpty)
         {
             await using var evaluator = await PacketEvaluator.OfThePastAsync(tell, cancellationToken);
-            foreach (var flip in evaluator.IsSwitch ? _story.Flips.TakeLast(MaxConfirmed) : [])
+            foreach (var flip in evaluator.IsSwitch ? _verdicts.Flips.TakeLast(MaxConfirmed) : [])
             {
-                var before = await evaluator.AskAsync(flip.NodesBefore, _story.Question, cancellationToken);
-                var after = await evaluator.AskAsync(flip.NodesAfter, _story.Question, cancellationToken);
+                var before = await evaluator.AskAsync(flip.NodesBefore, _verdicts.Question, cancellationToken);
+                var after = await evaluator.AskAsync(flip.NodesAfter, _verdicts.Question, cancellationToken);
                 confirmed = confirmed.Add(flip, (before.IsAnswered, after.IsAnswered) == (flip.Before.IsAnswered, flip.After.IsAnswered));
             }
         }
-        return await WhyReport.OfAsync(_story, _since, confirmed, cancellationToken);
+        return await WhyReport.OfAsync(_verdicts, _since, confirmed, cancellationToken);
     }
 
     /// <summary>

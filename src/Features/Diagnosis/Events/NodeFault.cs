@@ -41,7 +41,7 @@ public enum FaultKind
     [JsonStringEnumMemberName("conntrack")]
     Conntrack,
 
-    /// <summary>The agent has lost Open vSwitch. It is read from the node's journal.</summary>
+    /// <summary>The agent lost its connection to Open vSwitch. This fault is read from the node's journal.</summary>
     [JsonStringEnumMemberName("switch")]
     Switch,
 

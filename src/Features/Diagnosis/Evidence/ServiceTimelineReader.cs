@@ -54,7 +54,7 @@ internal static class ServiceTimelineReader
             [.. events.SelectMany(e => e.Event.Changes).Where(change => change.Object == $"Service {key}")], []);
     }
 
-    /// <summary>The proxy knows only the endpoints that this node uses, and nothing of selectors.</summary>
+    /// <summary>Converts the Service proxy's journal to evidence events. It has no selectors, and only the endpoints that this node uses.</summary>
     private static IEnumerable<(DateTimeOffset, EvidenceRecorded)> OfProxy(JournalExcerpt excerpt)
     {
         var state = (ServiceState)excerpt.First;

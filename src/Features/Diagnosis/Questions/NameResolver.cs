@@ -53,8 +53,8 @@ internal sealed class NameResolver(EvidenceSource source)
         var owner = source.OwnerOf(address)?.Name;
         var owners = source.OwnersOf(address).Select(node => node.Name).DefaultIfEmpty(source.Home);
         var pods = (await source.AskAsync(owners, EvidenceRoutes.Node, _ => source.Range)).Values.SelectMany(node => node.Pods);
-        var holders = pods.Where(pod => pod.Addresses.Contains(address)).Select(pod => pod with { Addresses = [address] });
-        return new Party($"{address}", [.. holders.DefaultIfEmpty(new ConnectionEnd(owner, null, [address], Period.Always))])
+        var matching = pods.Where(pod => pod.Addresses.Contains(address)).Select(pod => pod with { Addresses = [address] });
+        return new Party($"{address}", [.. matching.DefaultIfEmpty(new ConnectionEnd(owner, null, [address], Period.Always))])
         {
             Address = address, IsPinged = true,
         };
@@ -78,7 +78,7 @@ internal sealed class NameResolver(EvidenceSource source)
             ?? throw await UnknownAsync(name);
     }
 
-    /// <summary>In a large cluster, searching for a deleted pod takes a request to every node, so other interpretations of the name are tried first.</summary>
+    /// <summary>Whether a large cluster has no such pod now. Other kinds are then tried first, because finding a deleted pod queries every node.</summary>
     private async Task<bool> IsNoCurrentPodAsync(EndName name) => source.IsLarge && name.Kind == EndKind.Any
         && await source.CurrentPodsAsync(name.Namespace) is { IsEmpty: false } pods && pods.All(pod => pod.Pod != $"{name.Namespace}/{name.Name}");
 
@@ -93,7 +93,7 @@ internal sealed class NameResolver(EvidenceSource source)
         ImmutableArray<ConnectionEnd> pods = [.. (await CandidatesAsync(name, isPod && asksApi, IsNamed)).Where(IsNamed)];
         return pods.IsEmpty ? null : new Party(pods[0].Pod!, pods) { IsPinged = name.Kind != EndKind.Pod && !isHidden };
 
-        // A team knows another namespace's pods by their workload.
+        // A namespace-scoped user sees another namespace's pods only under their workload's name.
         bool IsNamed(ConnectionEnd pod) => pod.Pod == key || isHidden && pod.Pod == Workloads.OfPodName(key);
     }
 
@@ -108,7 +108,7 @@ internal sealed class NameResolver(EvidenceSource source)
             && (source.IsHidden(name.Namespace) ? own == name.Name : PodNames.BelongsTo(own, name.Kind, name.Name));
     }
 
-    /// <summary>Only the API server knows the pods of unresponsive nodes, host-network pods, and pods that never started.</summary>
+    /// <summary>Lists recorded pods. The API server may add those of unresponsive nodes, host-network pods, and pods that never started.</summary>
     private async Task<IEnumerable<ConnectionEnd>> CandidatesAsync(EndName name, bool asksApi, Func<ConnectionEnd, bool> isWanted)
     {
         var nodes = await NodesWithAsync(name, isWanted);
@@ -150,7 +150,7 @@ internal sealed class NameResolver(EvidenceSource source)
             ?? AsParty(await TimelineAsync(owner is null ? query with { Port = null } : query with { Addresses = [] }));
         if (found is null)
             return null;
-        // For a team, another namespace's Service has its ClusterIP as its name.
+        // For a namespace-scoped user, another namespace's Service has its ClusterIP as its name.
         return found with { Address = address, Name = found.Name.EndsWith($"/{address}", StringComparison.Ordinal) ? found.Name : $"{found.Name} at {address}" };
     }
 

@@ -14,7 +14,7 @@ internal sealed class AgentEvidence(AgentClient agent, ClusterHistory history, I
     IReadOnlyDictionary<NodeName, string> known, EvidenceQuery range, CancellationToken cancellationToken)
     : EvidenceSource(NodesOf(history.Members).AddRange(departed), range, history.Members.At, cancellationToken), IDisposable
 {
-    /// <summary>For a resolver, and for a node that the cluster already lists as unreachable.</summary>
+    /// <summary>The timeout for DNS lookups, and for a node that the cluster already lists as unreachable.</summary>
     private static readonly TimeSpan s_shortTimeout = TimeSpan.FromSeconds(2);
 
     private readonly ConcurrentDictionary<string, Task<ImmutableArray<ConnectionEnd>>> _currentPods = [];
@@ -49,7 +49,7 @@ internal sealed class AgentEvidence(AgentClient agent, ClusterHistory history, I
 
     public override async Task<IpAddress[]> LookUpAsync(string name)
     {
-        // A team's question runs in a pod, whose resolver and search list would find other namespaces' Services.
+        // A namespace-scoped user's query runs in a pod, whose resolver and search list would find other namespaces' Services.
         if (Team is not null && name.Split('.').Contains("svc"))
             return [];
         name = Team is null ? name : $"{name}.";

@@ -59,7 +59,7 @@ internal abstract class EvidenceSource(ImmutableArray<KnownNode> nodes, Evidence
     /// <summary>Whether the evidence comes from running agents.</summary>
     public virtual bool IsLive => false;
 
-    /// <summary>Null if the answer may show the whole cluster.</summary>
+    /// <summary>The scope of a user who may see only one namespace (a team); null if the answer may show the whole cluster.</summary>
     public TeamScope? Team => _team?.Scope;
 
     /// <summary>Null unless the query is limited to a team's namespace.</summary>
@@ -90,7 +90,7 @@ internal abstract class EvidenceSource(ImmutableArray<KnownNode> nodes, Evidence
         .. _prefixes.Where(owner => owner.Prefix.Contains(address)).Select(owner => new KnownNode(owner.Node, [], []) { LeftAt = owner.Until }),
     ];
 
-    /// <summary>Whether an address is routed singly, so that it follows its workload from node to node.</summary>
+    /// <summary>Whether an address has its own host route, so that it follows its workload from node to node.</summary>
     public bool IsFixed(IpAddress address) => _prefixes.Any(owner => owner.Prefix == new Cidr(address, address.Width));
 
     /// <summary>The journals of a node that was read from the archive, oldest first; none for other nodes.</summary>
@@ -106,7 +106,7 @@ internal abstract class EvidenceSource(ImmutableArray<KnownNode> nodes, Evidence
     /// <summary>Whether the query is limited to a team, and the namespace is not the team's.</summary>
     public bool IsHidden(string ns) => Team is { } team && team.Namespace != ns;
 
-    /// <summary>Limits all evidence to what a team may see. Call it before anything is asked.</summary>
+    /// <summary>Limits all evidence to what a namespace-scoped user may see. Call it before the first query.</summary>
     public async Task LimitToAsync(TeamScope team)
     {
         _team = new TeamEvidence(team, new TeamContacts([]));
@@ -162,7 +162,7 @@ internal abstract class EvidenceSource(ImmutableArray<KnownNode> nodes, Evidence
     /// <inheritdoc cref="FindPodsAsync"/>
     protected virtual Task<ImmutableArray<NodeName>?> SearchIndexAsync(string ns, string prefix) => Task.FromResult<ImmutableArray<NodeName>?>(null);
 
-    /// <summary>Reads the owners of the addresses outside the pod CIDRs. Call it before anything is asked.</summary>
+    /// <summary>Reads the owners of the addresses outside the pod CIDRs. Call it before the first query.</summary>
     protected async Task ReadPrefixesAsync()
     {
         try
@@ -171,7 +171,7 @@ internal abstract class EvidenceSource(ImmutableArray<KnownNode> nodes, Evidence
         }
         catch (Exception e) when (e is CommandException or HistoryException or JournalException)
         {
-            // The error may name files, which a team must not see.
+            // The error may name files, which a namespace-scoped user must not see.
             _missing.TryAdd(Home, "its journal can't be read");
         }
     }

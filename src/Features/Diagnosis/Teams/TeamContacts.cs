@@ -4,7 +4,7 @@ using Fabric.Policy;
 
 namespace Fabric.Diagnosis;
 
-/// <summary>The pods and Services that a team's pods have had connections with in the time range. For the team, no others exist.</summary>
+/// <summary>The pods and Services that a namespace had connections with in the time range. Its users (the team) can see no others.</summary>
 internal sealed class TeamContacts(IReadOnlyCollection<TrafficRecord> records)
 {
     private readonly ILookup<IpAddress, (TrafficEnd End, TrafficRecord Record)> _pods = records
@@ -24,7 +24,7 @@ internal sealed class TeamContacts(IReadOnlyCollection<TrafficRecord> records)
     public bool HasLeg(Route route, Leg leg) => _pods[route.Source].Any(seen =>
         KeyOf(seen.Record.Flow) == (route.Client.Network, route.Source, leg.Address, (byte)route.Protocol, leg.Port) && IsDuring(seen.Record, leg.Period));
 
-    /// <summary>Some records have only the endpoint: those of a headless Service, and denials behind kube-proxy.</summary>
+    /// <summary>Whether a record involves the Service. For headless Services and denials behind kube-proxy, records have only the endpoint.</summary>
     public bool HasService(ServiceTimeline service)
     {
         var endpoints = service.Endpoints.ToLookup(endpoint => endpoint.Address, endpoint => endpoint.Period);

@@ -6,7 +6,7 @@ using Fabric.Policy;
 
 namespace Fabric.Diagnosis;
 
-/// <summary>Builds the evidence that a team may see. The analysis gets only this, so its answers and errors can't name anything else.</summary>
+/// <summary>Filters evidence for a namespace-scoped user (a team). The analysis gets only this, so its output can't reveal anything else.</summary>
 internal sealed class TeamEvidence(TeamScope team, TeamContacts contacts)
 {
     private readonly TeamFlows _flows = new(team);

@@ -2,7 +2,7 @@ using Fabric.CommandLine;
 
 namespace Fabric.Diagnosis;
 
-/// <summary>Limits routes to a team's own connections. Remedies that the team can't apply are replaced by whom to contact.</summary>
+/// <summary>Limits routes to those of a namespace-scoped user (a team). Remedies that the team can't apply are replaced by whom to contact.</summary>
 /// <remarks>
 /// A route that crosses the namespace boundary is shown only if it has a recorded attempt. Otherwise a team could probe other namespaces' rules,
 /// because any address may forward to one of their Services.
@@ -21,26 +21,26 @@ internal sealed class TeamRoutes(EvidenceSource source, TeamScope team, TeamCont
         var isOwnTarget = IsOwn(target, team);
         foreach (var route in plan.Routes.ToList())
         {
-            var isShared = IsOthers(route.Client) || !isOwnTarget;
+            var isShared = MayBeForeignPod(route.Client) || !isOwnTarget;
             var unobserved = route.Legs.FindAll(leg => (isShared || !team.Owns(leg.Target.Pod)) && !IsObserved(route, leg));
             route.Legs.RemoveAll(unobserved.Contains);
             route.Findings.RemoveAll(finding => finding.Leg is { } leg ? unobserved.Contains(leg) : finding is { Cause: Cause.Policy, Failures: [] });
             if (!isOwnTarget && !team.Owns(route.Client.Pod) || isShared && route is { Attempts: [], Legs: [] })
                 plan.Routes.Remove(route);
             for (var i = 0; i < route.Findings.Count; i++)
-                route.Findings[i] = Redirect(route.Findings[i], target);
+                route.Findings[i] = AdaptForTeam(route.Findings[i], target);
         }
     }
 
-    /// <summary>Datagrams without a reply have a flow record, but no attempts.</summary>
+    /// <summary>Whether traffic to this target was recorded. Datagrams without a reply have a flow record, but no attempts.</summary>
     private bool IsObserved(Route route, Leg leg) =>
         leg.Arrivals.Count > 0 || route.Attempts.Exists(attempt => attempt.Leg == leg) || contacts.HasLeg(route, leg);
 
-    /// <summary>An address without a name may be that of a hidden pod.</summary>
-    private bool IsOthers(ConnectionEnd end) =>
+    /// <summary>Whether this may be another namespace's pod. An unnamed pod address counts, because its pod may be hidden.</summary>
+    private bool MayBeForeignPod(ConnectionEnd end) =>
         end.Pod is not null ? !team.Owns(end.Pod) : end.Addresses.Any(address => source.OwnerOf(address)?.Has(address) == false);
 
-    private Finding Redirect(Finding finding, Party target)
+    private Finding AdaptForTeam(Finding finding, Party target)
     {
         var owner = target.Service?.Versions[^1].Service.Namespace ?? (finding.Leg?.Target ?? target.Ends.LastOrDefault())?.Namespace;
         return finding.Cause switch

@@ -7,7 +7,7 @@ using Fabric.Policy;
 namespace Fabric.Diagnosis;
 
 /// <summary>
-/// Describes a dropped packet to a team. Replayed journals cover all namespaces, so only verdicts at the team's own pods are shown in detail.
+/// Describes a drop to a namespace-scoped user (a team). Journals cover all namespaces, so only verdicts at the team's pods are shown in detail.
 /// </summary>
 internal sealed class TeamRuleFindings(
     TeamScope team, PolicyFindings policies, IReadOnlyDictionary<NodeName, NodeHistory> histories, CancellationToken cancellationToken)

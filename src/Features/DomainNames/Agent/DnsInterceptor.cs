@@ -18,12 +18,12 @@ namespace Fabric.DomainNames.Agent;
 internal sealed class DnsInterceptor(DnsOptions options, DnsConnector connect, AnswerLearner learner, DnsRecorder recorder, TrustedResolvers resolvers,
     ConnectionScanner scanner, NodeFold fold, TimeProvider time, ILogger<DnsInterceptor> log) : IAgentPart, IAddStep
 {
-    /// <summary>Packets only wait here while the event loop is busy. Beyond this, they are lost.</summary>
+    /// <summary>The limit for packets that queue up while the event loop is busy. Further packets are dropped.</summary>
     private const int MaxWaiting = 8192;
 
     private static readonly TimeSpan s_renewal = TimeSpan.FromMilliseconds(500), s_addTimeout = TimeSpan.FromSeconds(3);
 
-    /// <summary>The time between turns while a pod is over its budget.</summary>
+    /// <summary>The delay between batches while a pod exceeds its rate limit for new addresses.</summary>
     private static readonly TimeSpan s_throttled = TimeSpan.FromMilliseconds(5);
 
     /// <summary>After the lease has ended, the datapath's cache holds answers until its next revalidation, which usually takes milliseconds.</summary>
@@ -72,14 +72,14 @@ internal sealed class DnsInterceptor(DnsOptions options, DnsConnector connect, A
         WakeIfNeeded();
     }
 
-    /// <summary>Reports how many flows of addresses the reconciler has found on the bridge.</summary>
+    /// <summary>Reports how many flows for resolved addresses the reconciler has found on the bridge.</summary>
     public void Dumped(int flows)
     {
         _isResyncDue |= flows != learner.Pods.Sum(pod => pod.FlowCount);
         WakeIfNeeded();
     }
 
-    /// <summary>The first pod with domain rules must not start before its answers are held.</summary>
+    /// <summary>Delays a CNI ADD until interception is active, so that the first pod with domain rules does not start before it.</summary>
     public async ValueTask<CniError?> PrepareAsync(CniRequest request, CancellationToken cancellationToken)
     {
         await fold.WhenFoldedAsync(fold.Journal.LastOrdering, cancellationToken);
@@ -93,7 +93,7 @@ internal sealed class DnsInterceptor(DnsOptions options, DnsConnector connect, A
         fold.Changed += WakeIfNeeded;
         try
         {
-            await TaskGroup.RunAsync(term => [ReconcileAsync(term), recorder.RunAsync(term)], cancellationToken);
+            await TaskGroup.RunAsync(token => [ReconcileAsync(token), recorder.RunAsync(token)], cancellationToken);
         }
         finally
         {
@@ -142,13 +142,13 @@ internal sealed class DnsInterceptor(DnsOptions options, DnsConnector connect, A
             cancellationToken);
     }
 
-    /// <summary>Returns when no pod needs it any more.</summary>
+    /// <summary>Processes DNS answers until no pod needs interception any more.</summary>
     private async Task ServeAsync(IDnsChannel channel, CancellationToken cancellationToken)
     {
         try
         {
             await ResynchronizeAsync(channel, cancellationToken);
-            await TaskGroup.RunAsync(term => [LearnAsync(channel, term), _losses.RunAsync(channel, term), scanner.RunAsync(term)], cancellationToken);
+            await TaskGroup.RunAsync(token => [LearnAsync(channel, token), _losses.RunAsync(channel, token), scanner.RunAsync(token)], cancellationToken);
         }
         finally
         {
@@ -165,7 +165,7 @@ internal sealed class DnsInterceptor(DnsOptions options, DnsConnector connect, A
                 await ResynchronizeAsync(channel, cancellationToken);
 
             var renews = _renewedAt is not { } at || time.GetElapsedTime(at) >= s_renewal;
-            var batch = await TurnAsync(channel, renews, cancellationToken);
+            var batch = await ProcessBatchAsync(channel, renews, cancellationToken);
             if (renews)
             {
                 _renewedAt = time.GetTimestamp();
@@ -177,7 +177,7 @@ internal sealed class DnsInterceptor(DnsOptions options, DnsConnector connect, A
         }
     }
 
-    private async Task<DnsBatch> TurnAsync(IDnsChannel channel, bool renewsLease, CancellationToken cancellationToken)
+    private async Task<DnsBatch> ProcessBatchAsync(IDnsChannel channel, bool renewsLease, CancellationToken cancellationToken)
     {
         var now = time.GetUtcNow();
         learner.Follow(fold.State, _programmed, now);
@@ -216,7 +216,7 @@ internal sealed class DnsInterceptor(DnsOptions options, DnsConnector connect, A
         }
         catch (OpenFlowException e) when (e.Failure == OpenFlowFailure.Refused)
         {
-            // The next audit finds a flow missing, and it is sent again.
+            // The reconciler's next flow dump reveals the missing flow, which is then sent again.
             if (Fault is null)
                 log.LogWarning("Open vSwitch refuses the flow of a resolved address: {Reason}", e.Message);
             Fault = $"Open vSwitch refuses flows of resolved addresses ({e.ErrorName})";
@@ -227,13 +227,13 @@ internal sealed class DnsInterceptor(DnsOptions options, DnsConnector connect, A
     private async Task StopAsync(IDnsChannel channel)
     {
         _renewedAt = null;
-        using var late = new CancellationTokenSource(s_stopTimeout, time);
+        using var timeout = new CancellationTokenSource(s_stopTimeout, time);
         try
         {
-            await channel.SendAsync([DnsFlows.EndLease], [], late.Token);
-            for (var lastHeld = time.GetTimestamp(); ; await _wake.WaitAsync(s_drain / 10, time, late.Token))
+            await channel.SendAsync([DnsFlows.EndLease], [], timeout.Token);
+            for (var lastHeld = time.GetTimestamp(); ; await _wake.WaitAsync(s_drain / 10, time, timeout.Token))
             {
-                var batch = await TurnAsync(channel, renewsLease: false, late.Token);
+                var batch = await ProcessBatchAsync(channel, renewsLease: false, timeout.Token);
                 lastHeld = batch.HeldSince.Count > 0 ? time.GetTimestamp() : lastHeld;
                 if (batch.HasMore)
                     _wake.Set();

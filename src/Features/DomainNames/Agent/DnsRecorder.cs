@@ -36,7 +36,7 @@ public sealed class DnsRecorder(Func<CancellationToken, Task<FeatureJournalWrite
     /// <summary>Reads the journal. If it can't be opened, the state begins empty, and <see cref="RunAsync"/> tries again.</summary>
     internal async Task LoadAsync(CancellationToken cancellationToken)
     {
-        Note(await OpenAsync(cancellationToken));
+        SetFault(await OpenAsync(cancellationToken));
         State = (DnsState?)_journal?.State ?? State;
     }
 
@@ -102,7 +102,7 @@ public sealed class DnsRecorder(Func<CancellationToken, Task<FeatureJournalWrite
         {
             fault = await OpenAsync(cancellationToken) ?? await _journal!.WriteAsync(
                 recorded => EventsOf((DnsState)recorded, state, isBehind ? Difference((DnsState)recorded, state) : changes), cancellationToken);
-            Note(fault);
+            SetFault(fault);
         }
         finally
         {
@@ -143,7 +143,7 @@ public sealed class DnsRecorder(Func<CancellationToken, Task<FeatureJournalWrite
         }
     }
 
-    private void Note(string? fault)
+    private void SetFault(string? fault)
     {
         if (fault is not null && Fault is null)
             log.LogWarning("DNS answers can't be journalled, so their history has a gap: {Reason}", fault);

@@ -25,7 +25,7 @@ internal sealed class DnsRoutes(NodeReader reader, AnswerLearner learner, DnsRec
         await request.WriteAsync(answer, DomainsAnswerJson.Default.DomainsAnswer);
     }
 
-    /// <summary>From the learner, because the recorder gets renewals late.</summary>
+    /// <summary>Reads the current answers from the learner, because renewed answers reach the recorder with a delay.</summary>
     private async Task<DomainsAnswer> PresentAsync(CancellationToken cancellationToken)
     {
         var (pods, trusted) = await reader.OnLoopAsync(() => Task.FromResult((

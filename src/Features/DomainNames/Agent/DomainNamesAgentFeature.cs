@@ -12,7 +12,7 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace Fabric.DomainNames.Agent;
 
-/// <summary>Its parts open no file, connection or watch until a pod's answers are needed.</summary>
+/// <summary>Intercepts DNS answers for rules with domain names. It opens no file, connection or watch until a pod's answers are needed.</summary>
 public sealed class DomainNamesAgentFeature : AgentFeature
 {
     public override IEnumerable<OptionSpec> Options => DnsOptions.Specs;

@@ -29,7 +29,7 @@ internal sealed class DnsTrace : ITraceStep
         }
     }
 
-    /// <summary>The agent delivers a held answer. A denied packet ends at its policy's flow, and not in the table that copies it.</summary>
+    /// <summary>Corrects a trace that ends at the agent: a held DNS answer counts as delivered, and a denied packet ends at its policy's flow.</summary>
     public PacketTrace Complete(PacketTrace trace)
     {
         if (trace.Steps is [.., { Flow: { } verdict }, { Table: (byte)PolicyLayout.EgressDeniedTable }])

@@ -25,7 +25,7 @@ internal static class EgressChange
     public static EgressChanged From(EgressState state, EgressObjects cluster, ImmutableArray<PodRef> pods, IPodLabels labels)
     {
         var objects = cluster.All;
-        ImmutableArray<EgressPath> ways = [.. objects.Select(o => o.Way).Where(w => !w.Equals(state.Ways.GetValueOrDefault(w.Number)))];
+        ImmutableArray<EgressPath> paths = [.. objects.Select(o => o.Way).Where(w => !w.Equals(state.Ways.GetValueOrDefault(w.Number)))];
         ImmutableArray<EgressNumber> removed = [.. state.Ways.Keys.Except(objects.Select(o => o.Way.Number))];
         // Without an egress object, no pod needs to be evaluated.
         ImmutableArray<PodEgress> evaluated = objects.IsEmpty ? [] :
@@ -36,7 +36,7 @@ internal static class EgressChange
         var present = objects.IsEmpty ? [] : pods.Select(p => p.ToString()).ToHashSet(StringComparer.Ordinal);
         ImmutableArray<string> freed = [.. state.Pods.Keys.Where(p => !present.Contains(p))];
         ImmutableArray<IpAddress> services = objects.IsEmpty ? [] : cluster.Services;
-        return new EgressChanged(Because(ways, removed, state, evaluated, freed), ways, removed, evaluated, freed)
+        return new EgressChanged(Because(paths, removed, state, evaluated, freed), paths, removed, evaluated, freed)
         {
             Services = services.SequenceEqual(state.Services) ? null : services,
         };
@@ -54,8 +54,8 @@ internal static class EgressChange
         return named.OrderByDescending(p => known.IndexOf(p.Pod)).Aggregate((earlier, later) => later with { Predecessor = earlier });
     }
 
-    private static string Because(ImmutableArray<EgressPath> ways, ImmutableArray<EgressNumber> removed, EgressState state, ImmutableArray<PodEgress> pods,
-        ImmutableArray<string> freed) => ways is [var way, ..] ? $"EgressAddress {way.Name} changed"
+    private static string Because(ImmutableArray<EgressPath> paths, ImmutableArray<EgressNumber> removed, EgressState state, ImmutableArray<PodEgress> pods,
+        ImmutableArray<string> freed) => paths is [var path, ..] ? $"EgressAddress {path.Name} changed"
         : removed is [var gone, ..] ? $"EgressAddress {state.Ways[gone].Name} was deleted"
         : pods is [var pod, ..] ? $"Pod {pod.Pod} changed"
         : freed is [var first, ..] ? $"Pod {first} is gone"

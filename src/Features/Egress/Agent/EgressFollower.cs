@@ -9,7 +9,7 @@ namespace Fabric.Egress.Agent;
 
 /// <summary>Keeps the journal's <see cref="EgressState"/> in sync with the cluster's egress objects and this node's pods.</summary>
 /// <remarks>
-/// The flows are derived from the journal, so the last known state stays in effect without the store, without the API and after a restart. While the cluster
+/// The flows are derived from the journal, so the last known state stays in effect without the cluster store or the API, and after a restart. While the cluster
 /// has no egress object, this costs nothing. Lives on the event loop.
 /// </remarks>
 /// <param name="fold">Must be loaded.</param>
@@ -31,7 +31,7 @@ public sealed class EgressFollower(
 
     private string? _fault;
 
-    /// <summary>Receives the addresses of pods whose outbound connections the host must forget.</summary>
+    /// <summary>Receives the addresses of pods whose outbound conntrack entries must be deleted.</summary>
     /// <remarks>The host translates a connection only once. If its entry were deleted before the flows change, the next packet would recreate it.</remarks>
     public Action<ImmutableArray<IpAddress>> Moved { get; init; } = _ => { };
 
@@ -51,7 +51,7 @@ public sealed class EgressFollower(
         try
         {
             await TaskGroup.RunAsync(
-                term => [pods.RunAsync(_wake.Set, term), cluster.Changes.SubscribeAsync(_wake.Set, term), ReconcileAsync(term)], cancellationToken);
+                token => [pods.RunAsync(_wake.Set, token), cluster.Changes.SubscribeAsync(_wake.Set, token), ReconcileAsync(token)], cancellationToken);
         }
         finally
         {
@@ -83,7 +83,7 @@ public sealed class EgressFollower(
             if (fault is not null && _fault is null)
                 log.LogWarning("the egress IPs of this node's pods can't be journalled, so the previous ones stay in effect: {Reason}", fault);
             _fault = fault;
-            Note(before, _journal.State);
+            QueueMovedPods(before, _journal.State);
             if (fault is null)
                 continue;
             await Task.Delay(RetryAfter, time, cancellationToken);
@@ -115,7 +115,7 @@ public sealed class EgressFollower(
         }
     }
 
-    private void Note(EgressState before, EgressState now)
+    private void QueueMovedPods(EgressState before, EgressState now)
     {
         if (ReferenceEquals(before.Pods, now.Pods))
             return;

@@ -49,7 +49,7 @@ internal sealed class EgressRedirector(NodeName self, IEgressSource cluster, Clu
         }
         catch (SwitchException)
         {
-            // The reconciler reports a lost session, and the next round sends again.
+            // The reconciler reports a lost OpenFlow connection, and the redirects are resent after the interval.
         }
     }
 }

@@ -25,7 +25,7 @@ internal sealed class ClusterEgress(StreamFollower<Egresses.State> stream, Clust
 
     public EgressObjects? Read()
     {
-        if (stream.State is not { } egresses || cluster is not { Addresses: { } addresses, State: { } places })
+        if (stream.State is not { } egresses || cluster is not { Addresses: { } addresses, State: { } assignments })
             return null;
         if (egresses.Objects.IsEmpty)
             return s_none;
@@ -34,7 +34,7 @@ internal sealed class ClusterEgress(StreamFollower<Egresses.State> stream, Clust
         return new EgressObjects(
         [
             .. egresses.Objects.Values.Select(o => new EgressObject(
-                new EgressPath(o.Number, o.Name, [.. held[o.Uid].Select(a => new EgressExit(a, places.Places.GetValueOrDefault(a)?.Node))]),
+                new EgressPath(o.Number, o.Name, [.. held[o.Uid].Select(a => new EgressExit(a, assignments.Places.GetValueOrDefault(a)?.Node))]),
                 SelectorText.ReadScope(o.Pods), o.Since)),
         ], [.. addresses.Held.Where(h => !h.Value.Any(use => egresses.Find(use.Holder.Uid) is not null)).Select(h => h.Key)]);
     }

@@ -45,17 +45,17 @@ public sealed class PodLabels(IKubernetesApi api, KnownPods known, KnownNamespac
     /// <param name="changed">Called when labels may have become known or changed.</param>
     public async Task RunAsync(Action changed, CancellationToken cancellationToken)
     {
-        known.Changed += Tell;
+        known.Changed += OnPodChanged;
         try
         {
-            await TaskGroup.RunAsync(term => [namespaces.Changed.SubscribeAsync(changed, term), AskAsync(changed, term)], cancellationToken);
+            await TaskGroup.RunAsync(token => [namespaces.Changed.SubscribeAsync(changed, token), FetchAsync(changed, token)], cancellationToken);
         }
         finally
         {
-            known.Changed -= Tell;
+            known.Changed -= OnPodChanged;
         }
 
-        void Tell(PodSummary note) => changed();
+        void OnPodChanged(PodSummary summary) => changed();
     }
 
     private PodSummary? Find(PodRef pod)
@@ -66,7 +66,7 @@ public sealed class PodLabels(IKubernetesApi api, KnownPods known, KnownNamespac
     }
 
     /// <summary>Fetches the pods that the watch does not deliver, until they are known. A container may have no Pod.</summary>
-    private async Task AskAsync(Action changed, CancellationToken cancellationToken)
+    private async Task FetchAsync(Action changed, CancellationToken cancellationToken)
     {
         var backoff = new Backoff(MaxPause);
         while (true)
@@ -87,7 +87,7 @@ public sealed class PodLabels(IKubernetesApi api, KnownPods known, KnownNamespac
             try
             {
                 foreach (var pod in unknown)
-                    _lastKnown[pod] = await AskAsync(pod, cancellationToken);
+                    _lastKnown[pod] = await FetchAsync(pod, cancellationToken);
                 wait = backoff.Reset();
             }
             catch (KubernetesException)
@@ -99,13 +99,13 @@ public sealed class PodLabels(IKubernetesApi api, KnownPods known, KnownNamespac
         }
     }
 
-    /// <returns>A pod without labels if there is no such Pod: selectors are for Pods.</returns>
-    private async Task<PodSummary> AskAsync(PodRef pod, CancellationToken cancellationToken)
+    /// <returns>A summary without labels if the container has no Pod object.</returns>
+    private async Task<PodSummary> FetchAsync(PodRef pod, CancellationToken cancellationToken)
     {
         try
         {
-            var note = PodSummary.Of(await api.GetAsync(PodObject.Resource, pod.Namespace, pod.Name, cancellationToken));
-            return note.IsFor(pod) ? note : PodSummary.Without(pod);
+            var summary = PodSummary.Of(await api.GetAsync(PodObject.Resource, pod.Namespace, pod.Name, cancellationToken));
+            return summary.IsFor(pod) ? summary : PodSummary.Without(pod);
         }
         catch (KubernetesException e) when (e.Fault == ApiFault.NotFound)
         {

@@ -4,7 +4,7 @@ using Fabric.Messages;
 
 namespace Fabric.Egress;
 
-/// <summary>Egress IPs in <c>why</c>, <c>diff</c> and <c>ports</c>.</summary>
+/// <summary>Adds egress IPs to <c>fabric why</c>, <c>fabric diff</c> and <c>fabric ports</c>.</summary>
 internal sealed class EgressHistory : IFlowOwner, IDiffSource, IPortDetails
 {
     public FlowKind Kind => EgressFeature.FlowKind;

@@ -6,12 +6,12 @@ using Fabric.Ovs.Tracing;
 
 namespace Fabric.Egress;
 
-/// <summary>Egress IPs in <c>trace</c>.</summary>
+/// <summary>Explains egress IPs in <c>fabric trace</c>.</summary>
 internal sealed class EgressTrace : ITraceStep
 {
     public PacketOutcome Explain(PacketOutcome end, Packet packet, TracedEnds ends) => end switch
     {
-        PacketOutcome.Dropped dropped when Refusal(dropped.Node, dropped.Verdict, packet) is { } reason =>
+        PacketOutcome.Dropped dropped when DropReasonOf(dropped.Node, dropped.Verdict, packet) is { } reason =>
             dropped with { Explanation = new(reason, "kubectl describe egressaddresses shows what it lacks") },
         PacketOutcome.ToHost host when ToHost(host.Node, packet) is { } onward => host with { NextAction = onward },
         PacketOutcome.SentToPeer left when ToPeer(left.Node, packet) is { } onward => left with { NextAction = onward },
@@ -30,18 +30,18 @@ internal sealed class EgressTrace : ITraceStep
     private static string? ToHost(PastNode node, Packet packet)
     {
         var sender = (ulong)packet[OxmField.EthSrc];
-        return (sender & ~(ulong)EgressNumber.Max) == EgressLayout.BaseMac.Bits ? Words(node, (ushort)(sender & EgressNumber.Max), packet) : null;
+        return (sender & ~(ulong)EgressNumber.Max) == EgressLayout.BaseMac.Bits ? DescribeEgressIp(node, (ushort)(sender & EgressNumber.Max), packet) : null;
     }
 
     /// <summary>The same for a packet that a node sends to the node that holds the egress IP.</summary>
     private static string? ToPeer(PastNode node, Packet packet)
     {
         var key = (uint)packet[OxmField.TunId];
-        return key is >= Vni.Min and <= Vni.Max && new Vni(key).IsReserved ? Words(node, (ushort)(key & EgressNumber.Max), packet) : null;
+        return key is >= Vni.Min and <= Vni.Max && new Vni(key).IsReserved ? DescribeEgressIp(node, (ushort)(key & EgressNumber.Max), packet) : null;
     }
 
     /// <summary>Why an egress flow drops a pod's packet; null if no egress flow drops it.</summary>
-    private static string? Refusal(PastNode node, TraceVerdict.Dropped dropped, Packet packet)
+    private static string? DropReasonOf(PastNode node, TraceVerdict.Dropped dropped, Packet packet)
     {
         if (dropped.Flow is not { } flow || !Cookie.TryRead(flow.Cookie, out var cookie) || cookie.Kind != EgressFeature.FlowKind)
             return null;
@@ -55,7 +55,7 @@ internal sealed class EgressTrace : ITraceStep
             : $"{node.Name} does not reach node {exit.Node}, which has {exit.Address} of EgressAddress {path.Name}";
     }
 
-    private static string? Words(PastNode node, ushort number, Packet packet) =>
+    private static string? DescribeEgressIp(PastNode node, ushort number, Packet packet) =>
         PathOf(node, number) is { } path && path.ExitOf(IsV6(packet)) is { } exit ? $"leaves the cluster with the source address {exit.Address} of EgressAddress {path.Name}" : null;
 
     private static EgressPath? PathOf(PastNode node, ushort number) =>

@@ -70,7 +70,7 @@ internal sealed class EncryptionController(NodeParameters node, NodeFold fold, C
     {
         fold.Changed += WakeIfOutdated;
         hostNetwork.Changed += _wake.Set;
-        return TaskGroup.RunAsync(term => [cluster.Changes.SubscribeAsync(WakeIfOutdated, term), PassRepeatedlyAsync(term)], cancellationToken);
+        return TaskGroup.RunAsync(token => [cluster.Changes.SubscribeAsync(WakeIfOutdated, token), PassRepeatedlyAsync(token)], cancellationToken);
     }
 
     private void WakeIfOutdated()

@@ -25,7 +25,7 @@ internal sealed class EncryptionMtuReconciler(NodeParameters node, NodeFold fold
     public Task RunAsync(CancellationToken cancellationToken)
     {
         fold.Changed += WakeIfDue;
-        return TaskGroup.RunAsync(term => [cluster.Changes.SubscribeAsync(WakeIfDue, term), FollowAsync(term)], cancellationToken);
+        return TaskGroup.RunAsync(token => [cluster.Changes.SubscribeAsync(WakeIfDue, token), FollowAsync(token)], cancellationToken);
     }
 
     private void WakeIfDue()
@@ -69,7 +69,7 @@ internal sealed class EncryptionMtuReconciler(NodeParameters node, NodeFold fold
         }
     }
 
-    /// <summary>The bridge's event comes after the pods, so that a restarted agent finishes the change.</summary>
+    /// <summary>Changes the pods' MTU first and journals the bridge's MTU last, so that a restarted agent finishes the change.</summary>
     private async Task ChangeAsync(BridgeEvent.BridgeConfigured bridge, int bytes, CancellationToken cancellationToken)
     {
         var (from, to) = (bridge.MtuBytes, bridge.MtuBytes + bridge.ReservedBytes - bytes);

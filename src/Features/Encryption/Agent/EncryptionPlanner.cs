@@ -5,7 +5,7 @@ namespace Fabric.Encryption.Agent;
 
 /// <summary>Decides which peers' keys a node accepts, and with which keys it sends to each.</summary>
 /// <remarks>A node accepts every pair of keys, and sends with a newer one only after a handshake has shown that it works.</remarks>
-/// <param name="vteps">This node's keys.</param>
+/// <param name="vteps">This node's tunnel endpoint addresses.</param>
 internal sealed class EncryptionPlanner(
     ImmutableArray<IpAddress> vteps, ImmutableSortedDictionary<NodeName, TunnelEvent.TunnelOpened> tunnels, SessionWatch sessions)
 {
@@ -22,7 +22,7 @@ internal sealed class EncryptionPlanner(
         return new EncryptionState(mode, keys, peers.ToImmutableSortedDictionary(peer => peer.Peer, peer => peer));
     }
 
-    /// <summary>Keepalives show the peer that a session is in use, and try the newest one.</summary>
+    /// <summary>Lists a session for each pair of keys. Keepalives show the peer which session is in use, and test the newest one.</summary>
     public ImmutableArray<PeerSession> SessionsOf(EncryptionState plan) =>
     [
         .. from peer in plan.ByPeer.Values
@@ -45,7 +45,7 @@ internal sealed class EncryptionPlanner(
     private static EncryptionPeer? PeerOf(ClusterKeyEvent.KeysPublished? keys) =>
         keys is not null && WireGuardLayout.IsValid(keys.Port, keys.Keys) ? new(keys.Node, keys.NodeUid, keys.Port, keys.Keys, null) : null;
 
-    /// <summary>The newest first.</summary>
+    /// <summary>All combinations of a local key and a peer's key, newest first.</summary>
     private static IEnumerable<(WireGuardKey Own, WireGuardKey Peer)> Pairs(ImmutableArray<WireGuardKey> keys, EncryptionPeer peer) =>
         keys.Reverse().SelectMany(_ => peer.Keys.Reverse(), (own, other) => (own, other));
 

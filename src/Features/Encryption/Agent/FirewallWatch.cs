@@ -6,10 +6,10 @@ namespace Fabric.Encryption.Agent;
 /// <remarks>Lives on the event loop.</remarks>
 internal sealed class FirewallWatch(TimeProvider time)
 {
-    /// <summary>At one reading a packet may be between the two counters. It has passed by the next.</summary>
+    /// <summary>The readings needed to report drops. A single reading may catch a packet in flight between the two counters.</summary>
     private const int MinReadings = 2;
 
-    /// <summary>Without packets nothing shows that the firewall was fixed. Longer than TCP waits between retransmissions.</summary>
+    /// <summary>How long a drop is reported without further traffic, which alone could show a fix. Exceeds TCP's retransmission interval.</summary>
     private static readonly TimeSpan DropLifetime = TimeSpan.FromMinutes(3);
 
     private Observation[] _observations = [];

@@ -48,7 +48,7 @@ public sealed record EncryptionReport(DateTimeOffset From, DateTimeOffset To, Im
         return spans;
     }
 
-    /// <summary>A node without a tunnel to the other neither sends to it nor accepts from it.</summary>
+    /// <summary>A pair's protection during an interval. A node without a tunnel to the other is ignored, because it exchanges no traffic.</summary>
     private static PairSpan? SpanOf(End a, End b, DateTimeOffset from, DateTimeOffset to)
     {
         var (ofA, ofB) = (a.At(from), b.At(from));

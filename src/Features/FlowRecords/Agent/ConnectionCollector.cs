@@ -5,7 +5,7 @@ using Fabric.Ovs.Unixctl;
 
 namespace Fabric.FlowRecords.Agent;
 
-/// <summary>Reads the three sources of connections, each as often as its cost allows. One thread at a time, off the event loop.</summary>
+/// <summary>Reads kernel and userspace conntrack and denied packets, each as often as its cost allows. One thread at a time, off the event loop.</summary>
 internal sealed class ConnectionCollector(KernelConnections kernel, UserspaceConnections userspace, DeniedPackets denied, TimeProvider time)
 {
     private (long At, TimeSpan Took)? _kernelListed, _userspaceListed;

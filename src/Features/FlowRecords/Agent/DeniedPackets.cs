@@ -42,7 +42,7 @@ internal sealed class DeniedPackets(ConnectionSums sums, Func<CancellationToken,
             sums.Lose(TrafficLossKind.Denied, lost);
     }
 
-    /// <summary>Adds the copies that the meter has dropped to the losses. The meter drops copies only if others have arrived.</summary>
+    /// <summary>Adds the copies that the meter has dropped to the losses. It is read only after copies arrived, because it drops none otherwise.</summary>
     public async Task CountLossesAsync(CancellationToken cancellationToken)
     {
         if (!_isMeterDue || await meterDrops(cancellationToken) is not { } dropped)

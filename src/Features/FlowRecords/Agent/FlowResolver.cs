@@ -50,7 +50,7 @@ internal sealed class FlowResolver(NodeName node, ImmutableArray<Cidr> notMasque
         (_now, _addresses) = (now, AddressMap.Of(now.State, _addresses));
         _frontends.Follow(now.State.Services);
         _verdicts.Follow(now.State, now.Audited, now.Dns);
-        // The host's entries come first, because they decide which others are skipped.
+        // The host's conntrack entries come first, because they decide which others are skipped.
         foreach (var (key, sum) in sums.OrderBy(s => s.Key.Zone != 0))
         {
             var outcomes = key.Outcome is { } outcome ? TrafficOutcomes.Of(outcome, new OutcomeCount(sum.Counts.Connections, sum.First, sum.Last)) : default;

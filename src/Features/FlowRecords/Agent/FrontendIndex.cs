@@ -33,7 +33,7 @@ internal sealed class FrontendIndex
     {
         if (!_frontends.TryGetValue((address, protocol, port), out var id) && !_frontends.TryGetValue((Unspecified(address.IsV6), protocol, port), out id))
             return new TrafficService(null, address, port);
-        // The client never sees a portal address.
+        // Omit a portal address: the host uses it internally to pass Service traffic to the bridge, and the client never sees it.
         return ServicePortal.Link(address.IsV6).Contains(address) ? Find(id)! : new TrafficService(NameOf(_state.Find(id)!), address, port);
     }
 

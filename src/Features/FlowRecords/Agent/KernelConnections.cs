@@ -17,7 +17,7 @@ namespace Fabric.FlowRecords.Agent;
 /// <param name="maxEvents">The limit per second. Above it, the kernel delivers a random sample, which is scaled up.</param>
 internal sealed class KernelConnections(ConnectionSums sums, OutcomeHints hints, Sysctl settings, int maxEvents, TimeProvider time) : IDisposable
 {
-    /// <summary>About 5 MB. Further connections get their packets and bytes when they end.</summary>
+    /// <summary>The limit of connections with tracked counters; about 5 MB. Further connections get their packets and bytes when they end.</summary>
     private const int MaxFollowed = 65_536;
 
     private const string EventsSetting = "net/netfilter/nf_conntrack_events";
@@ -160,7 +160,7 @@ internal sealed class KernelConnections(ConnectionSums sums, OutcomeHints hints,
         };
     }
 
-    /// <summary>To the kernel, an SCTP abort is a reply.</summary>
+    /// <summary>Whether the server answered. SCTP needs the ASSURED flag, because conntrack counts an abort as a reply.</summary>
     private static bool IsAnswered(in ConntrackReport report) => report.Entry.Protocol == PortRange.Sctp ? report.IsAssured : report.HasReply;
 
     private static ulong IdOf(ConntrackReport report) =>

@@ -6,7 +6,7 @@ internal static class ListingSchedule
     /// <summary>The maximum share of time spent on listings, without and with a waiting query.</summary>
     private const double MaxShare = 0.02, MaxShareOfQueries = 0.1;
 
-    /// <summary>Events count every connection, and most entries of a large table have ended and are about to send their totals.</summary>
+    /// <summary>The share with conntrack events. It is lower because events count every connection, and report the totals of closed ones.</summary>
     private const double ShareWithEvents = 0.005;
 
     private static readonly TimeSpan s_withEvents = TimeSpan.FromSeconds(10), s_withoutEvents = TimeSpan.FromSeconds(2);

@@ -53,7 +53,7 @@ internal sealed class TrafficRecorder : IAgentPart, IStatusSource, IConnectionRe
     private readonly ConnectionCollector _collector;
     private readonly FlowResolver _resolver;
     private readonly TrafficStore _store;
-    private readonly SemaphoreSlim _turn = new(1);
+    private readonly SemaphoreSlim _lock = new(1);
     private readonly PodLog _pods = new();
     private readonly OutcomeHints _hints = new();
     private readonly LookupFailures _lookups;
@@ -98,10 +98,10 @@ internal sealed class TrafficRecorder : IAgentPart, IStatusSource, IConnectionRe
         finally
         {
             _isRunning = false;
-            await _turn.WaitAsync(CancellationToken.None);
+            await _lock.WaitAsync(CancellationToken.None);
             await FlushAsync(isLast: true, new CancellationToken(canceled: true));
             Dispose();
-            _turn.Release();
+            _lock.Release();
         }
     }
 
@@ -144,7 +144,7 @@ internal sealed class TrafficRecorder : IAgentPart, IStatusSource, IConnectionRe
 
     private async Task<int> StepAsync(bool isQuery, CancellationToken cancellationToken)
     {
-        await _turn.WaitAsync(cancellationToken);
+        await _lock.WaitAsync(cancellationToken);
         try
         {
             if (!_isRunning)
@@ -171,7 +171,7 @@ internal sealed class TrafficRecorder : IAgentPart, IStatusSource, IConnectionRe
         }
         finally
         {
-            _turn.Release();
+            _lock.Release();
         }
     }
 
@@ -206,7 +206,7 @@ internal sealed class TrafficRecorder : IAgentPart, IStatusSource, IConnectionRe
     {
         _flushed = _time.GetTimestamp();
         var now = _time.GetUtcNow();
-        // The next step may find that the host has chosen an endpoint.
+        // Hold back recent records without an endpoint: the next conntrack read may show which one kube-proxy chose.
         var pending = _pending.Values.Select(_resolver.WithoutTranslated).OfType<TrafficRecord>()
             .ToLookup(record => isLast || record.Flow.HasEndpoint || record.Flow.Verdict == TrafficVerdict.Denied || now - record.First > 2 * s_idle);
         var (records, losses) = (await _namer.NameAsync(_node, [.. pending[true]], cancellationToken), _sums.TakeLosses());

@@ -8,7 +8,7 @@ namespace Fabric.FlowRecords.Agent;
 /// <param name="recorder">Null if flow records are off.</param>
 internal sealed class TrafficRoutes(NodeOptions options, EventLoop loop, TimeProvider time, TrafficRecorder? recorder = null) : IAdminRoutes
 {
-    /// <summary>A query holds all flows of its time range in memory.</summary>
+    /// <summary>Limits concurrent queries, because each holds all flows of its time range in memory.</summary>
     private readonly SemaphoreSlim _queries = new(2);
 
     public IEnumerable<AdminRoute> Routes => [new(TrafficAnswer.Path, AnswerAsync, TrafficQuery.Parameters)];

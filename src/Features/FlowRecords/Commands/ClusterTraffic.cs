@@ -9,7 +9,7 @@ namespace Fabric.FlowRecords;
 
 /// <summary>The flow records of several nodes, merged and filtered.</summary>
 /// <param name="Records">Oldest first.</param>
-/// <param name="LeftOut">Flows beyond the nodes' limits; some of them may match the filter.</param>
+/// <param name="LeftOut">The number of flows omitted because of the nodes' limits; some of them may match the filter.</param>
 /// <param name="Silent">The nodes whose records are missing.</param>
 internal sealed record ClusterTraffic(ImmutableArray<TrafficRecord> Records, int LeftOut, ImmutableArray<TrafficLoss> Losses, ImmutableArray<UnresponsiveNode> Silent)
 {
@@ -30,7 +30,7 @@ internal sealed record ClusterTraffic(ImmutableArray<TrafficRecord> Records, int
         Answered = answers.Count,
     };
 
-    /// <summary>Queries for a team or, if that is null, for a user who may see everything.</summary>
+    /// <summary>Queries the records that a namespace-scoped user (a team) may see, or all records if the team is null.</summary>
     /// <inheritdoc cref="AskAsync"/>
     public static async Task<ClusterTraffic> AskForAsync(
         TeamScope? team, AgentClient agent, NodeName? only, TrafficQuery query, CancellationToken cancellationToken, bool isLive = false)
@@ -86,7 +86,7 @@ internal sealed record ClusterTraffic(ImmutableArray<TrafficRecord> Records, int
                 : null;
     }
 
-    /// <summary>Reads the files of flow records beside journals. A node without one is left out.</summary>
+    /// <summary>Reads the files of flow records beside journals. A node without one is skipped.</summary>
     public static ClusterTraffic Read(IEnumerable<(NodeName Node, string Journal)> nodes, TrafficQuery query, CancellationToken cancellationToken)
     {
         var (answers, silent) = (new List<TrafficAnswer>(), new List<UnresponsiveNode>());

@@ -40,17 +40,17 @@ public sealed record LinenRequirement(NetworkName Network, InterfaceName LinuxBr
 public sealed class LinenBridges(Func<OpenVSwitchDatabase?> database, string datapathType)
 {
     /// <summary>CONTAINER/IFNAME follows; the value is a <see cref="LinenRequirement"/>.</summary>
-    private const string NeedKey = "fabric.cni.dev/linen/";
+    private const string RequirementKey = "fabric.cni.dev/linen/";
 
     /// <summary>Marks the bridges and ports that this class created.</summary>
-    private const string MadeKey = "fabric.cni.dev/linen-made";
+    private const string CreatedKey = "fabric.cni.dev/linen-made";
 
     /// <summary>Records the controller that this class set.</summary>
     private const string ControllerKey = "fabric.cni.dev/linen-controller";
 
-    private static readonly ImmutableSortedDictionary<string, string> s_made = ImmutableSortedDictionary<string, string>.Empty.Add(MadeKey, "true");
+    private static readonly ImmutableSortedDictionary<string, string> s_createdIds = ImmutableSortedDictionary<string, string>.Empty.Add(CreatedKey, "true");
 
-    private readonly SemaphoreSlim _turn = new(1);
+    private readonly SemaphoreSlim _lock = new(1);
 
     /// <summary>The attachments that currently need the bridges, according to OVSDB.</summary>
     /// <exception cref="SwitchException">Open vSwitch does not answer.</exception>
@@ -61,7 +61,7 @@ public sealed class LinenBridges(Func<OpenVSwitchDatabase?> database, string dat
     /// <exception cref="SwitchException">Open vSwitch rejected the change or does not respond.</exception>
     /// <exception cref="NetlinkException">The kernel refused to connect the bridges.</exception>
     public Task JoinAsync(string bridge, AttachmentId attachment, LinenRequirement need, ImmutableArray<IpAddress> members,
-        CancellationToken cancellationToken) => InTurnAsync($"join bridge {bridge}", async db =>
+        CancellationToken cancellationToken) => WithLockAsync($"join bridge {bridge}", async db =>
         {
             if (!IsJoined(bridge) && UplinkPorts.AddressOf(new InterfaceName(bridge)) is { } own)
             {
@@ -69,24 +69,24 @@ public sealed class LinenBridges(Func<OpenVSwitchDatabase?> database, string dat
                     isTransient: false);
             }
             if (!db.View.Bridges.ContainsKey(bridge))
-                await db.EnsureBridgeAsync(new BridgeSpec(bridge, datapathType) { FailMode = "standalone", ExternalIds = s_made }, cancellationToken);
-            await ChangeAsync(db, bridge, OvsdbMutation.SetPairs("external_ids", Pair(NeedKey + attachment, need.ToString())), cancellationToken);
+                await db.EnsureBridgeAsync(new BridgeSpec(bridge, datapathType) { FailMode = "standalone", ExternalIds = s_createdIds }, cancellationToken);
+            await ChangeAsync(db, bridge, OvsdbMutation.SetPairs("external_ids", Pair(RequirementKey + attachment, need.ToString())), cancellationToken);
             await EnsureAsync(db, bridge, members, cancellationToken);
         }, cancellationToken);
 
     /// <summary>Removes the pod's record. With a bridge's last pod, also removes everything that was created for its pods.</summary>
     /// <exception cref="SwitchException">Open vSwitch rejected the change or does not respond.</exception>
-    public Task LeaveAsync(AttachmentId attachment, CancellationToken cancellationToken) => InTurnAsync($"forget {attachment}", async db =>
+    public Task LeaveAsync(AttachmentId attachment, CancellationToken cancellationToken) => WithLockAsync($"forget {attachment}", async db =>
     {
-        foreach (var row in db.View.Bridges.Values.Where(b => b.ExternalIds.ContainsKey(NeedKey + attachment)))
+        foreach (var row in db.View.Bridges.Values.Where(b => b.ExternalIds.ContainsKey(RequirementKey + attachment)))
         {
             if (NeedsOf([row]).Any(n => n.Attachment != attachment))
             {
-                await ChangeAsync(db, row.Name, [Without(NeedKey + attachment)], cancellationToken);
+                await ChangeAsync(db, row.Name, [Without(RequirementKey + attachment)], cancellationToken);
                 continue;
             }
             Join(row.Name, null);
-            if (row.ExternalIds.ContainsKey(MadeKey))
+            if (row.ExternalIds.ContainsKey(CreatedKey))
             {
                 await db.WaitAppliedAsync(await db.CommitAsync(OpenVSwitchTransactions.RemoveBridge(row), cancellationToken), cancellationToken);
                 continue;
@@ -95,14 +95,14 @@ public sealed class LinenBridges(Func<OpenVSwitchDatabase?> database, string dat
             if (row.ExternalIds.ContainsKey(ControllerKey))
                 await SetControllerAsync(db, row.Name, null, cancellationToken);
             // Do this last, so that an interrupted DEL is repeated in full.
-            await ChangeAsync(db, row.Name, [Without(NeedKey + attachment)], cancellationToken);
+            await ChangeAsync(db, row.Name, [Without(RequirementKey + attachment)], cancellationToken);
         }
     }, cancellationToken);
 
     /// <summary>Reconciles every bridge with the current requirements of its pods and the cluster.</summary>
     /// <exception cref="SwitchException">Open vSwitch rejected the change or does not respond.</exception>
     /// <exception cref="NetlinkException">The kernel refused to connect the bridges.</exception>
-    public Task RepairAsync(ImmutableArray<IpAddress> members, CancellationToken cancellationToken) => InTurnAsync("repair Linen's bridges", async db =>
+    public Task RepairAsync(ImmutableArray<IpAddress> members, CancellationToken cancellationToken) => WithLockAsync("repair Linen's bridges", async db =>
     {
         foreach (var bridge in Needs().Select(n => n.Bridge).Distinct().ToArray())
             await EnsureAsync(db, bridge, members, cancellationToken);
@@ -138,12 +138,12 @@ public sealed class LinenBridges(Func<OpenVSwitchDatabase?> database, string dat
     private static IEnumerable<(string Bridge, AttachmentId Attachment, LinenRequirement Need)> NeedsOf(IEnumerable<BridgeRow> bridges) =>
         from row in bridges
         from pair in row.ExternalIds
-        where pair.Key.StartsWith(NeedKey, StringComparison.Ordinal)
+        where pair.Key.StartsWith(RequirementKey, StringComparison.Ordinal)
         let need = LinenRequirement.Parse(pair.Value)
-        where need is not null && AttachmentId.TryParse(pair.Key.AsSpan(NeedKey.Length), CultureInfo.InvariantCulture, out _)
-        select (row.Name, AttachmentId.Parse(pair.Key.AsSpan(NeedKey.Length), CultureInfo.InvariantCulture), need);
+        where need is not null && AttachmentId.TryParse(pair.Key.AsSpan(RequirementKey.Length), CultureInfo.InvariantCulture, out _)
+        select (row.Name, AttachmentId.Parse(pair.Key.AsSpan(RequirementKey.Length), CultureInfo.InvariantCulture), need);
 
-    private static IEnumerable<PortRow> Made(OpenVSwitchView view, string bridge) => view.PortsOf(bridge).Where(p => p.ExternalIds.ContainsKey(MadeKey));
+    private static IEnumerable<PortRow> Made(OpenVSwitchView view, string bridge) => view.PortsOf(bridge).Where(p => p.ExternalIds.ContainsKey(CreatedKey));
 
     private static async Task EnsureAsync(OpenVSwitchDatabase db, string bridge, ImmutableArray<IpAddress> members, CancellationToken cancellationToken)
     {
@@ -151,11 +151,11 @@ public sealed class LinenBridges(Func<OpenVSwitchDatabase?> database, string dat
         if (!view.Bridges.TryGetValue(bridge, out var row) || NeedsOf([row]).Select(n => n.Need).ToArray() is not { Length: > 0 } needs)
             return;
         var remotes = needs.SelectMany(n => n.Vteps).Concat(members).Distinct().Where(ip => !Underlay.IsOwn(ip)).ToImmutableSortedSet();
-        var there = view.PortsOf(bridge).Where(p => view.Interfaces.GetValueOrDefault(p.Name) is { Type: "vxlan" })
+        var tunnelsByRemote = view.PortsOf(bridge).Where(p => view.Interfaces.GetValueOrDefault(p.Name) is { Type: "vxlan" })
             .ToLookup(p => view.Interfaces[p.Name].Options.GetValueOrDefault("remote_ip", ""));
-        var surplus = Made(view, bridge).Where(p => !remotes.Any(r => there[r.ToString()].Any(t => t.Uuid == p.Uuid))).Select(p => p.Name);
+        var surplus = Made(view, bridge).Where(p => !remotes.Any(r => tunnelsByRemote[r.ToString()].Any(t => t.Uuid == p.Uuid))).Select(p => p.Name);
         await db.RemovePortsAsync(bridge, [.. surplus], cancellationToken);
-        ImmutableArray<PortSpec> missing = [.. remotes.Where(r => !there[r.ToString()].Any()).Select(TunnelTo)];
+        ImmutableArray<PortSpec> missing = [.. remotes.Where(r => !tunnelsByRemote[r.ToString()].Any()).Select(TunnelTo)];
         if (!missing.IsEmpty)
         {
             // Linen's own bridges run spanning tree. It would block one of three tunnels, and no other node would forward that traffic.
@@ -174,7 +174,7 @@ public sealed class LinenBridges(Func<OpenVSwitchDatabase?> database, string dat
         // Linen's nodes send VNI 0. Fabric's own tunnels use other VNIs, so both can share the UDP port.
         Options = ImmutableSortedDictionary<string, string>.Empty.Add("remote_ip", remote.ToString()).Add("key", "0"),
         IsProtected = true,
-        PortExternalIds = s_made,
+        PortExternalIds = s_createdIds,
     };
 
     private static string OriginalName(string remote) => "vxif" + remote.Replace('.', '_');
@@ -230,9 +230,9 @@ public sealed class LinenBridges(Func<OpenVSwitchDatabase?> database, string dat
     private OpenVSwitchDatabase Database() =>
         database() ?? throw new SwitchException("use Linen's bridges", "Open vSwitch does not answer", isTransient: true);
 
-    private async Task InTurnAsync(string operation, Func<OpenVSwitchDatabase, Task> work, CancellationToken cancellationToken)
+    private async Task WithLockAsync(string operation, Func<OpenVSwitchDatabase, Task> work, CancellationToken cancellationToken)
     {
-        await _turn.WaitAsync(cancellationToken);
+        await _lock.WaitAsync(cancellationToken);
         try
         {
             await work(Database());
@@ -243,7 +243,7 @@ public sealed class LinenBridges(Func<OpenVSwitchDatabase?> database, string dat
         }
         finally
         {
-            _turn.Release();
+            _lock.Release();
         }
     }
 }

@@ -32,8 +32,8 @@ public sealed class LinenService(LinenBridges bridges, NodeFold fold, string own
 
     public async Task<CniResultFrame> HandleAsync(CniRequest request, CancellationToken cancellationToken)
     {
-        using var late = new CancellationTokenSource(OvsTimeout, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancellationToken);
+        using var timeout = new CancellationTokenSource(OvsTimeout, time);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellationToken);
         CniError error;
         try
         {
@@ -59,15 +59,15 @@ public sealed class LinenService(LinenBridges bridges, NodeFold fold, string own
     public async Task RunAsync(CancellationToken cancellationToken)
     {
         var tunnels = fold.State.Tunnels;
-        void Look()
+        void WakeIfChanged()
         {
             if (!ReferenceEquals(tunnels, fold.State.Tunnels))
                 _wake.Set();
         }
-        fold.Changed += Look;
+        fold.Changed += WakeIfChanged;
         try
         {
-            string? told = null;
+            string? lastError = null;
             while (true)
             {
                 tunnels = fold.State.Tunnels;
@@ -75,20 +75,20 @@ public sealed class LinenService(LinenBridges bridges, NodeFold fold, string own
                 {
                     if (bridges.Needs().Any())
                         await bridges.RepairAsync(Members(), cancellationToken);
-                    told = null;
+                    lastError = null;
                 }
                 catch (Exception e) when (e is SwitchException or NetlinkException)
                 {
                     // An Open vSwitch outage is reported elsewhere.
-                    if (e is not SwitchException { IsTransient: true } && told != e.Message)
-                        log.LogWarning("the bridges of the linen plugin can't be reconciled: {Reason}", told = e.Message);
+                    if (e is not SwitchException { IsTransient: true } && lastError != e.Message)
+                        log.LogWarning("the bridges of the linen plugin can't be reconciled: {Reason}", lastError = e.Message);
                 }
                 await _wake.WaitAsync(RepairInterval, time, cancellationToken);
             }
         }
         finally
         {
-            fold.Changed -= Look;
+            fold.Changed -= WakeIfChanged;
         }
     }
 

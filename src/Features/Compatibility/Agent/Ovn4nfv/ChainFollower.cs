@@ -139,8 +139,8 @@ public sealed class ChainFollower(IKubernetesApi api, TimeProvider time)
     }
 
     /// <summary>Null if the object's network has no IPv4 addresses.</summary>
-    private static ChainNetwork? NetworkFrom(Ovn4nfvObject stored) => Ovn4nfvSpecReader.Read(stored) is var (name, wish)
-        && wish.Subnets.FirstOrDefault(s => !s.Cidr.IsV6) is { } subnet ? new ChainNetwork(name, subnet.Cidr) : null;
+    private static ChainNetwork? NetworkFrom(Ovn4nfvObject stored) => Ovn4nfvSpecReader.Read(stored) is var (name, desired)
+        && desired.Subnets.FirstOrDefault(s => !s.Cidr.IsV6) is { } subnet ? new ChainNetwork(name, subnet.Cidr) : null;
 
     private static Informer<Ovn4nfvObject, Ovn4nfvObject> Objects(IKubernetesApi api, string kind, TimeProvider time) => new(
         api, Ovn4nfvKind.All.Single(k => k.Resource.Kind == kind).Resource, ObjectQuery.All, o =>
@@ -152,18 +152,18 @@ public sealed class ChainFollower(IKubernetesApi api, TimeProvider time)
         public static PodSeen Of(PodObject pod)
         {
             var (metadata, node) = (pod.Metadata, pod.Spec?.NodeName);
-            var note = s_annotations.Select(n => metadata.Annotations?.GetValueOrDefault(n)).FirstOrDefault(n => n is not null);
+            var annotation = s_annotations.Select(n => metadata.Annotations?.GetValueOrDefault(n)).FirstOrDefault(n => n is not null);
             var isRunning = pod.Status?.Phase == "Running" && metadata.DeletionTimestamp is null && NodeName.Fault(node ?? "") is null;
             return new PodSeen(metadata.CreationTimestamp,
-                isRunning ? new ChainPod(metadata.Namespace!, metadata.Name!, metadata.Uid!, new NodeName(node!), Interfaces(note)) : null);
+                isRunning ? new ChainPod(metadata.Namespace!, metadata.Name!, metadata.Uid!, new NodeName(node!), Interfaces(annotation)) : null);
         }
 
         /// <summary>Any user who can edit the pod could have written the annotation, so invalid entries are skipped.</summary>
-        private static ImmutableArray<ChainInterface> Interfaces(string? note)
+        private static ImmutableArray<ChainInterface> Interfaces(string? annotation)
         {
             try
             {
-                using var json = JsonDocument.Parse(note ?? "[]");
+                using var json = JsonDocument.Parse(annotation ?? "[]");
                 return
                 [
                     .. json.RootElement.EnumerateArray().Select(e =>

@@ -8,7 +8,7 @@ using Microsoft.Extensions.Logging;
 namespace Fabric.Compatibility.Agent;
 
 /// <summary>Writes the status of NetworkChaining objects. They do not create virtual networks.</summary>
-/// <remarks>An instance runs on one loop, for one term of the node that runs the singletons. Each node programs its own part of the chains.</remarks>
+/// <remarks>Runs on one event loop, while this node hosts the cluster singletons. Each node programs its own part of the chains.</remarks>
 /// <param name="node">The node that the Events name as their source.</param>
 /// <param name="log">Receives one message for each failure, however long it lasts.</param>
 public sealed class ChainObjects(IKubernetesApi api, Ovn4nfvKind kind, NodeName node, TimeProvider time, ILogger log) : INetworkObjects

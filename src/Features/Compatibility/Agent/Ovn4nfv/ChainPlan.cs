@@ -62,7 +62,7 @@ public sealed record ChainPlan(
                 there = new ChainNetwork(own, addresses);
             if (there is null)
             {
-                throw new FormatException(end.Subnet is { } nowhere ? $"{end.Path}.subnet is {nowhere}, and no network has these addresses"
+                throw new FormatException(end.Subnet is { } unknownSubnet ? $"{end.Path}.subnet is {unknownSubnet}, and no network has these addresses"
                     : $"{end.Path}.networkName is '{end.Network}', and there is no such network");
             }
             return end.Gateway is not { } gateway || there.Subnet.Contains(gateway) ? there

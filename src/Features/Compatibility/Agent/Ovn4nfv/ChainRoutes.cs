@@ -31,11 +31,11 @@ public sealed class ChainRoutes(Sysctl sysctl)
         {
             using var inside = RouteNetlink.OpenIn(pod);
             var links = inside.ListLinks().ToDictionary(l => l.Name, l => l.Index, StringComparer.Ordinal);
-            var there = interfaces.Where(i => links.ContainsKey(i.Key.Value)).ToArray();
-            SetRoutes(inside, [.. there.SelectMany(i => i.Value.Routes.SelectMany(r => RoutesOf(r, links[i.Key.Value])))], alwaysReached);
+            var present = interfaces.Where(i => links.ContainsKey(i.Key.Value)).ToArray();
+            SetRoutes(inside, [.. present.SelectMany(i => i.Value.Routes.SelectMany(r => RoutesOf(r, links[i.Key.Value])))], alwaysReached);
             pod.Run(() =>
             {
-                foreach (var (name, use) in there)
+                foreach (var (name, use) in present)
                 {
                     // The default value for an unmodified interface.
                     var usual = sysctl.Read("net/ipv4/conf/default/forwarding");

@@ -39,23 +39,23 @@ public sealed class NetworkChains(IKubernetesApi api, KnownPods pods, NodeName n
     public async Task RunAsync(CancellationToken cancellationToken)
     {
         var (networks, ports) = (fold.State.Networks, fold.State.Ports);
-        void Look()
+        void WakeIfChanged()
         {
             if (!ReferenceEquals(networks, fold.State.Networks) || !ReferenceEquals(ports, fold.State.Ports))
                 _wake.Set();
         }
-        fold.Changed += Look;
+        fold.Changed += WakeIfChanged;
         try
         {
-            await TaskGroup.RunAsync(term =>
+            await TaskGroup.RunAsync(token =>
             [
-                _chains.RunAsync(term), FollowNamespacesAsync(term), _chains.Changed.SubscribeAsync(_wake.Set, term),
-                _namespaces.Changed.SubscribeAsync(_wake.Set, term), pods.Synced.SubscribeAsync(_wake.Set, term), FollowAsync(term),
+                _chains.RunAsync(token), FollowNamespacesAsync(token), _chains.Changed.SubscribeAsync(_wake.Set, token),
+                _namespaces.Changed.SubscribeAsync(_wake.Set, token), pods.Synced.SubscribeAsync(_wake.Set, token), FollowAsync(token),
             ], cancellationToken);
         }
         finally
         {
-            fold.Changed -= Look;
+            fold.Changed -= WakeIfChanged;
         }
 
         async Task FollowAsync(CancellationToken ended)
@@ -65,7 +65,7 @@ public sealed class NetworkChains(IKubernetesApi api, KnownPods pods, NodeName n
                 await _wake.WaitAsync(PollInterval, time, ended);
                 (networks, ports) = (fold.State.Networks, fold.State.Ports);
                 // Keep the current state while the API server is unavailable.
-                if (_chains.Look() is { } chains && (_namespaces.HasSynced || !chains.Any(HasUsers)))
+                if (_chains.Look() is { } chains && (_namespaces.HasSynced || !chains.Any(SelectsPods)))
                     await JournalAsync(chains, ended);
                 await SetRoutesAsync(ended);
             }
@@ -75,11 +75,11 @@ public sealed class NetworkChains(IKubernetesApi api, KnownPods pods, NodeName n
     /// <summary>Watches namespaces only once a chain selects pods by namespace labels, which few clusters do.</summary>
     private async Task FollowNamespacesAsync(CancellationToken cancellationToken)
     {
-        await _chains.Changed.UntilAsync(() => _chains.Look()?.Any(HasUsers) == true, cancellationToken);
+        await _chains.Changed.UntilAsync(() => _chains.Look()?.Any(SelectsPods) == true, cancellationToken);
         await _namespaces.RunAsync(cancellationToken);
     }
 
-    private static bool HasUsers((Ovn4nfvObject Object, NetworkChain? Chain, ChainPlan? Plan, string? Fault) chain) =>
+    private static bool SelectsPods((Ovn4nfvObject Object, NetworkChain? Chain, ChainPlan? Plan, string? Fault) chain) =>
         chain.Chain is { } known && known.Left.Concat(known.Right).Any(e => e.Pods is not null);
 
     private async Task JournalAsync(
@@ -179,11 +179,11 @@ public sealed class NetworkChains(IKubernetesApi api, KnownPods pods, NodeName n
         {
             var (first, request) = (pod.First().Key, pod.First().Value.Request!);
             var (interfaces, reached) = (pod.ToImmutableSortedDictionary(p => p.Key.IfName, p => p.Value.Request!.Chains!), settings().AlwaysReached);
-            var trouble = await Task.Run(() => routes.Set(request.Sandbox, interfaces, reached), cancellationToken);
-            if (trouble is null)
+            var error = await Task.Run(() => routes.Set(request.Sandbox, interfaces, reached), cancellationToken);
+            if (error is null)
                 _routeErrors.Remove(first);
-            else if (_routeErrors.GetValueOrDefault(first) != trouble)
-                log.LogWarning("the chain routes of pod {Pod} can't be configured; retrying: {Reason}", request.Pod, _routeErrors[first] = trouble);
+            else if (_routeErrors.GetValueOrDefault(first) != error)
+                log.LogWarning("the chain routes of pod {Pod} can't be configured; retrying: {Reason}", request.Pod, _routeErrors[first] = error);
         }
     }
 

@@ -31,7 +31,7 @@ public sealed class Ovn4nfvNetworkObjects(IKubernetesApi api, Ovn4nfvKind kind, 
 
     protected override NetworkObservation Observe(Ovn4nfvObject stored)
     {
-        var (name, wish) = Ovn4nfvSpecReader.Read(stored);
+        var (name, desired) = Ovn4nfvSpecReader.Read(stored);
         return new NetworkObservation(
             name,
             stored.Metadata.Uid!,
@@ -39,7 +39,7 @@ public sealed class Ovn4nfvNetworkObjects(IKubernetesApi api, Ovn4nfvKind kind, 
             stored.Metadata.Generation ?? 0,
             stored.Metadata.DeletionTimestamp is not null,
             stored.Metadata.Finalizers?.Contains(kind.Finalizer) == true,
-            wish with { Routing = kind.IsRouted ? NetworkRouting.RoutedIfDisjoint : NetworkRouting.Isolated },
+            desired with { Routing = kind.IsRouted ? NetworkRouting.RoutedIfDisjoint : NetworkRouting.Isolated },
             Ovn4nfvKind.VniOf(stored))
         {
             Ref = new ObjectRef(kind.Resource.Kind, stored.Metadata.Namespace!, stored.Metadata.Name!, stored.Metadata.Uid!, stored.Metadata.ResourceVersion!),

@@ -34,10 +34,10 @@ internal sealed class Ovn4nfvObjectWriter(IKubernetesApi api, Ovn4nfvKind kind, 
         }
         catch (KubernetesException e)
         {
-            var trouble = $"{ObjectKey.Of(stored)}: {e.Message}";
-            if (trouble != _lastError)
+            var error = $"{ObjectKey.Of(stored)}: {e.Message}";
+            if (error != _lastError)
                 log.LogWarning("the status of {Resource} {Object} can't be written: {Reason}", kind.Resource, ObjectKey.Of(stored), e.Message);
-            _lastError = trouble;
+            _lastError = error;
             return false;
         }
     }
@@ -45,43 +45,43 @@ internal sealed class Ovn4nfvObjectWriter(IKubernetesApi api, Ovn4nfvKind kind, 
     private async Task WriteAsync(Ovn4nfvObject stored, NetworkResult answer, CancellationToken cancellationToken)
     {
         var (ns, name, isDeleted) = (stored.Metadata.Namespace, stored.Metadata.Name!, stored.Metadata.DeletionTimestamp is not null);
-        if (answer.Report is { } told && told.Generation == (stored.Metadata.Generation ?? 0))
+        if (answer.Report is { } report && report.Generation == (stored.Metadata.Generation ?? 0))
         {
-            if (StateOf(told, isDeleted) is { } state && state != stored.Status?.State)
+            if (StateOf(report, isDeleted) is { } state && state != stored.Status?.State)
             {
                 var status = JsonSerializer.SerializeToUtf8Bytes(new StatusPatch(new Ovn4nfvStatus(state)), Ovn4nfvJson.Default.StatusPatch);
                 await api.PatchAsync(kind.Resource, ns, name, new ApiPatch.Merge(status), "status", cancellationToken);
             }
-            if (NoteOf(told, stored) is var (reason, message) && !(isDeleted && !answer.NeedsFinalizer))
+            if (WarningOf(report, stored) is var (reason, message) && !(isDeleted && !answer.NeedsFinalizer))
                 await _warnings.WriteAsync(stored, reason, message, cancellationToken);
         }
         ImmutableArray<string> finalizers = stored.Metadata.Finalizers ?? [];
         var vni = answer.Report?.Vni is { } own ? own.Value.ToString(CultureInfo.InvariantCulture) : null;
         var isMarked = vni is null || stored.Metadata.Annotations?.GetValueOrDefault(VniKey) == vni;
-        var isKept = finalizers.Contains(kind.Finalizer);
+        var hasFinalizer = finalizers.Contains(kind.Finalizer);
         // An object that is being deleted can't get a new finalizer.
-        if (isMarked && (isKept == answer.NeedsFinalizer || isDeleted && answer.NeedsFinalizer))
+        if (isMarked && (hasFinalizer == answer.NeedsFinalizer || isDeleted && answer.NeedsFinalizer))
             return;
         var metadata = new ObjectMeta(ResourceVersion: stored.Metadata.ResourceVersion,
             Annotations: isMarked ? null : ImmutableSortedDictionary<string, string>.Empty.Add(VniKey, vni!),
-            Finalizers: isKept == answer.NeedsFinalizer ? null : isKept ? finalizers.Remove(kind.Finalizer) : finalizers.Add(kind.Finalizer));
+            Finalizers: hasFinalizer == answer.NeedsFinalizer ? null : hasFinalizer ? finalizers.Remove(kind.Finalizer) : finalizers.Add(kind.Finalizer));
         await api.PatchAsync(kind.Resource, ns, name, ApiPatch.Merge.Of(metadata), null, cancellationToken);
     }
 
     /// <returns>Null while nothing is decided.</returns>
-    private static string? StateOf(NetworkReport told, bool isDeleted) => told switch
+    private static string? StateOf(NetworkReport report, bool isDeleted) => report switch
     {
         { IsReady: true } => "Created",
         { Reason: "Pending" or "Deleting" } => null,
         _ => isDeleted ? "DeleteInternalError" : "CreateInternalError",
     };
 
-    private (string Reason, string Message)? NoteOf(NetworkReport told, Ovn4nfvObject stored) => told switch
+    private (string Reason, string Message)? WarningOf(NetworkReport report, Ovn4nfvObject stored) => report switch
     {
-        { Reason: "NotRouted" } => (told.Reason, told.Message),
+        { Reason: "NotRouted" } => (report.Reason, report.Message),
         { IsReady: true } => kind.Caveat is { } caveat && string.IsNullOrEmpty(stored.Spec?.ProviderNetType) ? ("ProviderInterfaceNotJoined", caveat) : null,
         { Reason: "Pending" or "Deleting" } => null,
-        _ => (told.Reason, told.Message),
+        _ => (report.Reason, report.Message),
     };
 }
 

@@ -61,22 +61,22 @@ public sealed class ProviderNetworks : IAgentPart
     public async Task RunAsync(CancellationToken cancellationToken)
     {
         var networks = _fold.State.Networks;
-        void Look()
+        void WakeIfChanged()
         {
             if (!ReferenceEquals(networks, _fold.State.Networks))
                 _wake.Set();
         }
-        _fold.Changed += Look;
+        _fold.Changed += WakeIfChanged;
         try
         {
-            await TaskGroup.RunAsync(term =>
+            await TaskGroup.RunAsync(token =>
             [
-                _objects.RunAsync(term), _objects.Changed.SubscribeAsync(_wake.Set, term), _own.Changed.SubscribeAsync(_wake.Set, term), FollowAsync(term),
+                _objects.RunAsync(token), _objects.Changed.SubscribeAsync(_wake.Set, token), _own.Changed.SubscribeAsync(_wake.Set, token), FollowAsync(token),
             ], cancellationToken);
         }
         finally
         {
-            _fold.Changed -= Look;
+            _fold.Changed -= WakeIfChanged;
         }
 
         async Task FollowAsync(CancellationToken ended)

@@ -19,6 +19,6 @@ internal sealed class BridgeMarking(
         var bridges = new BridgeWatch(options.OvsDb, time, loggers.CreateLogger<BridgeWatch>());
         var marker = new BridgeMarker(api, options.NodeName, resources, () => own.Current, () => bridges.Names, time, loggers.CreateLogger<BridgeMarker>());
         bridges.Changed = marker.Wake;
-        await TaskGroup.RunAsync(term => [bridges.RunAsync(term), marker.RunAsync(term), own.Changed.SubscribeAsync(marker.Wake, term)], cancellationToken);
+        await TaskGroup.RunAsync(token => [bridges.RunAsync(token), marker.RunAsync(token), own.Changed.SubscribeAsync(marker.Wake, token)], cancellationToken);
     }
 }

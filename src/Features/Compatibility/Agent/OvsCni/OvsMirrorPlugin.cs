@@ -83,7 +83,7 @@ internal sealed class OvsMirrorPlugin(IEntityHost host, NodeFold fold, IUserBrid
     {
         var (attachment, wanted) = (request.Attachment!.Value, request.Configuration.Mirrors!);
         var own = OwnPort(attachment);
-        var isNoted = cache is not null && await cache.HasMirrorsAsync(attachment, wanted.IsConsumer);
+        var isCached = cache is not null && await cache.HasMirrorsAsync(attachment, wanted.IsConsumer);
         try
         {
             if (await FindAsync(request, own, cancellationToken) is { } place)
@@ -95,7 +95,7 @@ internal sealed class OvsMirrorPlugin(IEntityHost host, NodeFold fold, IUserBrid
                     place.Database, new MirrorChange(place.Bridge.Name, place.Port.Name, wanted.IsConsumer, [], [.. names]), cancellationToken);
             }
         }
-        catch (SwitchException) when (own is null && !isNoted)
+        catch (SwitchException) when (own is null && !isCached)
         {
             // Nothing was attached: a failed ADD is followed by a DEL, which must succeed.
         }

@@ -117,16 +117,16 @@ internal sealed class OvsPlugin(
     private async Task<CniError?> CheckForeignAsync(CniRequest request, Sandbox sandbox, IpamRounds? ipam, CancellationToken cancellationToken)
     {
         var (attachment, ovs) = (request.Attachment!.Value, request.Configuration.Ovs!);
-        ImmutableSortedDictionary<string, UserBridge> there;
+        ImmutableSortedDictionary<string, UserBridge> bridgesByName;
         try
         {
-            there = await bridges.ReadAsync(ovs.Database, cancellationToken);
+            bridgesByName = await bridges.ReadAsync(ovs.Database, cancellationToken);
         }
         catch (SwitchException e)
         {
             return CniErrors.TryAgainLater($"{attachment} can't be checked: {e.Message}", request.Correlation);
         }
-        var (bridge, port) = there.Values.SelectMany(b => b.Ports.Select(p => (b.Name, Port: p)))
+        var (bridge, port) = bridgesByName.Values.SelectMany(b => b.Ports.Select(p => (b.Name, Port: p)))
             .FirstOrDefault(p => p.Port.IsOf(request.NetNsPath, attachment.IfName));
         if (port is null)
             return CniErrors.UnknownContainer(attachment, request.Configuration.Network, request.Correlation);
@@ -135,11 +135,11 @@ internal sealed class OvsPlugin(
             differences.Add($"its port is on bridge {bridge}");
         if (port.Fault is { } fault)
             differences.Add($"Open vSwitch's port {port.Name} is broken: {fault}");
-        var vlans = UserPortShape.VlansOf(ovs.ToPort(bridge, there[bridge].IsUserspace));
+        var vlans = UserPortShape.VlansOf(ovs.ToPort(bridge, bridgesByName[bridge].IsUserspace));
         if (port.Vlans != vlans)
             differences.Add($"its port has {UserPortShape.Words(port.Vlans)} instead of {UserPortShape.Words(vlans)}");
-        var noted = cache is null ? null : await cache.ReadAsync(attachment);
-        var hasInterface = noted?.Function is not { NetDevice: null };
+        var cached = cache is null ? null : await cache.ReadAsync(attachment);
+        var hasInterface = cached?.Function is not { NetDevice: null };
         if (hasInterface)
             LinkComparison.Compare(await kernel.InspectAsync(attachment, sandbox, cancellationToken), request, differences);
         if (differences.Count > 0)
@@ -184,19 +184,19 @@ internal sealed class OvsPlugin(
     private async Task<CniError?> DeleteForeignAsync(CniRequest request, Sandbox? sandbox, CancellationToken cancellationToken)
     {
         var attachment = request.Attachment!.Value;
-        var noted = cache is null ? null : await cache.ReadAsync(attachment);
+        var cached = cache is null ? null : await cache.ReadAsync(attachment);
         try
         {
-            var representor = noted?.Function is { } function ? await RepresentorOfAsync(function, cancellationToken) : null;
+            var representor = cached?.Function is { } function ? await RepresentorOfAsync(function, cancellationToken) : null;
             var name = await bridges.RemoveForeignAsync(
-                noted?.Database ?? request.Configuration.Ovs!.Database, request.NetNsPath, attachment.IfName, representor, cancellationToken);
+                cached?.Database ?? request.Configuration.Ovs!.Database, request.NetNsPath, attachment.IfName, representor, cancellationToken);
             if (InterfaceName.TryParse(name, CultureInfo.InvariantCulture, out var device))
             {
-                if (noted?.Function is null)
+                if (cached?.Function is null)
                     await kernel.DeleteForeignLinkAsync(device, cancellationToken);
                 log.LogInformation("{Attachment}: port {Port}, which ovs-cni had created, was removed", attachment, name);
             }
-            if (noted?.Function is { NetDevice: not null } lent)
+            if (cached?.Function is { NetDevice: not null } lent)
             {
                 await kernel.ReturnFunctionAsync(
                     new AssignedVf(attachment, lent, representor ?? HostInterfaceName.Of(attachment), null) { IsForeign = true }, sandbox, cancellationToken);
@@ -205,7 +205,7 @@ internal sealed class OvsPlugin(
         catch (Exception e) when (e is SwitchException or KernelException)
         {
             // Without a cache file, nothing was attached: a failed ADD is followed by a DEL, which must succeed.
-            if (noted is not null)
+            if (cached is not null)
                 return CniErrors.TryAgainLater($"the port that ovs-cni created for {attachment} can't be removed: {e.Message}", request.Correlation);
         }
         if (cache is not null)
@@ -251,7 +251,7 @@ internal sealed class OvsPlugin(
         await kernel.FindFunctionAsync(function.Address, cancellationToken) switch
         {
             VfLookup.Found found => found.Representor,
-            VfLookup.Unavailable away => away.Representor,
+            VfLookup.Unavailable unavailable => unavailable.Representor,
             _ => null,
         };
 

@@ -25,8 +25,8 @@ internal sealed class OvsPortLocator(NodeFold fold, IUserBridges bridges, IKerne
         }
         try
         {
-            var there = await bridges.ReadAsync(ovs.Database, cancellationToken);
-            var name = ovs.Bridge.Length > 0 ? ovs.Bridge : function!.Uplinks.Select(u => BridgeOf(u, there)).OfType<string>().FirstOrDefault();
+            var bridgesByName = await bridges.ReadAsync(ovs.Database, cancellationToken);
+            var name = ovs.Bridge.Length > 0 ? ovs.Bridge : function!.Uplinks.Select(u => BridgeOf(u, bridgesByName)).OfType<string>().FirstOrDefault();
             if (name is null)
             {
                 return (null, CniErrors.InvalidConfiguration("bridge", null,
@@ -34,11 +34,11 @@ internal sealed class OvsPortLocator(NodeFold fold, IUserBridges bridges, IKerne
                     request.Correlation));
             }
             var own = settings().Bridge;
-            if (there.TryGetValue(name, out var bridge) && name != own)
+            if (bridgesByName.TryGetValue(name, out var bridge) && name != own)
             {
                 return (new UserPortLocation(ovs.ToPort(name, bridge.IsUserspace, function?.Function), function?.Representor), null);
             }
-            var others = string.Join(", ", there.Keys.Where(b => b != own));
+            var others = string.Join(", ", bridgesByName.Keys.Where(b => b != own));
             return (null, CniErrors.InvalidConfiguration("bridge", $"\"{name}\"",
                 name == own
                     ? "a bridge of your own: Fabric's flows alone forward on this one. A configuration of type fabric-cni attaches to it"
@@ -69,7 +69,7 @@ internal sealed class OvsPortLocator(NodeFold fold, IUserBridges bridges, IKerne
             return await kernel.FindFunctionAsync(address, cancellationToken) switch
             {
                 VfLookup.Found found => (found, null),
-                VfLookup.Invalid unfit => (null, CniErrors.InvalidConfiguration("deviceID", $"\"{address}\"", unfit.Rule, request.Correlation)),
+                VfLookup.Invalid invalid => (null, CniErrors.InvalidConfiguration("deviceID", $"\"{address}\"", invalid.Rule, request.Correlation)),
                 VfLookup.Unavailable away => (null, CniErrors.TryAgainLater($"deviceID {address} can't be attached: {away.Reason}", request.Correlation)),
                 var other => throw new InvariantBrokenException($"unexpected {other}"),
             };
@@ -80,8 +80,8 @@ internal sealed class OvsPortLocator(NodeFold fold, IUserBridges bridges, IKerne
         }
     }
 
-    private static string? BridgeOf(string uplink, ImmutableSortedDictionary<string, UserBridge> there) =>
-        there.Values.FirstOrDefault(b => b.Devices.Contains(uplink))?.Name;
+    private static string? BridgeOf(string uplink, ImmutableSortedDictionary<string, UserBridge> bridgesByName) =>
+        bridgesByName.Values.FirstOrDefault(b => b.Devices.Contains(uplink))?.Name;
 }
 
 /// <summary>A port's location.</summary>

@@ -34,7 +34,7 @@ public sealed class OvsUserBridges(string own, NodeName node, TimeProvider time,
 
     public Task<ImmutableArray<UserPortRepair>> KeepAsync(
         string database, Func<ImmutableArray<WantedUserPort>> ports, CancellationToken cancellationToken) =>
-        DoInTurnAsync(database, "keep ports", async (db, watched) =>
+        DoLockedAsync(database, "keep ports", async (db, watched) =>
         {
             var wanted = ports();
             watched.Bridges = watched.Bridges.Union(wanted.Select(p => p.Port.Bridge));
@@ -80,7 +80,7 @@ public sealed class OvsUserBridges(string own, NodeName node, TimeProvider time,
 
     public async Task MirrorAsync(string database, MirrorChange change, CancellationToken cancellationToken)
     {
-        await DoInTurnAsync(database, $"change the mirrors of port {change.Port}", async (db, _) =>
+        await DoLockedAsync(database, $"change the mirrors of port {change.Port}", async (db, _) =>
         {
             var view = db.View;
             if (!view.Bridges.TryGetValue(change.Bridge, out var bridge) || !view.Ports.TryGetValue(change.Port, out var port))
@@ -98,7 +98,7 @@ public sealed class OvsUserBridges(string own, NodeName node, TimeProvider time,
         if (abandoned.IsEmpty)
             return;
         await Task.Delay(FillTimeout, time, cancellationToken);
-        await DoInTurnAsync(database, "remove empty mirrors", async (db, _) =>
+        await DoLockedAsync(database, "remove empty mirrors", async (db, _) =>
         {
             await RemoveEmptyAsync(db, m => abandoned.Contains(m.Uuid), cancellationToken);
             return true;
@@ -106,7 +106,7 @@ public sealed class OvsUserBridges(string own, NodeName node, TimeProvider time,
     }
 
     public Task RemoveAsync(string database, Predicate<AttachmentId> isWanted, CancellationToken cancellationToken) =>
-        DoInTurnAsync(database, "remove ports", async (db, watched) =>
+        DoLockedAsync(database, "remove ports", async (db, watched) =>
         {
             var view = db.View;
             foreach (var port in view.Ports.Values.Where(p => p.ExternalIds.GetValueOrDefault(ExternalIds.Node) == node.Value))
@@ -219,7 +219,7 @@ public sealed class OvsUserBridges(string own, NodeName node, TimeProvider time,
     /// <summary>
     /// Serializes changes. Two changes based on the same rows would both create a missing mirror, and Open vSwitch allows duplicate mirror names.
     /// </summary>
-    private Task<T> DoInTurnAsync<T>(
+    private Task<T> DoLockedAsync<T>(
         string database, string operation, Func<OpenVSwitchDatabase, WatchedBridges, Task<T>> work, CancellationToken cancellationToken) =>
         DoAsync(database, operation, async (db, watched) =>
         {

@@ -87,7 +87,7 @@ public sealed class UserBridgePlumber(
 
     private async Task LeaveAsync(DriverRequest request, DriverCall.LeaveBridge call)
     {
-        // Borrow the namespace before any await: the failed ADD is answered in the meantime, which releases it.
+        // Acquire the network namespace before any await: a failed ADD may return in the meantime, which releases the handle.
         using var sandbox = fold.State.Ports.GetValueOrDefault(call.Attachment)?.Request is { } asked
             ? sandboxes.Acquire(call.Attachment, asked.Sandbox)
             : null;

@@ -57,15 +57,15 @@ public sealed class UserBridgeReconciler : IAgentPart
             .Where(p => p.Value.Request is { UserBridge: null, Virtual: { } v } && v.Network == UserBridgePort.Elsewhere.Network).Select(p => p.Key).ToArray();
         foreach (var attachment in lost)
             _host.Tell(Port.Id(attachment), new RestoreBridge(_fold.State.Ports[attachment].Attempt), CorrelationId.None);
-        var isKept = lost.Length == 0;
+        var isInSync = lost.Length == 0;
         while (true)
         {
             foreach (var database in _bridges.Databases.Union(Wanted().Select(p => p.Request!.UserBridge!.Database)))
-                isKept &= await ReconcileAsync(database, cancellationToken);
-            await _wake.WaitAsync(isKept ? RepeatAfter : RetryAfter, _time, cancellationToken);
+                isInSync &= await ReconcileAsync(database, cancellationToken);
+            await _wake.WaitAsync(isInSync ? RepeatAfter : RetryAfter, _time, cancellationToken);
             await Task.Delay(DebounceDelay, _time, cancellationToken);
             _recreated.IntersectWith(_fold.State.Ports.Keys);
-            isKept = true;
+            isInSync = true;
         }
     }
 
@@ -87,7 +87,7 @@ public sealed class UserBridgeReconciler : IAgentPart
     private IEnumerable<PortState> Wanted(string database) => Wanted().Where(p => p.Request!.UserBridge!.Database == database);
 
     /// <summary>Detaches attachments whose device is gone and whose port was deleted externally. If the port remains, a DEL may still arrive.</summary>
-    private async Task ForgetAsync(string database, ImmutableSortedSet<InterfaceName> gone, CancellationToken cancellationToken)
+    private async Task DetachGoneAsync(string database, ImmutableSortedSet<InterfaceName> gone, CancellationToken cancellationToken)
     {
         if (gone.IsEmpty)
             return;
@@ -108,7 +108,7 @@ public sealed class UserBridgeReconciler : IAgentPart
             // Remove ports left by a crash or another version. A port that is being attached or detached is handled by its driver call.
             await _bridges.RemoveAsync(database, _fold.State.Ports.ContainsKey, cancellationToken);
             var gone = await _bridges.FindGoneAsync([.. Wanted(database).Select(p => p.Request!.HostInterface)], cancellationToken);
-            await ForgetAsync(database, gone, cancellationToken);
+            await DetachGoneAsync(database, gone, cancellationToken);
             var repairs = Record(await _bridges.KeepAsync(
                 database, () => [.. Wanted(database).Where(p => !gone.Contains(p.Request!.HostInterface)).Select(WantedOf)], cancellationToken));
             Report(database, repairs.Select(r => r.Fault).OfType<string>().FirstOrDefault());

@@ -80,10 +80,10 @@ internal sealed class UserPortComparison(OpenVSwitchView view, NodeName node)
         CompareIds("Interface", device.Uuid, device.ExternalIds, InterfaceIds(wanted), findings);
     }
 
-    private void CompareIds(string table, Guid row, ImmutableSortedDictionary<string, string> there, ImmutableSortedDictionary<string, string> wanted,
+    private void CompareIds(string table, Guid row, ImmutableSortedDictionary<string, string> actual, ImmutableSortedDictionary<string, string> wanted,
         ImmutableArray<string>.Builder findings)
     {
-        var missing = wanted.Where(pair => !there.Contains(pair)).ToArray();
+        var missing = wanted.Where(pair => !actual.Contains(pair)).ToArray();
         if (missing.Length == 0)
             return;
         findings.Add($"its {table.ToLowerInvariant()} lacked external_ids {string.Join(", ", missing.Select(m => m.Key))}");

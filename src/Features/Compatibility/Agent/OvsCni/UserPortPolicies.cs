@@ -24,14 +24,14 @@ public sealed class UserPortPolicies : IAgentPart
     private readonly AsyncSignal _wake = new();
     private readonly SortedDictionary<AttachmentId, (PolicyState Policies, string Rules)> _applied = [];
     private readonly HashSet<AttachmentId> _unreachable = [];
-    private (AttachmentId Attachment, Task Work) _keeping = (default, Task.CompletedTask);
+    private (AttachmentId Attachment, Task Work) _inProgress = (default, Task.CompletedTask);
     private object? _ports;
     private object? _policies;
 
     public UserPortPolicies(IKernel kernel, NodeFold fold, TimeProvider time, ILogger<UserPortPolicies> log)
     {
         (_kernel, _fold, _time, _log) = (kernel, fold, time, log);
-        fold.Changed += Look;
+        fold.Changed += WakeIfChanged;
     }
 
     /// <summary>Applies a port's policies before its interface has connectivity.</summary>
@@ -47,15 +47,15 @@ public sealed class UserPortPolicies : IAgentPart
     }
 
     /// <summary>Completes when no work is running in the namespace of an attachment that is being detached. No new work starts after that.</summary>
-    public Task WhenOutOfAsync(AttachmentId attachment) => _keeping.Attachment == attachment ? _keeping.Work : Task.CompletedTask;
+    public Task WhenOutOfAsync(AttachmentId attachment) => _inProgress.Attachment == attachment ? _inProgress.Work : Task.CompletedTask;
 
     public async Task RunAsync(CancellationToken cancellationToken)
     {
         var renewed = _time.GetTimestamp();
         while (true)
         {
-            var isLate = _time.GetElapsedTime(renewed) >= RenewAfter;
-            if (isLate)
+            var isRenewalDue = _time.GetElapsedTime(renewed) >= RenewAfter;
+            if (isRenewalDue)
                 renewed = _time.GetTimestamp();
             var ports = _fold.State.Ports;
             foreach (var gone in _applied.Keys.Where(a => !ports.ContainsKey(a)).ToList())
@@ -66,8 +66,8 @@ public sealed class UserPortPolicies : IAgentPart
                 // The port may have been detached while other ports were processed.
                 if (_fold.State.Ports.GetValueOrDefault(attachment) is not { Stage: PortStage.Ready, IsOrphaned: false, Request.UserBridge: not null } port)
                     continue;
-                _keeping = (attachment, ReconcileAsync(port, isLate, cancellationToken));
-                await _keeping.Work;
+                _inProgress = (attachment, ReconcileAsync(port, isRenewalDue, cancellationToken));
+                await _inProgress.Work;
             }
             await _wake.WaitAsync(RenewAfter, _time, cancellationToken);
         }
@@ -111,7 +111,7 @@ public sealed class UserPortPolicies : IAgentPart
         ? state.Pods.GetValueOrDefault(PodPolicies.KeyOf(pod.Namespace, pod.Name, UserBridgePort.PolicyNetwork(request.Network)))
         : null;
 
-    private void Look()
+    private void WakeIfChanged()
     {
         var state = _fold.State;
         if (ReferenceEquals(state.Ports, _ports) && ReferenceEquals(state.Policies, _policies))

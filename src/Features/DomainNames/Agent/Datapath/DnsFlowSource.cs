@@ -8,10 +8,10 @@ using Fabric.Policy;
 
 namespace Fabric.DomainNames.Agent;
 
-/// <summary>Plans <see cref="DnsFlows"/> for the watched pods. The flows of addresses are in no plan; <see cref="AnswerLearner"/> keeps them.</summary>
+/// <summary>Plans <see cref="DnsFlows"/> for the watched pods. <see cref="AnswerLearner"/> manages the flows for resolved addresses.</summary>
 internal sealed class DnsFlowSource(bool recordsAll) : IFlowSource
 {
-    /// <summary>It sorts after the kind of ports, so a change that adds a pod names the pod first.</summary>
+    /// <summary>The flow owner's kind. It sorts after that of ports, so the description of a flow change names a new pod first.</summary>
     private const string OwnerKind = "resolver";
 
     private static readonly PersistenceId s_bridge = new(OwnerKind, "bridge");

@@ -14,7 +14,7 @@ internal static class DnsFlows
     /// <summary>After a crash of the agent, held answers are lost for this long. Resolvers retry after 1 to 5 s.</summary>
     public const ushort LeaseSeconds = 2;
 
-    /// <summary>A port's number is below this, and is the id of its bandwidth meter.</summary>
+    /// <summary>The offset between a port's meter ids. The first range holds the bandwidth meters, whose id is the port number.</summary>
     private const uint MeterStride = CoreReservations.LastPortMeter + 1;
 
     /// <summary>Each port has one meter for answers, and one for denied packets.</summary>
@@ -84,7 +84,7 @@ internal static class DnsFlows
             .CtNwProto(PortRange.Udp).CtTpSrc(DnsLayout.DnsPort),
     ];
 
-    /// <summary>On the userspace datapath they have no port, so only their source tells whether they belong to an answer.</summary>
+    /// <summary>Matches non-first fragments on the userspace datapath. They have no port, so only their source shows that they are DNS.</summary>
     private static IEnumerable<Match> LaterFragments(NetworkParameters network, Match match) =>
         network.IsUserspace ? [match.Ip().IpFrag(IpFragment.Later), match.Ipv6().IpFrag(IpFragment.Later)] : [];
 

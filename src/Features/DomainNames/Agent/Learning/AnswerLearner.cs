@@ -12,10 +12,10 @@ namespace Fabric.DomainNames.Agent;
 /// <param name="isTrusted">Whether a resolver's answers are trusted.</param>
 internal sealed class AnswerLearner(DnsOptions options, DnsRecorder recorder, Func<IpAddress, bool> isTrusted)
 {
-    /// <summary>Pods take turns, so a flood of one delays the others by this many packets at most.</summary>
-    private const int PacketsPerTurn = 16;
+    /// <summary>Pods are served round-robin, so one pod's flood delays the others by this many packets at most.</summary>
+    private const int PacketsPerBatch = 16;
 
-    private const int ExpiriesPerTurn = 64, MaxUnread = 1024, MaxDerived = 4096;
+    private const int ExpiriesPerBatch = 64, MaxUnread = 1024, MaxDerived = 4096;
 
     /// <summary>The TTL that is assumed for an answer that the agent has missed, or that a crash has kept from the journal.</summary>
     private const int UnknownTtlSeconds = 600;
@@ -23,7 +23,7 @@ internal sealed class AnswerLearner(DnsOptions options, DnsRecorder recorder, Fu
     /// <summary>A packet waits this long for its pod's <see cref="AddressBudget"/>, and is then released unread.</summary>
     private static readonly TimeSpan s_maxWait = TimeSpan.FromSeconds(1);
 
-    /// <summary>Flow records name a deleted pod's last connections after it is gone.</summary>
+    /// <summary>How long a deleted pod's answers are kept, so that the flow records of its last connections still get domain names.</summary>
     private static readonly TimeSpan s_keptAfterPod = TimeSpan.FromMinutes(2);
 
     private readonly SortedDictionary<AttachmentId, PodLearner> _pods = [];
@@ -153,7 +153,7 @@ internal sealed class AnswerLearner(DnsOptions options, DnsRecorder recorder, Fu
         Release(received, pod);
     }
 
-    /// <summary>Reads some packets of each pod, and expires some answers.</summary>
+    /// <summary>Builds the next batch: for each pod, processes a limited number of queued packets and expired answers.</summary>
     /// <param name="elapsed">The monotonic clock.</param>
     public DnsBatch Turn(DateTimeOffset now, TimeSpan elapsed)
     {
@@ -162,7 +162,7 @@ internal sealed class AnswerLearner(DnsOptions options, DnsRecorder recorder, Fu
         foreach (var pod in _pods.Values)
         {
             Read(pod, now, elapsed);
-            pod.Answers.Expire(now, ExpiriesPerTurn);
+            pod.Answers.Expire(now, ExpiriesPerBatch);
             pod.TakeChanges(_balancers, _evaluator, _batch.Changes);
             _batch.HasMore |= pod.Answers.IsDue(now) || pod.Unread.Count > 0 && pod.Budget.AvailableAt <= elapsed;
             _batch.HasWaiting |= pod.Unread.Count > 0;
@@ -194,7 +194,7 @@ internal sealed class AnswerLearner(DnsOptions options, DnsRecorder recorder, Fu
 
     private void Read(PodLearner pod, DateTimeOffset now, TimeSpan elapsed)
     {
-        for (var left = PacketsPerTurn; left > 0 && pod.Unread.TryPeek(out var received); left--)
+        for (var left = PacketsPerBatch; left > 0 && pod.Unread.TryPeek(out var received); left--)
         {
             var isThrottled = pod.Budget.AvailableAt > elapsed;
             if (isThrottled && elapsed - received.At < s_maxWait)
@@ -292,7 +292,7 @@ internal sealed class AnswerLearner(DnsOptions options, DnsRecorder recorder, Fu
         _batch.HeldSince.Add(received.At);
     }
 
-    /// <summary>The datapath caches a drop, and keeps dropping for some milliseconds after a flow has allowed the address.</summary>
+    /// <summary>Resends a denied packet that is allowed by now. The datapath's cached drop outlasts the flow change by some milliseconds.</summary>
     private void ResendIfAllowed(PodLearner pod, PacketIn denied)
     {
         var policies = _evaluator.State;

@@ -31,12 +31,12 @@ internal sealed class AnswerTable(int maxNames, int maxAddresses, Action<DnsAnsw
         Unconfirmed,
         Unmatched,
 
-        /// <summary>Expired, and had a connection at the last listing.</summary>
+        /// <summary>Expired, and had a connection in the last conntrack dump.</summary>
         Connected,
         Allowed,
     }
 
-    /// <summary>Setting it ranks all entries again.</summary>
+    /// <summary>The pod's rules with domain names. Setting them recomputes the entries' eviction ranks.</summary>
     public DomainClauses Clauses
     {
         get;
@@ -70,7 +70,7 @@ internal sealed class AnswerTable(int maxNames, int maxAddresses, Action<DnsAnsw
     public IEnumerable<DomainClause> ClausesOf(IpAddress address, DnsAnswerStatus status) =>
         _byAddress.GetValueOrDefault(address)?.Where(entry => entry.Answer.Status == status).SelectMany(entry => entry.Clauses) ?? [];
 
-    /// <summary>The valid answers to these questions.</summary>
+    /// <summary>The valid answers for these queried names.</summary>
     public IEnumerable<DnsAnswer> Find(IReadOnlySet<string> names) =>
         names.Any(_names.ContainsKey) ? All.Where(answer => answer.Status == DnsAnswerStatus.Valid && names.Contains(answer.Name)) : [];
 
@@ -208,7 +208,7 @@ internal sealed class AnswerTable(int maxNames, int maxAddresses, Action<DnsAnsw
 
         public long Number => number;
 
-        /// <summary>Kept because thousands of names may share an address, and each change of one reads them all.</summary>
+        /// <summary>The matching clauses. Cached because thousands of names may share an address, and each change of one reads them all.</summary>
         public DomainClause[] Clauses { get; set; } = [];
 
         /// <summary>When the last reported answer expires, or is forgotten.</summary>

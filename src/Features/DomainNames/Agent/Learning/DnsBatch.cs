@@ -12,9 +12,9 @@ internal sealed class DnsBatch
     /// <summary>When each held packet among them arrived in the agent.</summary>
     public List<TimeSpan> HeldSince { get; } = [];
 
-    /// <summary>Whether the next turn has work already.</summary>
+    /// <summary>Whether more packets or expired answers are ready, so that the next batch should follow immediately.</summary>
     public bool HasMore { get; set; }
 
-    /// <summary>Whether packets still wait, for their turn or for their pod's <see cref="AddressBudget"/>.</summary>
+    /// <summary>Whether packets are still queued, because of the batch size limit or their pod's <see cref="AddressBudget"/>.</summary>
     public bool HasWaiting { get; set; }
 }

@@ -32,7 +32,7 @@ internal sealed class PodLearner
 
     public string Pod { get; }
 
-    /// <summary>Null since <see cref="UnwatchedAt"/>.</summary>
+    /// <summary>Null while the pod's DNS answers are not intercepted; see <see cref="UnwatchedAt"/>.</summary>
     public WatchedPod? Watched { get; private set; }
 
     public DateTimeOffset? UnwatchedAt { get; private set; }

@@ -16,14 +16,14 @@ internal sealed record EgressClaim(ObjectRef Ref, ImmutableArray<IpAddress> Show
 /// <remarks>The API server has checked what a schema can express, but an older schema may have let other values pass.</remarks>
 internal static class EgressAddressReader
 {
-    /// <returns>The claim without its pools. It may have an address of each family that pods have, unless it names its addresses.</returns>
+    /// <returns>The address request, without its pools. Unless the spec lists addresses, it requests one for each of the pods' IP families.</returns>
     public static EgressClaim Read(EgressAddressObject egress, ImmutableArray<ClusterCidr> clusterCidrs)
     {
         var (meta, spec) = (egress.Metadata, egress.Spec ?? new EgressAddressSpec());
-        var (wished, pods, fault) = (ImmutableArray<IpAddress>.Empty, (string?)null, (string?)null);
+        var (requested, pods, fault) = (ImmutableArray<IpAddress>.Empty, (string?)null, (string?)null);
         try
         {
-            wished = Addresses(spec.Addresses ?? []);
+            requested = Addresses(spec.Addresses ?? []);
             pods = Pods(spec);
         }
         catch (FormatException e)
@@ -34,9 +34,9 @@ internal static class EgressAddressReader
             [.. (egress.Status?.Addresses ?? []).Select(Parse).OfType<IpAddress>()], meta.Generation ?? 0, pods)
         {
             IsFabrics = true,
-            Wished = wished,
+            Wished = requested,
             Fault = fault,
-            Families = wished.IsEmpty ? [.. clusterCidrs.Select(c => c.Cidr.IsV6).Distinct().Order()] : [.. wished.Select(w => w.IsV6)],
+            Families = requested.IsEmpty ? [.. clusterCidrs.Select(c => c.Cidr.IsV6).Distinct().Order()] : [.. requested.Select(w => w.IsV6)],
         };
     }
 

@@ -31,10 +31,10 @@ public sealed class EgressClaimSource(SingletonTerm term, IKubernetesApi api, IL
     /// <summary>Updates the stream before the addresses change, so that the pods of a deleted object are not cut off.</summary>
     public async Task<TimeSpan?> PrepareAsync(ImmutableArray<AddressClaim> claims, Dictionary<string, string> refusals, CancellationToken cancellationToken)
     {
-        var asking = claims.OfType<EgressClaim>().ToDictionary(o => o.Ref.Uid, StringComparer.Ordinal);
+        var claimsByUid = claims.OfType<EgressClaim>().ToDictionary(o => o.Ref.Uid, StringComparer.Ordinal);
         if (await term.LoadAsync(_egresses, cancellationToken) is { } unread)
             return unread;
-        foreach (var gone in _egresses.State.Objects.Values.Where(o => !asking.ContainsKey(o.Uid)).ToList())
+        foreach (var gone in _egresses.State.Objects.Values.Where(o => !claimsByUid.ContainsKey(o.Uid)).ToList())
         {
             if (term.RetryIfFailed(await _egresses.AskAsync(new Egresses.Command.Remove(gone.Uid, "it was deleted"), cancellationToken)) is { } retry)
                 return retry;
@@ -44,7 +44,7 @@ public sealed class EgressClaimSource(SingletonTerm term, IKubernetesApi api, IL
             return retryAfter;
         var networks = term.Entities.Of(VirtualNetworks.Stream).State.Networks.Values;
         ImmutableArray<Vni> taken = [.. term.Settings.Meshes.Select(m => m.Vni), .. networks.Select(n => n.Vni)];
-        foreach (var seen in asking.Values.OrderBy(s => s.Ref.Name, StringComparer.Ordinal))
+        foreach (var seen in claimsByUid.Values.OrderBy(s => s.Ref.Name, StringComparer.Ordinal))
         {
             // An object whose spec can't be read keeps the pods that it had.
             if (seen.Pods is not { } pods)

@@ -9,7 +9,7 @@ namespace Fabric.Egress.Agent;
 /// <summary>The status of an EgressAddress object as a merge patch. docs/reference/conditions.md lists the reasons.</summary>
 internal static class EgressStatus
 {
-    /// <returns>Null if the status matches already, or if the spec has changed since and needs a new answer first.</returns>
+    /// <returns>Null if the status matches already, or if the spec has changed since and must be reconciled again first.</returns>
     public static string? Of(EgressAddressObject egress, ClaimAnswer answer, AddressAnswers all, DateTimeOffset now)
     {
         var generation = ((EgressClaim)answer.Claim).Generation;
@@ -33,11 +33,11 @@ internal static class EgressStatus
 
     private static (string Reason, string Message) Condition(ClaimAnswer answer, ImmutableArray<IpAddress> held, ImmutableArray<IpAddress> unassigned)
     {
-        var (under, trouble) = (string.Join(" and ", held), answer.Trouble);
+        var (egressIps, problem) = (string.Join(" and ", held), answer.Trouble);
         return answer.Claim.Fault is { } fault ? ("Invalid", held.IsEmpty ? fault : $"{fault}; the previous spec stays in effect")
-            : held.IsEmpty ? ("Pending", $"{trouble ?? "it has no address yet"}; its pods can't reach destinations outside the cluster until it has one")
+            : held.IsEmpty ? ("Pending", $"{problem ?? "it has no address yet"}; its pods can't reach destinations outside the cluster until it has one")
             : !unassigned.IsEmpty ? ("NoNode", $"no node has {string.Join(" and ", unassigned)} now, so its pods' egress traffic of that IP family is dropped")
-            : trouble is not null ? ("Incomplete", $"its pods' egress IP is {under}, and their egress traffic of the other IP family is dropped: {trouble}")
-            : ("Serves", $"its pods' egress IP is {under}");
+            : problem is not null ? ("Incomplete", $"its pods' egress IP is {egressIps}, and their egress traffic of the other IP family is dropped: {problem}")
+            : ("Serves", $"its pods' egress IP is {egressIps}");
     }
 }

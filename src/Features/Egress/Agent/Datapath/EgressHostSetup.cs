@@ -23,9 +23,9 @@ public sealed record EgressHostSetup(ImmutableSortedDictionary<EgressNumber, Egr
 
     private NodeEgress[] Own() =>
     [
-        .. from way in Ways.Values
-           from exit in way.Exits
+        .. from path in Ways.Values
+           from exit in path.Exits
            where exit.Node is { } owner && owner == Node
-           select new NodeEgress(way.Number.Value, exit.Address.ToNet()),
+           select new NodeEgress(path.Number.Value, exit.Address.ToNet()),
     ];
 }

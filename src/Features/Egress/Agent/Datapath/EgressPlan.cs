@@ -79,15 +79,15 @@ public sealed class EgressPlan(ImmutableArray<Cidr> notMasqueraded) : IFlowSourc
                 .Select(a => new Cidr(a, a.Width)));
         Put(plan, EgressChanged.Stream(own),
             [.. EgressFlows.For(network, inside, CauseOf(EgressChanged.Stream(own))), .. peers.Values.SelectMany(p => EgressFlows.ForPeer(network, p))]);
-        foreach (var way in state.Egress.Ways.Values)
-            Put(plan, way.Owner, [.. s_families.Where(v6 => bridge.PodCidrs.Any(b => b.IsV6 == v6)).Select(v6 => Exit(way, v6))]);
+        foreach (var path in state.Egress.Ways.Values)
+            Put(plan, path.Owner, [.. s_families.Where(v6 => bridge.PodCidrs.Any(b => b.IsV6 == v6)).Select(v6 => Exit(path, v6))]);
         var gone = _owners.Where(o => o.Kind == EgressPath.OwnerKind).Except(state.Egress.Ways.Values.Select(w => w.Owner)).ToList();
         plan.RemoveRange(gone);
         _owners.ExceptWith(gone);
 
-        Flow Exit(EgressPath way, bool v6) => way.ExitOf(v6)?.Node is { } holder && holder == own
-            ? EgressFlows.ForLocalIp(network, way.Number, v6, CauseOf(way.Owner))
-            : EgressFlows.ForRemoteIp(network, way.Number, v6, way.ExitOf(v6)?.Node is { } node ? peers.GetValueOrDefault(node) : null, CauseOf(way.Owner));
+        Flow Exit(EgressPath path, bool v6) => path.ExitOf(v6)?.Node is { } holder && holder == own
+            ? EgressFlows.ForLocalIp(network, path.Number, v6, CauseOf(path.Owner))
+            : EgressFlows.ForRemoteIp(network, path.Number, v6, path.ExitOf(v6)?.Node is { } node ? peers.GetValueOrDefault(node) : null, CauseOf(path.Owner));
     }
 
     private void PlanPods(Plan.Builder plan, NodeState state, NodeName own)
@@ -97,14 +97,14 @@ public sealed class EgressPlan(ImmutableArray<Cidr> notMasqueraded) : IFlowSourc
             if (port is not { IsWanted: true, Request: { Virtual: null, UserBridge: null, Pod: { } pod } request })
                 continue;
             var known = state.Egress.Of(pod);
-            var way = known?.Number is { } number ? state.Egress.Ways.GetValueOrDefault(number) : null;
+            var path = known?.Number is { } number ? state.Egress.Ways.GetValueOrDefault(number) : null;
             if (_pods.GetValueOrDefault(attachment) is { } before && ReferenceEquals(before.Request, request)
-                && (before.Known, before.Way) == (known, way?.Owner))
+                && (before.Known, before.Way) == (known, path?.Owner))
                 continue;
-            _pods[attachment] = new PlannedPod(request, known, way?.Owner);
+            _pods[attachment] = new PlannedPod(request, known, path?.Owner);
             var endpoint = new PodEndpoint { Port = port.OfPort!.Value, Mac = request.Mac, Addresses = [.. port.Addresses.Select(a => a.Address)] };
             Put(plan, OwnerOf(attachment), known is { Number: null } ? []
-                : [.. EgressFlows.ForPod(_network!, endpoint, way?.Number, CauseOf(way?.Owner ?? EgressChanged.Stream(own)))]);
+                : [.. EgressFlows.ForPod(_network!, endpoint, path?.Number, CauseOf(path?.Owner ?? EgressChanged.Stream(own)))]);
         }
         foreach (var gone in _pods.Keys.Where(a => !(state.Ports.TryGetValue(a, out var port) && port.IsWanted)).ToList())
         {

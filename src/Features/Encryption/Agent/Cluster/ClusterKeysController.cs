@@ -20,7 +20,7 @@ public sealed class ClusterKeysController(SingletonTerm term) : ISingletonContro
         }
         var state = _keys.State;
         var isDue = state.IsMtuReduced ? state.Members.IsEmpty : !state.Members.IsEmpty && state.Members.Count == members.Count;
-        // The pods of a node without its agent would keep their MTU.
+        // Wait until all agents are reachable: pods on a node whose agent is down would keep the old MTU.
         return isDue && !members.Values.Any(m => m.State is MemberState.Unreachable or MemberState.Down)
             ? term.RetryIfFailed(await _keys.AskAsync(new ClusterKeys.Command.SetMtu(!state.IsMtuReduced), cancellationToken))
             : null;

@@ -29,7 +29,7 @@ internal static partial class FirewallCounters
         select $"chain {chain.Name} {{ type filter hook {chain.Hook} priority {chain.Priority}; "
             + $"{device} != \"{WireGuardLayout.DevicePrefix}*\" return; {string.Concat(rules)}}}");
 
-    /// <param name="listing">The table as nft prints it. A stage whose counters are missing there is left out.</param>
+    /// <param name="listing">The table as nft prints it. A stage whose counters are missing there is omitted.</param>
     public static ImmutableArray<FirewallCount> Parse(WireGuardSettings settings, string listing)
     {
         var packets = Counter().Matches(listing).ToLookup(

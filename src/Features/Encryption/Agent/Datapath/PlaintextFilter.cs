@@ -30,7 +30,7 @@ internal sealed partial class PlaintextFilter(WireGuardSettings settings)
            select IpAddress.Parse(element),
     ];
 
-    /// <summary>The dropped packets.</summary>
+    /// <summary>The numbers of dropped plaintext packets.</summary>
     public static (long Received, long Sent) ParseCounters(string listing)
     {
         return (Count("received"), Count("sent"));
@@ -65,7 +65,7 @@ internal sealed partial class PlaintextFilter(WireGuardSettings settings)
         $"chain {name} {{ type filter hook {hook} priority {priority}; {string.Concat(matches.Select(match => $"{match} drop; "))}}}";
 
     /// <summary>
-    /// An ICMP error quotes the decrypted packet, and leaves past WireGuard. The kernel sends one whenever the overlay's port is closed, as during a restart of
+    /// An ICMP error quotes the decrypted packet, and bypasses WireGuard. The kernel sends one whenever the overlay's port is closed, as during a restart of
     /// ovs-vswitchd. The offsets are those of the quoted destination address, protocol and destination port, in bits.
     /// </summary>
     private string MatchErrorsAboutTunnelPackets(IpAddress vtep)

@@ -89,7 +89,7 @@ internal sealed class WireGuardDevices(RouteNetlink host, WireGuardSettings sett
 
     public void Dispose() => _wireGuard.Dispose();
 
-    /// <summary>The endpoint's address is not compared: WireGuard replaces it with the one that the peer sends from.</summary>
+    /// <summary>The change that a peer needs, or null. The endpoint's address is ignored, because WireGuard updates it from received packets.</summary>
     private static WireGuardPeerChange? Difference(PeerSession session, WireGuardPeer? peer)
     {
         ImmutableArray<IPNetwork> allowed = [.. session.Vteps.Select(vtep => new IPNetwork(vtep.ToNet(), vtep.Width))];

@@ -64,7 +64,7 @@ internal sealed class WireGuardRoutes(RouteNetlink host, WireGuardSettings setti
 
     private OutputRule RuleOf(IpAddress own, uint priority) => new(own.NetFamily, priority, settings.OverlayProtocol, (ushort)settings.OverlayPort, Table);
 
-    /// <summary>Never 0: the kernel would give all later rules that priority too, which reverses their order.</summary>
+    /// <summary>A priority ahead of other programs' rules. Never 0: the kernel would give later rules 0 too, which reverses their order.</summary>
     private uint FirstPriority(AddressFamily family) =>
         Math.Clamp(host.ListOtherPriorities(family, Table).FirstOrDefault(priority => priority > 0, uint.MaxValue) - 1, 1, MaxPriority);
 

@@ -45,7 +45,7 @@ internal sealed class KeyFile(string directory, string nodeUid, ILogger log) : I
         return true;
     });
 
-    /// <summary>The parser's message is not passed on, because it may quote the file.</summary>
+    /// <summary>Returns null for an invalid file. The parser's error is discarded, because it may quote a private key.</summary>
     private static StoredKeys? Parse(byte[] content)
     {
         try

@@ -12,7 +12,7 @@ namespace Fabric.Encryption.Agent;
 internal sealed class KeyPublisher(NodeParameters node, ClusterLink cluster, StreamFollower<ClusterKeys.State> published,
     EncryptionController controller, TimeProvider time, ILogger<KeyPublisher> log) : IAgentPart
 {
-    /// <summary>Also lets the follower see a write before it is compared again.</summary>
+    /// <summary>The delay after a write. It also lets the local copy of the cluster's keys catch up before the next comparison.</summary>
     private static readonly TimeSpan MinInterval = TimeSpan.FromSeconds(1);
 
     private readonly AsyncSignal _wake = new();
@@ -23,7 +23,7 @@ internal sealed class KeyPublisher(NodeParameters node, ClusterLink cluster, Str
     public Task RunAsync(CancellationToken cancellationToken)
     {
         controller.Passed += _wake.Set;
-        return TaskGroup.RunAsync(term => [cluster.Changes.SubscribeAsync(_wake.Set, term), PublishAsync(term)], cancellationToken);
+        return TaskGroup.RunAsync(token => [cluster.Changes.SubscribeAsync(_wake.Set, token), PublishAsync(token)], cancellationToken);
     }
 
     private async Task PublishAsync(CancellationToken cancellationToken)

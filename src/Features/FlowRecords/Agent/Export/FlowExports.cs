@@ -9,7 +9,7 @@ namespace Fabric.FlowRecords.Agent;
 internal sealed class FlowExports(ImmutableArray<ExportQueue> queues) : IAgentPart, ITrafficListener, IStatusSource, IMetricSource
 {
     public Task RunAsync(CancellationToken cancellationToken) =>
-        TaskGroup.RunAsync(term => [.. queues.Select(queue => Task.Run(() => queue.RunAsync(term), term))], cancellationToken);
+        TaskGroup.RunAsync(token => [.. queues.Select(queue => Task.Run(() => queue.RunAsync(token), token))], cancellationToken);
 
     public void Add(IReadOnlyCollection<TrafficRecord> records, IReadOnlyCollection<TrafficLoss> losses)
     {

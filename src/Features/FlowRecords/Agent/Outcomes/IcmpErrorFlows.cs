@@ -13,7 +13,7 @@ internal sealed class IcmpErrorFlows : IFlowSource
 {
     private const byte Unreachable = 3, UnreachableV6 = 1;
 
-    /// <summary>It sorts after the other owners, so that a change of flows is named after one of those.</summary>
+    /// <summary>The flows' owner. It sorts after the other owners, so that the description of a flow change names one of those.</summary>
     private static readonly PersistenceId s_owner = new("unreachable", "bridge");
 
     private ImmutableArray<PlannedFlow> _flows = [];

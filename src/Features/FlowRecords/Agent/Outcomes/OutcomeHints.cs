@@ -13,7 +13,7 @@ internal sealed class OutcomeHints
     private const int EthernetBytes = 14, V6HeaderBytes = 40, MaxWaiting = 4096, Capacity = 16_384;
     private const byte ProtocolUnreachable = 2, PortUnreachable = 3, FragmentationNeeded = 4, PortUnreachableV6 = 4;
 
-    /// <summary>Longer than the interval between two listings.</summary>
+    /// <summary>Longer than the interval between two conntrack dumps.</summary>
     private static readonly TimeSpan s_kept = TimeSpan.FromSeconds(70);
 
     private readonly Channel<(int Attempt, TrafficOutcome Outcome)> _waiting = Channel.CreateBounded<(int, TrafficOutcome)>(MaxWaiting);
@@ -46,11 +46,11 @@ internal sealed class OutcomeHints
             _translated.Set(IdOf(key.Protocol, key.Source, sourcePort, address, port), true);
     }
 
-    /// <summary>The error from an endpoint outside the pod network crosses the bridge only with the Service's address.</summary>
+    /// <summary>The attempt's ICMP error, if any. For an endpoint outside the pod network, the bridge sees it only with the Service's address.</summary>
     public TrafficOutcome? ErrorOf(in ConnectionKey key, ushort sourcePort) => _errors.Get(IdOf(key.Protocol, key.Source, sourcePort, key.Target, key.Port))
         ?? (key.Asked is var (address, port) ? _errors.Get(IdOf(key.Protocol, key.Source, sourcePort, address, port)) : null);
 
-    /// <summary>Whether an entry of the bridge is only the leg to kube-proxy; null if that is not known.</summary>
+    /// <summary>Whether kube-proxy translated this connection after it left the bridge; null if that is not known.</summary>
     public bool? IsTranslated(in ConnectionKey key, ushort sourcePort) => _translated.Get(IdOf(key.Protocol, key.Source, sourcePort, key.Target, key.Port))
         ? true
         : SeesAllTranslations && _translated.IsComplete ? false : null;

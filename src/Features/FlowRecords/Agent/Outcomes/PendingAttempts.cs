@@ -9,10 +9,10 @@ internal sealed class PendingAttempts(ConnectionSums sums, OutcomeHints hints)
     /// <summary>Beyond this limit, successes are not counted. The same capacity again is reserved for unanswered attempts.</summary>
     public const int MaxNew = 16_384;
 
-    /// <summary>Linux has sent a SYN at least twice by then.</summary>
+    /// <summary>After this time an attempt counts as unanswered. Linux has sent its SYN at least twice by then.</summary>
     private static readonly TimeSpan s_timeout = TimeSpan.FromSeconds(3);
 
-    /// <summary>The hints about an attempt have been read by then.</summary>
+    /// <summary>How long to wait for an attempt's ICMP error or NAT event before classifying it.</summary>
     private static readonly TimeSpan s_hintDelay = TimeSpan.FromSeconds(1);
 
     private readonly Dictionary<ulong, Attempt> _attempts = [];
