@@ -9,10 +9,10 @@ public sealed class PolicyLayout : IFeatureTables
     /// <summary>Lets other features inspect the packets that egress rules drop. It forwards nothing.</summary>
     public const PipelineTable EgressDeniedTable = (PipelineTable)101;
 
-    /// <summary>reg7[0..15]: the round in which IngressPolicy is searched, from 0.</summary>
+    /// <summary>reg7[0..15]: the lookup round in IngressPolicy, from 0. Overlapping rules are in different rounds; a miss resubmits with the next.</summary>
     public static Subfield IngressRound { get; } = OxmField.Registers[7][0, 15];
 
-    /// <summary>reg7[16..31]: the round in which EgressPolicy is searched, from 0.</summary>
+    /// <summary>reg7[16..31]: the same for EgressPolicy.</summary>
     public static Subfield EgressRound { get; } = OxmField.Registers[7][16, 31];
 
     public IEnumerable<FeatureTable> Tables => [new(EgressDeniedTable, "EgressDenied")];

@@ -4,7 +4,7 @@ using Fabric.Messages;
 namespace Fabric.Policy;
 
 /// <summary>The source or target of a flow, with the names that it had at the time.</summary>
-/// <param name="Address">The unspecified address stands for the external addresses beyond a node's limit.</param>
+/// <param name="Address">The unspecified address aggregates the external addresses that exceed a node's recording limit.</param>
 /// <param name="Node">The node itself, or the pod's node.</param>
 public sealed record TrafficEnd(IpAddress Address, TrafficEndKind Kind, NodeName? Node = null)
 {
@@ -38,7 +38,7 @@ public sealed record TrafficEnd(IpAddress Address, TrafficEndKind Kind, NodeName
     [JsonIgnore]
     public IEnumerable<string> Domains => Questions.Concat(Aliases?.Split(',') ?? []);
 
-    /// <summary>The names that the source asked for.</summary>
+    /// <summary>The names in the source's DNS queries.</summary>
     [JsonIgnore]
     public IEnumerable<string> Questions => Domain is null ? [] : [Domain, .. OtherDomains?.Split(',') ?? []];
 
@@ -49,7 +49,7 @@ public sealed record TrafficEnd(IpAddress Address, TrafficEndKind Kind, NodeName
     [JsonIgnore]
     public string WorkloadName => Workload is null ? ToString() : $"{Namespace}/{Workload}";
 
-    /// <summary>Only the source's node knows the domain names, and only the target's node its pod.</summary>
+    /// <summary>Copies the domain names from another record: only the source's node knows them, and only the target's node knows the pod.</summary>
     public TrafficEnd WithDomainsOf(TrafficEnd other) =>
         other.Domain is null ? this : this with { Domain = other.Domain, OtherDomains = other.OtherDomains, Aliases = other.Aliases };
 

@@ -66,10 +66,10 @@ public sealed class ServiceState : IServiceProxyState
             var (old, @new) = (page < before._pages.Length ? before._pages[page] : null, page < _pages.Length ? _pages[page] : null);
             if (ReferenceEquals(old, @new))
                 continue;
-            for (var place = 0; place < PageSize; place++)
+            for (var slot = 0; slot < PageSize; slot++)
             {
-                if (!Equals(old?[place], @new?[place]))
-                    yield return new FrontendChange(old?[place], @new?[place]);
+                if (!Equals(old?[slot], @new?[slot]))
+                    yield return new FrontendChange(old?[slot], @new?[slot]);
             }
         }
     }
@@ -129,24 +129,24 @@ public sealed class ServiceState : IServiceProxyState
         ImmutableArray<ServiceFrontend?[]?> pages, IEnumerable<ServiceFrontend> changed, ImmutableArray<uint> removed)
     {
         var all = pages.ToList();
-        var own = new HashSet<uint>();
+        var copied = new HashSet<uint>();
         foreach (var id in removed)
         {
             if (id / PageSize < pages.Length)
-                Own(id)[id % PageSize] = null;
+                WritablePage(id)[id % PageSize] = null;
         }
         foreach (var frontend in changed)
-            Own(frontend.Id)[frontend.Id % PageSize] = frontend;
-        foreach (var page in own.Where(page => all[(int)page]!.All(f => f is null)))
+            WritablePage(frontend.Id)[frontend.Id % PageSize] = frontend;
+        foreach (var page in copied.Where(page => all[(int)page]!.All(f => f is null)))
             all[(int)page] = null;
         return [.. all];
 
-        ServiceFrontend?[] Own(uint id)
+        ServiceFrontend?[] WritablePage(uint id)
         {
             var page = id / PageSize;
             while (all.Count <= page)
                 all.Add(null);
-            if (own.Add(page))
+            if (copied.Add(page))
                 all[(int)page] = all[(int)page] is { } old ? [.. old] : new ServiceFrontend?[PageSize];
             return all[(int)page]!;
         }
@@ -165,7 +165,7 @@ public static class ServiceStateSnapshot
 
     private const string Frontends = "frontends";
 
-    private const int Piece = 100;
+    private const int FrontendsPerChunk = 100;
 
     public static PersistenceId Id { get; } = new("service-state", "all");
 
@@ -190,9 +190,9 @@ public static class ServiceStateSnapshot
         using var writer = new Utf8JsonWriter(output);
         writer.WriteStartObject();
         var all = new ServiceState(state.SequenceNr, frontends: null) { Scope = state.Scope, AreRead = state.AreRead, LastId = state.LastId };
-        using (var besides = JsonSerializer.SerializeToDocument(all, ServiceStateJson.Default.ServiceState))
+        using (var header = JsonSerializer.SerializeToDocument(all, ServiceStateJson.Default.ServiceState))
         {
-            foreach (var property in besides.RootElement.EnumerateObject().Where(p => p.Name != Frontends))
+            foreach (var property in header.RootElement.EnumerateObject().Where(p => p.Name != Frontends))
                 property.WriteTo(writer);
         }
         writer.WriteStartArray(Frontends);
@@ -200,7 +200,7 @@ public static class ServiceStateSnapshot
         foreach (var frontend in state.Frontends)
         {
             JsonSerializer.Serialize(writer, frontend, ServiceStateJson.Default.ServiceFrontend);
-            if (++written % Piece == 0)
+            if (++written % FrontendsPerChunk == 0)
                 yield return written;
         }
         writer.WriteEndArray();

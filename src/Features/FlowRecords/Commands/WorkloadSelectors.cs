@@ -8,7 +8,7 @@ namespace Fabric.FlowRecords;
 /// <summary>Finds label selectors that select a workload's future pods too, and no pod of another workload.</summary>
 internal sealed class WorkloadSelectors
 {
-    private readonly Dictionary<(string? Namespace, string? Workload), string?> _lasting;
+    private readonly Dictionary<(string? Namespace, string? Workload), string?> _stableLabels;
     private readonly ILookup<string?, Member> _byNamespace;
 
     /// <param name="recorded">The named pods in flow records. They have only their identifying labels.</param>
@@ -17,14 +17,14 @@ internal sealed class WorkloadSelectors
     {
         // A label that differs between the pods of one workload, such as role=primary, can't select all of them.
         var ends = recorded.Where(end => end.Namespace is not null).Distinct().ToList();
-        _lasting = ends.GroupBy(end => (end.Namespace, end.Workload)).ToDictionary(same => same.Key, same => Common(same.Select(end => end.Labels)));
+        _stableLabels = ends.GroupBy(end => (end.Namespace, end.Workload)).ToDictionary(same => same.Key, same => Common(same.Select(end => end.Labels)));
         _byNamespace = known.Select(pod => MemberOf(pod.Namespace, pod.Name, Workloads.NameOf(pod.Name, pod.Labels), pod.Labels))
             .Concat(ends.Select(end => MemberOf(end.Namespace!, end.Pod!, end.Workload!, Workloads.Parse(end.Labels))))
             .DistinctBy(pod => (pod.Namespace, pod.Name)).ToLookup(pod => (string?)pod.Namespace);
     }
 
     /// <returns><c>KEY=VALUE,…</c>; null if the pod's workload has no stable label.</returns>
-    public string? LabelsOf(TrafficEnd pod) => _lasting.GetValueOrDefault((pod.Namespace, pod.Workload));
+    public string? LabelsOf(TrafficEnd pod) => _stableLabels.GetValueOrDefault((pod.Namespace, pod.Workload));
 
     public static JsonObject MatchLabels(string labels) => new()
     {
@@ -44,10 +44,10 @@ internal sealed class WorkloadSelectors
         var excluded = new List<KeyValuePair<string, string>>();
         foreach (var other in matching[false].DistinctBy(pod => (pod.Workload, pod.Identity)).OrderBy(pod => pod.Workload, StringComparer.Ordinal))
         {
-            if (Workloads.Parse(other.Identity).FirstOrDefault(label => !own.Contains(label)) is { Key: not null } telling)
+            if (Workloads.Parse(other.Identity).FirstOrDefault(label => !own.Contains(label)) is { Key: not null } unique)
             {
-                excluded.Add(telling);
-                note($"{ns}/{other.Workload} has the label {labels} too, and is excluded by {telling.Key}={telling.Value}; a new workload would not be");
+                excluded.Add(unique);
+                note($"{ns}/{other.Workload} has the label {labels} too, and is excluded by {unique.Key}={unique.Value}; a new workload would not be");
             }
             else
             {
@@ -69,7 +69,7 @@ internal sealed class WorkloadSelectors
         .Where(label => !Workloads.IsOfOneRun(label.Key, label.Value)).Select(label => $"{label.Key}={label.Value}")) is { Length: > 0 } text ? text : null;
 
     private Member MemberOf(string ns, string name, string workload, ImmutableSortedDictionary<string, string> labels) =>
-        new(ns, name, workload, labels, _lasting.TryGetValue((ns, workload), out var identity) ? identity : Workloads.SelectorOf(labels));
+        new(ns, name, workload, labels, _stableLabels.TryGetValue((ns, workload), out var identity) ? identity : Workloads.SelectorOf(labels));
 
     /// <param name="Identity">The labels that its own workload is selected by.</param>
     private sealed record Member(string Namespace, string Name, string Workload, ImmutableSortedDictionary<string, string> Labels, string? Identity);

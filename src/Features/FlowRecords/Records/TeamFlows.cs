@@ -3,22 +3,22 @@ using Fabric.Policy;
 
 namespace Fabric.FlowRecords;
 
-/// <summary>Builds the flow records that a team sees. It copies the permitted fields one by one, so a new field stays hidden.</summary>
+/// <summary>Builds the flow records that a team (a namespace-scoped user) sees. It copies only permitted fields, so a new field stays hidden.</summary>
 public sealed class TeamFlows(TeamScope team)
 {
     /// <summary>How long after a pod's deletion conntrack may still report the end of its connections.</summary>
-    private static readonly TimeSpan s_lateEnds = TimeSpan.FromMinutes(5);
+    private static readonly TimeSpan s_maxEndDelay = TimeSpan.FromMinutes(5);
 
-    /// <summary>All that a team learns of another namespace's policies.</summary>
+    /// <summary>The reason shown for a denial in another namespace. It reveals no details of that namespace's policies.</summary>
     /// <param name="ns">Null if it is not known.</param>
     public static string DenialIn(string? ns) => $"a policy in {(ns is null ? "the peer's namespace" : $"namespace {ns}")} denies it";
 
-    /// <summary>Whether the flow is from or to the team's pods or Services. A failed lookup belongs to its client alone.</summary>
+    /// <summary>Whether the flow is from or to the team's pods or Services. A failed DNS lookup is visible only to its client's team.</summary>
     public bool Includes(TrafficFlow flow) => IsOwn(flow.Source) || flow.Lookup is null && (IsOwn(flow.Target) || team.Owns(flow.Service?.Name));
 
     /// <summary>The same, except for the records of an earlier namespace with the team's name.</summary>
     public bool Includes(TrafficRecord record) => Includes(record.Flow) && record.First >= team.Since
-        && (record.Counts.Connections > 0 || record.HasFailed || record.Last - team.Since > s_lateEnds);
+        && (record.Counts.Connections > 0 || record.HasFailed || record.Last - team.Since > s_maxEndDelay);
 
     /// <returns>One record for each flow, oldest first.</returns>
     public IEnumerable<TrafficRecord> Of(IEnumerable<TrafficRecord> records) => records.Where(Includes)
@@ -27,7 +27,7 @@ public sealed class TeamFlows(TeamScope team)
 
     public TrafficFlow Of(TrafficFlow flow)
     {
-        // The names of a target are those that the client has looked up.
+        // A target's domain names come from the client's DNS queries, so only the client's team may see them.
         var isClient = IsOwn(flow.Source);
         return new TrafficFlow(Of(flow.Source), isClient ? Of(flow.Target).WithDomainsOf(flow.Target) : Of(flow.Target), flow.Protocol, flow.Port)
         {

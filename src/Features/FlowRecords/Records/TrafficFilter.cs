@@ -99,19 +99,19 @@ public sealed record TrafficFilter
             && (Verdict is null || Verdict == flow.Verdict || isPartial)
             && (Domain is null || flow.Target.Domains.Any(name => DomainPattern.Matches(Domain, name)) || isPartial && flow.Target.Domain is null)
             && (Port is null || Port == flow.Port || Port == flow.Service?.Port || mayHaveService)
-            && (Service is null || IsCalled(Service, flow.Service?.Name) || mayHaveService)
+            && (Service is null || MatchesName(Service, flow.Service?.Name) || mayHaveService)
             && (Address is not { } block || HasAddress(flow, block) || mayHaveService)
             && (mayBeNamed || mayBeMasqueraded || HasNames(flow.Source) || HasNames(flow.Target));
     }
 
     private bool HasNames(TrafficEnd end) => (Namespace is null || Namespace == end.Namespace)
-        && (Pod is null || end.Pod is not null && (IsCalled(Pod, end.ToString()) || IsCalled(Pod, end.WorkloadName)));
+        && (Pod is null || end.Pod is not null && (MatchesName(Pod, end.ToString()) || MatchesName(Pod, end.WorkloadName)));
 
     private static bool HasAddress(TrafficFlow flow, Cidr block) => block.Contains(flow.Source.Address) || block.Contains(flow.Target.Address)
         || flow.Service?.Address is { } service && block.Contains(service) || flow.OutboundSource is { } outbound && block.Contains(outbound);
 
-    private static bool IsCalled(string asked, string? name) =>
-        name is not null && (asked == name || name.AsSpan(name.IndexOf('/', StringComparison.Ordinal) + 1).SequenceEqual(asked));
+    private static bool MatchesName(string wanted, string? name) =>
+        name is not null && (wanted == name || name.AsSpan(name.IndexOf('/', StringComparison.Ordinal) + 1).SequenceEqual(wanted));
 }
 
 /// <summary>Thrown when a parameter of a query for flow records has an invalid value.</summary>

@@ -69,7 +69,7 @@ public sealed record TrafficFlow(TrafficEnd Source, TrafficEnd Target, byte Prot
     [JsonIgnore]
     public IpAddress RequestedAddress => Service?.Address ?? Target.Address;
 
-    /// <summary>Names the target by the source's answers with <see cref="RequestedAddress"/>.</summary>
+    /// <summary>Sets the target's domain names from the source's DNS answers that contain <see cref="RequestedAddress"/>.</summary>
     /// <param name="others">The most recent first.</param>
     public TrafficFlow WithNames(DnsAnswer first, IEnumerable<DnsAnswer> others)
     {

@@ -18,7 +18,7 @@ public static class AttemptReader
     /// <summary>An attempt is stored when its outcome is known, at most this many seconds after it began.</summary>
     internal const long MaxDelay = 180;
 
-    /// <returns>The flows, and the time before which attempts were left out because there are too many.</returns>
+    /// <returns>The flows, and the time before which attempts were omitted because there are too many.</returns>
     /// <exception cref="JournalException">The file is missing, damaged, or has a newer format.</exception>
     public static (ImmutableArray<FlowAttempts> Flows, DateTimeOffset? CutAt) Read(
         string path, DateTimeOffset since, DateTimeOffset until, bool onlyFailed, Func<TrafficFlow, bool> isWanted, CancellationToken cancellationToken)

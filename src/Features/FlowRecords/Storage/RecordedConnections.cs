@@ -27,7 +27,7 @@ public static class RecordedConnections
             where wanted is null || wanted.Contains(connection.Source) || wanted.Contains(connection.Target)
             group record by (record.Flow.Network, Connection: connection) into same
             let key = same.Key.Connection
-            let named = NamedForms([.. same], isOpen, live?.Dns)
+            let named = FlowsWithDomains([.. same], isOpen, live?.Dns)
             select new RecordedConnection(same.Key.Network, key.Source, key.Target, key.Protocol, key.Port,
                 same.Min(r => r.First), same.Max(r => r.Last), same.Any(r => isOpen(r.Flow)))
             {
@@ -42,7 +42,7 @@ public static class RecordedConnections
             pods, [.. connections.Take(limit)]);
     }
 
-    /// <summary>A pod's successor may have its name, so the addresses are part of the key.</summary>
+    /// <summary>A later pod may have the same name, so the addresses are part of the key.</summary>
     public static string KeyOf(RecordedPod pod) => $"{pod.Namespace}/{pod.Name} {string.Join(',', pod.Addresses)}";
 
     private static ImmutableArray<PolicyPeer>? ServicesOf(IEnumerable<TrafficFlow> flows, ConnectionTuple connection)
@@ -54,7 +54,7 @@ public static class RecordedConnections
     }
 
     /// <summary>Only the DNS answers of the address's current pod keep an open connection allowed. The records may also include earlier pods.</summary>
-    private static TrafficFlow[] NamedForms(TrafficRecord[] records, Func<TrafficFlow, bool> isOpen, DnsIndex? dns)
+    private static TrafficFlow[] FlowsWithDomains(TrafficRecord[] records, Func<TrafficFlow, bool> isOpen, DnsIndex? dns)
     {
         var newest = records.MaxBy(record => record.Last)!.Flow;
         var flows = records.Select(record => record.Flow).Where(flow => $"{flow.Source}" == $"{newest.Source}").ToArray();
@@ -79,8 +79,8 @@ public static class RecordedConnections
             yield break;
         }
         yield return new ConnectionTuple(translated, target.Address, flow.Protocol, flow.Port);
-        if (source.Kind == TrafficEndKind.Pod && flow.Service is { Address: { } service } asked)
-            yield return new ConnectionTuple(source.Address, service, flow.Protocol, asked.Port);
+        if (source.Kind == TrafficEndKind.Pod && flow.Service is { Address: { } service } frontend)
+            yield return new ConnectionTuple(source.Address, service, flow.Protocol, frontend.Port);
     }
 
     /// <summary>A pod is stored once its labels are known, which may be after its first connection. The files of earlier versions have no pods.</summary>
@@ -109,6 +109,6 @@ public static class RecordedConnections
 }
 
 /// <summary>What the running agent knows beyond its records.</summary>
-/// <param name="Dns">A new rule would count all these answers, also those that came after a record.</param>
+/// <param name="Dns">The pods' current DNS answers. A new rule would match all of them, including those newer than a flow record.</param>
 /// <param name="HasServiceProxy">Whether the bridge translates the pods' connections to Services. Otherwise policies also see the Service's address.</param>
 public sealed record AgentKnowledge(DnsIndex Dns, bool HasServiceProxy);

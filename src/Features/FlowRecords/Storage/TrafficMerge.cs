@@ -10,8 +10,8 @@ public static class TrafficMerge
     /// <summary>How much two nodes' timestamps for one connection may differ, because of polling and clock skew.</summary>
     private static readonly TimeSpan s_skew = TimeSpan.FromSeconds(30);
 
-    /// <summary>The interval between two listings of the userspace datapath, which limits the precision of a record's time.</summary>
-    private static readonly TimeSpan s_listing = TimeSpan.FromSeconds(2);
+    /// <summary>The interval between two conntrack dumps on the userspace datapath, which limits the precision of a record's time.</summary>
+    private static readonly TimeSpan s_pollInterval = TimeSpan.FromSeconds(2);
 
     /// <returns>One record for each flow, oldest first.</returns>
     public static ImmutableArray<TrafficRecord> Of(IEnumerable<TrafficRecord> records)
@@ -98,7 +98,7 @@ public static class TrafficMerge
 
     /// <summary>The fraction of a record's time range that lies within another's; negative if they do not overlap.</summary>
     private static double ShareWithin(TrafficRecord part, TrafficRecord other) =>
-        (Earlier(part.Last, other.Last) - Later(part.First, other.First) + s_listing) / (part.Last - part.First + s_listing);
+        (Earlier(part.Last, other.Last) - Later(part.First, other.First) + s_pollInterval) / (part.Last - part.First + s_pollInterval);
 
     private static TrafficRecord Within(TrafficRecord record, TrafficRecord other)
     {

@@ -21,19 +21,19 @@ public static class TrafficReader
         var (since, until) = (Math.Max(0, query.Since.ToUnixTimeMilliseconds()), (query.Until ?? DateTimeOffset.MaxValue).ToUnixTimeMilliseconds());
         var sums = query.Limit == 0 ? [] : Sum(connection, since, until, cancellationToken);
         using var flow = connection.PrepareOnce("SELECT json FROM flow WHERE id = ?1");
-        var (records, leftOut) = (ImmutableArray.CreateBuilder<TrafficRecord>(), sums.Count);
+        var (records, omitted) = (ImmutableArray.CreateBuilder<TrafficRecord>(), sums.Count);
         foreach (var (id, sum) in sums.OrderByDescending(s => (s.Key & 1, s.Value.Outcomes.Failed > 0, s.Value.Counts.TotalBytes, s.Value.Counts.Connections)))
         {
             cancellationToken.ThrowIfCancellationRequested();
             if (records.Count == query.Limit)
                 break;
-            leftOut--;
+            omitted--;
             if (flow.Bind(1, id).Step() && Decode(flow.Utf8(0), StoredTrafficJson.Default.TrafficFlow, path) is var found && query.Filter.MayMatch(found))
                 records.Add(new TrafficRecord(Time(sum.First), Time(sum.Last), node, sum.Event, found, sum.Counts) { Outcomes = sum.Outcomes });
             flow.Reset();
         }
         var (losses, denials) = Notes(connection, node, since, until);
-        return new TrafficAnswer(node, records.ToImmutable(), leftOut, losses, query.HasDenials ? denials : []);
+        return new TrafficAnswer(node, records.ToImmutable(), omitted, losses, query.HasDenials ? denials : []);
     }
 
     /// <summary>The pods that the node has had since a time, and when the file's first record or pod was seen.</summary>

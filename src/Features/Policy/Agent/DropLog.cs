@@ -102,7 +102,7 @@ internal sealed class DropLog(Func<NodeState> now, TimeProvider time, ILogger<Dr
     {
         var state = now();
         var own = kind.Direction == PolicyDirection.Egress ? kind.Connection.Source : kind.Connection.Target;
-        if (PodHere(own, kind.Network) is not { } pod
+        if (FindLocalPod(own, kind.Network) is not { } pod
             || state.Policies.Pods.GetValueOrDefault(PodPolicies.KeyOf(pod.Namespace, pod.Name, NetworkOf(kind.Network))) is not { } policies)
             return null;
         // An evaluator caches the sets that it has indexed.
@@ -113,7 +113,7 @@ internal sealed class DropLog(Func<NodeState> now, TimeProvider time, ILogger<Dr
 
     private async Task<string> NameOfAsync(IpAddress address, uint vni, CancellationToken cancellationToken)
     {
-        if (PodHere(address, vni) is { } pod)
+        if (FindLocalPod(address, vni) is { } pod)
             return $"pod {pod}";
         var (state, network) = (now(), NetworkOf(vni));
         _addresses = AddressMap.Of(state, _addresses);
@@ -128,8 +128,8 @@ internal sealed class DropLog(Func<NodeState> now, TimeProvider time, ILogger<Dr
     {
         if (PodAt is null)
             return null;
-        using var late = new CancellationTokenSource(NameLookupTimeout, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancellationToken);
+        using var timeout = new CancellationTokenSource(NameLookupTimeout, time);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellationToken);
         try
         {
             return await PodAt(node, network, address, either.Token);
@@ -141,7 +141,7 @@ internal sealed class DropLog(Func<NodeState> now, TimeProvider time, ILogger<Dr
         }
     }
 
-    private PodRef? PodHere(IpAddress address, uint vni)
+    private PodRef? FindLocalPod(IpAddress address, uint vni)
     {
         var network = NetworkOf(vni);
         // A port that is being removed may have had the address before.

@@ -126,19 +126,19 @@ internal sealed class OwnPods(TimeProvider time, Action<PodInfo> set, Action<str
     {
         var before = _pods.GetValueOrDefault(key);
         var now = change(before ?? new Own());
-        if (now is { IsWatched: false, IsAttached: false } && (now.AskedAt is not { } asked || time.GetElapsedTime(asked) > AttachTimeout))
+        if (now is { IsWatched: false, IsAttached: false } && (now.AskedAt is not { } requestedAt || time.GetElapsedTime(requestedAt) > AttachTimeout))
         {
             if (_pods.Remove(key))
                 remove(key.Namespace, key.Name);
             return;
         }
-        _pods[key] = now = now with { Seen = See(now) };
+        _pods[key] = now = now with { Seen = BuildPodInfo(now) };
         if (now.Seen is { } seen && !seen.Equals(before?.Seen))
             set(seen);
     }
 
     /// <summary>The pod from the API, without the addresses that this node assigns: the ports determine who owns those.</summary>
-    private PodInfo? See(Own own)
+    private PodInfo? BuildPodInfo(Own own)
     {
         if (own.Note is not { Seen: { } seen } note)
             return null;

@@ -51,7 +51,7 @@ internal sealed class PolicyAdmission(
             return;
         if (!MaySelect(pod.Namespace))
             AssumeNoLabels(pod);
-        else if (await UnknownAsync(pod, cancellationToken) is { } why)
+        else if (await LookUpAsync(pod, cancellationToken) is { } why)
             Close(pod, why);
     }
 
@@ -105,10 +105,10 @@ internal sealed class PolicyAdmission(
     }
 
     /// <returns>Null once the pod's labels and all policies are known; else why they are not.</returns>
-    private async Task<string?> UnknownAsync(PodRef pod, CancellationToken cancellationToken)
+    private async Task<string?> LookUpAsync(PodRef pod, CancellationToken cancellationToken)
     {
-        using var late = new CancellationTokenSource(LookupTimeout, time);
-        using var ended = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancellationToken);
+        using var timeout = new CancellationTokenSource(LookupTimeout, time);
+        using var ended = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellationToken);
         try
         {
             while (!IsKnown)
@@ -118,7 +118,7 @@ internal sealed class PolicyAdmission(
                     return null;
             }
             if (!own.Knows(pod))
-                own.Expect(pod, await AskAsync(pod, ended.Token));
+                own.Expect(pod, await FetchPodAsync(pod, ended.Token));
             return null;
         }
         catch (KubernetesException e)
@@ -137,19 +137,19 @@ internal sealed class PolicyAdmission(
     /// Pods.
     /// </remarks>
     /// <exception cref="KubernetesException">The API does not respond.</exception>
-    private async Task<PodSummary> AskAsync(PodRef pod, CancellationToken cancellationToken)
+    private async Task<PodSummary> FetchPodAsync(PodRef pod, CancellationToken cancellationToken)
     {
-        PodSummary? note = null;
+        PodSummary? summary = null;
         try
         {
-            note = PodSummary.Of(await api.GetAsync(PodObject.Resource, pod.Namespace, pod.Name, cancellationToken));
+            summary = PodSummary.Of(await api.GetAsync(PodObject.Resource, pod.Namespace, pod.Name, cancellationToken));
         }
         catch (KubernetesException e) when (e.Fault == ApiFault.NotFound)
         {
             // The Pod does not exist.
         }
         _isClosing = false;
-        return note?.IsFor(pod) == true ? note : PodSummary.Without(pod);
+        return summary?.IsFor(pod) == true ? summary : PodSummary.Without(pod);
     }
 
     private void Close(PodRef pod, string why)
@@ -193,7 +193,7 @@ internal sealed class PolicyAdmission(
             try
             {
                 foreach (var pod in own.Unknown.ToList())
-                    own.Learn(pod, await AskAsync(pod, cancellationToken));
+                    own.Learn(pod, await FetchPodAsync(pod, cancellationToken));
                 wait = backoff.Reset();
             }
             catch (KubernetesException)

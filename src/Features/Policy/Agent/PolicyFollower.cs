@@ -99,9 +99,9 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
         _own = new OwnPods(time, Set, Remove);
         _admission = new PolicyAdmission(api, _own, _objects, _journal, EnqueueChange, (pod, text) => Closed?.Invoke(pod, text), time,
             loggers.CreateLogger<PolicyAdmission>());
-        pods.Changed += note =>
+        pods.Changed += summary =>
         {
-            _own.Watched(note);
+            _own.Watched(summary);
             _wake.Set();
         };
         pods.Gone += (ns, name) => _own.Unwatched(ns, name);
@@ -179,10 +179,10 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
     public static async Task ForgetAsync(NodeName node, NodeFold fold, IEntityHost host, TimeProvider time, CancellationToken cancellationToken)
     {
         var journal = WriterOf(host, fold, node);
-        while (await journal.WriteAsync(state => PolicyChangeParts.Of(Nothing(state))) is not null)
+        while (await journal.WriteAsync(state => PolicyChangeParts.Of(RemoveEverything(state))) is not null)
             await Task.Delay(RetryAfter, time, cancellationToken);
 
-        static PoliciesChanged Nothing(PolicyState state) =>
+        static PoliciesChanged RemoveEverything(PolicyState state) =>
             new("--network-policy is off", [], [.. state.Rules.Keys], [], [.. state.Sets.Keys], [], [.. state.Pods.Keys]) { AreRead = state.AreRead
                 ? false : null };
     }
@@ -193,10 +193,10 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
         _fold.Changed += _wake.Set;
         try
         {
-            await TaskGroup.RunAsync(term =>
+            await TaskGroup.RunAsync(token =>
                 [
-                    _objects.RunAsync(_wake.Set, term), _peers.RunAsync(term), _faults.RunAsync(term), _services.RunAsync(term),
-                    _known.Synced.SubscribeAsync(_wake.Set, term), _admission.AskForUnknownAsync(_known, _wake.Set, term), ReconcileAsync(term),
+                    _objects.RunAsync(_wake.Set, token), _peers.RunAsync(token), _faults.RunAsync(token), _services.RunAsync(token),
+                    _known.Synced.SubscribeAsync(_wake.Set, token), _admission.AskForUnknownAsync(_known, _wake.Set, token), ReconcileAsync(token),
                 ], cancellationToken);
         }
         finally
@@ -251,17 +251,17 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
         }
     }
 
-    /// <summary>While the stream is slowed, one change at a time would let the queue grow, and a new rule would wait behind it.</summary>
+    /// <summary>Merges the queued changes while journal writes are throttled. Otherwise the queue would grow, and delay new rules.</summary>
     private ReceivedPolicies.Step? NextStep() =>
         _policies.Queued > 1 && _journal.IsSlowed ? _policies.All(_policies.DescribeQueued(), _time.GetTimestamp()) : _policies.Next();
 
     /// <summary>A new rule matches no peer until its sets have members, so wait briefly for them.</summary>
     private async Task AwaitMembersAsync(CancellationToken cancellationToken)
     {
-        var within = !_journal.State.AreRead && !_fold.State.Ports.IsEmpty ? LostMembersTimeout : MembersTimeout;
-        while (_time.GetElapsedTime(_followedAt) is var waited && waited < within
+        var timeout = !_journal.State.AreRead && !_fold.State.Ports.IsEmpty ? LostMembersTimeout : MembersTimeout;
+        while (_time.GetElapsedTime(_followedAt) is var waited && waited < timeout
             && _policies.Awaited.Any(s => _newest.Contains(s) && !_journal.State.Sets.ContainsKey(s.ToString())))
-            await _wake.WaitAsync(within - waited, _time, cancellationToken);
+            await _wake.WaitAsync(timeout - waited, _time, cancellationToken);
     }
 
     private IEnumerable<string> Conditions()
@@ -272,8 +272,8 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
             yield return "the cluster's policies have not been read yet, so new pods are closed: only their own node reaches them";
         else if (_journal.State.Pods.Values.Where(p => p.IsClosed).Select(p => p.Key).ToList() is { Count: > 0 } closed)
             yield return $"{closed.Count} pods are closed until it is known which policies select them: {string.Join(", ", closed.Take(10))}";
-        if (_objects.Fault is { } silence)
-            yield return $"policies can't be updated, so the last known ones stay in effect: {silence}";
+        if (_objects.Fault is { } apiFault)
+            yield return $"policies can't be updated, so the last known ones stay in effect: {apiFault}";
         if (_fault is not null)
             yield return $"this node's policy rules can't be journalled, so the previous ones stay in effect: {_fault}";
         if (_services.Fault is { } outside)
@@ -299,32 +299,32 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
         }
     }
 
-    private void OnChanged(PolicyRef policy, PolicySummary? note)
+    private void OnChanged(PolicyRef policy, PolicySummary? summary)
     {
-        _admission.SetSubject(policy, note?.Definition.Subject);
-        _faults.Heard(policy, note);
-        if (note is null)
+        _admission.SetSubject(policy, summary?.Definition.Subject);
+        _faults.Heard(policy, summary);
+        if (summary is null)
         {
             EnqueueChange($"{policy} was deleted", policies => policies.Remove(policy));
             return;
         }
-        var definition = note.Definition with { LogsDrops = LogsDrops(note.Definition.LogsDrops) };
+        var definition = summary.Definition with { LogsDrops = LogsDrops(summary.Definition.LogsDrops) };
         EnqueueChange($"{policy} changed", policies => policies.Set(definition));
     }
 
     private bool LogsDrops(bool isAnnotated) => _logged == LoggedDrops.All || _logged == LoggedDrops.Annotated && isAnnotated;
 
-    private void OnChanged(string ns, NamespaceSummary? note)
+    private void OnChanged(string ns, NamespaceSummary? summary)
     {
-        if (note?.Problem is { } problem)
+        if (summary?.Problem is { } problem)
             _log.LogWarning("Namespace {Namespace}, {Problem}", ns, problem);
-        var labels = note?.Labels;
+        var labels = summary?.Labels;
         _peers.SetNamespace(ns, labels);
         _admission.SetNamespace(ns, labels);
         if (labels is null)
             EnqueueChange($"Namespace {ns} was deleted", policies => policies.RemoveNamespace(ns));
         else
-            EnqueueChange($"Namespace {ns} changed", policies => policies.SetNamespace(ns, labels, LogsDrops(note!.LogsDrops), note.IsAudited));
+            EnqueueChange($"Namespace {ns} changed", policies => policies.SetNamespace(ns, labels, LogsDrops(summary!.LogsDrops), summary.IsAudited));
     }
 
     private void OnChanged(string attachment, NetworkName? network) =>

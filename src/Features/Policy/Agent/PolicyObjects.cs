@@ -96,12 +96,12 @@ internal sealed class PolicyObjects
     /// <param name="changed">Called after each change, including changes of <see cref="HaveSynced"/> and <see cref="Fault"/>.</param>
     public async Task RunAsync(Action changed, CancellationToken cancellationToken)
     {
-        await TaskGroup.RunAsync(term =>
+        await TaskGroup.RunAsync(token =>
             [
-                _policies.RunAsync(term), _clusterPolicies.RunAsync(term), _multiPolicies.RunAsync(term), _namespaces.RunAsync(term),
-                FollowAttachmentsAsync(term),
+                _policies.RunAsync(token), _clusterPolicies.RunAsync(token), _multiPolicies.RunAsync(token), _namespaces.RunAsync(token),
+                FollowAttachmentsAsync(token),
                 .. new[] { _policies.Changed, _clusterPolicies.Changed, _multiPolicies.Changed, _attachments.Changed, _namespaces.Changed }
-                    .Select(s => s.SubscribeAsync(changed, term)),
+                    .Select(s => s.SubscribeAsync(changed, token)),
             ], cancellationToken);
     }
 

@@ -8,7 +8,7 @@ internal sealed class PolicyStatistics(OvsSwitch ovs)
 {
     private (NodeState State, PolicyCounters Counters)? _counters;
 
-    /// <param name="onlyDrops">Leave out rules that allow packets, which costs less.</param>
+    /// <param name="onlyDrops">Skip rules that allow packets, which costs less.</param>
     /// <returns>Null while Open vSwitch does not answer.</returns>
     public async Task<PolicyCounts?> CountAsync(NodeState state, bool onlyDrops, CancellationToken cancellationToken)
     {

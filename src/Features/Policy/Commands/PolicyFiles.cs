@@ -11,7 +11,7 @@ namespace Fabric.Policy;
 /// <param name="Others">The names of objects that are not policies. These objects are not sent, because they may include Secrets.</param>
 internal sealed record PolicyFiles(ImmutableArray<JsonElement> Policies, ImmutableArray<string> Others)
 {
-    private static readonly string[] s_endings = [".yaml", ".yml", ".json"];
+    private static readonly string[] s_extensions = [".yaml", ".yml", ".json"];
 
     /// <param name="names">Files or folders; - is standard input.</param>
     /// <param name="ns">The namespace of policies that specify none.</param>
@@ -63,7 +63,7 @@ internal sealed record PolicyFiles(ImmutableArray<JsonElement> Policies, Immutab
     }
 
     private static IEnumerable<string> FilesIn(string name) => Directory.Exists(name)
-        ? Directory.GetFiles(name).Where(f => s_endings.Contains(Path.GetExtension(f))).Order(StringComparer.Ordinal)
+        ? Directory.GetFiles(name).Where(f => s_extensions.Contains(Path.GetExtension(f))).Order(StringComparer.Ordinal)
         : [name];
 
     private static string NameOf(JsonElement o)

@@ -43,8 +43,8 @@ internal static class PolicyView
     public static IEnumerable<(PolicyRuleEntry Rule, string Ports, IEnumerable<string> Pods)> RulesOf(PoliciesAnswer a)
     {
         var podsOf = a.Pods.SelectMany(p => p.Rules.Select(r => (r.Id, Pod: p, r.Port))).ToLookup(r => r.Id);
-        return a.Rules.Select(r => (Rule: r, Pods: podsOf[r.Id].Select(h => h.Pod.Key).Distinct())).Concat(Silent(a))
-            .OrderBy(r => r.Rule.Tier).ThenBy(r => r.Rule.Order).ThenBy(r => r.Rule.Policy).ThenBy(r => r.Rule.Direction).ThenBy(r => PlaceOf(r.Rule.Part))
+        return a.Rules.Select(r => (Rule: r, Pods: podsOf[r.Id].Select(h => h.Pod.Key).Distinct())).Concat(PoliciesWithoutRules(a))
+            .OrderBy(r => r.Rule.Tier).ThenBy(r => r.Rule.Order).ThenBy(r => r.Rule.Policy).ThenBy(r => r.Rule.Direction).ThenBy(r => RuleIndexOf(r.Rule.Part))
             .Select(r => (r.Rule, PolicyWords.Ports(
                 r.Rule.Ports, r.Rule.PortsOfPods, podsOf[r.Rule.Id].Select(h => h.Port).OfType<PortRange>().Distinct().Order()), r.Pods));
     }
@@ -58,14 +58,14 @@ internal static class PolicyView
             : new Table("POLICY", "RULE", "ACTION", "PEERS", "PORTS", "PODS HERE");
         foreach (var (r, ports, here) in RulesOf(a))
         {
-            table.Add(r.Policy.ToString(), r.Part, Action(r), PolicyWords.Peers(r.Peers, r.Domain), ports, Some(here, verbose), Number(r.Packets),
+            table.Add(r.Policy.ToString(), r.Part, Action(r), PolicyWords.Peers(r.Peers, r.Domain), ports, Abbreviate(here, verbose), Number(r.Packets),
                 r.Bytes is { } bytes ? Words.Bytes(bytes) : null);
         }
         table.Write(output);
     }
 
     /// <summary>Rows for policies that isolate pods without allowing anything, because they have no rule to show.</summary>
-    private static IEnumerable<(PolicyRuleEntry Rule, IEnumerable<string> Pods)> Silent(PoliciesAnswer a) =>
+    private static IEnumerable<(PolicyRuleEntry Rule, IEnumerable<string> Pods)> PoliciesWithoutRules(PoliciesAnswer a) =>
         a.Pods.SelectMany(p => p.IngressPolicies.Select(policy => (Policy: policy, Direction: PolicyDirection.Ingress, Pod: p.Key))
                 .Concat(p.EgressPolicies.Select(policy => (Policy: policy, Direction: PolicyDirection.Egress, Pod: p.Key))))
             .GroupBy(s => (s.Policy, s.Direction), s => s.Pod)
@@ -79,7 +79,7 @@ internal static class PolicyView
         var table = isCounted ? new Table("POD", "INGRESS", "DROPPED", "EGRESS", "DROPPED") : new Table("POD", "INGRESS", "EGRESS");
         foreach (var p in a.Pods.OrderByDescending(p => p.Closed))
         {
-            var (ingress, egress) = (Standing(p, p.IngressIsolated), Standing(p, p.EgressIsolated));
+            var (ingress, egress) = (IsolationOf(p, p.IngressIsolated), IsolationOf(p, p.EgressIsolated));
             if (isCounted)
                 table.Add(p.Key, ingress, Number(p.IngressDropped), egress, Number(p.EgressDropped));
             else
@@ -88,12 +88,12 @@ internal static class PolicyView
         table.Write(output);
     }
 
-    private static string Standing(SelectedPodEntry pod, bool isIsolated) => pod.Closed ? "CLOSED" : isIsolated ? "isolated" : "open";
+    private static string IsolationOf(SelectedPodEntry pod, bool isIsolated) => pod.Closed ? "CLOSED" : isIsolated ? "isolated" : "open";
 
     /// <summary>Deny rules must stand out.</summary>
     private static string Action(PolicyRuleEntry rule) => rule.Action == PolicyAction.Deny ? "DENY" : Names.Of(rule.Action);
 
-    private static string Some(IEnumerable<string> pods, bool all)
+    private static string Abbreviate(IEnumerable<string> pods, bool all)
     {
         var names = pods.ToArray();
         return all || names.Length <= FewPods + 1
@@ -104,6 +104,6 @@ internal static class PolicyView
     private static string? Number(long? count) => count?.ToString(CultureInfo.InvariantCulture);
 
     /// <summary>The number in <c>ingress[12]</c>.</summary>
-    private static int PlaceOf(string part) => part.IndexOf('[', StringComparison.Ordinal) is > 0 and var at
-        && int.TryParse(part.AsSpan(at + 1).TrimEnd(']'), CultureInfo.InvariantCulture, out var place) ? place : 0;
+    private static int RuleIndexOf(string part) => part.IndexOf('[', StringComparison.Ordinal) is > 0 and var at
+        && int.TryParse(part.AsSpan(at + 1).TrimEnd(']'), CultureInfo.InvariantCulture, out var index) ? index : 0;
 }

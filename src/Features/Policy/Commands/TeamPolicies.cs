@@ -3,7 +3,7 @@ using Fabric.CommandLine;
 
 namespace Fabric.Policy;
 
-/// <summary>Builds what a team sees of a node's policies: its own pods, and the rules that apply to them.</summary>
+/// <summary>Builds what a namespace-scoped user sees of a node's policies: its own pods, and the rules that apply to them.</summary>
 internal static class TeamPolicies
 {
     public static PoliciesAnswer Of(PoliciesAnswer node, TeamScope team)
@@ -22,7 +22,7 @@ internal static class TeamPolicies
         bool IsOwn(PolicyRef policy) => policy.Namespace == team.Namespace;
     }
 
-    /// <summary>Its peers may name other namespaces' labels, and its counters include their traffic.</summary>
+    /// <summary>Hides a cluster-wide rule's peers and counters, which may reveal other namespaces' labels and traffic.</summary>
     private static PolicyRuleEntry OfClusterPolicy(PolicyRuleEntry rule) => new(rule.Id, rule.Policy, rule.Part, rule.Direction, rule.Tier, rule.Order,
         rule.Action, rule.Network, ["(not shown)"], rule.Ports, rule.PortsOfPods, Packets: null, Bytes: null);
 }

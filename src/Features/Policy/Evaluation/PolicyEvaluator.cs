@@ -67,7 +67,7 @@ public sealed class PolicyEvaluator(PolicyState state)
         r.Rule.Action == PolicyAction.Accept && (denying is null || r.Rule.Tier < denying.Tier || r.Rule.Tier == denying.Tier && r.Rule.Order < denying.Order)
         && HasPort(r.Rule, r.Applied, connection) && (r.Rule.Domain is not null || HasPeer(r.Rule, connection, anyPort: false)));
 
-    /// <summary>The denial of a LoadBalancer IP that the pod has resolved, which keeps its name from allowing this endpoint.</summary>
+    /// <summary>Finds an Admin Deny for a LoadBalancer IP that the pod has resolved. It keeps domain rules from allowing that IP's endpoints.</summary>
     private PolicyVerdict? DeniedOrigin(PodPolicies pod, ConnectionTuple connection) => NamesOf is not { } namesOf ? null : (
         from origin in LoadBalancers.OriginsOf(connection)
         where namesOf(origin).Any()
@@ -82,12 +82,12 @@ public sealed class PolicyEvaluator(PolicyState state)
         .. from applied in pod.Rules
            let rule = state.Rules.GetValueOrDefault(applied.Rule)
            where rule is not null && rule.Direction == direction
-           orderby PlaceOf(rule, applied)
+           orderby SortKeyOf(rule, applied)
            select (rule, applied),
     ];
 
     /// <summary>The order in which the flows evaluate the rules of a tier: the first match decides, and counts the packet.</summary>
-    private static (int Order, int Within, uint Id) PlaceOf(PolicyRule rule, AppliedRule applied) => rule.Tier == PolicyTier.NetworkPolicy
+    private static (int Order, int Within, uint Id) SortKeyOf(PolicyRule rule, AppliedRule applied) => rule.Tier == PolicyTier.NetworkPolicy
         ? (0, rule.Domain is not null ? 2 : !rule.IsForAll ? 3 : applied.Port is null ? 1 : 0, rule.Id)
         : (rule.Order, rule.IsForAll || rule.HasPortsOfPods ? 1 : 0, rule.Id);
 

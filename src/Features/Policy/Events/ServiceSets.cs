@@ -10,7 +10,7 @@ public static class ServiceSets
     public const string Addresses = "addresses of services";
 
     /// <summary>The LoadBalancer IPs and ports that have endpoints.</summary>
-    /// <remarks>The leader of an earlier release serves this name as an empty set. With another, it would refuse the whole subscription.</remarks>
+    /// <remarks>The leader of an earlier release serves this name as an empty set. With any other name, it would refuse the whole subscription.</remarks>
     public const string LoadBalancers = $"{Endpoints}0.0.0.0/0";
 
     private const string Endpoints = "endpoints of ";

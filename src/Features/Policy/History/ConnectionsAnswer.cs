@@ -37,7 +37,7 @@ public sealed record RecordedConnection(
     [Redact(Sensitive.Domain)]
     public ImmutableArray<string>? Domains { get; init; }
 
-    /// <summary>Those of <see cref="Domains"/> that the source asked for, if there are several. The others are aliases.</summary>
+    /// <summary>Those of <see cref="Domains"/> that the source queried, if there are several. The others are aliases.</summary>
     [Redact(Sensitive.Domain)]
     public ImmutableArray<string>? Questions { get; init; }
 

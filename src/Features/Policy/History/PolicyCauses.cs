@@ -19,7 +19,7 @@ internal sealed class PolicyCauses(NodeHistory history)
         var sets = rules.SelectMany(id => state.Policies.Rules.GetValueOrDefault(id)?.Peers ?? []).ToHashSet(StringComparer.Ordinal);
         var other = verdict.Direction == PolicyDirection.Ingress ? verdict.Connection.Source : verdict.Connection.Target;
         RecordedEvent? found = null;
-        var looks = 0;
+        var checks = 0;
         foreach (var stream in await history.StreamsAsync(ObservedPolicies.Prefix, cancellationToken))
         {
             await foreach (var e in history.ReadBackwardAsync(stream, state.Ordering, cancellationToken))
@@ -27,7 +27,7 @@ internal sealed class PolicyCauses(NodeHistory history)
                 if (e.Event is not PoliciesChanged change || !Decides(change))
                     continue;
                 found = e;
-                if (verdict.IsAllowed || ++looks == MaxChecks || !await WasRefusedBeforeAsync(e, verdict, cancellationToken))
+                if (verdict.IsAllowed || ++checks == MaxChecks || !await WasRefusedBeforeAsync(e, verdict, cancellationToken))
                     return await new Causes(history).OfEventAsync(e, cancellationToken);
             }
         }

@@ -21,25 +21,25 @@ internal sealed class PolicyHistory : IFlowOwner, IDiffSource
 
     public IEnumerable<StateItem> Items(NodeState state, NodeName node)
     {
-        var told = ClusterObserver.Id(PoliciesChanged.Stream(node));
+        var stream = ClusterObserver.Id(PoliciesChanged.Stream(node));
         foreach (var r in state.Policies.Rules.Values)
         {
             yield return new StateItem("rule", $"{r.Id}", r.ToString(),
                 [
                     ("action", Names.Of(r.Action)), ("peers", PolicyWords.Peers(r.Peers, r.Domain)),
                     ("ports", PolicyWords.Ports(r.Ports, r.HasPortsOfPods, [])), ("order", $"{r.Order}"),
-                ], new CauseSelector(told, $"{r.Id}"));
+                ], new CauseSelector(stream, $"{r.Id}"));
         }
         foreach (var p in state.Policies.Pods.Values)
         {
             yield return new StateItem("policies of pod", p.Key, p.Key,
                 [
-                    ("ingress", Standing(p, p.IsIngressIsolated)), ("egress", Standing(p, p.IsEgressIsolated)),
+                    ("ingress", IsolationOf(p, p.IsIngressIsolated)), ("egress", IsolationOf(p, p.IsEgressIsolated)),
                     ("rules", string.Join("; ", p.Rules.Select(r => state.Policies.Rules.GetValueOrDefault(r.Rule)?.ToString()).Distinct())),
-                ], new CauseSelector(told, p.Key), new PodRef(p.Namespace, p.Name, ""));
+                ], new CauseSelector(stream, p.Key), new PodRef(p.Namespace, p.Name, ""));
         }
         foreach (var (name, members) in state.Policies.Sets)
-            yield return new StateItem("peers", name, name, [("addresses", string.Join(',', members))], new CauseSelector(told, name));
+            yield return new StateItem("peers", name, name, [("addresses", string.Join(',', members))], new CauseSelector(stream, name));
     }
 
     public IEnumerable<(string What, int Count)> Counts(NodeState state) =>
@@ -54,5 +54,5 @@ internal sealed class PolicyHistory : IFlowOwner, IDiffSource
             || change.Pods.Select(p => p.Key).Concat(change.FreedPods).Contains(subject)
             || change.Sets.Select(s => s.Set).Concat(change.RemovedSets).Contains(subject);
 
-    private static string Standing(PodPolicies pod, bool isIsolated) => pod.IsClosed ? "closed" : isIsolated ? "isolated" : "open";
+    private static string IsolationOf(PodPolicies pod, bool isIsolated) => pod.IsClosed ? "closed" : isIsolated ? "isolated" : "open";
 }

@@ -7,7 +7,7 @@ namespace Fabric.Policy;
 internal sealed class AddressOwners
 {
     /// <summary>Addresses on secondary networks are tracked separately for each network attachment; null is the default network.</summary>
-    private readonly Dictionary<(string? Attachment, IpAddress Address), PodInfo> _holders = [];
+    private readonly Dictionary<(string? Attachment, IpAddress Address), PodInfo> _owners = [];
 
     /// <summary>The other pods that claim an address. There are few of them.</summary>
     private readonly Dictionary<(string? Attachment, IpAddress Address), List<PodInfo>> _others = [];
@@ -42,7 +42,7 @@ internal sealed class AddressOwners
     /// <summary>The pod without the addresses that other pods own.</summary>
     public PodInfo Reduce(PodInfo pod)
     {
-        if (AddressesOf(pod).All(key => IsSame(_holders[key], pod)))
+        if (AddressesOf(pod).All(key => IsSame(_owners[key], pod)))
         {
             _reduced.Remove(KeyOf(pod));
             return pod;
@@ -50,9 +50,9 @@ internal sealed class AddressOwners
         _reduced[KeyOf(pod)] = pod;
         return pod with
         {
-            Addresses = pod.Addresses.RemoveAll(a => !IsSame(_holders[(null, a)], pod)),
+            Addresses = pod.Addresses.RemoveAll(a => !IsSame(_owners[(null, a)], pod)),
             Networks = pod.Networks.SetItems(pod.Networks.Select(on =>
-                KeyValuePair.Create(on.Key, on.Value.RemoveAll(a => !IsSame(_holders[(on.Key, a)], pod))))),
+                KeyValuePair.Create(on.Key, on.Value.RemoveAll(a => !IsSame(_owners[(on.Key, a)], pod))))),
         };
     }
 
@@ -60,7 +60,7 @@ internal sealed class AddressOwners
     private PodInfo? Leave((string?, IpAddress) key, PodInfo pod)
     {
         var others = _others.GetValueOrDefault(key);
-        if (!IsSame(_holders[key], pod))
+        if (!IsSame(_owners[key], pod))
         {
             others!.RemoveAll(other => IsSame(other, pod));
             if (others.Count == 0)
@@ -69,32 +69,32 @@ internal sealed class AddressOwners
         }
         if (others is null)
         {
-            _holders.Remove(key);
+            _owners.Remove(key);
             return null;
         }
         var next = others.Aggregate((one, other) => IsBefore(one, other) ? one : other);
         others.Remove(next);
         if (others.Count == 0)
             _others.Remove(key);
-        return _holders[key] = next;
+        return _owners[key] = next;
     }
 
     /// <returns>The previous owner, if it loses the address.</returns>
     private PodInfo? Enter((string?, IpAddress) key, PodInfo pod)
     {
-        if (_holders.TryAdd(key, pod))
+        if (_owners.TryAdd(key, pod))
             return null;
         if (!_others.TryGetValue(key, out var others))
             _others[key] = others = [];
-        var holder = _holders[key];
-        if (IsBefore(holder, pod))
+        var owner = _owners[key];
+        if (IsBefore(owner, pod))
         {
             others.Add(pod);
             return null;
         }
-        others.Add(holder);
-        _holders[key] = pod;
-        return holder;
+        others.Add(owner);
+        _owners[key] = pod;
+        return owner;
     }
 
     /// <summary>Whether the first pod owns an address that both claim. Ties are broken by name, so that all agents agree.</summary>

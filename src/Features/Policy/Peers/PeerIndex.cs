@@ -12,7 +12,7 @@ namespace Fabric.Policy;
 public sealed class PeerIndex
 {
     private readonly Dictionary<string, NamespacePods> _namespaces = new(StringComparer.Ordinal);
-    private readonly AddressOwners _holders = new();
+    private readonly AddressOwners _owners = new();
     private readonly Dictionary<string, NodePeer> _nodes = new(StringComparer.Ordinal);
     private readonly Dictionary<PeerSelector, PeerSet> _sets = [];
     private readonly ScopeIndex<PeerSet> _ofPods = new();
@@ -41,14 +41,14 @@ public sealed class PeerIndex
 
     public void SetPod(PodInfo pod)
     {
-        var old = _holders.Given(_namespaces.GetValueOrDefault(pod.Namespace)?.Get(pod.Name));
+        var old = _owners.Given(_namespaces.GetValueOrDefault(pod.Namespace)?.Get(pod.Name));
         if (!pod.Equals(old))
             Replace(old, pod);
     }
 
     public void RemovePod(string ns, string name)
     {
-        if (_holders.Given(_namespaces.GetValueOrDefault(ns)?.Get(name)) is { } old)
+        if (_owners.Given(_namespaces.GetValueOrDefault(ns)?.Get(name)) is { } old)
             Replace(old, null);
     }
 
@@ -145,26 +145,26 @@ public sealed class PeerIndex
         foreach (var set in _ofPods.ByNamespaceLabels(old).Union(_ofPods.ByNamespaceLabels(labels)))
         {
             var scope = set.Selector.Scope!;
-            var is_ = scope.Namespaces.Matches(labels);
-            if (scope.Namespaces.Matches(old) == is_)
+            var isSelected = scope.Namespaces.Matches(labels);
+            if (scope.Namespaces.Matches(old) == isSelected)
                 continue;
             ImmutableArray<PolicyPeer> peers = [.. ns.Matching(scope.Pods).SelectMany(set.Selector.PeersOf)];
-            Replace(set, is_ ? [] : peers, is_ ? peers : []);
+            Replace(set, isSelected ? [] : peers, isSelected ? peers : []);
         }
     }
 
     /// <summary>Replaces a pod, and updates the other pods that gain or lose addresses as a result.</summary>
     private void Replace(PodInfo? old, PodInfo? @new)
     {
-        var others = _holders.Replace(old, @new);
+        var others = _owners.Replace(old, @new);
         var (ns, name) = ((old ?? @new)!.Namespace, (old ?? @new)!.Name);
         if (others.Count == 0)
         {
-            Put(ns, name, @new is null ? null : _holders.Reduce(@new));
+            Put(ns, name, @new is null ? null : _owners.Reduce(@new));
             return;
         }
-        var changes = others.Select(o => (o.Namespace, o.Name, Pod: (PodInfo?)_holders.Reduce(o)))
-            .Append((Namespace: ns, Name: name, Pod: @new is null ? null : _holders.Reduce(@new))).ToArray();
+        var changes = others.Select(o => (o.Namespace, o.Name, Pod: (PodInfo?)_owners.Reduce(o)))
+            .Append((Namespace: ns, Name: name, Pod: @new is null ? null : _owners.Reduce(@new))).ToArray();
         // Update the pods that gain addresses first, so that an address that stays in a set never leaves it.
         foreach (var (otherNs, other, pod) in changes.OrderByDescending(c => CountOf(c.Pod) - CountOf(_namespaces.GetValueOrDefault(c.Namespace)?.Get(c.Name))))
             Put(otherNs, other, pod);

@@ -82,7 +82,7 @@ internal static class ClusterPolicyReader
     private static IEnumerable<RuleDefinition> Rules(ObjectField list, PolicyDirection direction, DomainReader? domains)
     {
         var (kind, peersName) = direction == PolicyDirection.Ingress ? ("ingress", "from") : ("egress", "to");
-        foreach (var (place, rule) in (list.Items(MaxRules) ?? []).Index())
+        foreach (var (index, rule) in (list.Items(MaxRules) ?? []).Index())
         {
             if (!rule.IsObject)
             {
@@ -95,17 +95,17 @@ internal static class ClusterPolicyReader
                 var isDenied = action is PolicyAction.Deny or PolicyAction.Pass;
                 part.Wrong($"Fabric does not support this, so the rule {(isDenied ? "denies everything" : "matches nothing")}");
                 if (isDenied)
-                    yield return new RuleDefinition($"{kind}[{place}]", direction, place, PolicyAction.Deny, null, null);
+                    yield return new RuleDefinition($"{kind}[{index}]", direction, index, PolicyAction.Deny, null, null);
                 continue;
             }
             var peers = Peers(rule[peersName], direction, action == PolicyAction.Accept ? domains : null);
-            if (!Ports(rule["protocols"], out var ports) || action is not { } does || peers is null)
+            if (!Ports(rule["protocols"], out var ports) || action is not { } validAction || peers is null)
                 continue;
             if (ports is { Names.IsEmpty: false } && (!peers.Blocks.IsEmpty || peers.Selectors.Any(s => s.Scope is null)))
                 rule["protocols"].Wrong("nodes and networks have no named ports: there, a name only matches pods that have one");
             if (ports is { Names.IsEmpty: false } && !peers.Domains.IsEmpty)
                 rule["protocols"].Wrong("domain names have no named ports: give the port's number");
-            yield return new RuleDefinition($"{kind}[{place}]", direction, place, does, peers, ports);
+            yield return new RuleDefinition($"{kind}[{index}]", direction, index, validAction, peers, ports);
         }
     }
 

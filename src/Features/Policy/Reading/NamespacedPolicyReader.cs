@@ -67,10 +67,10 @@ internal sealed class NamespacedPolicyReader
     private IEnumerable<RuleDefinition> Rules(ObjectField list, PolicyDirection direction)
     {
         var (kind, peersName) = direction == PolicyDirection.Ingress ? ("ingress", "from") : ("egress", "to");
-        foreach (var (place, rule) in (list.Items(MaxRules) ?? []).Index())
+        foreach (var (index, rule) in (list.Items(MaxRules) ?? []).Index())
         {
             if (rule.HasOnly(peersName, "ports") && Peers(rule[peersName], out var peers) && Ports(rule["ports"], out var ports))
-                yield return new RuleDefinition($"{kind}[{place}]", direction, place, PolicyAction.Accept, peers, ports);
+                yield return new RuleDefinition($"{kind}[{index}]", direction, index, PolicyAction.Accept, peers, ports);
         }
     }
 

@@ -13,7 +13,7 @@ public sealed class NodePolicies
 {
     private readonly Dictionary<PolicyRef, NodePolicy> _policies = [];
     private readonly ScopeIndex<NodePolicy> _bySubject = new();
-    private readonly PriorityAllocator _places = new();
+    private readonly PriorityAllocator _priorities = new();
     private readonly Dictionary<string, ImmutableSortedDictionary<string, string>> _namespaces = new(StringComparer.Ordinal);
     private readonly HashSet<string> _logging = new(StringComparer.Ordinal);
     private readonly HashSet<string> _auditing = new(StringComparer.Ordinal);
@@ -154,7 +154,7 @@ public sealed class NodePolicies
     private void Replace(NodePolicy? old, NodePolicy? @new)
     {
         _services.Replace(old?.Definition, @new?.Definition);
-        if ((old ?? @new)!.Definition.Tier != PolicyTier.NetworkPolicy && _places.Replace(old, @new))
+        if ((old ?? @new)!.Definition.Tier != PolicyTier.NetworkPolicy && _priorities.Replace(old, @new))
             _rules.Changed();
         if (old?.Definition.Subject is { } before)
             _bySubject.Remove(before, old);

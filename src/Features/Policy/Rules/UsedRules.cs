@@ -65,7 +65,7 @@ internal sealed class UsedRules
                 added.Add(rule);
                 continue;
             }
-            hasMoved |= Number(rule, old.Id);
+            hasMoved |= AssignId(rule, old.Id);
             var content = rule.Content with { Id = old.Id, DomainLabel = old.DomainLabel };
             var isEqual = content.Equals(old);
             rule.Journalled = isEqual ? old : content;
@@ -79,7 +79,7 @@ internal sealed class UsedRules
         {
             // A rule keeps its assigned id if the journal write failed.
             var isFree = rule.Id != 0 && _byId.GetValueOrDefault(rule.Id) == rule && !journalled.ContainsKey(rule.Id);
-            hasMoved |= Number(rule, isFree ? rule.Id : NewId(journalled));
+            hasMoved |= AssignId(rule, isFree ? rule.Id : NewId(journalled));
             var label = rule.Key.Domain is not { } domain ? 0 : labels.GetValueOrDefault(domain, LabelOf(domain));
             changed.Add(rule.Journalled = rule.Content with { Id = rule.Id, DomainLabel = label });
         }
@@ -119,7 +119,7 @@ internal sealed class UsedRules
         return _last;
     }
 
-    private bool Number(NodeRule rule, uint id)
+    private bool AssignId(NodeRule rule, uint id)
     {
         if (rule.Id == id && _byId.GetValueOrDefault(id) == rule)
             return false;

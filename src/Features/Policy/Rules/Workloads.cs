@@ -35,7 +35,7 @@ public static partial class Workloads
         return labels.ContainsKey("controller-revision-hash") && pod.LastIndexOf('-') is > 0 and var dash ? pod[..dash] : pod;
     }
 
-    /// <summary>A pod's name without its generated end, for pods whose labels are unknown or hidden.</summary>
+    /// <summary>A pod's name without its generated suffix, for pods whose labels are unknown or hidden.</summary>
     public static string OfPodName(string pod) => PodSuffix().Replace(pod, "");
 
     [GeneratedRegex($@"-(((?<time>[23]\d{{7}}-(\d+-)?)|(?<hash>{Generated}{{6,10}}-)|(?<index>\d+-)|(?<plain>)){Generated}{{5}}|\d+)\z",

@@ -19,7 +19,7 @@ internal sealed class PathProber(IDirectNetwork network, TimeProvider time)
     private static readonly TimeSpan IntervalPerPath = TimeSpan.FromMilliseconds(50);
 
     /// <summary>A new peer has this long to set up its side before its path counts as failed.</summary>
-    private static readonly TimeSpan StartTime = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan StartupGrace = TimeSpan.FromSeconds(15);
 
     private readonly Dictionary<(NodeName Peer, Cidr PodCidr), (long First, long? Last)> _probed = [];
 
@@ -44,7 +44,7 @@ internal sealed class PathProber(IDirectNetwork network, TimeProvider time)
         foreach (var path in due)
             _probed[path] = (_probed[path].First, time.GetTimestamp());
         return [.. found.Where(path => path.Kind != PathKind.Fallback || state.Routing.PathTo(path.Peer, path.PodCidr) is not null
-            || time.GetElapsedTime(_probed[(path.Peer, path.PodCidr)].First) >= StartTime)];
+            || time.GetElapsedTime(_probed[(path.Peer, path.PodCidr)].First) >= StartupGrace)];
     }
 
     private static TimeSpan IntervalOf(NodeState state) =>

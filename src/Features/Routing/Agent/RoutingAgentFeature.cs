@@ -11,7 +11,7 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace Fabric.Routing.Agent;
 
-/// <summary>Reaches peers without encapsulation where that works. A node in the mode tunnel needs it too, to return from another mode.</summary>
+/// <summary>Reaches peers without encapsulation where that works. A node in tunnel mode needs it too, to switch back from another mode.</summary>
 public sealed class RoutingAgentFeature : AgentFeature
 {
     public override IEnumerable<OptionSpec> Options => RoutingOptions.Specs;

@@ -39,7 +39,7 @@ internal sealed class RoutingController(NodeParameters node, NodeFold fold, IEnt
         while (_mode != RoutingMode.Tunnel || fold.State.Bridge.Configured?.DirectMtuBytes is not null)
         {
             if (fold.State.Bridge.Configured is { } bridge && reconciler.IsInSync)
-                Note(await TryStepAsync(bridge, cancellationToken));
+                SetFault(await TryStepAsync(bridge, cancellationToken));
             await Task.Delay(Tick, time, cancellationToken);
         }
         await Task.Delay(Timeout.InfiniteTimeSpan, time, cancellationToken);
@@ -115,7 +115,7 @@ internal sealed class RoutingController(NodeParameters node, NodeFold fold, IEnt
             yield return new RoutingChanged(_mode, [.. changed], []);
     }
 
-    private void Note(string? fault)
+    private void SetFault(string? fault)
     {
         if (fault is not null && fault != Fault)
             log.LogWarning("direct routing: {Problem}", fault);

@@ -27,8 +27,8 @@ internal sealed class ServiceFaults(IKubernetesApi api, NodeName node, Func<IRea
     private async Task<bool> TryReportAsync(CancellationToken cancellationToken)
     {
         var all = problems();
-        foreach (var mended in _reported.Keys.Where(service => !all.ContainsKey(service)).ToList())
-            _reported.Remove(mended);
+        foreach (var resolved in _reported.Keys.Where(service => !all.ContainsKey(service)).ToList())
+            _reported.Remove(resolved);
         foreach (var (service, found) in all.ToList())
         {
             var text = string.Join("; ", found);

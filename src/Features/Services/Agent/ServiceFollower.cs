@@ -23,8 +23,8 @@ internal sealed class ServiceFollower : IAgentPart, IStatusSource
     /// <summary>Changes within this interval are recorded as one journal event.</summary>
     private static readonly TimeSpan JournalInterval = TimeSpan.FromSeconds(1);
 
-    /// <summary>The number of Services processed in one turn of the event loop.</summary>
-    private const int ServicesPerTurn = 200;
+    /// <summary>The number of Services processed before yielding to the event loop.</summary>
+    private const int ServicesPerBatch = 200;
 
     private const int MaxReasons = 5;
 
@@ -84,10 +84,10 @@ internal sealed class ServiceFollower : IAgentPart, IStatusSource
         await using var _ = _journal;
         try
         {
-            await TaskGroup.RunAsync(term =>
+            await TaskGroup.RunAsync(token =>
             [
-                FollowAsync(term), ReconcileAsync(term), RecordAsync(term), _faults.RunAsync(term),
-                .. _options.Services == ServiceScope.All ? [_kubeProxy.RunAsync(term)] : Array.Empty<Task>(),
+                FollowAsync(token), ReconcileAsync(token), RecordAsync(token), _faults.RunAsync(token),
+                .. _options.Services == ServiceScope.All ? [_kubeProxy.RunAsync(token)] : Array.Empty<Task>(),
             ], cancellationToken);
         }
         finally
@@ -115,20 +115,20 @@ internal sealed class ServiceFollower : IAgentPart, IStatusSource
             {
                 OnChanged = (key, slice) => OnChanged("EndpointSlice", key, slice is null, () => services.SetSlice(key.Namespace!, key.Name, slice)),
             };
-            await TaskGroup.RunAsync(term =>
+            await TaskGroup.RunAsync(token =>
             [
-                _objects.RunAsync(term), _objects.Changed.SubscribeAsync(_wake.Set, term), _slices.RunAsync(term),
-                _slices.Changed.SubscribeAsync(_wake.Set, term), _own.Changed.UntilAsync(() => ZoneOf(_own.Current) != zone, term),
+                _objects.RunAsync(token), _objects.Changed.SubscribeAsync(_wake.Set, token), _slices.RunAsync(token),
+                _slices.Changed.SubscribeAsync(_wake.Set, token), _own.Changed.UntilAsync(() => ZoneOf(_own.Current) != zone, token),
             ], cancellationToken);
         }
     }
 
-    /// <param name="isNothing">Whether the object was deleted, or exists but is not served: a pod's EndpointSlice remains while the pod is not ready.</param>
-    private void OnChanged(string kind, ObjectKey key, bool isNothing, Action tell)
+    /// <param name="isUnserved">Whether the object was deleted, or exists but is not served: a pod's EndpointSlice remains while the pod is not ready.</param>
+    private void OnChanged(string kind, ObjectKey key, bool isUnserved, Action update)
     {
-        tell();
+        update();
         if (_fold.State.Services.AreRead && _reasons.Count < MaxReasons)
-            _reasons.Add($"{kind} {key} {(isNothing ? "serves nothing" : "changed")}");
+            _reasons.Add($"{kind} {key} {(isUnserved ? "serves nothing" : "changed")}");
         else
             _moreReasons++;
     }
@@ -140,7 +140,7 @@ internal sealed class ServiceFollower : IAgentPart, IStatusSource
             await _wake.WaitAsync(cancellationToken);
             while (_objects?.HasSynced == true && _slices?.HasSynced == true && (_services.HasChanged || !_fold.State.Services.AreRead))
             {
-                var state = _services.Update(_fold.State.Services, ServicesPerTurn);
+                var state = _services.Update(_fold.State.Services, ServicesPerBatch);
                 _fold.Set(state.With(_options.Services, state.AreRead || !_services.HasChanged));
                 await Task.Yield();
                 cancellationToken.ThrowIfCancellationRequested();
@@ -161,7 +161,7 @@ internal sealed class ServiceFollower : IAgentPart, IStatusSource
     {
         var state = _fold.State.Services;
         // Changes that arrive during this write, or are not in the state yet, remain as reasons for the next event.
-        var (told, more) = _services.HasChanged ? (0, 0) : (_reasons.Count, _moreReasons);
+        var (recordedReasons, more) = _services.HasChanged ? (0, 0) : (_reasons.Count, _moreReasons);
         var because = _journal.State.Scope != state.Scope ? $"--services is {state.Scope.ToString().ToLowerInvariant()}"
             : !_journal.State.AreRead && state.AreRead ? "the cluster's Services have been read"
             : _moreReasons == 0 ? string.Join("; ", _reasons.Distinct())
@@ -176,7 +176,7 @@ internal sealed class ServiceFollower : IAgentPart, IStatusSource
                 return;
             _recorded = state;
         }
-        _reasons.RemoveRange(0, told);
+        _reasons.RemoveRange(0, recordedReasons);
         _moreReasons -= more;
     }
 

@@ -49,7 +49,7 @@ internal sealed class ServiceDifference : IJournalDiffSource
             ], new CauseSelector(default, KeyOf(f.Id)));
         foreach (var e in other is null ? [] : f.Endpoints)
         {
-            yield return new StateItem("endpoint", KeyOf(f.Id, e), $"{PlaceOf(e)} of {f}",
+            yield return new StateItem("endpoint", KeyOf(f.Id, e), $"{AddressAndPortOf(e)} of {f}",
                 [
                     ("state", e.IsTerminating ? "terminating" : "ready"), ("on", e.IsLocal ? "this node" : ""),
                     ("only for", e.IsForCluster ? "" : "traffic policy local"),
@@ -98,9 +98,9 @@ internal sealed class ServiceDifference : IJournalDiffSource
 
     private static string KeyOf(uint frontend) => frontend.ToString(CultureInfo.InvariantCulture);
 
-    private static string KeyOf(uint frontend, ServiceEndpoint endpoint) => $"{KeyOf(frontend)} {PlaceOf(endpoint)}";
+    private static string KeyOf(uint frontend, ServiceEndpoint endpoint) => $"{KeyOf(frontend)} {AddressAndPortOf(endpoint)}";
 
-    private static ServiceEndpoint PlaceOf(ServiceEndpoint endpoint) => endpoint with { Use = EndpointUse.Cluster };
+    private static ServiceEndpoint AddressAndPortOf(ServiceEndpoint endpoint) => endpoint with { Use = EndpointUse.Cluster };
 
     private static string OrNothing(int number) => number == 0 ? "" : number.ToString(CultureInfo.InvariantCulture);
 }

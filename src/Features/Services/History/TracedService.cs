@@ -36,7 +36,7 @@ public sealed record TracedService(ServiceFrontend Frontend, IpAddress Address, 
     private static TracedService? On(PastNode node, PacketQuery question, bool isOutside)
     {
         var services = TracedNodePort.Name(node, question).State.Services;
-        if (services.Scope == ServiceScope.Off || services.Frontends.FirstOrDefault(f => IsMeant(f, question)) is not { } frontend)
+        if (services.Scope == ServiceScope.Off || services.Frontends.FirstOrDefault(f => IsTarget(f, question)) is not { } frontend)
             return null;
         var address = frontend.Addresses.First(a => question.Target.Pod is not null || a.Address == question.Target.Address);
         var policy = address.Kind == ServiceAddressKind.Cluster ? frontend.InternalPolicy : isOutside ? frontend.ExternalPolicy : TrafficPolicy.Cluster;
@@ -54,13 +54,13 @@ public sealed record TracedService(ServiceFrontend Frontend, IpAddress Address, 
         };
     }
 
-    /// <summary>Whether an event may change the answer to the question.</summary>
+    /// <summary>Whether an event may change the query's result.</summary>
     /// <param name="asked">The Service that was found before the event; null: there was none.</param>
     public static bool IsChangedBy(ServicesChanged e, TracedService? asked, PacketQuery question) =>
-        e.Scope is not null || e.Frontends.Any(f => f.Id == asked?.Frontend.Id || f.NodePort == question.Port || IsMeant(f, question))
+        e.Scope is not null || e.Frontends.Any(f => f.Id == asked?.Frontend.Id || f.NodePort == question.Port || IsTarget(f, question))
         || asked?.Frontend.Id is { } id && (e.Removed.Contains(id) || e.Endpoints.Any(change => change.Id == id));
 
-    /// <summary>The question about one of the endpoints.</summary>
+    /// <summary>The same query, with one of the endpoints as its target.</summary>
     public PacketQuery To(ServiceEndpoint endpoint, PacketQuery question) => question with
     {
         // The reply must return through the entry node, so the packet continues with that node's gateway as its source.
@@ -80,7 +80,7 @@ public sealed record TracedService(ServiceFrontend Frontend, IpAddress Address, 
 
     private static bool Has(PastNode node, PacketEnd pod) => node.State.Ports.Values.Any(port => port.IsWanted && pod.Matches(port));
 
-    private static bool IsMeant(ServiceFrontend frontend, PacketQuery question)
+    private static bool IsTarget(ServiceFrontend frontend, PacketQuery question)
     {
         // A ping has no port, so it matches a Service only by name, and then takes the Service's first port.
         var isPort = question.Port is { } port ? (frontend.Protocol, frontend.Port) == ((byte)question.Protocol, port) : question.Target.Pod is not null;

@@ -40,7 +40,7 @@ internal sealed partial class AddressWatch
         return false;
     }
 
-    /// <summary>After a pause no probes were sent either, so only the latest probe counts.</summary>
+    /// <summary>Whether a node has stopped answering probes. A paused process sends none, so after a pause only the latest probe counts.</summary>
     private bool IsSilent(NodeName node) => IsUpToDate ? _machines.NoWordFrom(node) >= VerifyAfter : !_machines.Answers(node);
 
     /// <summary>Reads the current assignments from the store, or from other agents that may still reach it.</summary>

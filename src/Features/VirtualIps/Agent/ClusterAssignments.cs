@@ -26,8 +26,8 @@ public sealed class ClusterAssignments(
         get
         {
             var known = new KnownAssignments(assignments.State is null ? 0 : assignments.SequenceNr, assignments.State);
-            if (link.Entities?.Of(AddressAssignments.Stream) is { } asked && asked.SequenceNr > known.SequenceNr)
-                known = new KnownAssignments(asked.SequenceNr, asked.State);
+            if (link.Entities?.Of(AddressAssignments.Stream) is { } writer && writer.SequenceNr > known.SequenceNr)
+                known = new KnownAssignments(writer.SequenceNr, writer.State);
             return _received?.SequenceNr > known.SequenceNr ? _received : known;
         }
     }

@@ -41,11 +41,11 @@ internal sealed class PeerLiveness(IMachineProbe probe, TimeProvider time)
 
     private async Task AskAsync(NodeName node, IpAddress machine, TimeSpan within, CancellationToken cancellationToken)
     {
-        var asked = time.GetTimestamp();
+        var sentAt = time.GetTimestamp();
         switch (await probe.PingAsync(machine, within, cancellationToken))
         {
             case PingResult.Alive:
-                _peers[node] = new Peer(asked, 0, 0);
+                _peers[node] = new Peer(sentAt, 0, 0);
                 break;
             case PingResult.Silent when _peers.GetValueOrDefault(node) is { } peer:
                 _peers[node] = peer with { Unanswered = peer.Unanswered + 1 };

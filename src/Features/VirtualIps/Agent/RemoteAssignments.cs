@@ -17,12 +17,12 @@ internal sealed class RemoteAssignments(AgentRemoting? remoting, NodeFold fold)
         if (remoting is null)
             return null;
         var underlay = fold.State.Tunnels.GetValueOrDefault(node) is { Vteps: [var vtep, ..] } ? vtep.ToNet() : null;
-        var question = string.Create(CultureInfo.InvariantCulture, $"{VirtualIpPaths.AddressAssignments}?after={after}");
+        var query = string.Create(CultureInfo.InvariantCulture, $"{VirtualIpPaths.AddressAssignments}?after={after}");
         var status = 0;
         using var body = new MemoryStream();
         try
         {
-            await Task.Run(() => remoting.AskAsync(node, underlay, question, s => status = s, body, cancellationToken), cancellationToken);
+            await Task.Run(() => remoting.AskAsync(node, underlay, query, s => status = s, body, cancellationToken), cancellationToken);
             return status == 200 ? KnownAssignments.Parse(body.ToArray()) : null;
         }
         catch (Exception e) when (e is IOException or JsonException or OperationCanceledException)

@@ -50,13 +50,13 @@ internal sealed class VirtualIpReconciler(
             try
             {
                 var held = await announcer.ReadAsync(cancellationToken);
-                Note(null);
+                SetFault(null);
                 return held;
             }
             // No failure here is fatal, because attaching pods does not depend on this.
             catch (KernelException e)
             {
-                Note(e);
+                SetFault(e);
                 await Task.Delay(RetryAfter, time, cancellationToken);
             }
         }
@@ -81,11 +81,11 @@ internal sealed class VirtualIpReconciler(
             log.LogInformation("this node no longer announces {Address}: {Reason}",
                 address, watch.Trouble ?? assignments.State?.Places.GetValueOrDefault(address)?.Reason ?? "it was released");
         Announced = [.. wanted, .. left];
-        Note(fault);
+        SetFault(fault);
         return fault is null;
     }
 
-    private void Note(KernelException? fault)
+    private void SetFault(KernelException? fault)
     {
         if (fault is not null && fault.Message != Fault)
             log.LogWarning("{Problem}", fault.Message);

@@ -21,7 +21,7 @@ internal sealed class VirtualIpSpeaker(NodeName self, IAddressAssignments assign
     public async Task RunAsync(CancellationToken cancellationToken)
     {
         watch.Changed += Wake;
-        await TaskGroup.RunAsync(term => [watch.RunAsync(term), FollowAsync(term), .. _reconcilers.Select(r => r.RunAsync(term))], cancellationToken);
+        await TaskGroup.RunAsync(token => [watch.RunAsync(token), FollowAsync(token), .. _reconcilers.Select(r => r.RunAsync(token))], cancellationToken);
     }
 
     public AgentStatus AddTo(AgentStatus status) => status.WithConditions([.. _reconcilers.Select(r => r.Fault)]);

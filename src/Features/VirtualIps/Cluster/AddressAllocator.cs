@@ -17,12 +17,12 @@ internal static class AddressAllocator
             var mustYield = MustYield(state, address, give);
             if (use.Sharing == give.Sharing && !mustYield)
                 return Decision.AcceptAndReply(new Reply.Given(address));
-            return !mustYield && OthersAt(state, address, give.Holder.Uid).All(u => HasRoom(u, give))
+            return !mustYield && OthersAt(state, address, give.Holder.Uid).All(u => CanShare(u, give))
                 ? Decision.AcceptAndReply(new Reply.Given(address), new ClusterAddressEvent.AddressGiven(address, use.Pool, use.Holder, at, give.Sharing))
                 : Decision.AcceptAndReply(new Reply.Given(null), new ClusterAddressEvent.AddressReturned(
                     address, use.Holder, $"{Names(state, address, give.Holder.Uid)} has it too, and they can't share it any more", at));
         }
-        if ((give.Wished is { } wished ? Refusal(state, give, wished) : null) is { } refusal)
+        if ((give.Wished is { } requested ? Refusal(state, give, requested) : null) is { } refusal)
             return new Decision.Rejected(refusal);
         if ((give.Wished ?? Choose(state, give)) is not { } chosen)
             return Decision.Reject(RejectionCode.PoolExhausted, Shortage(state, give));
@@ -33,21 +33,21 @@ internal static class AddressAllocator
             : Decision.AcceptAndReply(new Reply.Given(chosen), given);
     }
 
-    private static Rejection? Refusal(State state, Command.Give give, IpAddress wished) => PoolOf(state, give, wished) is null
-        ? new Rejection(RejectionCode.AddressOutside, $"{wished} is in no matching address pool ({Pools(state, give)})")
-        : PublisherOf(state, give, wished) is { } publisher ? new Rejection(RejectionCode.AddressHeld, $"{wished} is in use by {publisher}")
-        : IsOpen(state, wished, give) ? null
-        : new Rejection(RejectionCode.AddressHeld, $"{wished} is in use by {Names(state, wished, give.Holder.Uid)}"
+    private static Rejection? Refusal(State state, Command.Give give, IpAddress requested) => PoolOf(state, give, requested) is null
+        ? new Rejection(RejectionCode.AddressOutside, $"{requested} is in no matching address pool ({Pools(state, give)})")
+        : PublisherOf(state, give, requested) is { } publisher ? new Rejection(RejectionCode.AddressHeld, $"{requested} is in use by {publisher}")
+        : IsAvailable(state, requested, give) ? null
+        : new Rejection(RejectionCode.AddressHeld, $"{requested} is in use by {Names(state, requested, give.Holder.Uid)}"
             + (give.Sharing is null ? ""
-                : OthersAt(state, wished, give.Holder.Uid).All(u => HasRoom(u, give))
+                : OthersAt(state, requested, give.Holder.Uid).All(u => CanShare(u, give))
                 ? ": with externalTrafficPolicy Local, only Services with the same namespace and selector share an address"
                 : ", which does not share it by the same key, or has one of its ports"));
 
     private static IpAddress? Choose(State state, Command.Give give)
     {
-        if (give.Known is { } known && PoolOf(state, give, known) is not null && IsOpen(state, known, give))
+        if (give.Known is { } known && PoolOf(state, give, known) is not null && IsAvailable(state, known, give))
             return known;
-        if (give.Sharing is { } sharing && Find(state.Index.Shared[sharing.Key].Where(a => IsOpen(state, a, give))) is { } shared)
+        if (give.Sharing is { } sharing && Find(state.Index.Shared[sharing.Key].Where(a => IsAvailable(state, a, give))) is { } shared)
             return shared;
         // An object that is deleted and recreated gets its address back.
         if (Find(state.Index.FormerOf(give.Holder)) is { } former)
@@ -86,11 +86,11 @@ internal static class AddressAllocator
         return give.IsLocal && state.Held[address].Any(u => give.Incompatible.TryGetValue(u.Holder.Uid, out var isLocal) && (!isLocal || earlier.Contains(u)));
     }
 
-    private static bool HasRoom(Use other, Command.Give give) => give.Sharing is { } sharing && other.Sharing?.Admits(sharing) == true;
+    private static bool CanShare(Use other, Command.Give give) => give.Sharing is { } sharing && other.Sharing?.Admits(sharing) == true;
 
     /// <summary>Whether the address is free, or its current owners can share it with this owner.</summary>
-    private static bool IsOpen(State state, IpAddress address, Command.Give give) => OthersAt(state, address, give.Holder.Uid)
-        .All(u => HasRoom(u, give) && !give.Incompatible.ContainsKey(u.Holder.Uid));
+    private static bool IsAvailable(State state, IpAddress address, Command.Give give) => OthersAt(state, address, give.Holder.Uid)
+        .All(u => CanShare(u, give) && !give.Incompatible.ContainsKey(u.Holder.Uid));
 
     private static string? PoolOf(State state, Command.Give give, IpAddress address) =>
         give.Pools.FirstOrDefault(p => state.Pools.GetValueOrDefault(p, []).Any(r => r.Contains(address)));

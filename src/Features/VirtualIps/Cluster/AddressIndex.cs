@@ -26,7 +26,7 @@ internal sealed record AddressIndex(
     public static State Follow(State before, State after, ImmutableArray<IpAddress> changed) =>
         after with { Index = changed.Aggregate(before.Index, (index, a) => index.Without(before, a).With(after, a)) };
 
-    public IEnumerable<IpAddress> FormerOf(AddressOwner holder) => Former[Named(holder)];
+    public IEnumerable<IpAddress> FormerOf(AddressOwner holder) => Former[WithoutUid(holder)];
 
     /// <param name="ranges">They do not overlap.</param>
     public (int Used, int Quarantined) Count(IEnumerable<AddressRange> ranges) => ranges.Aggregate((Used: 0, Quarantined: 0), (sum, range) =>
@@ -54,7 +54,7 @@ internal sealed record AddressIndex(
     private AddressIndex With(State state, IpAddress address) => state.Quarantined.TryGetValue(address, out var quarantine)
         ? this with
         {
-            Taken = Taken.Add(address), Quarantined = Quarantined.Add(address), Former = Former.Add(Named(quarantine.Holder), address),
+            Taken = Taken.Add(address), Quarantined = Quarantined.Add(address), Former = Former.Add(WithoutUid(quarantine.Holder), address),
             ByAge = ByAge.Add((quarantine.Since, address)),
         }
         : state.Held.GetValueOrDefault(address, []).Aggregate(this, (index, use) => index with
@@ -66,7 +66,7 @@ internal sealed record AddressIndex(
     private AddressIndex Without(State state, IpAddress address) => state.Quarantined.TryGetValue(address, out var quarantine)
         ? this with
         {
-            Taken = Taken.Remove(address), Quarantined = Quarantined.Remove(address), Former = Former.Remove(Named(quarantine.Holder), address),
+            Taken = Taken.Remove(address), Quarantined = Quarantined.Remove(address), Former = Former.Remove(WithoutUid(quarantine.Holder), address),
             ByAge = ByAge.Remove((quarantine.Since, address)),
         }
         : state.Held.GetValueOrDefault(address, []).Aggregate(this, (index, use) => index with
@@ -75,7 +75,7 @@ internal sealed record AddressIndex(
             Shared = use.Sharing is { } sharing ? index.Shared.Remove(sharing.Key, address) : index.Shared,
         });
 
-    private static AddressOwner Named(AddressOwner holder) => holder with { Uid = "" };
+    private static AddressOwner WithoutUid(AddressOwner holder) => holder with { Uid = "" };
 
     private static int CountIn(ImmutableSortedSet<IpAddress> addresses, AddressRange range)
     {

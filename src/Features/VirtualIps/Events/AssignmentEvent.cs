@@ -71,7 +71,7 @@ public sealed record AssignedAddress(IpAddress Address,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] ImmutableArray<NodeName>? Among = null,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] AddressBinding? Binding = null);
 
-/// <summary>How the announcing node holds an address.</summary>
+/// <summary>How the announcing node configures an address.</summary>
 /// <param name="Interfaces">It uses the first of these that has a link; null: the one whose subnet has the address.</param>
 /// <param name="Ports">The only ports that accept connections, each as <c>TCP/80</c>; null: they are not known.</param>
 public sealed record AddressBinding(

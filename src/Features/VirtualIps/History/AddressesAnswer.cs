@@ -21,7 +21,7 @@ public sealed record AddressesAnswer(
 public sealed record ClusterPoolEntry(string Pool, ImmutableArray<AddressRange> Ranges, int Used, [property: JsonPropertyName("resting")] int Quarantined, long Free);
 
 /// <param name="Pool">The pool that the address was allocated from.</param>
-/// <param name="State">used or resting.</param>
+/// <param name="State"><c>used</c>, or <c>resting</c> for a quarantined address.</param>
 /// <param name="Holder">The current or last owner.</param>
 /// <param name="Since">When it was allocated or released.</param>
 /// <param name="Place">Null: it has no owner, or its assignment has not been decided or received yet.</param>

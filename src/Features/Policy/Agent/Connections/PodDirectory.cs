@@ -10,7 +10,7 @@ namespace Fabric.Policy.Agent;
 public sealed class PodDirectory(NodeName node, IKnownPods? known, TimeProvider time)
 {
     /// <summary>Longer than it takes any node to resolve the pod name for the last connection event of a deleted pod.</summary>
-    private static readonly TimeSpan s_kept = TimeSpan.FromMinutes(5);
+    private static readonly TimeSpan s_retention = TimeSpan.FromMinutes(5);
 
     private static readonly TimeSpan s_refresh = TimeSpan.FromSeconds(1);
 
@@ -48,16 +48,16 @@ public sealed class PodDirectory(NodeName node, IKnownPods? known, TimeProvider 
     {
         _refreshed = time.GetTimestamp();
         // A port that is being removed may have had the address before.
-        var holders =
+        var owners =
             from port in _ports.Values
             where port.Request is { Pod: not null, UserBridge: null }
             orderby port.IsWanted descending
             from address in port.Addresses
             select (Key: (port.Request!.Virtual?.Network, address.Address), Pod: port.Request.Pod!);
-        foreach (var (key, pod) in holders.DistinctBy(holder => holder.Key))
+        foreach (var (key, pod) in owners.DistinctBy(owner => owner.Key))
             Put(key, pod);
-        _replaced.RemoveAll(pod => time.GetElapsedTime(pod.Seen, _refreshed) > s_kept);
-        foreach (var (key, _) in _entries.Where(e => time.GetElapsedTime(e.Value.Seen, _refreshed) > s_kept).ToList())
+        _replaced.RemoveAll(pod => time.GetElapsedTime(pod.Seen, _refreshed) > s_retention);
+        foreach (var (key, _) in _entries.Where(e => time.GetElapsedTime(e.Value.Seen, _refreshed) > s_retention).ToList())
         {
             _entries.Remove(key);
             _pods = _pods.Remove(key);
@@ -66,7 +66,7 @@ public sealed class PodDirectory(NodeName node, IKnownPods? known, TimeProvider 
 
     private void Put((NetworkName? Network, IpAddress Address) key, PodRef pod)
     {
-        var labels = known?.Find(pod.Namespace, pod.Name) is { } note && note.IsFor(pod) ? note.Seen?.Labels : null;
+        var labels = known?.Find(pod.Namespace, pod.Name) is { } summary && summary.IsFor(pod) ? summary.Seen?.Labels : null;
         // The Pod may be deleted from the API before its port is removed. Keep its labels in that case.
         if (_entries.TryGetValue(key, out var old) && old.Pod == pod && (labels is null || ReferenceEquals(labels, old.Labels)))
         {

@@ -13,7 +13,7 @@ namespace Fabric.Policy.Agent;
 internal static class PodNameParts
 {
     /// <summary>
-    /// In a larger cluster, only a pod's own node names it. The node of a popular pod, such as a DNS server, would be asked by every agent, each over a
+    /// In a larger cluster, remote pod names are not resolved. The node of a popular pod, such as a DNS server, would be queried by every agent, each over a
     /// connection that stays open.
     /// </summary>
     private const int MaxNodes = 500;

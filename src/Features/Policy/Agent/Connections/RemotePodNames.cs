@@ -17,7 +17,7 @@ public sealed class RemotePodNames(AskNode? ask, TimeProvider time)
     private static readonly TimeSpan s_timeout = TimeSpan.FromSeconds(2);
 
     /// <summary>How long a response is cached. A node that failed to respond is not queried again during this time.</summary>
-    private static readonly TimeSpan s_kept = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan s_cacheLifetime = TimeSpan.FromSeconds(30);
 
     /// <summary>The maximum delay between the start of a connection and its observation.</summary>
     private static readonly TimeSpan s_delay = TimeSpan.FromSeconds(2);
@@ -32,7 +32,7 @@ public sealed class RemotePodNames(AskNode? ask, TimeProvider time)
     {
         if (ask is null)
             return;
-        foreach (var (key, _) in _known.Where(k => time.GetUtcNow() - k.Value.At > s_kept).ToList())
+        foreach (var (key, _) in _known.Where(k => time.GetUtcNow() - k.Value.At > s_cacheLifetime).ToList())
             _known.Remove(key);
         var missing = unnamed
             .Where(u => u.Pod.Node is not null && (!_known.TryGetValue((u.Network, u.Pod.Address), out var known) || known.Pods is not null && known.At < u.At))
@@ -46,24 +46,24 @@ public sealed class RemotePodNames(AskNode? ask, TimeProvider time)
     {
         if (_known.GetValueOrDefault((network, address)) is not { Pods: [var newest, .. var earlier] } known || known.At < last)
             return null;
-        var holder = newest;
+        var owner = newest;
         foreach (var pod in earlier.Where(pod => known.At - pod.GoneFor >= first - s_delay))
         {
             if (known.At - pod.GoneFor < last)
                 return null;
-            holder = pod;
+            owner = pod;
         }
-        return holder.Pod;
+        return owner.Pod;
     }
 
-    private async Task FetchAsync(AskNode asking, NodeName node, (NetworkName? Network, IpAddress Address)[] wanted, CancellationToken cancellationToken)
+    private async Task FetchAsync(AskNode send, NodeName node, (NetworkName? Network, IpAddress Address)[] wanted, CancellationToken cancellationToken)
     {
         using var timeout = new CancellationTokenSource(s_timeout, time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellationToken);
         PodNamesAnswer? answer;
         try
         {
-            var body = await asking(node, $"{PodNamesAnswer.Path}?{string.Join('&', wanted.Select(w => $"address={w.Address}"))}", either.Token);
+            var body = await send(node, $"{PodNamesAnswer.Path}?{string.Join('&', wanted.Select(w => $"address={w.Address}"))}", either.Token);
             answer = JsonSerializer.Deserialize(body, PodNamesJson.Default.PodNamesAnswer);
         }
         catch (Exception e) when (e is IOException or JsonException or OperationCanceledException)

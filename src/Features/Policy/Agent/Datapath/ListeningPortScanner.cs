@@ -29,7 +29,7 @@ public sealed class ListeningPortScanner(
     private static readonly TimeSpan ScanLifetime = TimeSpan.FromMinutes(1);
 
     private readonly PolicyFlowSource _policies = plan.Sources.OfType<PolicyFlowSource>().Single();
-    private readonly Dictionary<AttachmentId, long> _askedAt = [];
+    private readonly Dictionary<AttachmentId, long> _neededAt = [];
 
     /// <summary>The drop counters at the last poll, for the flows of pods that are not being scanned.</summary>
     private Dictionary<FlowKey, ulong> _dropped = [];
@@ -38,7 +38,7 @@ public sealed class ListeningPortScanner(
 
     public async Task RunAsync(CancellationToken cancellationToken)
     {
-        reconciler.Resynchronised += Back;
+        reconciler.Resynchronised += OnReconnected;
         try
         {
             while (true)
@@ -50,10 +50,10 @@ public sealed class ListeningPortScanner(
         }
         finally
         {
-            reconciler.Resynchronised -= Back;
+            reconciler.Resynchronised -= OnReconnected;
         }
 
-        void Back() => (_reconnectedAt, _dropped) = (time.GetTimestamp(), []);
+        void OnReconnected() => (_reconnectedAt, _dropped) = (time.GetTimestamp(), []);
     }
 
     private async Task ScanAsync(CancellationToken cancellationToken)
@@ -66,7 +66,7 @@ public sealed class ListeningPortScanner(
                 var dropped = (await count((byte)PipelineTable.MidStream, cancellationToken)).Where(f => waiting.ContainsKey(f.Flow.Key))
                     .ToDictionary(f => f.Flow.Key, f => f.Packets);
                 foreach (var (flow, _) in dropped.Where(f => f.Value > _dropped.GetValueOrDefault(f.Key)))
-                    _askedAt[waiting[flow]] = time.GetTimestamp();
+                    _neededAt[waiting[flow]] = time.GetTimestamp();
                 _dropped = dropped;
             }
             catch (SwitchException)
@@ -76,13 +76,13 @@ public sealed class ListeningPortScanner(
             }
         }
         var ports = fold.State.Ports;
-        foreach (var done in _askedAt.Where(a => !ports.ContainsKey(a.Key) || time.GetElapsedTime(a.Value) >= ScanLifetime).Select(a => a.Key).ToArray())
-            _askedAt.Remove(done);
-        if (_askedAt.Count == 0 && _policies.Servers.IsEmpty)
+        foreach (var done in _neededAt.Where(a => !ports.ContainsKey(a.Key) || time.GetElapsedTime(a.Value) >= ScanLifetime).Select(a => a.Key).ToArray())
+            _neededAt.Remove(done);
+        if (_neededAt.Count == 0 && _policies.Servers.IsEmpty)
             return;
-        var asked = _askedAt.Keys.Select(a => (Attachment: a, ports[a].Request!.Sandbox)).ToArray();
-        var found = await Task.Run(() => Array.ConvertAll(asked, a => KeyValuePair.Create(a.Attachment, read(a.Sandbox))), cancellationToken);
-        _policies.Servers = _policies.Servers.RemoveRange(_policies.Servers.Keys.Where(a => !_askedAt.ContainsKey(a)))
+        var targets = _neededAt.Keys.Select(a => (Attachment: a, ports[a].Request!.Sandbox)).ToArray();
+        var found = await Task.Run(() => Array.ConvertAll(targets, a => KeyValuePair.Create(a.Attachment, read(a.Sandbox))), cancellationToken);
+        _policies.Servers = _policies.Servers.RemoveRange(_policies.Servers.Keys.Where(a => !_neededAt.ContainsKey(a)))
             .SetItems(found.Where(f => !f.Value.Equals(_policies.Servers.GetValueOrDefault(f.Key))));
         reconciler.Wake();
     }
@@ -92,8 +92,8 @@ public sealed class ListeningPortScanner(
     {
         try
         {
-            using var there = LinuxSandbox.Find(sandbox);
-            return new PodServers(there is null ? null : ListeningPorts.Read(there));
+            using var netns = LinuxSandbox.Find(sandbox);
+            return new PodServers(netns is null ? null : ListeningPorts.Read(netns));
         }
         catch (Exception e) when (e is SystemCallException or IOException or UnauthorizedAccessException)
         {

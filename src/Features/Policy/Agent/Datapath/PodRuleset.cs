@@ -48,15 +48,15 @@ public static class PodRuleset
         }
 
         // The pod needs neighbour discovery and ICMP errors for its own connections regardless of policies.
-        void WriteHook(string hook, string way, string begun, string answered) => text.Append(CultureInfo.InvariantCulture, $"""
+        void WriteHook(string hook, string interfaceMatch, string originalChain, string replyChain) => text.Append(CultureInfo.InvariantCulture, $"""
                 chain {hook} {Open}
                     type filter hook {hook} priority filter; policy accept;
-                    {way} != "{device}" accept
+                    {interfaceMatch} != "{device}" accept
                     icmpv6 type {Open} nd-router-solicit, nd-router-advert, nd-neighbor-solicit, nd-neighbor-advert {Close} accept
                     icmpv6 type {Open} mld-listener-query, mld-listener-report, mld2-listener-report {Close} accept
                     ct state related accept
-                    ct direction original goto {begun}
-                    ct direction reply goto {answered}
+                    ct direction original goto {originalChain}
+                    ct direction reply goto {replyChain}
                     drop
                 {Close}
 

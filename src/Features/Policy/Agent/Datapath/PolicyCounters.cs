@@ -18,14 +18,14 @@ public sealed class PolicyCounters
     private PolicyCounters(NodeState state)
     {
         var orders = RuleOrders.Of(state.Policies.Rules.Values);
-        var places = state.Policies.Rules.Values.ToDictionary(r => r.Id, r => (Rule: r, Place: RulePosition.Of(r, orders)));
-        var parts = places.Values.SelectMany(r => PolicyFlows.OfRule(r.Rule, r.Place).Take(1)).ToList();
+        var positions = state.Policies.Rules.Values.ToDictionary(r => r.Id, r => (Rule: r, Place: RulePosition.Of(r, orders)));
+        var parts = positions.Values.SelectMany(r => PolicyFlows.OfRule(r.Rule, r.Place).Take(1)).ToList();
         if (state.Bridge.Configured is { } bridge)
             parts.AddRange(new ServicePlan(bridge).RulingsFor(state.Policies).Select(r => PolicyFlows.OfServiceVerdict(r, bridge.Vni, []).First()));
         var isUserspace = state.Bridge.Configured is { } configured && !DatapathTypes.IsKernel(configured.DatapathType);
         foreach (var (pod, network, address) in Selected(state))
         {
-            parts.AddRange(PolicyFlows.OfPod(pod, network, address, id => places.TryGetValue(id, out var known) ? known : null, isUserspace));
+            parts.AddRange(PolicyFlows.OfPod(pod, network, address, id => positions.TryGetValue(id, out var known) ? known : null, isUserspace));
             foreach (var (direction, flow) in PolicyFlows.Undecided(pod, network, address))
                 _pods[flow] = new PodDirection(pod.Key, direction);
         }

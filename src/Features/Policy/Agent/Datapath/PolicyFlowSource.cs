@@ -22,7 +22,7 @@ public sealed class PolicyFlowSource(DropCopies copies) : IFlowSource, IRefusalS
     /// <summary>The flows that drop packets until the pod is in <see cref="Servers"/>, each with the pod's attachment.</summary>
     public IEnumerable<(FlowKey Flow, AttachmentId Attachment)> Waiting => _plan?.Waiting ?? [];
 
-    /// <summary>The label clause of each rule with a domain name. A clause for an address needs the same table, priority and action.</summary>
+    /// <summary>The conntrack label clause of each rule with a domain name. A clause for an address needs the same table, priority and action.</summary>
     public static IEnumerable<Flow> DomainClausesOf(PolicyState policies)
     {
         var orders = RuleOrders.Of(policies.Rules.Values);

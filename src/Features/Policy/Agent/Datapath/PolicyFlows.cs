@@ -21,7 +21,7 @@ internal static class PolicyFlows
     private const uint FirstServiceVerdict = 1u << 31;
 
     /// <summary>
-    /// Each round is another table lookup, and Open vSwitch allows at most 64 resubmits for a packet. All later rounds are merged into the last one.
+    /// Overlapping rules are matched in successive lookup rounds. Open vSwitch allows 64 resubmits per packet, so later rounds are merged into this one.
     /// </summary>
     internal const int LastRound = 24;
 
@@ -52,7 +52,7 @@ internal static class PolicyFlows
     internal static PolicyPart OfDomain(PolicyRule rule, RulePosition position) =>
         Clause(PolicyOwner.Domains, rule, position, Match.Any.Reg(ConntrackLayout.EgressRule, rule.DomainLabel), 2);
 
-    /// <summary>The rounds of a table: a packet that matches no rule in one round is looked up again in the next.</summary>
+    /// <summary>The flows that advance a table's lookup round: a packet that matches no rule in one round is looked up again in the next.</summary>
     /// <param name="last">The number of the last round.</param>
     internal static IEnumerable<PolicyPart> OfRounds(PolicyDirection direction, int last)
     {
@@ -62,19 +62,19 @@ internal static class PolicyFlows
             [FlowAction.Load(round, (uint)number + 1), FlowAction.Resubmit((byte)table)]));
     }
 
-    /// <summary>The round clause of a NetworkPolicy rule that has conditions.</summary>
+    /// <summary>The clause that restricts a NetworkPolicy rule with peers or ports to its lookup round.</summary>
     internal static PolicyPart OfRound(PolicyRule rule, RulePosition position, int round) => Clause(
         PolicyOwner.Rounds, rule, position, Match.Any.Reg(RoundOf(rule.Direction), (uint)Math.Min(round, LastRound)), position.Clauses);
 
     private static Subfield RoundOf(PolicyDirection direction) =>
         direction == PolicyDirection.Egress ? PolicyLayout.EgressRound : PolicyLayout.IngressRound;
 
-    /// <summary>A member of one of the sets that the rule names.</summary>
+    /// <summary>The peer clauses for one member of the rule's address sets.</summary>
     internal static IEnumerable<PolicyPart> OfPeer(PolicyRule rule, RulePosition position, PolicyPeer peer, bool isUserspace) =>
         ToNamedPort(PolicyMatches.Peer(rule.Direction, peer.Block), rule, peer.Port, isUserspace)
             .Select(match => Clause(PolicyOwner.Of(peer.Block), rule, position, match, 2));
 
-    /// <summary>An address of a pod that policies select.</summary>
+    /// <summary>The flows for one address of a pod that policies select.</summary>
     /// <param name="positionOf">Looks up a rule of the pod; null if the node does not know it.</param>
     internal static IEnumerable<PolicyPart> OfPod(
         PodPolicies pod, Vni network, IpAddress address, Func<uint, (PolicyRule Rule, RulePosition Place)?> positionOf, bool isUserspace)
@@ -112,7 +112,7 @@ internal static class PolicyFlows
             .Where(d => d.Item2 || pod.Rules.Any(r => ruleOf(r.Rule) is { Action: PolicyAction.Deny } rule && rule.Direction == d.Item1)).Select(d => d.Item1),
     ];
 
-    /// <summary>The flows that drop a pod address's packets that no rule decides, because the pod is isolated or closed.</summary>
+    /// <summary>The flows that drop a pod address's packets that no rule decides, because it is isolated or closed (policies not known yet).</summary>
     internal static IEnumerable<(PolicyDirection Direction, FlowKey Flow)> Undecided(PodPolicies pod, Vni network, IpAddress address)
     {
         var (tier, priority) = pod.IsClosed
@@ -192,7 +192,7 @@ internal static class PolicyFlows
     internal static Meter RecordMeter { get; } = new(Meter.Controller, RateKilobits: 512, BurstKilobits: Meter.MaxControllerBurstKilobits);
 
     /// <summary>
-    /// The userspace datapath continues with a datagram's fragments, and only the first has ports. The later ones may pass any rule that allows a UDP
+    /// The userspace datapath matches each fragment separately, and only the first has ports. The later ones may pass any rule that allows a UDP
     /// port, because their receiver can't use them without the first.
     /// </summary>
     private static bool AllowsLaterFragments(PolicyRule rule, PortRange? ports) =>

@@ -14,11 +14,11 @@ internal static class PolicyMatches
     internal static Match Subject(PolicyDirection direction, Vni network, IpAddress address)
     {
         var whole = new Cidr(address, address.Width);
-        return (direction == PolicyDirection.Egress ? Began(whole) : Reached(whole)).Reg(RegisterLayout.Network, network.Value);
+        return (direction == PolicyDirection.Egress ? CtSource(whole) : CtDestination(whole)).Reg(RegisterLayout.Network, network.Value);
     }
 
     /// <summary>The peer, which is in the same network as the selected pod.</summary>
-    internal static Match Peer(PolicyDirection direction, Cidr block) => direction == PolicyDirection.Egress ? Reached(block) : Began(block);
+    internal static Match Peer(PolicyDirection direction, Cidr block) => direction == PolicyDirection.Egress ? CtDestination(block) : CtSource(block);
 
     /// <summary>Matches only on destination ports, in both address families.</summary>
     internal static IEnumerable<Match> Ports(PortRange ports) => Tracked.ToPorts(ports);
@@ -38,11 +38,11 @@ internal static class PolicyMatches
         return some.IsAll ? [match] : Aligned(some.First, some.Last).Select(part => match.CtTpDst(part.Value, part.Mask));
     }
 
-    private static Match Began(Cidr block) => block.IsV6
+    private static Match CtSource(Cidr block) => block.IsV6
         ? Tracked.Ipv6().CtIpv6Src(block.Network.ToNet(), block.PrefixLength)
         : Tracked.Ip().CtNwSrc(block.Network.ToNet(), block.PrefixLength);
 
-    private static Match Reached(Cidr block) => block.IsV6
+    private static Match CtDestination(Cidr block) => block.IsV6
         ? Tracked.Ipv6().CtIpv6Dst(block.Network.ToNet(), block.PrefixLength)
         : Tracked.Ip().CtNwDst(block.Network.ToNet(), block.PrefixLength);
 

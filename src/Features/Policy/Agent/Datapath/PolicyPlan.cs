@@ -92,8 +92,8 @@ internal sealed class PolicyPlan(BridgeEvent.BridgeConfigured bridge, DropCopies
     /// <returns>The rules that were added, removed or changed.</returns>
     private HashSet<uint> PlanRules(PolicyState now)
     {
-        var before = _inRound;
-        _inRound = _rounds.For(now);
+        var before = _roundByRule;
+        _roundByRule = _rounds.For(now);
         var changed = ReferenceEquals(now.Rules, _policies.Rules) ? [] : ChangedRules(now.Rules);
         foreach (var id in changed)
         {
@@ -108,19 +108,19 @@ internal sealed class PolicyPlan(BridgeEvent.BridgeConfigured bridge, DropCopies
             _rules[id] = new PlannedRule(rule, RulePosition.Of(rule, _orders));
             _flows.Add(PartsOf(_rules[id], now.Sets));
         }
-        if (changed.Count > 0 || !ReferenceEquals(before, _inRound))
+        if (changed.Count > 0 || !ReferenceEquals(before, _roundByRule))
             PlanRounds();
         return changed;
     }
 
     private void PlanRounds()
     {
-        var asked = _rules.Values.Where(r => r.Rule is { Tier: PolicyTier.NetworkPolicy, IsForAll: false, Domain: null })
-            .Select(r => (r.Rule, r.Place, Round: _inRound.GetValueOrDefault(r.Rule.Id))).Where(r => r.Round != RuleRounds.None).ToArray();
+        var conjunctive = _rules.Values.Where(r => r.Rule is { Tier: PolicyTier.NetworkPolicy, IsForAll: false, Domain: null })
+            .Select(r => (r.Rule, r.Place, Round: _roundByRule.GetValueOrDefault(r.Rule.Id))).Where(r => r.Round != RuleRounds.None).ToArray();
         PolicyPart[] parts =
         [
-            .. asked.Select(r => PolicyFlows.OfRound(r.Rule, r.Place, r.Round)),
-            .. asked.GroupBy(r => r.Rule.Direction)
+            .. conjunctive.Select(r => PolicyFlows.OfRound(r.Rule, r.Place, r.Round)),
+            .. conjunctive.GroupBy(r => r.Rule.Direction)
                 .SelectMany(rules => PolicyFlows.OfRounds(rules.Key, Math.Min(rules.Max(r => r.Round), PolicyFlows.LastRound))),
         ];
         // Add before removing, so that an unchanged flow is not recreated.
@@ -130,7 +130,7 @@ internal sealed class PolicyPlan(BridgeEvent.BridgeConfigured bridge, DropCopies
     }
 
     private RuleOrders _orders = RuleOrders.Of([]);
-    private IReadOnlyDictionary<uint, int> _inRound = new Dictionary<uint, int>();
+    private IReadOnlyDictionary<uint, int> _roundByRule = new Dictionary<uint, int>();
 
     private HashSet<uint> ChangedRules(ImmutableSortedDictionary<uint, PolicyRule> now)
     {
@@ -182,10 +182,10 @@ internal sealed class PolicyPlan(BridgeEvent.BridgeConfigured bridge, DropCopies
             }
             if (network is not { } vni || PoliciesOf(port, state) is not { } policies)
                 continue;
-            var (servers, judged) = (_servers.GetValueOrDefault(attachment), PolicyFlows.FilteredDirections(policies, id => PlaceOf(id)?.Rule));
+            var (servers, filtered) = (_servers.GetValueOrDefault(attachment), PolicyFlows.FilteredDirections(policies, id => PositionOf(id)?.Rule));
             var zone = (ushort)state.ZoneOf(port, bridge)!.Value;
-            var parts = port.Addresses.SelectMany(a => PolicyFlows.OfPod(policies, vni, a.Address, PlaceOf, _isUserspace)
-                .Concat(MidStreamFlows.OfPod(judged, zone, a.Address, servers))).ToImmutableArray();
+            var parts = port.Addresses.SelectMany(a => PolicyFlows.OfPod(policies, vni, a.Address, PositionOf, _isUserspace)
+                .Concat(MidStreamFlows.OfPod(filtered, zone, a.Address, servers))).ToImmutableArray();
             _pods[attachment] = new PlannedPod(port.Request!, vni, policies, servers, parts);
             _flows.Add(parts);
         }
@@ -197,7 +197,7 @@ internal sealed class PolicyPlan(BridgeEvent.BridgeConfigured bridge, DropCopies
         _flows.Remove(gone!.Parts);
     }
 
-    private (PolicyRule Rule, RulePosition Place)? PlaceOf(uint rule) => _rules.TryGetValue(rule, out var known) ? (known.Rule, known.Place) : null;
+    private (PolicyRule Rule, RulePosition Place)? PositionOf(uint rule) => _rules.TryGetValue(rule, out var known) ? (known.Rule, known.Place) : null;
 
     private Vni? NetworkOf(PortState port, NodeState state) =>
         port.Request?.Virtual is { } v ? state.Networks.GetValueOrDefault(v.Network)?.Vni : bridge.Vni;

@@ -9,7 +9,7 @@ namespace Fabric.Policy.Agent;
 /// <param name="Priority">The priority of the flows for the rule's conditions.</param>
 /// <param name="Decision">The priority of the flow for packets that meet all of them.</param>
 /// <param name="Clauses">
-/// The number of conditions that a packet must meet: the selected pod, the peer and the port if the rule names them, and the round for a NetworkPolicy
+/// The number of conditions that a packet must meet: the selected pod, the peer and the port if the rule names them, and the lookup round for a NetworkPolicy
 /// rule. A rule for all traffic has one condition, whose flow applies the verdict.
 /// </param>
 public sealed record RulePosition(PipelineTable Table, ushort Priority, ushort Decision, int Clauses, ActionList Verdict)
@@ -25,7 +25,7 @@ public sealed record RulePosition(PipelineTable Table, ushort Priority, ushort D
     internal static RulePosition Of(PolicyRule rule, RuleOrders orders)
     {
         var (table, clauses) = (TableOf(rule.Direction, rule.Tier), 1 + (rule.Peers is null ? 0 : 1) + (rule.Ports is null ? 0 : 1));
-        // Domain names come before the rounds: a connection that has their label outlives the DNS answer.
+        // Domain rules take precedence over the rules in lookup rounds: their conntrack label keeps a connection allowed after the DNS answer expires.
         if (rule is { Tier: PolicyTier.NetworkPolicy, Domain: not null })
         {
             return new RulePosition(table, (ushort)(PolicyPriority.Rules.DomainRuleBase + rule.Id / RulesOfOnePriority % DomainPriorities),

@@ -1,8 +1,8 @@
 namespace Fabric.Policy.Agent;
 
 /// <summary>
-/// Puts NetworkPolicy rules that may allow the same packet into different rounds, ordered by rule id, because Open vSwitch does not define which of two
-/// overlapping conjunctions matches.
+/// Puts NetworkPolicy rules that may allow the same packet into different lookup rounds, ordered by rule id, because Open vSwitch does not define which of two
+/// overlapping conjunctions matches. A packet that matches no rule in one round is resubmitted to the same table with the next round's number.
 /// </summary>
 /// <remarks>The result depends only on the state. Not thread-safe.</remarks>
 internal sealed class RuleRounds

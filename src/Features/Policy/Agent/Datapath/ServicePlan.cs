@@ -11,38 +11,38 @@ internal sealed class ServicePlan(BridgeEvent.BridgeConfigured bridge)
     private readonly ImmutableArray<IpAddress> _node = OwnAddresses.Of(bridge);
     private readonly Dictionary<string, (ImmutableSortedSet<PolicyPeer> All, ImmutableSortedSet<PolicyPeer> Near)> _near = new(StringComparer.Ordinal);
     private ImmutableArray<IpAddress> _endpoints = [];
-    private PolicyState _latest = PolicyState.Empty, _judged = PolicyState.Empty;
-    private ImmutableArray<ServiceVerdict> _rulings = [];
+    private PolicyState _latest = PolicyState.Empty, _evaluated = PolicyState.Empty;
+    private ImmutableArray<ServiceVerdict> _verdicts = [];
 
     /// <summary>The verdicts on connections to the Services of <see cref="ServiceEvaluator"/>.</summary>
     public ImmutableArray<ServiceVerdict> RulingsFor(PolicyState policies)
     {
         if (ReferenceEquals(policies, _latest))
-            return _rulings;
+            return _verdicts;
         _latest = policies;
         var near = Near(policies);
-        if (!ReferenceEquals(policies.Rules, _judged.Rules) || !ReferenceEquals(policies.Pods, _judged.Pods) || !ReferenceEquals(near, _judged.Sets))
+        if (!ReferenceEquals(policies.Rules, _evaluated.Rules) || !ReferenceEquals(policies.Pods, _evaluated.Pods) || !ReferenceEquals(near, _evaluated.Sets))
         {
-            _judged = policies with { Sets = near };
-            _rulings = ServiceVerdict.Of(_judged, _node);
+            _evaluated = policies with { Sets = near };
+            _verdicts = ServiceVerdict.Of(_evaluated, _node);
         }
-        return _rulings;
+        return _verdicts;
     }
 
     public ImmutableArray<PolicyPart> PartsFor(NodeState state)
     {
-        var rulings = RulingsFor(state.Policies);
-        var addresses = rulings.IsEmpty ? null : state.Ports.Values.Where(p => p is { IsWanted: true, Request: { Virtual: null, Pod: not null } })
+        var verdicts = RulingsFor(state.Policies);
+        var addresses = verdicts.IsEmpty ? null : state.Ports.Values.Where(p => p is { IsWanted: true, Request: { Virtual: null, Pod: not null } })
             .SelectMany(p => p.Addresses.Select(a => (Pod: PodPolicies.KeyOf(p.Request!.Pod!.Namespace, p.Request.Pod.Name, null), a.Address)))
             .ToLookup(p => p.Pod, p => p.Address);
         return
         [
             .. ServiceEvaluator.BlocksOf(bridge.ServiceCidrs ?? [], state.Policies).Select(block => PolicyFlows.OfServices(bridge.Vni, block)),
-            .. rulings.SelectMany(r => PolicyFlows.OfServiceVerdict(r, bridge.Vni, r.Pods.SelectMany(pod => addresses![pod]))),
+            .. verdicts.SelectMany(r => PolicyFlows.OfServiceVerdict(r, bridge.Vni, r.Pods.SelectMany(pod => addresses![pod]))),
         ];
     }
 
-    /// <summary>The sets without the many members that contain none of the endpoints. Returns the same instance while the result is unchanged.</summary>
+    /// <summary>The sets, reduced to the few members that contain a Service endpoint. Returns the same instance while the result is unchanged.</summary>
     private ImmutableSortedDictionary<string, ImmutableSortedSet<PolicyPeer>> Near(PolicyState policies)
     {
         var (outside, balancers) = (policies.Sets.GetValueOrDefault(ServiceSets.Outside, []), policies.Sets.GetValueOrDefault(ServiceSets.LoadBalancers, []));
@@ -62,20 +62,20 @@ internal sealed class ServicePlan(BridgeEvent.BridgeConfigured bridge)
         }
         foreach (var name in policies.Rules.Values.Where(r => r.Direction == PolicyDirection.Egress).SelectMany(r => r.Peers ?? []))
             near[name] = Near(name, policies.Sets.GetValueOrDefault(name, []));
-        return near.Count == _judged.Sets.Count && near.All(set => _judged.Sets.TryGetValue(set.Key, out var before) && before.SetEquals(set.Value))
-            ? _judged.Sets
+        return near.Count == _evaluated.Sets.Count && near.All(set => _evaluated.Sets.TryGetValue(set.Key, out var before) && before.SetEquals(set.Value))
+            ? _evaluated.Sets
             : near.ToImmutable();
     }
 
     private ImmutableSortedSet<PolicyPeer> Near(string name, ImmutableSortedSet<PolicyPeer> all)
     {
         if (!_near.TryGetValue(name, out var known) || !ReferenceEquals(known.All, all))
-            _near[name] = known = (all, [.. _endpoints.SelectMany(address => Having(address, all))]);
+            _near[name] = known = (all, [.. _endpoints.SelectMany(address => MembersContaining(address, all))]);
         return known.Near;
     }
 
     /// <summary>The members that contain an address. They are looked up by CIDR, because a set may have thousands of pods.</summary>
-    private static IEnumerable<PolicyPeer> Having(IpAddress address, ImmutableSortedSet<PolicyPeer> all)
+    private static IEnumerable<PolicyPeer> MembersContaining(IpAddress address, ImmutableSortedSet<PolicyPeer> all)
     {
         for (var length = 0; length <= address.Width; length++)
         {

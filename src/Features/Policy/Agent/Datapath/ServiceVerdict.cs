@@ -26,18 +26,18 @@ internal sealed record ServiceVerdict(int Number, PolicyOutcome Outcome, uint Ru
             return [];
         var evaluator = new ServiceEvaluator(new PolicyEvaluator(state), node);
         var egress = state.Rules.Values.Where(r => r.Direction == PolicyDirection.Egress).Select(r => r.Id).ToHashSet();
-        var alike = state.Pods.Values.Where(p => p is { Network: null, IsClosed: false })
+        var podGroups = state.Pods.Values.Where(p => p is { Network: null, IsClosed: false })
             .GroupBy(p => $"{p.IsEgressIsolated} {string.Join(' ', p.Rules.Where(r => egress.Contains(r.Rule)).Select(r => $"{r.Rule}/{r.Port}"))}").ToArray();
-        var rulings = ImmutableArray.CreateBuilder<ServiceVerdict>();
-        foreach (var together in services.Select(s => (Service: s, Said: alike.Select(pods => evaluator.Decide(pods.First(), s)).ToArray()))
-            .GroupBy(s => string.Join(' ', s.Said.Select(said => $"{(int)said.Outcome}/{said.Rule?.Id}"))))
+        var verdicts = ImmutableArray.CreateBuilder<ServiceVerdict>();
+        foreach (var serviceGroup in services.Select(s => (Service: s, Decisions: podGroups.Select(pods => evaluator.Decide(pods.First(), s)).ToArray()))
+            .GroupBy(s => string.Join(' ', s.Decisions.Select(decided => $"{(int)decided.Outcome}/{decided.Rule?.Id}"))))
         {
-            var said = together.First().Said;
-            foreach (var same in alike.Index().GroupBy(pods => (said[pods.Index].Outcome, Rule: said[pods.Index].Rule?.Id ?? 0), pods => pods.Item))
+            var decided = serviceGroup.First().Decisions;
+            foreach (var same in podGroups.Index().GroupBy(pods => (decided[pods.Index].Outcome, Rule: decided[pods.Index].Rule?.Id ?? 0), pods => pods.Item))
             {
                 if (same.Key.Outcome != PolicyOutcome.NotSelected)
                 {
-                    rulings.Add(new ServiceVerdict(rulings.Count, same.Key.Outcome, same.Key.Rule, [.. together.Select(s => s.Service)],
+                    verdicts.Add(new ServiceVerdict(verdicts.Count, same.Key.Outcome, same.Key.Rule, [.. serviceGroup.Select(s => s.Service)],
                         [.. same.SelectMany(pods => pods).Select(p => p.Key)])
                     {
                         LogsDrops = state.Rules.GetValueOrDefault(same.Key.Rule)?.LogsDrops == true,
@@ -45,6 +45,6 @@ internal sealed record ServiceVerdict(int Number, PolicyOutcome Outcome, uint Ru
                 }
             }
         }
-        return rulings.ToImmutable();
+        return verdicts.ToImmutable();
     }
 }

@@ -46,24 +46,24 @@ internal sealed class ClusterConnections(
         // Pods keep running while their node's agent is stopped, so such a node must be reported.
         var others = facts.Members.Where(m => !m.IsFormer && m.Node != node && m.State != MemberState.Removed).ToArray();
         var most = Math.Max(100, MaxConnections / (others.Length + 1));
-        var question = string.Create(CultureInfo.InvariantCulture, $"{PolicyPaths.Connections}?most={most}")
+        var query = string.Create(CultureInfo.InvariantCulture, $"{PolicyPaths.Connections}?most={most}")
             + (of.Length > MaxSelectors ? "" : string.Concat(of.Select(scope => $"&of={Uri.EscapeDataString($"{scope}")}")));
-        using var places = new SemaphoreSlim(Parallel);
-        var asked = others.Select(AskAsync).ToArray();
+        using var slots = new SemaphoreSlim(Parallel);
+        var requests = others.Select(AskAsync).ToArray();
         var answers = new List<ConnectionsAnswer> { await ReadOwnAsync(of, most, cancellationToken) };
-        var silent = new List<FailedAgent>();
-        foreach (var (answer, fault) in await Task.WhenAll(asked))
+        var failed = new List<FailedAgent>();
+        foreach (var (answer, fault) in await Task.WhenAll(requests))
         {
             if (answer is not null)
                 answers.Add(answer);
             else
-                silent.Add(fault!);
+                failed.Add(fault!);
         }
         if (archive is not null)
             answers.AddRange(await archive.ReadAsync(answers.Select(a => a.Node).ToHashSet(), isWanted, most, cancellationToken));
-        silent.AddRange(answers.Where(a => a.Fault is not null).Select(a => new FailedAgent(a.Node, a.Fault!)));
+        failed.AddRange(answers.Where(a => a.Fault is not null).Select(a => new FailedAgent(a.Node, a.Fault!)));
         var blocks = facts.Members.SelectMany(m => m.PodCidrs).Concat(bridge?.PodCidrs ?? []);
-        return new ClusterRecords([.. answers], [.. silent.OrderBy(s => s.Node)], bridge?.ClusterCidrs ?? [],
+        return new ClusterRecords([.. answers], [.. failed.OrderBy(s => s.Node)], bridge?.ClusterCidrs ?? [],
             [.. blocks.SelectMany(c => new[] { GatewayEndpoint.GatewayOf(c), GatewayEndpoint.IdentityOf(c) })])
         {
             ServiceCidrs = bridge?.ServiceCidrs ?? [],
@@ -78,12 +78,12 @@ internal sealed class ClusterConnections(
 
         async Task<(ConnectionsAnswer? Answer, FailedAgent? Fault)> AskAsync(MemberView other)
         {
-            await places.WaitAsync(cancellationToken);
+            await slots.WaitAsync(cancellationToken);
             using var timeout = new CancellationTokenSource(RequestTimeout);
             using var ended = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellationToken);
             try
             {
-                return (await AskOneAsync(other, question, ended.Token), null);
+                return (await AskOneAsync(other, query, ended.Token), null);
             }
             catch (Exception e) when (e is IOException or JsonException)
             {
@@ -95,7 +95,7 @@ internal sealed class ClusterConnections(
             }
             finally
             {
-                places.Release();
+                slots.Release();
             }
         }
     }
@@ -108,14 +108,14 @@ internal sealed class ClusterConnections(
             scopes.Any(scope => scope.Matches(pod.Namespace, NamespaceLabels.Of(pod.Namespace, namespaces?.GetValueOrDefault(pod.Namespace)), pod.Labels));
     }
 
-    private async Task<ConnectionsAnswer> AskOneAsync(MemberView other, string question, CancellationToken cancellationToken)
+    private async Task<ConnectionsAnswer> AskOneAsync(MemberView other, string query, CancellationToken cancellationToken)
     {
         if (remoting is null)
             throw new IOException("other nodes can't be queried through this agent: it runs with --remoting-address off");
         var status = 0;
         using var body = new MemoryStream();
         IpAddress? underlay = other.UnderlayAddresses.IsEmpty ? null : other.UnderlayAddresses[0];
-        await remoting.AskAsync(other.Node, underlay?.ToNet(), question, s => status = s, body, cancellationToken);
+        await remoting.AskAsync(other.Node, underlay?.ToNet(), query, s => status = s, body, cancellationToken);
         body.Position = 0;
         return status switch
         {

@@ -12,7 +12,7 @@ internal sealed class ClusterPods
     private const int PageSize = 500;
 
     private readonly FollowedPolicies _followed;
-    private readonly Dictionary<(NetworkName? Network, IpAddress Address), Holder> _holders = [];
+    private readonly Dictionary<(NetworkName? Network, IpAddress Address), Holder> _owners = [];
     private readonly Dictionary<string, NetworkName?> _attachments = new(StringComparer.Ordinal);
     private readonly Dictionary<(string Namespace, string Name), PodInfo> _now = [];
     private readonly PeerIndex _peers = new();
@@ -62,13 +62,13 @@ internal sealed class ClusterPods
             pods._peers.SetEndpoints(slice.Metadata.Namespace!, slice.Metadata.Name!, ServiceReader.Read(slice));
         pods._peers.Follow(PeerSelector.OutsideServices);
         foreach (var gone in remembered.GroupBy(p => (p.Namespace, p.Name)))
-            pods.Remember([.. gone.OrderByDescending(p => p.Last)]);
+            pods.AddRecordedPod([.. gone.OrderByDescending(p => p.Last)]);
         return pods;
     }
 
     /// <summary>The owner of the address when a connection was last seen; null if no known pod had it.</summary>
     public Holder? Find(NetworkName? network, IpAddress address, DateTimeOffset last) =>
-        _holders.GetValueOrDefault((network, address)) is { } holder && holder.From <= last ? holder : null;
+        _owners.GetValueOrDefault((network, address)) is { } owner && owner.From <= last ? owner : null;
 
     /// <summary>Whether a Service has endpoints outside the pod network. Connections to other Services are evaluated against the backend pod.</summary>
     public bool LeadsOutside(ConnectionTuple toService) => _peers.Members(PeerSelector.OutsideServices)
@@ -108,17 +108,17 @@ internal sealed class ClusterPods
     /// <summary>
     /// Adds a deleted pod with those of its addresses that are still free: a rule can't distinguish it from the next pod with the same address.
     /// </summary>
-    /// <param name="its">The pod's records, newest first. There may be several, because a StatefulSet recreates pods under the same name.</param>
-    private void Remember(ImmutableArray<RecordedPod> its)
+    /// <param name="records">The pod's records, newest first. There may be several, because a StatefulSet recreates pods under the same name.</param>
+    private void AddRecordedPod(ImmutableArray<RecordedPod> records)
     {
-        var last = its[0];
+        var last = records[0];
         // The API learns a new pod's address later than its node does, and may still list it for a terminating pod.
         var isNew = _now.GetValueOrDefault((last.Namespace, last.Name)) is { Addresses.IsEmpty: true, IsHostNetwork: false };
         var pod = new PodInfo(last.Namespace, isNew ? last.Name : $"{last.Name} (gone)", last.Labels,
-            [.. its.SelectMany(p => p.Addresses).Distinct().Where(a => IsFree(null, a))],
+            [.. records.SelectMany(p => p.Addresses).Distinct().Where(a => IsFree(null, a))],
             [.. last.Ports.Select(p => new NamedPort(p.Name, p.Port))])
         {
-            Networks = its.SelectMany(p => p.Attachments).GroupBy(a => a.Key, a => a.Value).ToImmutableSortedDictionary(a => a.Key,
+            Networks = records.SelectMany(p => p.Attachments).GroupBy(a => a.Key, a => a.Value).ToImmutableSortedDictionary(a => a.Key,
                 a => a.SelectMany(all => all).Distinct().Where(address => IsFree(NetworkOf(a.Key), address)).ToImmutableArray(),
                 StringComparer.Ordinal),
             Claim = new AddressPrecedence(isNew, !isNew, last.First),
@@ -127,27 +127,27 @@ internal sealed class ClusterPods
             return;
         if (isNew)
             _now[(pod.Namespace, pod.Name)] = pod;
-        Add(new Holder(pod, its[^1].First, !isNew));
+        Add(new Holder(pod, records[^1].First, !isNew));
 
         bool IsFree(NetworkName? network, IpAddress address) =>
-            !_holders.TryGetValue((network, address), out var holder) || isNew && holder.Pod.Claim.IsLeaving;
+            !_owners.TryGetValue((network, address), out var owner) || isNew && owner.Pod.Claim.IsLeaving;
     }
 
-    private void Add(Holder holder)
+    private void Add(Holder owner)
     {
-        _peers.SetPod(holder.Pod);
-        foreach (var address in holder.Pod.Addresses)
-            Hold(null, address);
-        foreach (var (attachment, addresses) in holder.Pod.Networks)
+        _peers.SetPod(owner.Pod);
+        foreach (var address in owner.Pod.Addresses)
+            SetOwner(null, address);
+        foreach (var (attachment, addresses) in owner.Pod.Networks)
         {
             foreach (var address in addresses)
-                Hold(NetworkOf(attachment), address);
+                SetOwner(NetworkOf(attachment), address);
         }
 
-        void Hold(NetworkName? network, IpAddress address)
+        void SetOwner(NetworkName? network, IpAddress address)
         {
-            if (!_holders.TryGetValue((network, address), out var other) || holder.Pod.Claim.CompareTo(other.Pod.Claim) >= 0)
-                _holders[(network, address)] = holder;
+            if (!_owners.TryGetValue((network, address), out var other) || owner.Pod.Claim.CompareTo(other.Pod.Claim) >= 0)
+                _owners[(network, address)] = owner;
         }
     }
 

@@ -19,12 +19,12 @@ internal sealed record DryRunConnection(
     /// <summary>The names of <see cref="ResolvedAddress"/>, with their aliases.</summary>
     public required ImmutableArray<string> Domains { get; init; }
 
-    /// <summary>The names that the source asked for.</summary>
+    /// <summary>The names in the source's DNS queries.</summary>
     public required ImmutableArray<string> Questions { get; init; }
 
     public required IpAddress ResolvedAddress { get; init; }
 
-    /// <summary>The names of the source's other targets, which may be LoadBalancer IPs of this one.</summary>
+    /// <summary>Returns the domain names of the source's other targets, such as a LoadBalancer IP that forwards to this target.</summary>
     public required Func<ConnectionTuple, IEnumerable<string>> OtherNames { get; init; }
 
     /// <summary>The same connection before kube-proxy translated it, if that was to a LoadBalancer IP or an external IP.</summary>
@@ -33,67 +33,67 @@ internal sealed record DryRunConnection(
     /// <summary>Whether the source's DNS answers are known to have been recorded, so that a target without a name had none.</summary>
     public required bool WereAnswersRead { get; init; }
 
-    /// <summary>Null if the result may show both ends.</summary>
+    /// <summary>The namespace that the caller is limited to; null if the result may show both ends.</summary>
     public DryRunTeam? Team { get; init; }
 
     /// <returns>Null if the change makes no difference.</returns>
-    public DryRunResult? Compare(PolicyEvaluator before, PolicyEvaluator after) => (Refusal(before, Domains), Refusal(after, Domains)) switch
+    public DryRunResult? Compare(PolicyEvaluator before, PolicyEvaluator after) => (FindDenial(before, Domains), FindDenial(after, Domains)) switch
     {
         (null, null) => CompareEachName(before, after),
-        (null, { } refusal) when DependsOnUnknownName(after, refusal) => IsOpen
-            ? Result(DryRunEffect.Cut, refusal, "no DNS answer was recorded for this open connection, so no name can allow it", RecordNames)
-            : Result(DryRunEffect.Undecided, refusal, "no DNS answer was recorded for this address", RecordNames),
-        (null, { } refusal) => Result(DryRunEffect.Cut, refusal, refusal.Reason, RemedyFor(after, refusal, Questions)),
-        ({ } refusal, null) => Result(DryRunEffect.Allowed, refusal, $"now: {refusal.Reason}", null),
+        (null, { } denial) when DependsOnUnknownName(after, denial) => IsOpen
+            ? Result(DryRunEffect.Cut, denial, "no DNS answer was recorded for this open connection, so no name can allow it", RecordNames)
+            : Result(DryRunEffect.Undecided, denial, "no DNS answer was recorded for this address", RecordNames),
+        (null, { } denial) => Result(DryRunEffect.Cut, denial, denial.Reason, RemedyFor(after, denial, Questions)),
+        ({ } denial, null) => Result(DryRunEffect.Allowed, denial, $"now: {denial.Reason}", null),
         _ => null,
     };
 
-    private bool DependsOnUnknownName(PolicyEvaluator evaluator, PolicyVerdict refusal) => Domains.IsEmpty && !WereAnswersRead
-        && refusal.Direction == PolicyDirection.Egress
-        && Requested(evaluator).Any(connection => evaluator.MayAcceptBefore(refusal.Rule, refusal.Pod, connection));
+    private bool DependsOnUnknownName(PolicyEvaluator evaluator, PolicyVerdict denial) => Domains.IsEmpty && !WereAnswersRead
+        && denial.Direction == PolicyDirection.Egress
+        && Requested(evaluator).Any(connection => evaluator.MayAcceptBefore(denial.Rule, denial.Pod, connection));
 
     /// <summary>The forms of the connection whose target the source may have resolved.</summary>
     private IEnumerable<ConnectionTuple> Requested(PolicyEvaluator evaluator) =>
         evaluator.LoadBalancers.OriginsOf(Connection).Concat(HostServices).Concat(Target is null ? [Connection] : []);
 
-    /// <summary>One allowed name opens an address only for a pod that has resolved that name.</summary>
+    /// <summary>Evaluates each queried name separately: a domain rule allows an address only for a pod that has resolved that name.</summary>
     private DryRunResult? CompareEachName(PolicyEvaluator before, PolicyEvaluator after)
     {
         ImmutableArray<string> denied =
-            Questions.Length < 2 ? [] : [.. Questions.Where(name => Refusal(before, Only(name)) is null && Refusal(after, Only(name)) is not null)];
-        return denied is [var first, ..] && Refusal(after, Only(first)) is { } refusal
-            ? Result(DryRunEffect.Undecided, refusal, $"the pod also resolved {string.Join(", ", denied)} to this address, which no rule would allow",
-                RemedyFor(after, refusal, denied))
+            Questions.Length < 2 ? [] : [.. Questions.Where(name => FindDenial(before, Only(name)) is null && FindDenial(after, Only(name)) is not null)];
+        return denied is [var first, ..] && FindDenial(after, Only(first)) is { } denial
+            ? Result(DryRunEffect.Undecided, denial, $"the pod also resolved {string.Join(", ", denied)} to this address, which no rule would allow",
+                RemedyFor(after, denial, denied))
             : null;
 
         ImmutableArray<string> Only(string name) => [name, .. Domains.Except(Questions)];
     }
 
-    private string? RemedyFor(PolicyEvaluator evaluator, PolicyVerdict refusal, ImmutableArray<string> names)
+    private string? RemedyFor(PolicyEvaluator evaluator, PolicyVerdict denial, ImmutableArray<string> names)
     {
-        if (refusal.Direction == PolicyDirection.Ingress)
-            return PolicyRemedy.ForPeer(refusal, PeerOf(Source));
+        if (denial.Direction == PolicyDirection.Ingress)
+            return PolicyRemedy.ForPeer(denial, PeerOf(Source));
         var requested = Requested(evaluator).Where(c => c.Target == ResolvedAddress);
-        if (!names.IsEmpty && refusal.Outcome == PolicyOutcome.NoRule && requested.ToArray() is [var named, ..])
-            return PolicyRemedy.ForDomains(evaluator.Evaluate(refusal.Pod, PolicyDirection.Egress, named), names) ?? refusal.Remedy;
-        return refusal is { Outcome: PolicyOutcome.NoRule, Connection.Port: > 0 } && evaluator.LoadBalancers.Contains(refusal.Connection.Target)
-            ? PolicyRemedy.ForLoadBalancer(refusal)
-            : PolicyRemedy.ForPeer(refusal, HostServices.Contains(refusal.Connection) ? null : PeerOf(Target));
+        if (!names.IsEmpty && denial.Outcome == PolicyOutcome.NoRule && requested.ToArray() is [var named, ..])
+            return PolicyRemedy.ForDomains(evaluator.Evaluate(denial.Pod, PolicyDirection.Egress, named), names) ?? denial.Remedy;
+        return denial is { Outcome: PolicyOutcome.NoRule, Connection.Port: > 0 } && evaluator.LoadBalancers.Contains(denial.Connection.Target)
+            ? PolicyRemedy.ForLoadBalancer(denial)
+            : PolicyRemedy.ForPeer(denial, HostServices.Contains(denial.Connection) ? null : PeerOf(Target));
     }
 
     /// <summary>Why the connection is not allowed; null if it is.</summary>
-    private PolicyVerdict? Refusal(PolicyEvaluator evaluator, ImmutableArray<string> names)
+    private PolicyVerdict? FindDenial(PolicyEvaluator evaluator, ImmutableArray<string> names)
     {
         evaluator.NamesOf = connection => connection.Target == ResolvedAddress ? names : OtherNames(connection);
-        return HostServices.Append(Connection).Select(leg => RefusalAt(Source, PolicyDirection.Egress, leg, evaluator))
-            .FirstOrDefault(refusal => refusal is not null && !IsExempt(refusal))
-            ?? RefusalAt(Target, PolicyDirection.Ingress, Connection, evaluator);
+        return HostServices.Append(Connection).Select(leg => FindDenialAt(Source, PolicyDirection.Egress, leg, evaluator))
+            .FirstOrDefault(denial => denial is not null && !IsExempt(denial))
+            ?? FindDenialAt(Target, PolicyDirection.Ingress, Connection, evaluator);
     }
 
     /// <summary>A NetworkPolicy can't keep a pod from its own node's addresses, but a ClusterNetworkPolicy can.</summary>
-    private bool IsExempt(PolicyVerdict refusal) => refusal.Outcome == PolicyOutcome.NoRule && Node.Contains(refusal.Connection.Target);
+    private bool IsExempt(PolicyVerdict denial) => denial.Outcome == PolicyOutcome.NoRule && Node.Contains(denial.Connection.Target);
 
-    private PolicyVerdict? RefusalAt(ClusterPods.Holder? end, PolicyDirection direction, ConnectionTuple leg, PolicyEvaluator evaluator) =>
+    private PolicyVerdict? FindDenialAt(ClusterPods.Holder? end, PolicyDirection direction, ConnectionTuple leg, PolicyEvaluator evaluator) =>
         end is not null && evaluator.State.Pods.GetValueOrDefault(PodPolicies.KeyOf(end.Pod.Namespace, end.Pod.Name, Network)) is { } policies
         && new ServiceEvaluator(evaluator, Node).Evaluate(policies, direction, leg) is { IsAllowed: false } verdict ? verdict : null;
 
@@ -101,7 +101,7 @@ internal sealed record DryRunConnection(
 
     private PodInfo? PeerOf(ClusterPods.Holder? end) => end is not null && IsHidden(end) ? PolicyRemedy.AnyPodOf(end.Pod.Namespace) : end?.Pod;
 
-    /// <summary>A deleted pod's name is followed by a remark.</summary>
+    /// <summary>The name to display. A hidden pod is shown as its workload, without the " (gone)" suffix of a deleted pod.</summary>
     private string? NameOf(ClusterPods.Holder? end) => end is not null && IsHidden(end) ? Workloads.OfPodName(end.Name.Split(' ')[0]) : end?.Name;
 
     private DryRunResult Result(DryRunEffect effect, PolicyVerdict by, string reason, string? remedy) => new(effect, new TestedConnection(

@@ -2,9 +2,9 @@ using Fabric.CommandLine;
 
 namespace Fabric.Policy.Agent;
 
-/// <summary>Limits a dry run to one namespace's policies, and to what its team may know of their peers.</summary>
-/// <remarks>Only that namespace's policies change, so every verdict that the answer explains is one of its own pods'.</remarks>
-/// <param name="Since">The namespace's creation.</param>
+/// <summary>Limits a dry run to one namespace's policies, and to what its team (its namespace-scoped users) may see of their peers.</summary>
+/// <remarks>Only that namespace's policies change, so every verdict that the answer explains concerns one of its own pods.</remarks>
+/// <param name="Since">The namespace's creation time.</param>
 public sealed record DryRunTeam(string Namespace, DateTimeOffset Since)
 {
     /// <exception cref="PolicyTrialException">A policy is not the team's.</exception>
@@ -14,7 +14,7 @@ public sealed record DryRunTeam(string Namespace, DateTimeOffset Since)
             throw new PolicyTrialException($"{other.Ref} is not in namespace {Namespace}: leave it out, or test it with its own -n", "body", "");
     }
 
-    /// <summary>Without the pods of an earlier namespace with the same name, their connections are not evaluated.</summary>
+    /// <summary>Removes the pods and connections of an earlier namespace with the same name, and hides the agents' error messages.</summary>
     internal ClusterRecords Limit(ClusterRecords records) => records with
     {
         Answers =

@@ -14,24 +14,24 @@ internal sealed class PolicyDryRun(
     TimeProvider time) : IPolicyDryRun
 {
     /// <summary>Each test holds all of the cluster's pods in memory, so only one runs at a time.</summary>
-    private readonly SemaphoreSlim _turn = new(1);
+    private readonly SemaphoreSlim _lock = new(1);
 
     public async Task<PolicyTestAnswer> TestAsync(
         ImmutableArray<PolicyDefinition> changed, ImmutableArray<string> deleted, string ns, DryRunTeam? team, CancellationToken cancellationToken)
     {
         team?.DemandOwn(changed);
-        await _turn.WaitAsync(cancellationToken);
+        await _lock.WaitAsync(cancellationToken);
         try
         {
-            return await TestInTurnAsync(changed, deleted, ns, team, cancellationToken);
+            return await TestLockedAsync(changed, deleted, ns, team, cancellationToken);
         }
         finally
         {
-            _turn.Release();
+            _lock.Release();
         }
     }
 
-    private async Task<PolicyTestAnswer> TestInTurnAsync(
+    private async Task<PolicyTestAnswer> TestLockedAsync(
         ImmutableArray<PolicyDefinition> changed, ImmutableArray<string> deleted, string ns, DryRunTeam? team, CancellationToken cancellationToken)
     {
         var known = await followed() ?? throw new PolicyTrialException("the cluster's policies have not been read yet; fabric status says why");
@@ -52,7 +52,7 @@ internal sealed class PolicyDryRun(
         {
             throw new PolicyTrialException($"the cluster's pods can't be read: {e.Message}", e);
         }
-        var recorded = Ends(seen, pods, scopes).Select(connection => connection with { Team = team }).ToArray();
+        var recorded = ConnectionsOf(seen, pods, scopes).Select(connection => connection with { Team = team }).ToArray();
         var selected = pods.Selected(scopes).ToArray();
         var subjects = recorded.SelectMany(c => new[] { c.Source?.Pod, c.Target?.Pod }).OfType<PodInfo>().Concat(selected).Distinct().ToArray();
         var now = pods.Compile(known.Policies, subjects, seen.Nodes);
@@ -76,8 +76,8 @@ internal sealed class PolicyDryRun(
         int CountOf(PolicyDefinition policy) => policy.Subject is { } scope ? selected.Count(p => pods.IsIn(scope, p)) : 0;
     }
 
-    /// <summary>A connection between pods on two nodes is recorded by both nodes.</summary>
-    private static IEnumerable<DryRunConnection> Ends(ClusterRecords seen, ClusterPods pods, ImmutableArray<PodScope> scopes)
+    /// <summary>The selected pods' connections, each only once: a connection between pods on two nodes is recorded by both.</summary>
+    private static IEnumerable<DryRunConnection> ConnectionsOf(ClusterRecords seen, ClusterPods pods, ImmutableArray<PodScope> scopes)
     {
         var all = seen.Answers.SelectMany(a => a.Connections.Select(c => (By: a.Node, Seen: c)));
         var named = all.Select(c => c.Seen).Where(c => c.Domains is not null).ToArray();
@@ -93,7 +93,7 @@ internal sealed class PolicyDryRun(
             var last = same.Max(c => c.Last);
             var (source, target) = (pods.Find(network, connection.Source, last), pods.Find(network, connection.Target, last));
             // No node has a record of this pod, so its labels are unknown.
-            if (source is null && IsPods(connection.Source) || target is null && IsPods(connection.Target))
+            if (source is null && IsPodAddress(connection.Source) || target is null && IsPodAddress(connection.Target))
                 continue;
             if (IsSelected(source) || IsSelected(target))
             {
@@ -111,10 +111,10 @@ internal sealed class PolicyDryRun(
                 };
             }
 
-            bool IsPods(IpAddress address) => network is null && !seen.OfNodes.Contains(address) && seen.ClusterCidrs.Any(c => c.Contains(address));
+            bool IsPodAddress(IpAddress address) => network is null && !seen.OfNodes.Contains(address) && seen.ClusterCidrs.Any(c => c.Contains(address));
         }
 
-        // The bridge passes ClusterIPs to the host without asking the rules.
+        // The bridge passes ClusterIPs to the host without evaluating the rules.
         IEnumerable<ConnectionTuple> HostServicesOf(RecordedConnection recorded) =>
             (recorded.HostServices ?? []).Select(service => ServiceEvaluator.To(recorded.Source, service))
                 .Where(leg => !seen.ServiceCidrs.Any(c => c.Contains(leg.Target)));

@@ -8,7 +8,7 @@ internal interface IPeerSource
     /// <summary>Whether no other agent is reachable, so that no updates will arrive.</summary>
     bool IsCutOff => false;
 
-    /// <summary>Whether this agent asks the leader itself, and so may relay to clients.</summary>
+    /// <summary>Whether this agent is an Akka cluster member, which queries the leader directly and may relay to cluster clients.</summary>
     bool IsMember => true;
 
     /// <summary>Whether this agent would become the leader if the present one failed.</summary>

@@ -11,7 +11,7 @@ internal static class PeerNodes
     public static ImmutableArray<PeerNode> Of(NodeState state) =>
     [
         .. state.Bridge.Configured is { } bridge ? new[] { Of(bridge.Vteps, bridge.PodCidrs) } : [],
-        // Nodes that are not in the mesh assign those addresses to pods.
+        // Skip other plugins' nodes: the addresses that Fabric reserves for the host in a pod CIDR may belong to pods there.
         .. state.Tunnels.Values.Where(t => t.Key is null).Select(t => Of(t.Vteps.AddRange(t.Addresses ?? []), t.PodCidrs)),
     ];
 

@@ -4,7 +4,7 @@ using Fabric.Actors;
 namespace Fabric.Policy.Agent;
 
 /// <summary>Streams the members of sets to other agents.</summary>
-/// <remarks>A change costs only the subscribers of its set, and a subscription only its own sets. Lives on the event loop.</remarks>
+/// <remarks>A change touches only the subscribers of its set, and a subscription only its own sets. Lives on the event loop.</remarks>
 /// <param name="membersOf">Null while a set's members are unknown.</param>
 /// <param name="needed">Receives the sets that got their first subscriber, and those that lost their last one.</param>
 internal sealed class PeerPublisher(
@@ -22,7 +22,7 @@ internal sealed class PeerPublisher(
     private readonly Dictionary<string, ServedSet> _sets = new(StringComparer.Ordinal);
     private readonly Dictionary<ServedSet, List<(ImmutableSortedSet<PolicyPeer>? Members, string? Because)>> _changes = [];
     private readonly AsyncSignal _changed = new();
-    private Task _lastTurn = Task.CompletedTask;
+    private Task _lastYield = Task.CompletedTask;
 
     public bool Serves(PeerSelector selector) => _sets.ContainsKey(selector.ToString());
 
@@ -49,7 +49,7 @@ internal sealed class PeerPublisher(
 
     private async Task<Reader[]> SubscribeAsync(Subscriber subscriber, ImmutableSortedDictionary<string, string?> sets, CancellationToken cancellationToken)
     {
-        await WaitForTurnAsync(sets.Count);
+        await YieldIfLargeAsync(sets.Count);
         cancellationToken.ThrowIfCancellationRequested();
         var selectors = sets.Select(s => (Selector: _sets.GetValueOrDefault(s.Key)?.Selector ?? PeerSelector.Parse(s.Key), Digest: s.Value)).ToArray();
         Reader[] readers = [.. selectors.Select(s => new Reader(SetOf(s.Selector), subscriber, s.Digest))];
@@ -61,10 +61,10 @@ internal sealed class PeerPublisher(
     }
 
     /// <summary>Lets the event loop's other work run between two large subscribers.</summary>
-    /// <remarks>All members subscribe to a new leader at once. Serving them without yielding would delay its lease renewal until the lease expires.</remarks>
-    private Task WaitForTurnAsync(int sets)
+    /// <remarks>All cluster members subscribe to a new leader at once. Without yielding, it could not renew its lease before that expires.</remarks>
+    private Task YieldIfLargeAsync(int sets)
     {
-        return sets < ManySets ? Task.CompletedTask : _lastTurn = AfterAsync(_lastTurn);
+        return sets < ManySets ? Task.CompletedTask : _lastYield = AfterAsync(_lastYield);
 
         static async Task AfterAsync(Task earlier)
         {
@@ -83,7 +83,7 @@ internal sealed class PeerPublisher(
             await write([]);
             while (true)
             {
-                await WaitForTurnAsync(subscriber.Due.Count);
+                await YieldIfLargeAsync(subscriber.Due.Count);
                 var lines = subscriber.Due.SelectMany(reader => reader.Next()).ToList();
                 subscriber.Due = [];
                 await (lines.Count > 0 ? write(lines) : subscriber.Wake.WaitAsync(cancellationToken));
@@ -132,7 +132,7 @@ internal sealed class PeerPublisher(
             foreach (var (then, because) in changes.Where(c => c.Members is not null))
                 set.History.Follow(then!, because);
         }
-        (set.History ??= new PeerSetHistory(members)).Follow(members, Together(changes));
+        (set.History ??= new PeerSetHistory(members)).Follow(members, CombineReasons(changes));
         foreach (var reader in set.Readers)
         {
             reader.Subscriber.Due.Add(reader);
@@ -140,7 +140,7 @@ internal sealed class PeerPublisher(
         }
     }
 
-    private static string? Together(List<(ImmutableSortedSet<PolicyPeer>? Members, string? Because)> changes) =>
+    private static string? CombineReasons(List<(ImmutableSortedSet<PolicyPeer>? Members, string? Because)> changes) =>
         changes.Select(c => c.Because).OfType<string>().Distinct().ToArray() switch
         {
             [] => null,

@@ -6,8 +6,8 @@ namespace Fabric.Policy.Agent;
 
 /// <summary>Receives the members of sets from another agent.</summary>
 /// <remarks>
-/// A request's sets are fixed. A member needs thousands of sets for its clients, and another one every few seconds. So the newest sets have a small request of
-/// their own, which is merged into the main one when it has grown. Lives on the event loop.
+/// A running request can't be changed. A cluster member needs thousands of sets for its cluster clients, and a new one every few seconds. So the newest
+/// sets have a small request of their own, which is merged into the main one when it has grown. Lives on the event loop.
 /// </remarks>
 /// <param name="source">Null if no other agent can be queried. The remembered members then stay.</param>
 /// <param name="known">Members from this agent's own watch, which are newer than received ones; null without a watch.</param>
@@ -165,7 +165,7 @@ internal sealed class PeerSubscription(
         }
     }
 
-    /// <summary>The baseline for the response.</summary>
+    /// <summary>The digest of the locally known members, so that the other agent need not resend an unchanged set.</summary>
     private string? DigestOf(PeerSelector selector)
     {
         if (known(selector) is { } newest)

@@ -19,7 +19,7 @@ internal sealed record PodIndexLine(string ResourceVersion, ImmutableArray<PodIn
     /// <summary>Raise it when <see cref="PodInfoReader"/> reads more, or differently. Otherwise a new release would keep what an old one has read.</summary>
     public const string Format = "1";
 
-    /// <summary>Indexing so many pods holds the receiver's event loop for a few milliseconds.</summary>
+    /// <summary>Indexing this many pods blocks the receiver's event loop for a few milliseconds.</summary>
     private const int PodsPerLine = 500;
 
     /// <summary>Gives at least one line, so that an empty cluster has a version too.</summary>

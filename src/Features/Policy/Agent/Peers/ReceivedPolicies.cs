@@ -15,8 +15,8 @@ internal sealed class ReceivedPolicies(Func<PeerSelector, ImmutableSortedSet<Pol
 {
     private const string MembersAreKnown = "the members of policies' selectors are known";
 
-    private readonly NodePolicies _first = new();
-    private readonly NodePolicies _second = new();
+    private readonly NodePolicies _latest = new();
+    private readonly NodePolicies _stepwise = new();
     private readonly Queue<Change> _changes = [];
 
     /// <summary>The number of changes received.</summary>
@@ -26,32 +26,32 @@ internal sealed class ReceivedPolicies(Func<PeerSelector, ImmutableSortedSet<Pol
     public int Queued => _changes.Count;
 
     /// <inheritdoc cref="NodePolicies.Followed"/>
-    public ImmutableSortedSet<PeerSelector> Followed => _first.Followed;
+    public ImmutableSortedSet<PeerSelector> Followed => _latest.Followed;
 
     /// <inheritdoc cref="NodePolicies.Awaited"/>
-    public ImmutableArray<PeerSelector> Awaited => _first.Awaited;
+    public ImmutableArray<PeerSelector> Awaited => _latest.Awaited;
 
     /// <inheritdoc cref="NodePolicies.Audited"/>
-    public AuditedPolicies Audited() => _second.Audited();
+    public AuditedPolicies Audited() => _stepwise.Audited();
 
     /// <summary>Appends a change to the queue.</summary>
     /// <param name="because">A sentence that names the changed object; null if the change only completes the previous one.</param>
     /// <param name="at">When the change was received.</param>
     public void Hear(string? because, long at, Action<NodePolicies> change)
     {
-        change(_first);
+        change(_latest);
         _changes.Enqueue(new Change(++Count, because, at, change, null, null));
     }
 
     /// <summary>Appends a change of a selector's members.</summary>
     public void Hear(string? because, long at, PeerSelector selector, ImmutableSortedSet<PolicyPeer> members)
     {
-        _first.SetMembers(selector, members);
+        _latest.SetMembers(selector, members);
         _changes.Enqueue(new Change(++Count, because, at, policies => policies.SetMembers(selector, members), selector, members));
     }
 
     /// <summary>Immediately sets the members of a newly followed selector.</summary>
-    public void Know(PeerSelector selector, ImmutableSortedSet<PolicyPeer> members) => _first.SetMembers(selector, members);
+    public void Know(PeerSelector selector, ImmutableSortedSet<PolicyPeer> members) => _latest.SetMembers(selector, members);
 
     /// <summary>Applies the next change, together with the changes that complete it.</summary>
     /// <returns>Null if no change is queued.</returns>
@@ -60,11 +60,11 @@ internal sealed class ReceivedPolicies(Func<PeerSelector, ImmutableSortedSet<Pol
         if (!_changes.TryDequeue(out var change))
             return null;
         var (because, at) = (change.Because, change.At);
-        change.Apply(_second);
+        change.Apply(_stepwise);
         while (_changes.TryPeek(out var more) && (more.Because is null || more.Because == because))
         {
             change = _changes.Dequeue();
-            change.Apply(_second);
+            change.Apply(_stepwise);
         }
         Complete();
         return new Step(change.Number, because ?? MembersAreKnown, at);
@@ -83,16 +83,16 @@ internal sealed class ReceivedPolicies(Func<PeerSelector, ImmutableSortedSet<Pol
     public Step All(string because, long at)
     {
         while (_changes.TryDequeue(out var change))
-            change.Apply(_second);
+            change.Apply(_stepwise);
         Complete();
         return new Step(Count, because, at);
     }
 
     /// <summary>The event to journal for the last step.</summary>
-    public PoliciesChanged ChangeFrom(PolicyState state, Step step) => _second.ChangeFrom(state, step.Because) with
+    public PoliciesChanged ChangeFrom(PolicyState state, Step step) => _stepwise.ChangeFrom(state, step.Because) with
     {
         AreRead = state.AreRead ? null : true,
-        AnyExist = state.AnyExist == _second.AnyExist ? null : _second.AnyExist,
+        AnyExist = state.AnyExist == _stepwise.AnyExist ? null : _stepwise.AnyExist,
     };
 
     /// <summary>Gives a change's new selectors the first members received for them afterwards, so that a new rule does not start without peers.</summary>
@@ -100,12 +100,12 @@ internal sealed class ReceivedPolicies(Func<PeerSelector, ImmutableSortedSet<Pol
     {
         while (true)
         {
-            var known = _second.Awaited.Select(s => (Selector: s, Members: _changes.FirstOrDefault(c => c.Selector == s).Members ?? membersOf(s)))
+            var known = _stepwise.Awaited.Select(s => (Selector: s, Members: _changes.FirstOrDefault(c => c.Selector == s).Members ?? membersOf(s)))
                 .Where(s => s.Members is not null).ToArray();
             if (known.Length == 0)
                 return;
             foreach (var (selector, members) in known)
-                _second.SetMembers(selector, members!);
+                _stepwise.SetMembers(selector, members!);
         }
     }
 

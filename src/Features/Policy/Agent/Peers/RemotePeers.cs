@@ -25,17 +25,17 @@ internal sealed class RemotePeers(AgentRemoting remoting, Func<NodeName?> holder
     {
         var (loop, node) = (SynchronizationContext.Current!, holder());
         using var together = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        var questions = sets.Chunk(MaxSetsPerRequest).Select(part => Task.Run(() => AskAsync(part, together.Token), CancellationToken.None)).ToArray();
+        var requests = sets.Chunk(MaxSetsPerRequest).Select(part => Task.Run(() => AskAsync(part, together.Token), CancellationToken.None)).ToArray();
         // When one request ends, all are restarted.
-        await Task.WhenAny(questions);
+        await Task.WhenAny(requests);
         await together.CancelAsync();
-        await Task.WhenAll(questions);
+        await Task.WhenAll(requests);
 
         async Task AskAsync(KeyValuePair<string, string?>[] part, CancellationToken ended)
         {
             var status = 0;
             await using var lines = new LineStream(line => loop.Post(_ => Take(status, line), null));
-            await remoting.AskForAllAsync(node, isForAll => Question(part, isForAll), s => status = s, lines, ended);
+            await remoting.AskForAllAsync(node, isForAll => BuildQuery(part, isForAll), s => status = s, lines, ended);
         }
 
         void Take(int status, byte[] line)
@@ -59,12 +59,12 @@ internal sealed class RemotePeers(AgentRemoting remoting, Func<NodeName?> holder
         });
         try
         {
-            var question = $"{PodIndexLine.Path}?format={PodIndexLine.Format}";
-            await Task.Run(() => remoting.AskForAllAsync(node, _ => question, s => status = s, lines, cancellationToken), CancellationToken.None);
+            var query = $"{PodIndexLine.Path}?format={PodIndexLine.Format}";
+            await Task.Run(() => remoting.AskForAllAsync(node, _ => query, s => status = s, lines, cancellationToken), CancellationToken.None);
         }
         finally
         {
-            // The posted lines come first.
+            // Let the event loop process the posted lines before this method returns.
             await Task.Yield();
         }
         return status switch
@@ -87,7 +87,7 @@ internal sealed class RemotePeers(AgentRemoting remoting, Func<NodeName?> holder
         }
     }
 
-    private static string Question(KeyValuePair<string, string?>[] sets, bool isForAll)
+    private static string BuildQuery(KeyValuePair<string, string?>[] sets, bool isForAll)
     {
         var values = sets.Select(s => $"set={Uri.EscapeDataString(s.Value is null ? s.Key : $"{s.Key}@{s.Value}")}");
         return $"{PolicyPaths.PolicyPeers}?{string.Join('&', isForAll ? values.Prepend("for=all") : values)}";
@@ -96,18 +96,18 @@ internal sealed class RemotePeers(AgentRemoting remoting, Func<NodeName?> holder
     /// <summary>Delivers each line as soon as it is complete.</summary>
     private sealed class LineStream(Action<byte[]> take) : WriteOnlyStream
     {
-        private readonly ArrayBufferWriter<byte> _begun = new();
+        private readonly ArrayBufferWriter<byte> _partialLine = new();
 
         public override void Write(ReadOnlySpan<byte> buffer)
         {
             while (buffer.IndexOf((byte)'\n') is >= 0 and var end)
             {
-                _begun.Write(buffer[..end]);
-                take(_begun.WrittenSpan.ToArray());
-                _begun.ResetWrittenCount();
+                _partialLine.Write(buffer[..end]);
+                take(_partialLine.WrittenSpan.ToArray());
+                _partialLine.ResetWrittenCount();
                 buffer = buffer[(end + 1)..];
             }
-            _begun.Write(buffer);
+            _partialLine.Write(buffer);
         }
 
         public override ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default)

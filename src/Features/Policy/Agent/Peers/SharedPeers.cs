@@ -31,7 +31,7 @@ internal sealed class SharedPeers : IPeerSets
 
     private static readonly TimeSpan MaxGrace = TimeSpan.FromMinutes(1);
 
-    /// <summary>How long a member keeps its clients while the leader does not serve it. Then they try other members.</summary>
+    /// <summary>How long a cluster member keeps serving its cluster clients without updates from the leader. Then they try other members.</summary>
     private static readonly TimeSpan RelayTimeout = TimeSpan.FromSeconds(30);
 
     private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1);
@@ -49,14 +49,14 @@ internal sealed class SharedPeers : IPeerSets
     private ImmutableSortedSet<PeerSelector> _own = [];
     private long? _aloneSince;
     private long? _leadingAt;
-    private double _turn;
+    private double _jitterFactor;
 
     /// <param name="others">Null if no other agent can be queried.</param>
     /// <param name="jitter">Returns a new number from 0 to 1 on each call.</param>
     public SharedPeers(WatchedPeers watched, IPeerSource? others, Func<bool> isLeader, TimeProvider time, ILogger<SharedPeers> log, Func<double> jitter)
     {
-        (_watched, _others, _isLeader, _time, _jitter, _turn) = (watched, others, isLeader, time, jitter, jitter());
-        _publisher = new PeerPublisher(Members, Reconsider, time);
+        (_watched, _others, _isLeader, _time, _jitter, _jitterFactor) = (watched, others, isLeader, time, jitter, jitter());
+        _publisher = new PeerPublisher(Members, UpdateWanted, time);
         _subscription = new PeerSubscription(others, Watched, Received, time) { ServedChanged = _wake.Set };
         if (others is not null)
             watched.CopyPods = new PodIndexHandover(others, () => IsStandby, time, log).CopyAsync;
@@ -98,7 +98,7 @@ internal sealed class SharedPeers : IPeerSets
     {
         var changed = _own.SymmetricExcept(selectors);
         _own = selectors;
-        Reconsider(changed);
+        UpdateWanted(changed);
     }
 
     public ImmutableSortedSet<PolicyPeer>? Members(PeerSelector selector) =>
@@ -124,7 +124,7 @@ internal sealed class SharedPeers : IPeerSets
         _watched.IsWatching = false;
         _watched.Changed = Announce;
         await TaskGroup.RunAsync(
-            term => [_watched.RunAsync(term), ChooseAsync(term), _publisher.RunAsync(term), _subscription.RunAsync(term)], cancellationToken);
+            token => [_watched.RunAsync(token), ChooseAsync(token), _publisher.RunAsync(token), _subscription.RunAsync(token)], cancellationToken);
     }
 
     /// <summary>Streams the members of the sets to another agent while this one can. Call this on the event loop, where lines are also written.</summary>
@@ -140,7 +140,7 @@ internal sealed class SharedPeers : IPeerSets
         return ReconcileAsync(stream, isForAll, _publisher.ServeAsync(sets, write, stream.Token), cancellationToken);
     }
 
-    /// <summary>A method of its own, so that the request's sets are not held while it runs.</summary>
+    /// <summary>Tracks a stream until it ends. A separate method, so that the request's sets can be garbage-collected meanwhile.</summary>
     private async Task<bool> ReconcileAsync(CancellationTokenSource stream, bool isForAll, Task serving, CancellationToken cancellationToken)
     {
         _streams.Add(stream, isForAll);
@@ -160,13 +160,13 @@ internal sealed class SharedPeers : IPeerSets
         return true;
     }
 
-    /// <summary>Members ask only the leader, and only members relay. Two agents that relayed each other's data would keep trusting it forever.</summary>
+    /// <summary>Only cluster members relay, and they query only the leader. Two agents that relayed each other's data would trust it forever.</summary>
     private bool CanServe(bool isForAll) => _isLeader() || !isForAll && _others is { IsMember: true } && (IsWatching || AloneFor < RelayTimeout);
 
     private ImmutableSortedSet<PolicyPeer>? Watched(PeerSelector selector) => IsWatching ? _watched.Members(selector) : null;
 
     /// <summary>Follows or drops sets whose use has changed.</summary>
-    private void Reconsider(IEnumerable<PeerSelector> selectors)
+    private void UpdateWanted(IEnumerable<PeerSelector> selectors)
     {
         var (added, removed) = (new List<PeerSelector>(), new List<PeerSelector>());
         foreach (var selector in selectors)
@@ -209,13 +209,13 @@ internal sealed class SharedPeers : IPeerSets
 
     private bool IsAloneTooLong()
     {
-        var turn = Shorter(Nodes() * GracePerNode, MaxGrace) + Nodes() * _turn * ListSpacing;
+        var listDelay = Shorter(Nodes() * GracePerNode, MaxGrace) + Nodes() * _jitterFactor * ListSpacing;
         // The serving agent may lack permission to read Services, and then the other agents would lack it too.
         var knowsAll = _wanted.All(s => _subscription.Members.ContainsKey(s) || s.IsOfServices && _subscription.WasServed);
-        var holds = HoldsFor * (1 + _turn);
-        if (AloneFor < Shorter(holds, _others!.IsCutOff ? turn : knowsAll ? holds : turn > FirstWithin ? turn : FirstWithin))
+        var trustPeriod = HoldsFor * (1 + _jitterFactor);
+        if (AloneFor < Shorter(trustPeriod, _others!.IsCutOff ? listDelay : knowsAll ? trustPeriod : listDelay > FirstWithin ? listDelay : FirstWithin))
             return false;
-        _turn = _jitter();
+        _jitterFactor = _jitter();
         return true;
 
         static TimeSpan Shorter(TimeSpan a, TimeSpan b) => a < b ? a : b;

@@ -224,7 +224,7 @@ internal sealed partial class WatchedPeers(IKubernetesApi api, NodeName node, Ti
     private string? Shared(string? nodeName) =>
         nodeName is null || _nodeNames.Add(nodeName) || !_nodeNames.TryGetValue(nodeName, out var known) ? nodeName : known;
 
-    /// <summary>The replicas of a workload follow each other in a list, and their labels would take half of the index's memory.</summary>
+    /// <summary>Reuses the previous pod's equal labels and ports. Replicas are adjacent in a list, and copies would take half the index's memory.</summary>
     private static PodInfo Shared(PodInfo pod, PodInfo? previous) => previous is null || previous.Namespace != pod.Namespace ? pod : pod with
     {
         Namespace = previous.Namespace,

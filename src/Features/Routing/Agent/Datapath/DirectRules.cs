@@ -6,7 +6,7 @@ using Fabric.Messages;
 
 namespace Fabric.Routing.Agent;
 
-/// <summary>The rules of the node's table for direct routing.</summary>
+/// <summary>The rules in the node's nftables table for direct routing.</summary>
 /// <param name="hostMtuBytes">As <see cref="RoutingHostSetup.HostMtuBytes"/>.</param>
 internal sealed class DirectRules(BridgeEvent.BridgeConfigured bridge, int? hostMtuBytes) : INodeRules
 {
@@ -59,6 +59,6 @@ internal sealed class DirectRules(BridgeEvent.BridgeConfigured bridge, int? host
     private string KeepProbes(Cidr own) =>
         $"oifname {Gateway} {FamilyOf(own)} saddr {GatewayEndpoint.GatewayOf(own)} {(own.IsV6 ? "icmpv6" : "icmp")} type echo-request accept";
 
-    /// <summary>Also where masquerading is off: another node would reply through its bridge, which has not seen the request.</summary>
+    /// <summary>Masquerades pod traffic to nodes even with masquerading off: the node would reply through its bridge, which has not seen the request.</summary>
     private string MasqueradeToNodes(Cidr own) => $"oifname != {Gateway} {FamilyOf(own)} saddr {own} {FamilyOf(own)} daddr @vteps{SuffixOf(own)} masquerade";
 }

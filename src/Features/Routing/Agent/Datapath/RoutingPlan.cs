@@ -52,7 +52,7 @@ internal sealed class RoutingPlan : IFlowSource
             _peers.Remove(gone);
             builder.Remove(OwnerOf(gone));
         }
-        // A tunnel with a key of its own leads to another plugin's node.
+        // A tunnel with its own key connects to a node of another CNI plugin.
         foreach (var tunnel in state.Tunnels.Values.Where(t => t.Key is null))
             PlanPeer(builder, tunnel, state.Routing, cause);
         _seen = (state.Routing, state.Tunnels);
@@ -76,7 +76,7 @@ internal sealed class RoutingPlan : IFlowSource
             return;
         _peers[tunnel.Peer] = (tunnel, routing.Mode, direct);
         var network = _network!;
-        // A node that returns to tunnels still accepts direct packets. It replies to probes through the tunnel, so its peers return too.
+        // A node that reverts to tunnel mode still accepts direct packets. It replies to probes through the tunnel, so its peers revert too.
         var sending =
             from peer in tunnel.PodCidrs
             from own in network.Gateway!.PodCidrs

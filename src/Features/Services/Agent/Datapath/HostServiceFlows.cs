@@ -9,7 +9,7 @@ namespace Fabric.Services.Agent;
 
 /// <summary>
 /// The flows, in addition to <see cref="ServiceFlows"/>, by which the node and external clients reach Services, and by which pods reach node ports. Packets
-/// from the host arrive on the gateway port, with the host identity as their source if the node itself is the client.
+/// from the host arrive on the gateway port, with the host's source address towards pods if the node itself is the client.
 /// </summary>
 /// <remarks>
 /// An endpoint's replies must return to this bridge, which translated the connection. Those of local pods always do, and pods on peers reply to an address in

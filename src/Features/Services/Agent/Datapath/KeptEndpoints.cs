@@ -11,22 +11,22 @@ namespace Fabric.Services.Agent;
 /// </remarks>
 internal sealed class KeptEndpoints
 {
-    private ImmutableArray<Flow> _long = [];
+    private ImmutableArray<Flow> _cappedFlows = [];
 
     /// <param name="learned">The current flows that Open vSwitch has learned for clients.</param>
     /// <returns>The flows to add.</returns>
     public ImmutableArray<Flow> Look(ImmutableArray<Flow> learned, ServiceState services)
     {
-        if (learned.IsEmpty && _long.IsEmpty)
+        if (learned.IsEmpty && _cappedFlows.IsEmpty)
             return [];
-        var there = learned.Select(f => f.Key).ToHashSet();
-        ImmutableArray<Flow> back =
+        var present = learned.Select(f => f.Key).ToHashSet();
+        ImmutableArray<Flow> toAdd =
         [
-            .. _long.Where(f => !there.Contains(f.Key) && RestOf(f, services) > 0).Select(f => f with { IdleTimeout = (ushort)RestOf(f, services) }),
+            .. _cappedFlows.Where(f => !present.Contains(f.Key) && RestOf(f, services) > 0).Select(f => f with { IdleTimeout = (ushort)RestOf(f, services) }),
             .. learned.Where(f => IsOutdated(f, services)).Select(f => f with { IdleTimeout = TimeoutOf(f, services) }),
         ];
-        _long = [.. learned.Where(f => f.IdleTimeout == ushort.MaxValue && RestOf(f, services) > 0)];
-        return back;
+        _cappedFlows = [.. learned.Where(f => f.IdleTimeout == ushort.MaxValue && RestOf(f, services) > 0)];
+        return toAdd;
     }
 
     private static bool IsOutdated(Flow flow, ServiceState services) =>

@@ -25,13 +25,13 @@ internal static class ServiceConnections
     /// <summary>The same for connections to a node port or, through the host, to an address other than the ClusterIP.</summary>
     private static IEnumerable<CtFlush> ForPortals(ServiceFrontend old, ServiceFrontend? @new)
     {
-        (IpAddress? Address, ushort Port)[] asked =
+        (IpAddress? Address, ushort Port)[] destinations =
         [
             .. new[] { false, true }.Select(isRestricted => old.Portal(isRestricted)).Select(p => ((IpAddress?)p.Address, p.Port)),
             .. old.NodePort == 0 ? Array.Empty<(IpAddress?, ushort)>() : [(null, old.NodePort)],
         ];
         return from gone in old.Endpoints.Select(e => (e.Address, e.Port)).Except((@new?.Endpoints ?? []).Select(e => (e.Address, e.Port)))
-               from at in asked
+               from at in destinations
                select new CtFlush
                {
                    Zone = ServiceLayout.ServiceZone, Protocol = PortRange.Udp,

@@ -17,7 +17,7 @@ internal static class ServiceDatagrams
     {
         var (now, connections) = (setup.Mappings, host.Connections);
         if (now is null && (before is not null || host.RoutedBefore.Any(to => to == ServicePortal.Link(to.IsV6))))
-            connections.ForgetDatagrams((asked, answering) => IsClusterIp(asked.Address) && answering.Equals(asked.Address) || IsPortal(answering));
+            connections.ForgetDatagrams((asked, replySource) => IsClusterIp(asked.Address) && replySource.Equals(asked.Address) || IsPortal(replySource));
         else if (now is { } mappings && (before is not { } last || !mappings.Where(IsUdp).SequenceEqual(last.Where(IsUdp))))
             Forget(mappings);
 
@@ -27,15 +27,15 @@ internal static class ServiceDatagrams
         {
             var own = host.Netlink.ListAddresses().Select(a => a.Address).ToHashSet();
             var targets = mappings.Where(IsUdp).ToDictionary(m => (m.Address?.ToNet(), m.Target.IsV6, m.Port));
-            connections.ForgetDatagrams((asked, answering) =>
+            connections.ForgetDatagrams((asked, replySource) =>
             {
                 var (isV6, port) = (asked.AddressFamily == System.Net.Sockets.AddressFamily.InterNetworkV6, (ushort)asked.Port);
                 if (IsClusterIp(asked.Address))
-                    return !answering.Equals(asked.Address);
+                    return !replySource.Equals(asked.Address);
                 var hasNodePorts = IPAddress.IsLoopback(asked.Address) ? setup.HasLocalhostPorts && !isV6 : own.Contains(asked.Address);
                 return targets.TryGetValue((asked.Address, isV6, port), out var mapping) || hasNodePorts && targets.TryGetValue((null, isV6, port), out mapping)
-                    ? !answering.Equals(mapping.Target.ToNet()) && !answering.Equals(mapping.OfNode().Target.ToNet())
-                    : IsPortal(answering) && !IsPortal(asked.Address);
+                    ? !replySource.Equals(mapping.Target.ToNet()) && !replySource.Equals(mapping.OfNode().Target.ToNet())
+                    : IsPortal(replySource) && !IsPortal(asked.Address);
             });
         }
     }

@@ -41,7 +41,7 @@ public sealed class ServiceFlowSource(ImmutableArray<Cidr> nodePorts) : IFlowSou
             new GroupUpdate(FrontendPlan.OwnerOf(change.New ?? change.Old!), GroupsOf(change.Old), GroupsOf(change.New))
             {
                 Stale = ServiceConnections.StaleAfter(change, scope),
-                // The audit gives the learned flows their new timeout.
+                // An audit rereads Open vSwitch's flows, and gives the learned flows their new timeout.
                 NeedsAudit = change is { Old.AffinitySeconds: > 0 and var old, New.AffinitySeconds: > 0 and var seconds } && old != seconds,
             });
 

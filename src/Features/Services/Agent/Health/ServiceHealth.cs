@@ -96,13 +96,13 @@ internal sealed class ServiceHealth(IPEndPoint address, EventLoop loop, NodeFold
             context.Response.StatusCode = 404;
             return;
         }
-        var (isHealthy, now, isGoing) = (await IsHealthyAsync(context.RequestAborted), time.GetUtcNow(), _isNodeDeleting);
+        var (isHealthy, now, isDeleting) = (await IsHealthyAsync(context.RequestAborted), time.GetUtcNow(), _isNodeDeleting);
         // A node that is being deleted should get no new connections. It keeps working until it is gone, so liveness is reported separately.
         var isLiveness = path == "/livez";
         var family = new FamilyHealth(isHealthy ? now : _inSyncAt, isHealthy);
-        await WriteAsync(context, isHealthy && (isLiveness || !isGoing), new NodeHealth(family.LastUpdated, now)
+        await WriteAsync(context, isHealthy && (isLiveness || !isDeleting), new NodeHealth(family.LastUpdated, now)
         {
-            NodeEligible = isLiveness ? null : !isGoing,
+            NodeEligible = isLiveness ? null : !isDeleting,
             Healthy = isHealthy,
             Status = fold.State.PodCidrs.Select(block => block.IsV6 ? "IPv6" : "IPv4").Distinct().ToDictionary(name => name, _ => family),
         }, HealthJson.Default.NodeHealth);

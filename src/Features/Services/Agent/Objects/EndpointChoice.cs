@@ -22,9 +22,9 @@ internal static class EndpointChoice
                     continue;
                 foreach (var endpoint in slice.Endpoints)
                 {
-                    var place = (endpoint.Address, target.Port);
-                    if (!found.TryGetValue(place, out var other) || other < endpoint.Traits)
-                        found[place] = endpoint.Traits;
+                    var key = (endpoint.Address, target.Port);
+                    if (!found.TryGetValue(key, out var other) || other < endpoint.Traits)
+                        found[key] = endpoint.Traits;
                 }
             }
         }

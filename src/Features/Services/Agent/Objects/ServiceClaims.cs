@@ -20,51 +20,51 @@ internal readonly record struct ServiceClaim(IpAddress Address, byte Protocol, u
 /// </remarks>
 internal sealed class ServiceClaims
 {
-    private readonly Dictionary<ServiceClaim, ServiceEntry> _holders = [];
+    private readonly Dictionary<ServiceClaim, ServiceEntry> _owners = [];
     private readonly Dictionary<ServiceClaim, List<ServiceEntry>> _contested = [];
 
-    public bool IsHeldBy(ServiceClaim place, ServiceEntry service) => _holders.GetValueOrDefault(place) == service;
+    public bool IsHeldBy(ServiceClaim place, ServiceEntry service) => _owners.GetValueOrDefault(place) == service;
 
     /// <summary>The Service that owns a claimed address and port.</summary>
-    public ServiceEntry HolderOf(ServiceClaim place) => _holders[place];
+    public ServiceEntry HolderOf(ServiceClaim place) => _owners[place];
 
     /// <param name="lost">Called with the Service that loses the address and port.</param>
     public void Claim(ServiceClaim place, ServiceEntry service, Action<ServiceEntry> lost)
     {
-        if (_holders.TryAdd(place, service))
+        if (_owners.TryAdd(place, service))
             return;
-        var holder = _holders[place];
+        var owner = _owners[place];
         if (!_contested.TryGetValue(place, out var all))
-            _contested[place] = all = [holder];
+            _contested[place] = all = [owner];
         all.Add(service);
-        if (Before(service, holder, place) > 0)
+        if (ComparePrecedence(service, owner, place) > 0)
             return;
-        _holders[place] = service;
-        lost(holder);
+        _owners[place] = service;
+        lost(owner);
     }
 
     /// <param name="won">Called with the Service that takes over the address and port.</param>
     public void Release(ServiceClaim place, ServiceEntry service, Action<ServiceEntry> won)
     {
-        var wasHolder = IsHeldBy(place, service);
+        var wasOwner = IsHeldBy(place, service);
         if (!_contested.TryGetValue(place, out var all))
         {
-            if (wasHolder)
-                _holders.Remove(place);
+            if (wasOwner)
+                _owners.Remove(place);
             return;
         }
         all.Remove(service);
-        if (wasHolder)
+        if (wasOwner)
         {
-            var next = all.Aggregate((a, b) => Before(a, b, place) < 0 ? a : b);
-            _holders[place] = next;
+            var next = all.Aggregate((a, b) => ComparePrecedence(a, b, place) < 0 ? a : b);
+            _owners[place] = next;
             won(next);
         }
         if (all.Count == 1)
             _contested.Remove(place);
     }
 
-    private static int Before(ServiceEntry a, ServiceEntry b, ServiceClaim place)
+    private static int ComparePrecedence(ServiceEntry a, ServiceEntry b, ServiceClaim place)
     {
         var byKind = b.IsClusterAddress(place.Address).CompareTo(a.IsClusterAddress(place.Address));
         var byAge = a.Definition!.Created.CompareTo(b.Definition!.Created);

@@ -30,10 +30,10 @@ internal sealed class ServiceEntry(string ns, string name)
     /// <summary>The addresses and ports that the Service claims.</summary>
     public IEnumerable<ServiceClaim> Places => Definition is not { } known ? [] :
         from port in known.Ports
-        from place in known.Addresses.Select(a => new ServiceClaim(a.Address, port.Protocol, port.Port))
+        from claim in known.Addresses.Select(a => new ServiceClaim(a.Address, port.Protocol, port.Port))
             .Concat(port.NodePort == 0 ? [] : known.Addresses.Where(a => a.Kind == ServiceAddressKind.Cluster)
                 .Select(a => ServiceClaim.OfNode(a.Address.IsV6, port.Protocol, port.NodePort)))
-        select place;
+        select claim;
 
     /// <summary>The frontends by which a node serves it, with the id 0.</summary>
     public IEnumerable<ServiceFrontend> Frontends(ServiceClaims places) => Definition is not { } known ? [] :
@@ -48,10 +48,10 @@ internal sealed class ServiceEntry(string ns, string name)
     {
         foreach (var problem in (Definition?.Problems ?? []).Concat(Slices.Values.SelectMany(s => s.Problems)))
             yield return problem;
-        foreach (var place in Places.Where(place => !places.IsHeldBy(place, this)))
+        foreach (var claim in Places.Where(claim => !places.IsHeldBy(claim, this)))
         {
-            yield return new ServiceProblem(place.IsOfNode ? "its node port" : $"its address {place.Address}, port", $"{place.Port}",
-                $"Service {places.HolderOf(place)} already uses it; change the address or port of one of them");
+            yield return new ServiceProblem(claim.IsOfNode ? "its node port" : $"its address {claim.Address}, port", $"{claim.Port}",
+                $"Service {places.HolderOf(claim)} already uses it; change the address or port of one of them");
         }
         foreach (var port in Definition?.Ports ?? [])
         {

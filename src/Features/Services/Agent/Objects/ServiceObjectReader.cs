@@ -8,7 +8,7 @@ namespace Fabric.Services.Agent;
 /// <summary>Reads Services from the API. Pure.</summary>
 public static class ServiceObjectReader
 {
-    /// <summary>Leaves out the Services that another program serves, and the endpoints of headless ones.</summary>
+    /// <summary>Excludes the Services that another program serves, and the endpoints of headless ones.</summary>
     public const string Selector = $"!{Headless},!{ProxyName}";
 
     private const string Headless = "service.kubernetes.io/headless";

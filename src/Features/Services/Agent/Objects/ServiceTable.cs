@@ -41,11 +41,11 @@ public sealed class ServiceTable
     public void SetService(string ns, string name, ServiceDefinition? definition)
     {
         var service = Entry(ns, name);
-        foreach (var place in service.Places)
-            _claims.Release(place, service, Changed);
+        foreach (var claim in service.Places)
+            _claims.Release(claim, service, Changed);
         service.Definition = definition;
-        foreach (var place in service.Places)
-            _claims.Claim(place, service, Changed);
+        foreach (var claim in service.Places)
+            _claims.Claim(claim, service, Changed);
         Changed(service);
     }
 

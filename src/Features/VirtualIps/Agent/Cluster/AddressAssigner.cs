@@ -28,8 +28,8 @@ internal sealed class AddressAssigner(SingletonTerm term, bool ignoresExcludeLab
         if (_addresses.State.Held.IsEmpty && _assignments.State is { Nodes.IsEmpty: true, Places.IsEmpty: true })
             return null;
         // A new leader may have to wait for Kubernetes, and must not treat addresses that it has not read as released.
-        if (await term.LoadAsync(_addresses, cancellationToken) is { } unread)
-            return unread;
+        if (await term.LoadAsync(_addresses, cancellationToken) is { } loadRetry)
+            return loadRetry;
         term.Silent.Update(term.Members);
         var (away, next) = term.Silent.DueAfter(AgentOutageTimeout);
         var sync = SyncOf(seen, EligibleNodes([.. away.Select(a => a.Node.Node)]));
@@ -56,7 +56,7 @@ internal sealed class AddressAssigner(SingletonTerm term, bool ignoresExcludeLab
 
     private ImmutableSortedDictionary<NodeName, string?> EligibleNodes(ImmutableHashSet<NodeName> away)
     {
-        var (objects, leftOut) = (term.Nodes?.Snapshot(), AddressCandidates.Excluded);
+        var (objects, excludedReason) = (term.Nodes?.Snapshot(), AddressCandidates.Excluded);
         // The label concerns LoadBalancer IPs only, so it bars a node altogether only while there are no other addresses.
         var doesLabelBar = !ignoresExcludeLabel && _addresses.State.Held.Values.All(AddressCandidates.IsLoadBalancerIp);
         return term.Members.Members.Values.ToImmutableSortedDictionary(m => m.Node, m =>
@@ -64,12 +64,12 @@ internal sealed class AddressAssigner(SingletonTerm term, bool ignoresExcludeLab
             : m.State == MemberState.Joining ? "it is joining"
             : m.EventLevel < ClusterAddresses.FirstEventLevel ? "its agent runs an earlier release"
             : away.Contains(m.Node) ? "its agent is down"
-            : doesLabelBar && IsLeftOut(m.Node) ? leftOut
+            : doesLabelBar && HasExcludeLabel(m.Node) ? excludedReason
             : null);
 
         // Until the Node objects have been read, the previous leader's result applies.
-        bool IsLeftOut(NodeName node) => objects is null
-            ? _assignments.State.Barred.GetValueOrDefault(node) == leftOut
+        bool HasExcludeLabel(NodeName node) => objects is null
+            ? _assignments.State.Barred.GetValueOrDefault(node) == excludedReason
             : objects.GetValueOrDefault(node)?.IsExcludedFromLoadBalancing == true;
     }
 }

@@ -5,7 +5,7 @@ using Fabric.Messages;
 namespace Fabric.VirtualIps.Agent;
 
 /// <summary>Finds the nodes that may announce each address, by its pool's selectors, the nodes' networks and labels, and its Services' endpoints.</summary>
-/// <remarks>An instance serves one round.</remarks>
+/// <remarks>An instance is used for one reconciliation pass.</remarks>
 /// <param name="members">Null for a node that may announce addresses; else why it may not.</param>
 /// <param name="objects">Null outside Kubernetes.</param>
 internal sealed class AddressCandidates(AddressObservation seen, AddressAssignments.State assignments, ImmutableSortedDictionary<NodeName, string?> members,
@@ -44,7 +44,7 @@ internal sealed class AddressCandidates(AddressObservation seen, AddressAssignme
         return (among, new AddressAssignments.Details(BindingOf(pool, claims), whyNotHere, whyNowhere));
     }
 
-    /// <summary>An agent of an earlier release would not update the ports when it runs the singletons, and new ones would stay closed.</summary>
+    /// <summary>Omits the ports while any agent runs an earlier release: as leader it would not update them, and new ports would stay closed.</summary>
     private AddressBinding? BindingOf(PoolObservation? pool, List<AddressClaim> claims)
     {
         var binding = new AddressBinding(pool is { Interfaces.IsEmpty: false } ? pool.Interfaces : null,

@@ -11,8 +11,8 @@ namespace Fabric.VirtualIps.Agent;
 /// <param name="source">Null outside Kubernetes.</param>
 public sealed class AddressController(SingletonTerm term, IAddressObjects? source, bool ignoresExcludeLabel) : ISingletonController, IRangeOwner
 {
-    /// <summary>Limits how long joining nodes wait for a round. The remaining addresses follow immediately in the next round.</summary>
-    private const int MaxAddressesInRound = 50;
+    /// <summary>Keeps a reconciliation pass short, because joining nodes wait for it. The next pass follows at once, and allocates the rest.</summary>
+    private const int MaxAllocationsPerPass = 50;
 
     private static readonly ClusterAddresses s_addresses = new();
 
@@ -40,17 +40,17 @@ public sealed class AddressController(SingletonTerm term, IAddressObjects? sourc
 
     private async Task<(AddressAnswers? Answers, TimeSpan? Retry)> AllocateAsync(AddressObservation objects, CancellationToken cancellationToken)
     {
-        if (await term.LoadAsync(_addresses, cancellationToken) is { } unread)
-            return (null, unread);
+        if (await term.LoadAsync(_addresses, cancellationToken) is { } loadRetry)
+            return (null, loadRetry);
         if ((objects.Pools.IsEmpty ? [] : await UsedRanges.ReadAsync(term, this, cancellationToken)) is not { } taken)
             return (null, RetryAfter);
         var verdicts = PoolVerdict.Of(objects.Pools, taken, term.Interfaces.Reserved);
-        if (await SetPoolsAsync(verdicts, cancellationToken) is { } noPools)
-            return (null, noPools);
+        if (await SetPoolsAsync(verdicts, cancellationToken) is { } poolsRetry)
+            return (null, poolsRetry);
         var refused = new Dictionary<string, string>(StringComparer.Ordinal);
         var prepared = await source!.PrepareAsync(objects.Claims, refused, cancellationToken);
-        if (await ReleaseAsync(objects.Claims, cancellationToken) is { } notBack)
-            return (null, notBack);
+        if (await ReleaseAsync(objects.Claims, cancellationToken) is { } releaseRetry)
+            return (null, releaseRetry);
         var (expired, next) = _quarantine.Update(_addresses.State.Quarantined, term.Settings.Quarantine);
         if (!expired.IsEmpty
             && term.RetryIfFailed(await _addresses.AskAsync(new ClusterAddresses.Command.EndQuarantine(expired), cancellationToken)) is { } retryAfter)
@@ -93,8 +93,8 @@ public sealed class AddressController(SingletonTerm term, IAddressObjects? sourc
             var seen = present.GetValueOrDefault(use.Holder.Uid);
             if ((seen is null ? "it was deleted, or no longer requests an address" : VerdictOn(seen, held).WhyBack(address)) is not { } reason)
                 continue;
-            var back = new ClusterAddresses.Command.Return(use.Holder, address, reason);
-            if (term.RetryIfFailed(await _addresses.AskAsync(back, cancellationToken, seen?.Ref)) is { } retry)
+            var release = new ClusterAddresses.Command.Return(use.Holder, address, reason);
+            if (term.RetryIfFailed(await _addresses.AskAsync(release, cancellationToken, seen?.Ref)) is { } retry)
                 return retry;
         }
         return null;
@@ -104,20 +104,20 @@ public sealed class AddressController(SingletonTerm term, IAddressObjects? sourc
     private async Task<(ILookup<string, string?> Refusals, TimeSpan? Retry)> AllocateClaimsAsync(
         ImmutableArray<AddressClaim> claims, CancellationToken cancellationToken)
     {
-        var (held, refusals, asked) = (HeldByUid(), new List<(string Uid, string? Refusal)>(), 0);
+        var (held, refusals, sent) = (HeldByUid(), new List<(string Uid, string? Refusal)>(), 0);
         TimeSpan? retry = null;
         var requests = AddressRequests.Of(claims, seen => VerdictOn(seen, held));
-        foreach (var (index, (seen, give)) in requests.Index())
+        foreach (var (index, (seen, allocate)) in requests.Index())
         {
             // This is the only writer of the stream, so commands that would be rejected or change nothing need not reach the store.
-            var decision = s_addresses.Decide(_addresses.State, give, term.Time.GetUtcNow());
+            var decision = s_addresses.Decide(_addresses.State, allocate, term.Time.GetUtcNow());
             if (decision is Decision.Rejected refused)
                 refusals.Add((seen.Ref.Uid, refused.Reason.Message));
             if (decision is not Decision.Accepted { Events.IsEmpty: false })
                 continue;
-            if (++asked > MaxAddressesInRound)
+            if (++sent > MaxAllocationsPerPass)
                 return (Refusals(index), TimeSpan.Zero);
-            switch (await _addresses.AskAsync(give, cancellationToken, seen.Ref))
+            switch (await _addresses.AskAsync(allocate, cancellationToken, seen.Ref))
             {
                 case AskResult.Replied { Reply: ClusterAddresses.Reply.Given { Address: null } }:
                     retry = TimeSpan.Zero;

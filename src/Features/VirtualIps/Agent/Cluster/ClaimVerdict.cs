@@ -42,10 +42,10 @@ internal sealed class ClaimVerdict(AddressClaim seen, ClusterAddresses.State sta
         if (seen.Families.IsEmpty)
             return new ClaimAnswer(seen, _held, seen.Shown.Any(_held.Contains) ? [.. seen.Shown.Except(_held)] : null, null);
         // If no pool exists, another load balancer may still serve the Service.
-        var isNobodys = state.Pools.IsEmpty && _held.IsEmpty && !seen.IsFabrics;
+        var isUnclaimed = state.Pools.IsEmpty && _held.IsEmpty && !seen.IsFabrics;
         var requested = seen.RequestedPool is { } pool ? $"; its annotation address-pool requests the pool {pool}" : "";
-        var trouble = seen.Fault ?? (isNobodys || refusals.Count == 0 ? null : string.Join("; ", refusals.Distinct()) + requested);
-        return new ClaimAnswer(seen, _held, isNobodys ? null : [.. seen.Families.SelectMany(isV6 => _held.Where(a => a.IsV6 == isV6))], trouble);
+        var trouble = seen.Fault ?? (isUnclaimed || refusals.Count == 0 ? null : string.Join("; ", refusals.Distinct()) + requested);
+        return new ClaimAnswer(seen, _held, isUnclaimed ? null : [.. seen.Families.SelectMany(isV6 => _held.Where(a => a.IsV6 == isV6))], trouble);
     }
 
     private static IpAddress? Of(ImmutableArray<IpAddress> addresses, bool isV6) =>

@@ -28,7 +28,7 @@ public interface IVirtualIpDriver
     /// </exception>
     Task HoldAsync(ImmutableArray<VirtualIp> addresses, TimeSpan atMost, CancellationToken cancellationToken);
 
-    /// <summary>Extends the lifetime of the addresses that the machine holds, and changes nothing else.</summary>
+    /// <summary>Extends the lifetime of the host's current virtual IPs, and changes nothing else.</summary>
     Task RenewAsync(TimeSpan atMost, CancellationToken cancellationToken);
 
     /// <summary>The host's current virtual IPs, sorted; an earlier agent may have added them.</summary>

@@ -21,11 +21,11 @@ public sealed class LinuxVirtualIpDriver : IVirtualIpDriver, IDisposable
     private const int AccessDenied = 13;
 
     /// <summary>The kernel checks for expired addresses once a second.</summary>
-    private static readonly TimeSpan LateBy = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan ExpiryDelay = TimeSpan.FromSeconds(1);
 
-    private readonly Lock _holding = new();
+    private readonly Lock _lock = new();
     private readonly RouteNetlink _host = RouteNetlink.Open();
-    private readonly VirtualIpFirewall _guard = new();
+    private readonly VirtualIpFirewall _firewall = new();
     private readonly VirtualIpAnnouncements _announcements;
     private readonly ImmutableArray<IpAddress> _underlay;
     private readonly TimeProvider _time;
@@ -38,7 +38,7 @@ public sealed class LinuxVirtualIpDriver : IVirtualIpDriver, IDisposable
     public LinuxVirtualIpDriver(ImmutableArray<IpAddress> underlay, TimeProvider time, ILogger log)
     {
         (_underlay, _time) = (underlay, time);
-        _announcements = new VirtualIpAnnouncements(_host, _holding, time, log);
+        _announcements = new VirtualIpAnnouncements(_host, _lock, time, log);
     }
 
     public Task HoldAsync(ImmutableArray<VirtualIp> addresses, TimeSpan atMost, CancellationToken cancellationToken) =>
@@ -60,9 +60,9 @@ public sealed class LinuxVirtualIpDriver : IVirtualIpDriver, IDisposable
         var called = _time.GetTimestamp();
         return KernelCall.RunAsync(Operation, () =>
         {
-            lock (_holding)
+            lock (_lock)
             {
-                change(() => atMost - LateBy - _time.GetElapsedTime(called));
+                change(() => atMost - ExpiryDelay - _time.GetElapsedTime(called));
                 return true;
             }
         }, cancellationToken);
@@ -70,8 +70,8 @@ public sealed class LinuxVirtualIpDriver : IVirtualIpDriver, IDisposable
 
     private void Hold(ImmutableArray<VirtualIp> addresses, Func<TimeSpan> timeLeft)
     {
-        var there = _host.ListAddresses().ToLookup(ManagedAddress.Is);
-        var assignments = new VirtualIpInterfaces(_host.ListLinks(), there[false], _underlay);
+        var existing = _host.ListAddresses().ToLookup(ManagedAddress.Is);
+        var assignments = new VirtualIpInterfaces(_host.ListLinks(), existing[false], _underlay);
         var faults = new List<(IpAddress Address, string Fault, bool IsTransient)>();
         var wanted = new Dictionary<IpAddress, Link>();
         foreach (var (address, binding) in addresses.DistinctBy(a => a.Address).OrderBy(a => a.Address))
@@ -81,11 +81,11 @@ public sealed class LinuxVirtualIpDriver : IVirtualIpDriver, IDisposable
             else
                 faults.Add((address, fault, false));
         }
-        var stays = there[true].ToLookup(a => wanted.GetValueOrDefault(IpAddress.From(a.Address))?.Index == a.LinkIndex);
+        var stays = existing[true].ToLookup(a => wanted.GetValueOrDefault(IpAddress.From(a.Address))?.Index == a.LinkIndex);
         // The host must never be reachable at a virtual IP: the reject rule comes before the address is added, and stays until it is removed.
         foreach (var gone in stays[false])
             _host.DeleteAddress(gone);
-        _guard.Write([.. addresses.Where(a => wanted.ContainsKey(a.Address))]);
+        _firewall.Write([.. addresses.Where(a => wanted.ContainsKey(a.Address))]);
         _announcements.KeepOnly(stays[true].Select(a => a.Address));
         Put(wanted, timeLeft, faults);
     }
@@ -136,7 +136,7 @@ public sealed class LinuxVirtualIpDriver : IVirtualIpDriver, IDisposable
     public void Dispose()
     {
         _announcements.Dispose();
-        _guard.Dispose();
+        _firewall.Dispose();
         _host.Dispose();
     }
 }

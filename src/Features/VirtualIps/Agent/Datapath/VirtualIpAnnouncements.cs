@@ -96,11 +96,11 @@ internal sealed class VirtualIpAnnouncements(RouteNetlink host, Lock holding, Ti
         try
         {
             var links = host.ListLinks().ToDictionary(l => l.Index);
-            foreach (var there in host.ListAddresses().Where(a => ManagedAddress.Is(a) && isWanted(a.Address)))
+            foreach (var configured in host.ListAddresses().Where(a => ManagedAddress.Is(a) && isWanted(a.Address)))
             {
                 // A tunnel without a MAC address needs no announcement.
-                if (links.GetValueOrDefault(there.LinkIndex) is { } link && link.Mac.GetAddressBytes().Length == 6)
-                    failure = TrySend(link, there.Address) ?? failure;
+                if (links.GetValueOrDefault(configured.LinkIndex) is { } link && link.Mac.GetAddressBytes().Length == 6)
+                    failure = TrySend(link, configured.Address) ?? failure;
             }
         }
         catch (NetlinkException e)

@@ -33,20 +33,20 @@ internal sealed class VirtualIpInterfaces(IEnumerable<Link> links, IEnumerable<I
             fault = named is null ? $"the machine has no interface {string.Join(" or ", names)}: correct spec.interfaces of the pool" : "";
             return named;
         }
-        var nearest = _own.SelectMany(a => a).Where(a => a.PrefixLength < address.Width && LeadsOut(a) && SubnetOf(a).Contains(address))
+        var nearest = _own.SelectMany(a => a).Where(a => a.PrefixLength < address.Width && IsNotLoopback(a) && SubnetOf(a).Contains(address))
             .MaxBy(a => (LinkOf(a)!.IsLowerUp, a.PrefixLength));
-        var place = nearest ?? underlay.OrderBy(u => u.IsV6 != address.IsV6).SelectMany(u => _own[u]).FirstOrDefault(LeadsOut);
-        if (place is null)
+        var chosen = nearest ?? underlay.OrderBy(u => u.IsV6 != address.IsV6).SelectMany(u => _own[u]).FirstOrDefault(IsNotLoopback);
+        if (chosen is null)
         {
             fault = "it is in no interface's subnet, and the node's underlay interface does not use ARP: "
                 + "give the pool addresses of a subnet that this machine is in";
         }
-        return place is null ? null : LinkOf(place);
+        return chosen is null ? null : LinkOf(chosen);
     }
 
     private Link? LinkOf(InterfaceAddress address) => _links.GetValueOrDefault(address.LinkIndex);
 
-    private bool LeadsOut(InterfaceAddress address) => LinkOf(address) is { } link && (link.Flags & LinkFlags.Loopback) == 0;
+    private bool IsNotLoopback(InterfaceAddress address) => LinkOf(address) is { } link && (link.Flags & LinkFlags.Loopback) == 0;
 
     private static Cidr SubnetOf(InterfaceAddress address) => new(IpAddress.From(address.Address), address.PrefixLength);
 }

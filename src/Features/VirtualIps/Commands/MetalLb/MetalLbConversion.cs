@@ -8,7 +8,7 @@ using Fabric.Messages;
 namespace Fabric.VirtualIps;
 
 /// <summary>
-/// Turns MetalLB's objects into Fabric's. A pool is left out rather than made available to more Services or nodes.
+/// Turns MetalLB's objects into Fabric's. A pool that can't be converted exactly is skipped rather than made available to more Services or nodes.
 /// </summary>
 public sealed class MetalLbConversion(IReadOnlyCollection<JsonElement> input)
 {
@@ -16,7 +16,7 @@ public sealed class MetalLbConversion(IReadOnlyCollection<JsonElement> input)
 
     public List<string> Warnings { get; } = [.. input.SelectMany(MetalLbFields.Unread)];
 
-    /// <summary>Why objects are left out.</summary>
+    /// <summary>Why objects were skipped.</summary>
     public List<string> Errors { get; } = [];
 
     /// <exception cref="CommandException">The input has no pool.</exception>

@@ -11,8 +11,8 @@ namespace Fabric.VirtualIps.Agent;
 internal sealed class EndpointNodes(IKubernetesApi api, TimeProvider time, ILogger log)
 {
     private readonly Informer<EndpointSliceObject, Slice?> _slices = new(api, EndpointSliceObject.Resource, ObjectQuery.All, Slice.Of, time, log);
-    private readonly AsyncSignal _asked = new();
-    private (object Slices, ILookup<ObjectKey, Slice> ByService)? _taken;
+    private readonly AsyncSignal _firstUse = new();
+    private (object Slices, ILookup<ObjectKey, Slice> ByService)? _cache;
 
     /// <param name="Ready">The nodes with endpoints that take new connections.</param>
     /// <param name="Terminating">The nodes with serving terminating endpoints; they count only if no endpoint is ready.</param>
@@ -38,21 +38,21 @@ internal sealed class EndpointNodes(IKubernetesApi api, TimeProvider time, ILogg
     /// <summary>Whether all EndpointSlices have been read. The first call starts the watch.</summary>
     public bool AreKnown()
     {
-        _asked.Set();
+        _firstUse.Set();
         return _slices.HasSynced;
     }
 
     public EndpointLocations Of(string ns, string service)
     {
-        if (_taken is not { } taken || !ReferenceEquals(taken.Slices, _slices.Objects))
-            _taken = taken = (_slices.Objects, _slices.Objects.Values.OfType<Slice>().ToLookup(s => s.Service));
-        var own = taken.ByService[new ObjectKey(ns, service)].ToLookup(s => s.IsV6);
+        if (_cache is not { } cached || !ReferenceEquals(cached.Slices, _slices.Objects))
+            _cache = cached = (_slices.Objects, _slices.Objects.Values.OfType<Slice>().ToLookup(s => s.Service));
+        var own = cached.ByService[new ObjectKey(ns, service)].ToLookup(s => s.IsV6);
         return new EndpointLocations(Nodes(own[false]), Nodes(own[true]));
     }
 
     public async Task RunAsync(CancellationToken cancellationToken)
     {
-        await _asked.WaitAsync(cancellationToken);
+        await _firstUse.WaitAsync(cancellationToken);
         await _slices.RunAsync(cancellationToken);
     }
 

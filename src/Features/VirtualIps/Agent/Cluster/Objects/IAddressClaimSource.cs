@@ -17,7 +17,7 @@ public interface IAddressClaimSource
     /// <summary>Follows the objects until cancelled, and raises <paramref name="changed"/> after each change.</summary>
     Task RunAsync(ChangeSignal changed, CancellationToken cancellationToken);
 
-    /// <summary>Runs in each round before addresses are released and allocated, with the same claims, of all kinds.</summary>
+    /// <summary>Runs in each reconciliation pass before addresses are released and allocated, with the same claims, of all kinds.</summary>
     /// <param name="refusals">Receives why a claim can't be served, by its uid.</param>
     /// <returns>When to run again; null if there is no need.</returns>
     Task<TimeSpan?> PrepareAsync(ImmutableArray<AddressClaim> claims, Dictionary<string, string> refusals, CancellationToken cancellationToken) =>

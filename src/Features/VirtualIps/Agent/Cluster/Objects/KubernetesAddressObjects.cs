@@ -23,15 +23,15 @@ public sealed class KubernetesAddressObjects(IKubernetesApi api, IEnumerable<IAd
     private readonly AddressObjectWriter _writer = new(api, node, time, log);
     private readonly ChangeSignal _answered = new();
     private AddressAnswers _answers = AddressAnswers.None;
-    private (long Changes, AddressObservation? Objects)? _taken;
+    private (long Changes, AddressObservation? Objects)? _cache;
 
     public ChangeSignal Changed { get; } = new();
 
     public AddressObservation? Look()
     {
-        if (_taken?.Changes != Changed.Count)
-            _taken = (Changed.Count, _pools.HasSynced ? Observe() : null);
-        return _taken.Value.Objects;
+        if (_cache?.Changes != Changed.Count)
+            _cache = (Changed.Count, _pools.HasSynced ? Observe() : null);
+        return _cache.Value.Objects;
     }
 
     public async Task<TimeSpan?> PrepareAsync(ImmutableArray<AddressClaim> claims, Dictionary<string, string> refusals, CancellationToken cancellationToken)
@@ -77,7 +77,7 @@ public sealed class KubernetesAddressObjects(IKubernetesApi api, IEnumerable<IAd
             ? claim
             : claim with { Pools = claim.Pools.Remove(pool.Ref.Name) };
 
-    // Every change of the objects leads to new answers, so it is enough to wait for answers.
+    // Every change of the objects makes the controller set the desired statuses again, so it is enough to wait for that.
     private async Task WriteAsync(CancellationToken cancellationToken)
     {
         while (true)
