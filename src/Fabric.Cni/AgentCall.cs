@@ -98,7 +98,7 @@ internal static unsafe class AgentCall
     /// <summary>Fails a call that the agent did not handle. A DEL first releases its IPAM lease, which needs no agent.</summary>
     private static int FailWithoutAgent(Call call, string message, string details)
     {
-        var lease = LeaseReturn.Try(call);
+        var lease = IpamRelease.Try(call);
         return call.FailTransient(message, details.Length > 0 && lease.Length > 0 ? details + "; " + lease : details + lease);
     }
 

@@ -14,7 +14,7 @@ public static class ExitCode
     public const int Unreachable = 3;
 
     /// <summary>The tested policies would block connections.</summary>
-    public const int WouldCut = 4;
+    public const int WouldBlock = 4;
 
     /// <summary>Interrupted by Ctrl-C. Follows the shell convention: 128 + SIGINT.</summary>
     public const int Interrupted = 130;

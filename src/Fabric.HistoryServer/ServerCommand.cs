@@ -117,7 +117,7 @@ internal sealed class ServerCommand
         var agent = IPAddress.TryParse(parsed.GetValue(_agent), out var address) ? address : throw Invalid(parsed, _agent, "an IP address");
         return new UserOptions(new KubernetesTarget(Kubeconfig: cluster == "in-cluster" ? null : Path.GetFullPath(cluster)), AddressIn(parsed, _api),
             new IPEndPoint(agent, NumberIn(parsed, _agentPort)), Path.Combine(Path.GetDirectoryName(Environment.ProcessPath)!, "fabric"),
-            new QuestionLimits(range, NumberIn(parsed, _rate), NumberIn(parsed, _parallel)));
+            new QueryLimits(range, NumberIn(parsed, _rate), NumberIn(parsed, _parallel)));
     }
 
     private async Task ReindexAsync(ParseResult parsed, CancellationToken cancellationToken)

@@ -49,7 +49,7 @@ public sealed class Informer<T, TKept>(IKubernetesApi api, ResourceKind<T> kind,
     /// make etcd read all objects of the kind, whatever the selector.
     /// </summary>
     /// <remarks>The cache returns a list in one piece, so this is for a small result (Kubernetes API concepts, "Resource versions").</remarks>
-    public bool TakesCached { get; init; }
+    public bool ListsFromCache { get; init; }
 
     /// <summary>
     /// Called with the cached value of each added or updated object, and with the default value for a deleted one. A relist reports all objects again.
@@ -162,7 +162,7 @@ public sealed class Informer<T, TKept>(IKubernetesApi api, ResourceKind<T> kind,
 
     private async Task<string?> ListAsync(Action<ObjectKey, TKept> add, CancellationToken cancellationToken)
     {
-        var page = TakesCached ? await _cached.TryReadAsync(cancellationToken) : null;
+        var page = ListsFromCache ? await _cached.TryReadAsync(cancellationToken) : null;
         page ??= await api.ListAsync(kind, query, PageSize, continueFrom: null, resourceVersion: null, cancellationToken);
         while (true)
         {

@@ -45,7 +45,7 @@ public abstract class LargeCluster : IAsyncLifetime
             await JsonSerializer.SerializeAsync(context.Response.Body, new(s_start, Nodes[0], null, [.. members]), AdminJson.Default.MembersAnswer);
             return;
         }
-        if (RemoteQuestions.Parse(context.Request.Path) is not var (name, path))
+        if (RemoteRequestHandler.Parse(context.Request.Path) is not var (name, path))
         {
             context.Response.StatusCode = StatusCodes.Status404NotFound;
             return;

@@ -56,5 +56,5 @@ public static class JournalFile
     }
 
     private static SqliteNodeJournal Open(string path, long incarnation) =>
-        SqliteNodeJournal.OpenOrWait(path, () => StateDirectory.EnsureCounted(Path.GetDirectoryName(path)!, incarnation));
+        SqliteNodeJournal.OpenOrWait(path, () => StateDirectory.EnsureIncarnationSaved(Path.GetDirectoryName(path)!, incarnation));
 }

@@ -109,7 +109,7 @@ public sealed class StateDirectory : IDisposable
     /// <summary>Makes sure that the incarnation is on disk before any event is written with it.</summary>
     /// <exception cref="IOException">The incarnation can't be written.</exception>
     /// <exception cref="UnauthorizedAccessException">The incarnation can't be written.</exception>
-    public static void EnsureCounted(string path, long incarnation)
+    public static void EnsureIncarnationSaved(string path, long incarnation)
     {
         if (ReadIncarnation(path) < incarnation)
             WriteIncarnation(IncarnationPath(path), incarnation);
@@ -126,7 +126,7 @@ public sealed class StateDirectory : IDisposable
             var uid = ReadOrWrite(System.IO.Path.Combine(path, "node-uid"), () => Convert.ToHexStringLower(RandomNumberGenerator.GetBytes(8)));
             var incarnation = ReadIncarnation(path) + 1;
             if (incarnation == 1)
-                EnsureCounted(path, incarnation);
+                EnsureIncarnationSaved(path, incarnation);
             else
                 TrySaveIncarnation(path, incarnation);
             return new StateDirectory(path, owner, uid, incarnation);
@@ -159,7 +159,7 @@ public sealed class StateDirectory : IDisposable
     {
         try
         {
-            EnsureCounted(directory, incarnation);
+            EnsureIncarnationSaved(directory, incarnation);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

@@ -59,7 +59,7 @@ public sealed class ClusterLink(
     /// <summary>
     /// Whether the meshes of all this node's networks have been read to their ends since the start, and their tunnels are in the journal.
     /// </summary>
-    public bool HasSynced => _mesh is { IsCarriedOut: true } && _networkMeshes is { AreCarriedOut: true };
+    public bool HasSynced => _mesh is { IsApplied: true } && _networkMeshes is { AreCarriedOut: true };
 
     /// <summary>Whether this node is certain to be the leader, which runs the cluster's singletons.</summary>
     public bool IsSingleton => _part?.Singletons?.IsLeader ?? false;

@@ -36,7 +36,7 @@ public sealed class MeshFollower(NodeParameters node, IEntityHost host, NodeFold
     /// Whether the mesh has been read and this node's journal has all its tunnels. Only then do their flows survive a reconcile pass. The journal gets the
     /// tunnels some events after the mesh was read.
     /// </summary>
-    public bool IsCarriedOut => State is { } state && !Changes(state).Any();
+    public bool IsApplied => State is { } state && !Changes(state).Any();
 
     public override Task RunAsync(FollowContext context, CancellationToken cancellationToken) =>
         TaskGroup.RunAsync(groupToken => [base.RunAsync(context, groupToken), ReconcileTunnelsAsync(context.Time, groupToken)], cancellationToken);

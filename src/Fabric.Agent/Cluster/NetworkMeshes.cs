@@ -22,9 +22,9 @@ public sealed class NetworkMeshes(NodeParameters node, IEntityHost host, NodeFol
     /// <summary>Why this version can't read some meshes further.</summary>
     public IEnumerable<string> Stalls => _running.Values.Select(r => r.Follower.Stall).OfType<string>();
 
-    /// <summary>Whether <see cref="MeshFollower.IsCarriedOut"/> is true for every virtual network whose pods this node's pods reach.</summary>
+    /// <summary>Whether <see cref="MeshFollower.IsApplied"/> is true for every virtual network whose pods this node's pods reach.</summary>
     public bool AreCarriedOut => (known.State is not null || !fold.State.Networks.Values.Any(n => n.IsRouted))
-        && Wanted().Keys.All(id => _running.TryGetValue(id, out var running) && running.Follower.IsCarriedOut);
+        && Wanted().Keys.All(id => _running.TryGetValue(id, out var running) && running.Follower.IsApplied);
 
     /// <summary>The other networks that the cluster's router connects to this node's networks; none if the node is in no routed network.</summary>
     public static IEnumerable<VirtualNetworks.Network> RoutedTo(NodeState state, VirtualNetworks.State known) =>

@@ -69,7 +69,7 @@ public sealed class PodCidrReconciler(
     }
 
     /// <summary>Whether the agent is only restarting itself. A drained node then stays in the cluster, because no stop was requested.</summary>
-    public bool ComesBack { get; set; }
+    public bool IsRestarting { get; set; }
 
     /// <summary>
     /// Releases the blocks of a drained node without attachments. The release is on disk before this returns: the cluster then frees the blocks, and this node
@@ -78,7 +78,7 @@ public sealed class PodCidrReconciler(
     /// <returns>Whether the node no longer uses the blocks.</returns>
     public async Task<bool> TryLeaveAsync()
     {
-        if (ComesBack || !standing.IsDrained || !fold.State.Ports.IsEmpty)
+        if (IsRestarting || !standing.IsDrained || !fold.State.Ports.IsEmpty)
             return false;
         _adopting = null;
         foreach (var network in fold.State.Networks.Keys.ToList())

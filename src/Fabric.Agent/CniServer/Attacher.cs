@@ -15,7 +15,7 @@ internal sealed class Attacher(
     PendingAdds pending, AttachmentCheck check, IEnumerable<IAddStep> steps, LocalBlocks blocks, IPodAddressSource? addresses = null)
 {
     public async Task<(CniResult? Result, CniError? Error)> AttachAsync(
-        CniRequest request, Sandbox sandbox, IpamRounds? ipam, CancellationToken cancellationToken)
+        CniRequest request, Sandbox sandbox, IpamInvoker? ipam, CancellationToken cancellationToken)
     {
         try
         {
@@ -29,7 +29,7 @@ internal sealed class Attacher(
     }
 
     private async Task<(CniResult? Result, CniError? Error)> PrepareAndAttachAsync(
-        CniRequest request, Sandbox sandbox, IpamRounds? ipam, CancellationToken cancellationToken)
+        CniRequest request, Sandbox sandbox, IpamInvoker? ipam, CancellationToken cancellationToken)
     {
         var attachment = request.Attachment!.Value;
         var node = settings();
@@ -66,7 +66,7 @@ internal sealed class Attacher(
     }
 
     private async Task<(CniResult? Result, CniError? Error)> AskPortAsync(
-        CniRequest request, PortEvent.AttachmentRequested wanted, Sandbox sandbox, IpamRounds? ipam, CancellationToken cancellationToken)
+        CniRequest request, PortEvent.AttachmentRequested wanted, Sandbox sandbox, IpamInvoker? ipam, CancellationToken cancellationToken)
     {
         var attachment = wanted.Attachment;
         // A retry while the first attempt's plugin runs waits for that attempt, and then finds it attached.

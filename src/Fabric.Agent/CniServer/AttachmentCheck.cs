@@ -15,7 +15,7 @@ internal sealed class AttachmentCheck(
 
     /// <summary>Compares an attachment with the kernel and Open vSwitch, after one reconcile pass if something differs.</summary>
     public async Task<CniError?> CheckAsync(
-        CniRequest request, Sandbox sandbox, IpamRounds? ipam, CancellationToken cancellationToken)
+        CniRequest request, Sandbox sandbox, IpamInvoker? ipam, CancellationToken cancellationToken)
     {
         var attachment = request.Attachment!.Value;
         if (!fold.State.Ports.TryGetValue(attachment, out var port) || port.Stage != PortStage.Ready)

@@ -19,7 +19,7 @@ internal sealed class CniService(
         if (chained.FirstOrDefault(plugin => plugin.Serves(request.Configuration)) is { } other)
             return await other.HandleAsync(request, cancellationToken);
         using var registration = sandbox is not null && request.Attachment is { } attachment ? sandboxes.Register(attachment, sandbox) : null;
-        var ipam = request.Configuration.Ipam is not null ? new IpamRounds(executor, request) : null;
+        var ipam = request.Configuration.Ipam is not null ? new IpamInvoker(executor, request) : null;
         if (request.Command == CniCommand.Add)
             return await AddAsync(request, sandbox!, ipam, cancellationToken);
         var error = await (request.Command switch
@@ -33,7 +33,7 @@ internal sealed class CniService(
         return error is null ? CniReply.Done : CniReply.Failed(error, request.Configuration.CniVersion);
     }
 
-    private async Task<CniResultFrame> AddAsync(CniRequest request, Sandbox sandbox, IpamRounds? ipam, CancellationToken cancellationToken)
+    private async Task<CniResultFrame> AddAsync(CniRequest request, Sandbox sandbox, IpamInvoker? ipam, CancellationToken cancellationToken)
     {
         foreach (var step in steps)
             request = await step.CompleteAsync(request, cancellationToken);

@@ -20,7 +20,7 @@ internal sealed class DelegatedAddresses(IEntityHost host, NodeFold fold, Func<C
 
     /// <summary>Calls the plugin until it offers free addresses, and releases the rejected offers.</summary>
     public async Task<(PortEvent.AttachmentRequested? Wanted, CniError? Error)> LeaseAsync(
-        PortEvent.AttachmentRequested wanted, CniRequest request, IpamRounds ipam, PendingAdds.Turn turn, CancellationToken cancellationToken)
+        PortEvent.AttachmentRequested wanted, CniRequest request, IpamInvoker ipam, PendingAdds.Turn turn, CancellationToken cancellationToken)
     {
         var offered = new HashSet<IpAddress>();
         while (true)
@@ -28,7 +28,7 @@ internal sealed class DelegatedAddresses(IEntityHost host, NodeFold fold, Func<C
             var (result, error) = await ipam.LeaseAsync(turn, cancellationToken);
             if (result is null)
                 return (null, error);
-            var (addresses, routes) = IpamRounds.Shape(result, request.Configuration.IsDefaultGateway);
+            var (addresses, routes) = IpamInvoker.Shape(result, request.Configuration.IsDefaultGateway);
             await DetachOrphanedHoldersAsync([.. addresses.Select(a => a.Address)], wanted, request);
             if (FaultOf(addresses, wanted) is not { } fault)
                 return (Leased(wanted, addresses, routes, result), null);

@@ -14,7 +14,7 @@ internal sealed class FabricPlugin(
     public bool Serves(CniConfiguration configuration) => configuration.Extension is null;
 
     public async Task<(CniResult? Result, CniError? Error)> AddAsync(
-        CniRequest request, Sandbox sandbox, IpamRounds? ipam, CancellationToken cancellationToken)
+        CniRequest request, Sandbox sandbox, IpamInvoker? ipam, CancellationToken cancellationToken)
     {
         if (readiness() is { IsReady: false, IsFull: false } now)
             return (null, CniErrors.TryAgainLater(now.Reason, request.Correlation));
@@ -44,14 +44,14 @@ internal sealed class FabricPlugin(
         }
     }
 
-    public Task<CniError?> CheckAsync(CniRequest request, Sandbox sandbox, IpamRounds? ipam, CancellationToken cancellationToken) =>
+    public Task<CniError?> CheckAsync(CniRequest request, Sandbox sandbox, IpamInvoker? ipam, CancellationToken cancellationToken) =>
         check.CheckAsync(request, sandbox, ipam, cancellationToken);
 
     // Call the IPAM plugin even if Fabric has no record of the attachment: the plugin may hold an older lease.
-    public async Task<CniError?> DelAsync(CniRequest request, Sandbox? sandbox, IpamRounds? ipam, CancellationToken cancellationToken) =>
+    public async Task<CniError?> DelAsync(CniRequest request, Sandbox? sandbox, IpamInvoker? ipam, CancellationToken cancellationToken) =>
         await detacher.DelAsync(request, cancellationToken) ?? (ipam is null ? null : await ipam.ForwardPlainAsync(cancellationToken));
 
-    public async Task<CniError?> StatusAsync(CniRequest request, IpamRounds? ipam, CancellationToken cancellationToken)
+    public async Task<CniError?> StatusAsync(CniRequest request, IpamInvoker? ipam, CancellationToken cancellationToken)
     {
         var now = readiness();
         if (!now.IsReady)

@@ -8,7 +8,7 @@ namespace Fabric.Agent.CniServer;
 /// <summary>Answers GC: detaches a network's attachments that the runtime no longer knows. Lives on the event loop.</summary>
 internal sealed class GarbageCollector(NodeFold fold, Detacher detacher, PodInterfaces interfaces, IEnumerable<IInterfacePlugin> plugins)
 {
-    public async Task<CniError?> CollectAsync(CniRequest request, IpamRounds? ipam, CancellationToken cancellationToken)
+    public async Task<CniError?> CollectAsync(CniRequest request, IpamInvoker? ipam, CancellationToken cancellationToken)
     {
         var valid = request.ValidAttachments.ToHashSet();
         var network = request.Configuration.Network;

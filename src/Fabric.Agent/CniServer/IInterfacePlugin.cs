@@ -10,14 +10,14 @@ public interface IInterfacePlugin
     /// <summary>Exactly one registered plugin serves each configuration that no <see cref="IChainedPlugin"/> serves.</summary>
     bool Serves(CniConfiguration configuration);
 
-    Task<(CniResult? Result, CniError? Error)> AddAsync(CniRequest request, Sandbox sandbox, IpamRounds? ipam, CancellationToken cancellationToken);
+    Task<(CniResult? Result, CniError? Error)> AddAsync(CniRequest request, Sandbox sandbox, IpamInvoker? ipam, CancellationToken cancellationToken);
 
-    Task<CniError?> CheckAsync(CniRequest request, Sandbox sandbox, IpamRounds? ipam, CancellationToken cancellationToken);
+    Task<CniError?> CheckAsync(CniRequest request, Sandbox sandbox, IpamInvoker? ipam, CancellationToken cancellationToken);
 
     /// <summary>Runs the plugin's own steps around <see cref="Detacher.DelAsync"/>.</summary>
-    Task<CniError?> DelAsync(CniRequest request, Sandbox? sandbox, IpamRounds? ipam, CancellationToken cancellationToken);
+    Task<CniError?> DelAsync(CniRequest request, Sandbox? sandbox, IpamInvoker? ipam, CancellationToken cancellationToken);
 
-    Task<CniError?> StatusAsync(CniRequest request, IpamRounds? ipam, CancellationToken cancellationToken);
+    Task<CniError?> StatusAsync(CniRequest request, IpamInvoker? ipam, CancellationToken cancellationToken);
 
     /// <summary>Called after GC has detached these attachments, whichever plugin created them.</summary>
     Task CollectedAsync(IEnumerable<AttachmentId> attachments) => Task.CompletedTask;

@@ -25,7 +25,7 @@ internal sealed class PodInterfaces(
 
     /// <summary>Creates the requested interface and its secondary interfaces. If one of them fails, all are rolled back.</summary>
     public async Task<(CniResult? Result, CniError? Error)> AddAsync(
-        CniRequest request, Sandbox sandbox, IpamRounds? ipam, CancellationToken cancellationToken)
+        CniRequest request, Sandbox sandbox, IpamInvoker? ipam, CancellationToken cancellationToken)
     {
         var attachment = request.Attachment!.Value;
         if (request is not { Annotations.Interfaces: { } texts, Args.Pod: { } pod } || !CreatesSecondaries(request))
@@ -68,7 +68,7 @@ internal sealed class PodInterfaces(
     }
 
     /// <summary>Checks the requested interface and its secondary interfaces.</summary>
-    public async Task<CniError?> CheckAsync(CniRequest request, Sandbox sandbox, IpamRounds? ipam, CancellationToken cancellationToken)
+    public async Task<CniError?> CheckAsync(CniRequest request, Sandbox sandbox, IpamInvoker? ipam, CancellationToken cancellationToken)
     {
         var error = await PluginOf(request).CheckAsync(request, sandbox, ipam, cancellationToken);
         foreach (var further in SecondariesOf(request.Attachment!.Value))
@@ -80,7 +80,7 @@ internal sealed class PodInterfaces(
     }
 
     /// <summary>Removes the requested interface and its secondary interfaces, concurrently.</summary>
-    public async Task<CniError?> DelAsync(CniRequest request, Sandbox? sandbox, IpamRounds? ipam, CancellationToken cancellationToken)
+    public async Task<CniError?> DelAsync(CniRequest request, Sandbox? sandbox, IpamInvoker? ipam, CancellationToken cancellationToken)
     {
         var attachment = request.Attachment!.Value;
         _addsInProgress.Detach(attachment);
@@ -103,7 +103,7 @@ internal sealed class PodInterfaces(
         request.Attachment with { IfName = request.MadeWith ?? request.Attachment.IfName };
 
     private async Task<(CniResult? Result, CniError? Error)> AddOneAsync(
-        CniRequest request, Sandbox sandbox, IpamRounds? ipam, CancellationToken cancellationToken)
+        CniRequest request, Sandbox sandbox, IpamInvoker? ipam, CancellationToken cancellationToken)
     {
         var attachment = request.Attachment!.Value;
         // The journal still says that the attachment is ready, and will soon say that it is detached. A success now would not last.

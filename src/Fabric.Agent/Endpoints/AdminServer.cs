@@ -15,7 +15,7 @@ public sealed class AdminServer(IEnumerable<IAdminRoutes> sources, NodeReader re
     private HttpSocket? _socket;
 
     /// <summary>Serves other agents' requests with the same handler as the local socket.</summary>
-    public RemoteQuestions Questions => new(HandleAsync, GetRoute);
+    public RemoteRequestHandler Questions => new(HandleAsync, GetRoute);
 
     // Built at the first request, so that the agent's start does not wait for it.
     private ILookup<string, AdminRoute> Routes => field ??= sources.SelectMany(s => s.Routes).OrderBy(r => r.When is null).ToLookup(r => r.Path);
@@ -40,7 +40,7 @@ public sealed class AdminServer(IEnumerable<IAdminRoutes> sources, NodeReader re
     public Task HandleReadOnlyAsync(HttpContext context)
     {
         var (path, isGet) = (context.Request.Path.Value ?? "", HttpMethods.IsGet(context.Request.Method));
-        var routes = Routes[isGet ? RemoteQuestions.Parse(path)?.Path ?? path : path];
+        var routes = Routes[isGet ? RemoteRequestHandler.Parse(path)?.Path ?? path : path];
         return routes.All(route => isGet ? !route.IsLasting : route.IsDryRun)
             ? HandleAsync(context)
             : RefuseAsync(context, new AdminException(403, "your access is read-only: this needs the right to exec into an agent's pod"));
@@ -82,7 +82,7 @@ public sealed class AdminServer(IEnumerable<IAdminRoutes> sources, NodeReader re
     private Task DispatchAsync(AdminRequest request)
     {
         var (context, path) = (request.Context, request.Context.Request.Path.Value ?? "");
-        if (RemoteQuestions.Parse(path) is var (node, there) && GetRoute(there) is { } remote)
+        if (RemoteRequestHandler.Parse(path) is var (node, there) && GetRoute(there) is { } remote)
             return ForwardAsync(request, node, remote);
         if (Routes[path].FirstOrDefault(r => r.When?.Invoke(request) != false) is not { } route)
         {

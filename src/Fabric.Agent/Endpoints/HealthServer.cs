@@ -35,7 +35,7 @@ public sealed class HealthServer(EventLoop loop, LoopProbe probe, Func<bool> sta
                 _ when !HttpMethods.IsGet(context.Request.Method) && !HttpMethods.IsHead(context.Request.Method) =>
                     (405, "GET or HEAD"),
                 "/startupz" => started() ? (200, "started") : (503, "recovering"),
-                "/healthz" => await probe.TurnsAsync(context.RequestAborted)
+                "/healthz" => await probe.IsResponsiveAsync(context.RequestAborted)
                     ? (200, "the event loop is running")
                     : (503, $"the event loop has been blocked for {LoopProbe.Deadline.TotalSeconds:0} s"),
                 "/readyz" => await ReadyAsync(context.RequestAborted),
@@ -80,7 +80,7 @@ public sealed class LoopProbe(EventLoop loop, TimeProvider time)
     private Task _probe = Task.CompletedTask;
 
     /// <summary>Whether the loop ran something within <see cref="Deadline"/> from now.</summary>
-    public async Task<bool> TurnsAsync(CancellationToken cancellationToken)
+    public async Task<bool> IsResponsiveAsync(CancellationToken cancellationToken)
     {
         Task probe;
         lock (_gate)

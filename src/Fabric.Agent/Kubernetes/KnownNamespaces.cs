@@ -12,7 +12,7 @@ public sealed class KnownNamespaces(IKubernetesApi api, TimeProvider time, ILogg
 {
     private readonly Informer<NamespaceObject, ImmutableSortedDictionary<string, string>> _namespaces = new(
         api, NamespaceObject.Resource, ObjectQuery.All, o => NamespaceLabels.Of(o.Metadata.Name!, o.Metadata.Labels), time, log, jitter)
-    { TakesCached = true };
+    { ListsFromCache = true };
 
     private readonly ChangeSignal _needed = new();
 

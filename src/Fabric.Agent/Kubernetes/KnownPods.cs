@@ -18,7 +18,7 @@ public sealed class KnownPods : IKnownPods
         _pods = new Informer<PodObject, PodSummary>(api, PodObject.Resource, IKnownPods.Query(node.Value), Summarize, time, log, jitter)
         {
             // Otherwise each agent start would make etcd read all pods of the cluster. A pod that is missing here is fetched at its ADD.
-            TakesCached = true,
+            ListsFromCache = true,
             OnChanged = (key, summary) =>
             {
                 if (summary is null)

@@ -48,7 +48,7 @@ public sealed class AgentRemoting(NodeOptions options, IPEndPoint address, Singl
     private volatile string? _lastError;
 
     /// <summary>Whether this agent reaches no other agent, or only a few of many, so that requests will go unanswered.</summary>
-    public bool IsCutOff => _contact.LostFor is { } lost && (_contact.WasThere || lost > FirstContactTimeout);
+    public bool IsCutOff => _contact.LostFor is { } lost && (_contact.HadContact || lost > FirstContactTimeout);
 
     /// <summary>Whether this agent is a member, or about to join.</summary>
     public bool IsMember => _cluster is { Status.IsClient: false };
@@ -130,7 +130,7 @@ public sealed class AgentRemoting(NodeOptions options, IPEndPoint address, Singl
     /// </summary>
     /// <param name="question">Builds the request. Its argument is whether the request goes to the leader.</param>
     /// <exception cref="IOException">No agent can be contacted, or the agent does not answer; the message is for the operator.</exception>
-    public async Task AskForAllAsync(
+    public async Task AskLeaderAsync(
         NodeName? holder, Func<bool, string> question, Action<int> begin, Stream answer, CancellationToken cancellationToken)
     {
         if (_cluster is not { Status: { System: { } system } status } cluster)
@@ -265,7 +265,7 @@ public sealed class AgentRemoting(NodeOptions options, IPEndPoint address, Singl
         if (cluster is null)
             return _lastError;
         var (unreachable, status) = (UnreachableIn(cluster), cluster.Status);
-        var isOverdue = _contact.LostFor >= (_contact.WasThere ? RejoinTimeout : JoinTimeout);
+        var isOverdue = _contact.LostFor >= (_contact.HadContact ? RejoinTimeout : JoinTimeout);
         // A single dead agent is a fault of its own node. An agent that is waiting to rejoin is running, so the path to it is broken.
         var isPartitioned = !unreachable.IsEmpty && (_contact.LostFor is not null || !status.Waiting.IsEmpty);
         return isOverdue || isPartitioned

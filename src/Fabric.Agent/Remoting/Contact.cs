@@ -18,7 +18,7 @@ internal sealed class Contact(TimeProvider time)
     }
 
     /// <summary>Whether there has ever been contact. A starting agent needs some time to establish it.</summary>
-    public bool WasThere
+    public bool HadContact
     {
         get
         {

@@ -59,7 +59,7 @@ internal static class IpCommand
         {
             using var agent = new AgentClient(socket);
             using var history = await ClusterHistory.OpenAsync(agent, AddressQuestion.Range, cancellationToken);
-            var ownJournal = await HistoryOptions.OfAgentAsync(parsed, cancellationToken);
+            var ownJournal = await HistoryOptions.FindAgentJournalAsync(parsed, cancellationToken);
             var answer = await AddressQuestion.OfClusterAsync(address, ownJournal, agent, history, cancellationToken);
             FetchedJournals.ReportGaps(history.Gaps);
             return answer;

@@ -37,7 +37,7 @@ internal sealed class MembersCommand
 
     private async Task<int> WatchAsync(ParseResult parsed, CancellationToken cancellationToken)
     {
-        if (_once.IsOfThePast(parsed))
+        if (_once.IsHistorical(parsed))
             throw new CommandException(ExitCode.Usage, "--watch shows changes as they happen: leave out --at and --journal");
         using var agent = _common.Connect(parsed);
         await using var output = AnswerStream.Buffered();

@@ -58,9 +58,9 @@ internal sealed class TraceCommand
         if (!_history.AreIn(parsed) && !FetchedJournals.Exist)
         {
             await journals.GoToAsync(at, cancellationToken);
-            return PacketEvaluator.OfNow(journals.Nodes[0].Name, parsed.GetValue(_switch.RunDirectory)!);
+            return PacketEvaluator.ForLiveSwitch(journals.Nodes[0].Name, parsed.GetValue(_switch.RunDirectory)!);
         }
-        var starting = PacketEvaluator.OfThePastAsync(ProgressLine.Interrupt, cancellationToken);
+        var starting = PacketEvaluator.StartScratchSwitchAsync(ProgressLine.Interrupt, cancellationToken);
         try
         {
             await journals.GoToAsync(at, cancellationToken);

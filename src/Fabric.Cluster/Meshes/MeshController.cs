@@ -60,7 +60,7 @@ internal sealed class MeshController(SingletonTerm term, VtepMesh.Command.Open o
             var assigned = cidrsOf(member.Uid);
             if (!assigned.IsEmpty || !keepsCidrs(member) || !_mesh.State.Joined.TryGetValue(member.Node, out var joined) || joined.NodeUid != member.Uid)
                 return assigned;
-            var areLost = RebuiltSnapshot.MayBeBetween(joined.PodCidrsSequenceNr, sequenceNr)
+            var areLost = RebuiltSnapshot.MayHaveRebuildBetween(joined.PodCidrsSequenceNr, sequenceNr)
                 && !members.Values.Any(other => cidrsOf(other.Uid).Any(joined.PodCidrs.Contains));
             return areLost ? joined.PodCidrs : [];
         }

@@ -14,7 +14,7 @@ internal static class RebuiltSnapshot
 
     public static long SequenceNrAfter(long highest) => (highest / Step + 1) * Step;
 
-    public static bool MayBeBetween(long earlier, long later) => earlier / Step < later / Step;
+    public static bool MayHaveRebuildBetween(long earlier, long later) => earlier / Step < later / Step;
 
     /// <param name="state">A JSON object with at least one property.</param>
     public static byte[] Payload(StreamRebuilt rebuilt, ReadOnlySpan<byte> state) =>

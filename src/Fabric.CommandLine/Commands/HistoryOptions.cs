@@ -55,7 +55,7 @@ public sealed class HistoryOptions
         var named = NamedIn(parsed);
         if (named is { Length: > 1 } || parsed.GetValue(Journals) is { Length: > 0 })
             return named!;
-        var agentJournal = await OfAgentAsync(parsed, cancellationToken);
+        var agentJournal = await FindAgentJournalAsync(parsed, cancellationToken);
         // The variable may name the agent's own journal, or another one that only the user knows.
         if (named is [var only] && only != agentJournal)
             return named;
@@ -117,7 +117,7 @@ public sealed class HistoryOptions
         : null;
 
     /// <summary>The journal of the admin socket's agent; null if that agent is unreachable or remote, or the file is missing.</summary>
-    public static async Task<string?> OfAgentAsync(ParseResult parsed, CancellationToken cancellationToken)
+    public static async Task<string?> FindAgentJournalAsync(ParseResult parsed, CancellationToken cancellationToken)
     {
         try
         {

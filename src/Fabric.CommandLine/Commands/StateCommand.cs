@@ -44,7 +44,7 @@ public sealed class StateCommand<T>(CommonOptions common, string path, Func<Json
         return command;
     }
 
-    public bool IsOfThePast(ParseResult parsed) => _history.AreIn(parsed);
+    public bool IsHistorical(ParseResult parsed) => _history.AreIn(parsed);
 
     /// <summary>The namespace that the query is restricted to; null if it covers whole nodes.</summary>
     public TeamScope? TeamIn(ParseResult parsed) =>
@@ -54,7 +54,7 @@ public sealed class StateCommand<T>(CommonOptions common, string path, Func<Json
     {
         if (TeamIn(parsed) is { } team)
             return await ShowNamespaceAsync(team, OfNamespace!, parsed, cancellationToken);
-        if (!IsOfThePast(parsed))
+        if (!IsHistorical(parsed))
         {
             return await NodeQuery.AskAsync(common, parsed, path + Query(parsed), json(),
                 (answer, output) => write(answer, parsed, output), null, cancellationToken, Remark, Select is null ? null : answer => Select(parsed, answer));

@@ -26,7 +26,7 @@ public sealed class PacketEvaluator : IAsyncDisposable
 
     /// <summary>Uses the local Open vSwitch for the local node, and evaluates other nodes' flows in this process.</summary>
     /// <exception cref="CommandException">Open vSwitch is not running.</exception>
-    public static PacketEvaluator OfNow(NodeName local, string runDir)
+    public static PacketEvaluator ForLiveSwitch(NodeName local, string runDir)
     {
         try
         {
@@ -45,7 +45,7 @@ public sealed class PacketEvaluator : IAsyncDisposable
 
     /// <summary>Starts a private Open vSwitch. On a machine without one, Fabric evaluates the same flows itself.</summary>
     /// <param name="tell">Receives the reason for that fallback.</param>
-    public static async Task<PacketEvaluator> OfThePastAsync(Action<string> tell, CancellationToken cancellationToken)
+    public static async Task<PacketEvaluator> StartScratchSwitchAsync(Action<string> tell, CancellationToken cancellationToken)
     {
         var folder = Directory.CreateTempSubdirectory("fabric-").FullName;
         try

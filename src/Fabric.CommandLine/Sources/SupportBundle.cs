@@ -75,7 +75,7 @@ public sealed class SupportBundle : IDisposable
     public void Dispose() => _temporary.Delete(recursive: true);
 
     /// <summary>Whether the file is a gzipped tar. A journal's bundle is gzipped too, but holds an SQLite file.</summary>
-    public static bool IsOne(string path)
+    public static bool IsSupportBundle(string path)
     {
         // The magic of the POSIX and GNU formats (tar(5)).
         const int MagicOffset = 257;

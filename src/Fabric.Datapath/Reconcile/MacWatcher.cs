@@ -59,7 +59,7 @@ public sealed class MacWatcher(IKernel kernel, IEntityHost host, TimeProvider ti
         }
         catch (Exception e)
         {
-            observer.PlumbingBroke(call.Attachment, e);
+            observer.UnexpectedFailure(call.Attachment, e);
         }
         finally
         {

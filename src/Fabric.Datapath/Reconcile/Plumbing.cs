@@ -98,7 +98,7 @@ public sealed class Plumbing(NodeFold fold, Sandboxes sandboxes, PodLinkQueue li
             case OperationCanceledException:
                 return (RejectionCode.Timeout, $"no answer within {CallTimeout.TotalSeconds:0} s");
             default:
-                observer.PlumbingBroke(attachment, failure);
+                observer.UnexpectedFailure(attachment, failure);
                 return (RejectionCode.Internal, failure.Message);
         }
     }
@@ -124,5 +124,5 @@ public sealed record ForwardingPort(OfPort OfPort, string InterfaceUuid, DateTim
 public interface IPlumberObserver
 {
     /// <summary>An unexpected exception, which indicates a bug.</summary>
-    void PlumbingBroke(AttachmentId attachment, Exception failure);
+    void UnexpectedFailure(AttachmentId attachment, Exception failure);
 }

@@ -46,7 +46,7 @@ internal static class ServerHost
 
     private static void AddUsers(IServiceCollection services, UserOptions users, TimeProvider time) => services
         .AddSingleton(users).AddSingleton(users.Limits).AddSingleton<IKubernetesApi>(_ => KubernetesApi.Open(users.Kubernetes, time))
-        .AddSingleton<UserAuthorizer>().AddSingleton<UserQuotas>().AddSingleton<AgentProxy>().AddSingleton<QuestionRunner>().AddSingleton<AuditLog>()
+        .AddSingleton<UserAuthorizer>().AddSingleton<UserQuotas>().AddSingleton<AgentProxy>().AddSingleton<QueryRunner>().AddSingleton<AuditLog>()
         .AddSingleton<UserApi>().AddSingleton<ApiRegistration>().AddHostedService(s => s.GetRequiredService<ApiRegistration>());
 
     private static void Listen(KestrelServerOptions kestrel, ServerOptions options)
@@ -64,7 +64,7 @@ internal static class ServerHost
         var (users, registration) = (services.GetRequiredService<UserApi>(), services.GetRequiredService<ApiRegistration>());
         kestrel.Listen(options.Users.Address, Serve(users.HandleAsync,
             () => registration.FrontProxy?.TlsOptions(options.TlsFolder) ?? throw new IOException("the API server's authority is not known yet")));
-        kestrel.ListenUnixSocket(services.GetRequiredService<QuestionRunner>().Socket, Serve(users.HandleCommandAsync, null));
+        kestrel.ListenUnixSocket(services.GetRequiredService<QueryRunner>().Socket, Serve(users.HandleCommandAsync, null));
     }
 
     /// <summary>Binds a handler to one listener, so that it gets only requests which that listener has authenticated.</summary>

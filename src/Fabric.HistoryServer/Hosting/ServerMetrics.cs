@@ -28,7 +28,7 @@ internal sealed class ServerMetrics
 
     public void Answered(bool isUpload, int status) => _requests.WithLabels(isUpload ? "PUT" : "GET", $"{status}").Inc();
 
-    public void UserAsked(bool isTeam) => _questions.WithLabels(isTeam ? "namespace" : "cluster").Inc();
+    public void CountQuery(bool isTeam) => _questions.WithLabels(isTeam ? "namespace" : "cluster").Inc();
 
     public void UserRefused(int status) => _refusals.WithLabels($"{status}").Inc();
 

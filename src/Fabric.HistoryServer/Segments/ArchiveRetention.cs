@@ -26,7 +26,7 @@ internal sealed class ArchiveRetention(IObjectStore store, SegmentCatalog catalo
         new(Math.Max(SegmentId.HourOf(time.GetUtcNow() - limits.Age).UtcTicks, Volatile.Read(ref _deletedBeforeTicks)), TimeSpan.Zero);
 
     /// <exception cref="ArchiveException">The segment would be deleted at once, or the newest hour alone exceeds the size limit.</exception>
-    public void DemandRoom(SegmentId id)
+    public void EnsureWithinLimits(SegmentId id)
     {
         if (id.To <= AcceptsSince)
             throw new ArchiveException(HttpStatusCode.Conflict, $"{id.Key} is older than the archive keeps");

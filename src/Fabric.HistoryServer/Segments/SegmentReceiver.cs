@@ -28,7 +28,7 @@ internal sealed class SegmentReceiver(IObjectStore store, SegmentCatalog catalog
         var id = segment.Id;
         if (id.To - time.GetUtcNow() > MaxClockSkew)
             throw new ArchiveException(HttpStatusCode.BadRequest, $"the clock of {id.Node} is over {MaxClockSkew.TotalMinutes:0} minutes ahead: synchronize it");
-        retention.DemandRoom(id);
+        retention.EnsureWithinLimits(id);
         if (id.From > id.Series && !await HasPredecessorAsync(id, cancellationToken))
             throw new ArchiveException(HttpStatusCode.Conflict, $"the segment before {id.Key} is not stored, so the upload must begin earlier");
         // Write the index first: an extra entry only costs a read, but a missing one hides the segment from searches.

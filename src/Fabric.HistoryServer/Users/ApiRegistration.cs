@@ -100,7 +100,7 @@ internal sealed partial class ApiRegistration(IKubernetesApi api, ServerOptions 
     [LoggerMessage(1, LogLevel.Information, "users can ask through the API server")]
     private partial void Available();
 
-    [LoggerMessage(2, LogLevel.Warning, "users can't ask: {Reason}")]
+    [LoggerMessage(2, LogLevel.Warning, "the history API is unavailable: {Reason}")]
     private partial void Unavailable(string reason);
 }
 

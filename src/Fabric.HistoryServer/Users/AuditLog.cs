@@ -11,7 +11,7 @@ internal sealed partial class AuditLog(ServerMetrics metrics, ILogger<AuditLog> 
     /// <param name="ns">Null for the whole cluster.</param>
     public void Asked(string user, string? ns, IEnumerable<string> words)
     {
-        metrics.UserAsked(isTeam: ns is not null);
+        metrics.CountQuery(isTeam: ns is not null);
         var (quotedUser, scope, question) = (Quote(user), Quote(ns ?? "*"), string.Join(',', words.Select(Quote)));
         LogAsked(quotedUser, scope, question);
     }

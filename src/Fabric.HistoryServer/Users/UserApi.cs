@@ -11,8 +11,8 @@ using Microsoft.Extensions.Hosting;
 namespace Fabric.HistoryServer;
 
 /// <summary>Serves <see cref="HistoryApi"/> to the API server, which has authenticated the user.</summary>
-internal sealed class UserApi(ApiRegistration registration, UserAuthorizer authorizer, UserQuotas quotas, AgentProxy agents, QuestionRunner runner,
-    AuditLog audit, IKubernetesApi api, QuestionLimits limits, IHostApplicationLifetime lifetime)
+internal sealed class UserApi(ApiRegistration registration, UserAuthorizer authorizer, UserQuotas quotas, AgentProxy agents, QueryRunner runner,
+    AuditLog audit, IKubernetesApi api, QueryLimits limits, IHostApplicationLifetime lifetime)
 {
     private const int MaxArgumentsLength = 16 << 10;
 

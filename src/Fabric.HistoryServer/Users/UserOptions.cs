@@ -7,8 +7,8 @@ namespace Fabric.HistoryServer;
 /// <param name="Address">Where the API server connects.</param>
 /// <param name="Agent">The agent to ask first. The others have the same port.</param>
 /// <param name="Program">The path of the command <c>fabric</c>.</param>
-internal sealed record UserOptions(KubernetesTarget Kubernetes, IPEndPoint Address, IPEndPoint Agent, string Program, QuestionLimits Limits);
+internal sealed record UserOptions(KubernetesTarget Kubernetes, IPEndPoint Address, IPEndPoint Agent, string Program, QueryLimits Limits);
 
 /// <param name="PerMinute">The maximum number of queries per user and minute.</param>
 /// <param name="Parallel">The maximum number of concurrent queries of all users.</param>
-internal sealed record QuestionLimits(TimeSpan Range, int PerMinute, int Parallel);
+internal sealed record QueryLimits(TimeSpan Range, int PerMinute, int Parallel);

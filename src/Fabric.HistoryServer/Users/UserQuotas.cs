@@ -5,7 +5,7 @@ using Fabric.Archive;
 namespace Fabric.HistoryServer;
 
 /// <summary>Rate and concurrency limits that keep one user or namespace from monopolizing the server or the agents. Thread-safe.</summary>
-internal sealed class UserQuotas(QuestionLimits limits) : IDisposable
+internal sealed class UserQuotas(QueryLimits limits) : IDisposable
 {
     /// <summary>Enough to pipe <c>policy suggest</c> into <c>policy test</c> while a live <c>observe</c> runs.</summary>
     private const int MaxQueriesPerUser = 3;

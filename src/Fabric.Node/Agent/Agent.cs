@@ -108,13 +108,13 @@ public sealed partial class Agent(NodeOptions options, string version, ILoggerFa
             core.RunAsync(replaced, recovered.SetResult, term.Token),
             AfterAsync(recovered.Task, () => RestartAfterAsync(underlay.RunAsync(() => VtepsOf(fold.State), term.Token)), term.Token),
             RestartAfterAsync(guard.RunAsync(services.GetRequiredService<ClusterLink>(), term.Token)),
-            .. remoting is null ? Array.Empty<Task>() : [MeetOthersAsync(remoting)],
+            .. remoting is null ? Array.Empty<Task>() : [JoinClusterAsync(remoting)],
             Task.Run(() => listener.RunAsync(term.Token), CancellationToken.None),
         ];
         _log.LogInformation("fabric-node {Version}: node {Node} ({Uid}), incarnation {Incarnation}, CNI on {Socket}",
             version, options.NodeName, directory.Uid, directory.Incarnation, options.CniSocket);
 
-        async Task MeetOthersAsync(AgentRemoting others)
+        async Task JoinClusterAsync(AgentRemoting others)
         {
             await Task.WhenAny(recovered.Task, Task.Delay(Timeout.InfiniteTimeSpan, time, leave.Token));
             if (!leave.IsCancellationRequested)
@@ -124,7 +124,7 @@ public sealed partial class Agent(NodeOptions options, string version, ILoggerFa
         async Task RestartAfterAsync(Task change)
         {
             await change;
-            services.GetRequiredService<PodCidrReconciler>().ComesBack = true;
+            services.GetRequiredService<PodCidrReconciler>().IsRestarting = true;
             if (remoting is null || !node.Vteps.All(Underlay.IsOwn))
                 return;
             // The node still has its address, so it can leave the Akka cluster gracefully.

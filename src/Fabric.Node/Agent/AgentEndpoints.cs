@@ -19,7 +19,7 @@ internal sealed class AgentEndpoints : IAsyncDisposable
     }
 
     /// <summary>Handles admin queries from other agents.</summary>
-    public RemoteQuestions Questions { get; private set; } = null!;
+    public RemoteRequestHandler Questions { get; private set; } = null!;
 
     /// <exception cref="AgentException">A socket or address can't be listened on; the message names its option.</exception>
     public static async Task<AgentEndpoints> OpenAsync(IServiceProvider services, CancellationToken cancellationToken)

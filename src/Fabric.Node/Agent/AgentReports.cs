@@ -141,7 +141,7 @@ public sealed partial class AgentReports(ILoggerFactory loggers, JournalHealth j
     public void RequestFailed(string path, Exception failure) =>
         loggers.CreateLogger<AdminServer>().LogError(failure, "the admin request {Path} failed unexpectedly", path);
 
-    public void PlumbingBroke(AttachmentId attachment, Exception failure) =>
+    public void UnexpectedFailure(AttachmentId attachment, Exception failure) =>
         _cniLog.LogError(failure, "setting up or removing the interface of {Attachment} failed unexpectedly", attachment);
 
     public void Answered(string command, AttachmentId? attachment, CorrelationId correlation, int code, string message, TimeSpan elapsed)

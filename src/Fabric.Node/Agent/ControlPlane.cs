@@ -217,7 +217,7 @@ internal static class ControlPlane
     {
         try
         {
-            settings.WillChange(change);
+            settings.RecordOriginal(change);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

@@ -36,7 +36,7 @@ internal static class CniConfigurationCheck
     private static CheckResult Configuration(NodeOptions options, HostTree host, RuntimeDirectories runtime)
     {
         var own = options.Installation?.ConfName ?? NodeOptionSpecs.Named("install-cni-conf-name").Default!;
-        if (host.Find(runtime.ConfDir) is { } directory && NetworkOrder.PassedOver(Path.Combine(directory, own), runtime.Network) is { } reason)
+        if (host.Find(runtime.ConfDir) is { } directory && NetworkOrder.PrecedenceFault(Path.Combine(directory, own), runtime.Network) is { } reason)
             return CheckResult.Fail(Name, $"in {runtime.ConfDir}, {reason}", null);
         string[] later =
             [.. host.List(runtime.ConfDir, "*").Where(f => NetworkOrder.IsConfiguration(f) && string.CompareOrdinal(Path.GetFileName(f), own) > 0)];

@@ -15,7 +15,7 @@ public sealed class ChangedSettings(string stateDir, string bootId)
 
     /// <summary>Records a change before it is made. The original value of this boot is kept, however often the agent sets the sysctl.</summary>
     /// <exception cref="IOException">The record can't be written.</exception>
-    public void WillChange(SysctlChange change)
+    public void RecordOriginal(SysctlChange change)
     {
         var noted = Read();
         var before = noted.TryGetValue(change.Name, out var earlier) ? earlier.Before : change.Before;
@@ -27,7 +27,7 @@ public sealed class ChangedSettings(string stateDir, string bootId)
     /// <param name="report">Receives one sentence for each setting.</param>
     /// <exception cref="IOException">The records can't be read.</exception>
     /// <exception cref="SystemCallException">A setting can't be written.</exception>
-    public void SetBack(Sysctl sysctl, Action<string> report)
+    public void RestoreOriginals(Sysctl sysctl, Action<string> report)
     {
         // The sysctls of a deleted device no longer exist.
         foreach (var (name, note) in Read().Where(n => sysctl.Exists(n.Key)))

@@ -93,7 +93,7 @@ public sealed class CniInstaller(
         if (await list.ChangedAsync() is { } content)
             Replace(list, content);
         _isConfigured = true;
-        if (NetworkOrder.PassedOver(list.Path, ChosenNetwork()) is { } other)
+        if (NetworkOrder.PrecedenceFault(list.Path, ChosenNetwork()) is { } other)
             WarnOnce(ref _precedenceFault, other);
         else if (_precedenceFault is not null)
         {
@@ -107,7 +107,7 @@ public sealed class CniInstaller(
     {
         var exists = File.Exists(list.Path);
         var mode = exists ? File.GetUnixFileMode(list.Path) : AtomicFile.Readable;
-        if (exists && (list.ReplacesDamaged || !list.Overruled.IsEmpty) && File.ReadAllBytes(list.Path) is var edited && !files.IsNoted(list.Path, edited))
+        if (exists && (list.ReplacesDamaged || !list.Overruled.IsEmpty) && File.ReadAllBytes(list.Path) is var edited && !files.IsRecorded(list.Path, edited))
         {
             var copy = list.Path + ".rejected";
             Install(copy, edited, mode);
@@ -140,7 +140,7 @@ public sealed class CniInstaller(
     {
         if (AtomicFile.Is(path, content, mode))
             return;
-        files.WillBe(path, content);
+        files.RecordPending(path, content);
         AtomicFile.Write(path, content, mode);
         log.LogInformation("{File} written", NameOf(path));
     }

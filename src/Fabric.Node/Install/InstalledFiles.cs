@@ -35,7 +35,7 @@ public sealed class InstalledFiles(string stateDir)
 
     /// <summary>Records a file's content before it is written.</summary>
     /// <exception cref="IOException">The record can't be written, so the file must not be written either.</exception>
-    public void WillBe(string path, ReadOnlySpan<byte> content)
+    public void RecordPending(string path, ReadOnlySpan<byte> content)
     {
         var recorded = Read();
         var digest = Digest(content);
@@ -46,7 +46,7 @@ public sealed class InstalledFiles(string stateDir)
 
     /// <summary>Whether an agent has written this content.</summary>
     /// <exception cref="IOException">The record can't be read.</exception>
-    public bool IsNoted(string path, ReadOnlySpan<byte> content) => Read().GetValueOrDefault(path, []).Contains(Digest(content));
+    public bool IsRecorded(string path, ReadOnlySpan<byte> content) => Read().GetValueOrDefault(path, []).Contains(Digest(content));
 
     /// <summary>Removes the recorded files that are unmodified. The network configuration is removed even if third-party plugins were added.</summary>
     /// <param name="report">Receives one sentence for each file.</param>

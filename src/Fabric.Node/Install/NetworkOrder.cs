@@ -23,7 +23,7 @@ public static class NetworkOrder
     /// <param name="own">The path of Fabric's configuration.</param>
     /// <param name="chosen">The network name that the runtime is configured to use; empty if it uses the first file.</param>
     /// <exception cref="IOException">A file can't be read.</exception>
-    public static string? PassedOver(string own, string chosen)
+    public static string? PrecedenceFault(string own, string chosen)
     {
         if (chosen.Length > 0)
         {

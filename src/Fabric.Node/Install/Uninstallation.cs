@@ -62,7 +62,7 @@ public sealed class Uninstallation(
             report($"not done: the device {GatewayLayout.Device} is left, and no Open vSwitch at {ovsDb} has its bridge; set --ovs-db as for the agent");
         }
         await TryAsync(() => kernel.Remove(report));
-        await TryAsync(() => new ChangedSettings(stateDir, BootId.Read().ToString()).SetBack(sysctl, report));
+        await TryAsync(() => new ChangedSettings(stateDir, BootId.Read().ToString()).RestoreOriginals(sysctl, report));
         foreach (var feature in features)
             await TryAsync(feature.RemoveFiles);
         await TryAsync(() => RemoveIfEmpty(features.SelectMany(feature => feature.Folders)));

@@ -46,7 +46,7 @@ internal sealed class JournalFiles : IJournalOrigin
         if (!JournalBundle.IsBundle(given))
             return [(given, given)];
         var folder = Path.Combine(_folder.Value.FullName, $"{index}");
-        var paths = await Task.Run(async () => SupportBundle.IsOne(given)
+        var paths = await Task.Run(async () => SupportBundle.IsSupportBundle(given)
             ? await SupportBundle.UnpackJournalsAsync(given, folder, cancellationToken)
             : [await JournalBundle.UnpackAsync(given, folder, cancellationToken)], cancellationToken);
         return paths.Select(path => (path, given));

@@ -24,6 +24,6 @@ internal sealed class PolicyDryRun(JournalSource journals) : IPolicyDryRun
                 + "without one: open it on a node, or run fabric policy test there.");
         }
         using var agent = new AgentClient(socket);
-        return (await PolicyTestQuestion.AskAsync(agent, policies, [], ns, cancellationToken)).Answer;
+        return (await PolicyTestRequest.AskAsync(agent, policies, [], ns, cancellationToken)).Answer;
     }
 }

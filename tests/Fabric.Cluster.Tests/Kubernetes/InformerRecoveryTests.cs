@@ -82,7 +82,7 @@ public sealed class InformerRecoveryTests
         await CreateAsync("a");
         _informer = new(_api, NodeNetworkObject.Resource, ObjectQuery.All, o => o.Metadata.Name!, time, NullLogger.Instance, () => 1)
         {
-            TakesCached = true,
+            ListsFromCache = true,
             MayBeAbsent = true,
         };
         using var stop = new CancellationTokenSource();

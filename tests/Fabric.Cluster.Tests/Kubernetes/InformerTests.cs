@@ -135,7 +135,7 @@ public sealed class InformerTests
         using var api = server.Open();
         var informer = new Informer<NodeObject, string>(
             api, NodeObject.Resource, ObjectQuery.All, n => n.Metadata.Name!, TimeProvider.System, NullLogger.Instance)
-        { TakesCached = true };
+        { ListsFromCache = true };
         using var stop = new CancellationTokenSource(TimeSpan.FromSeconds(60));
         var running = informer.RunAsync(stop.Token);
         while (true)

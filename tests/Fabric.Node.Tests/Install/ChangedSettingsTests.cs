@@ -21,9 +21,9 @@ public sealed class ChangedSettingsTests : IDisposable
         Write("forward", "2");
         Change(settings, "forward", "1");
         Write("redirects", "5");
-        settings.WillChange(new SysctlChange("gone", "0", "1"));
+        settings.RecordOriginal(new SysctlChange("gone", "0", "1"));
         var said = new List<string>();
-        settings.SetBack(Sysctl, said.Add);
+        settings.RestoreOriginals(Sysctl, said.Add);
         Assert.Equal(("0", "5"), (Sysctl.Read("forward"), Sysctl.Read("redirects")));
         Assert.Equal(["forward restored from 1 to 0", "redirects is left at 5: it has been changed since"], said);
     }
@@ -33,7 +33,7 @@ public sealed class ChangedSettingsTests : IDisposable
     {
         Write("forward", "0");
         Change(new ChangedSettings(_folder.FullName, "earlier"), "forward", "1");
-        new ChangedSettings(_folder.FullName, "now").SetBack(Sysctl, Assert.Fail);
+        new ChangedSettings(_folder.FullName, "now").RestoreOriginals(Sysctl, Assert.Fail);
         Assert.Equal("1", Sysctl.Read("forward"));
     }
 
@@ -43,7 +43,7 @@ public sealed class ChangedSettingsTests : IDisposable
 
     private void Change(ChangedSettings settings, string name, string value)
     {
-        settings.WillChange(new SysctlChange(name, Sysctl.Read(name), value));
+        settings.RecordOriginal(new SysctlChange(name, Sysctl.Read(name), value));
         Write(name, value);
     }
 }

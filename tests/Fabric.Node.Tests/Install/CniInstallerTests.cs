@@ -135,7 +135,7 @@ public sealed class CniInstallerTests : IDisposable
     [Fact]
     public void What_a_crash_left_half_done_is_removed_like_anything_else()
     {
-        new InstalledFiles(At("state")).WillBe(At("bin", "fabric-cni"), "version 1"u8);
+        new InstalledFiles(At("state")).RecordPending(At("bin", "fabric-cni"), "version 1"u8);
         File.WriteAllText(At("bin", "fabric-cni.fabric-new"), "vers");
         Assert.True(new InstalledFiles(At("state")).Remove(_ => { }));
         Assert.Empty(Directory.GetFiles(At("bin")));

@@ -63,7 +63,7 @@ public sealed class NetworkOrderTests : IDisposable
         Assert.Contains("cni_default_network is \"k8s\"", Fault("k8s"), StringComparison.Ordinal);
     }
 
-    private string? Fault(string chosen = "") => NetworkOrder.PassedOver(Path.Combine(_folder.FullName, Own), chosen);
+    private string? Fault(string chosen = "") => NetworkOrder.PrecedenceFault(Path.Combine(_folder.FullName, Own), chosen);
 
     private void Write(string name, string content) => File.WriteAllText(Path.Combine(_folder.FullName, name), content);
 }

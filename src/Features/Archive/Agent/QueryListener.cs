@@ -38,7 +38,7 @@ internal sealed class QueryListener(NodeName node, ArchiveOptions options, TimeP
     {
         var request = context.Request;
         if (NodeName.TryParse($"{request.Headers[HistoryApi.NodeHeader]}", null, out var asked) && asked != node && HttpMethods.IsGet(request.Method)
-            && request.Path.StartsWithSegments("/v1") && RemoteQuestions.Parse(request.Path.Value!) is null)
+            && request.Path.StartsWithSegments("/v1") && RemoteRequestHandler.Parse(request.Path.Value!) is null)
             request.Path = new PathString(AgentClient.On(asked, request.Path.Value!));
         await (await _admin.Task)(context);
     }

@@ -80,11 +80,11 @@ internal sealed class RoutePlanner(EvidenceSource source, int maxLegs)
         {
             // Two pods or addresses with a port name one packet, as they do for fabric trace.
             var observed = attempts.Where(a =>
-                a.Flow.Port == port && connection is { Protocol: null } and not { Source.IsPinged: true, Target.IsPinged: true });
+                a.Flow.Port == port && connection is { Protocol: null } and not { Source.DefaultsToPing: true, Target.DefaultsToPing: true });
             return observed.Select(attempt => (attempt.Protocol, port)).Distinct().DefaultIfEmpty((connection.Protocol ?? PacketProtocol.Tcp, port));
         }
         var protocol = connection.Protocol ?? (connection.Target.Domain is null ? PacketProtocol.Icmp : PacketProtocol.Tcp);
-        var used = connection.Target.IsPinged && connection.Source.IsPinged ? []
+        var used = connection.Target.DefaultsToPing && connection.Source.DefaultsToPing ? []
             : attempts.Where(attempt => attempt.Protocol == (connection.Protocol ?? attempt.Protocol)).OrderBy(attempt => attempt.IsSuccess)
                 .Select(attempt => (attempt.Protocol, attempt.Flow.Port)).Distinct().Take(ServiceRoutes.MaxPorts);
         return used.DefaultIfEmpty((protocol, protocol == PacketProtocol.Icmp ? (ushort)0 : DefaultPort));

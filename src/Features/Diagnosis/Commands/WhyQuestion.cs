@@ -52,7 +52,7 @@ internal sealed class WhyQuestion
         var confirmed = ImmutableDictionary<VerdictFlip, bool>.Empty;
         if (!_verdicts.Flips.IsEmpty)
         {
-            await using var evaluator = await PacketEvaluator.OfThePastAsync(tell, cancellationToken);
+            await using var evaluator = await PacketEvaluator.StartScratchSwitchAsync(tell, cancellationToken);
             foreach (var flip in evaluator.IsSwitch ? _verdicts.Flips.TakeLast(MaxConfirmed) : [])
             {
                 var before = await evaluator.AskAsync(flip.NodesBefore, _verdicts.Question, cancellationToken);

@@ -56,7 +56,7 @@ internal sealed class NameResolver(EvidenceSource source)
         var matching = pods.Where(pod => pod.Addresses.Contains(address)).Select(pod => pod with { Addresses = [address] });
         return new Party($"{address}", [.. matching.DefaultIfEmpty(new ConnectionEnd(owner, null, [address], Period.Always))])
         {
-            Address = address, IsPinged = true,
+            Address = address, DefaultsToPing = true,
         };
     }
 
@@ -91,7 +91,7 @@ internal sealed class NameResolver(EvidenceSource source)
             return null;
         var isHidden = source.Team?.Owns(key) == false;
         ImmutableArray<ConnectionEnd> pods = [.. (await CandidatesAsync(name, isPod && asksApi, IsNamed)).Where(IsNamed)];
-        return pods.IsEmpty ? null : new Party(pods[0].Pod!, pods) { IsPinged = name.Kind != EndKind.Pod && !isHidden };
+        return pods.IsEmpty ? null : new Party(pods[0].Pod!, pods) { DefaultsToPing = name.Kind != EndKind.Pod && !isHidden };
 
         // A namespace-scoped user sees another namespace's pods only under their workload's name.
         bool IsNamed(ConnectionEnd pod) => pod.Pod == key || isHidden && pod.Pod == Workloads.OfPodName(key);

@@ -17,7 +17,7 @@ internal sealed record Party(string Name, ImmutableArray<ConnectionEnd> Ends)
     public string? Domain { get; init; }
 
     /// <summary>Whether a query without a port tests ping, rather than the recorded ports.</summary>
-    public bool IsPinged { get; init; }
+    public bool DefaultsToPing { get; init; }
 
     /// <summary>A caveat about how the name was resolved.</summary>
     public string? Note { get; init; }

@@ -33,7 +33,7 @@ internal sealed class TrustedResolvers : IAgentPart
     {
         (_options, _ofHost, _time) = (options, ofHost, time);
         if (api is not null && options.DetectsResolvers)
-            _services = new(api, ServiceObject.Resource, s_clusterDns, ClusterIpsOf, time, log, jitter) { TakesCached = true };
+            _services = new(api, ServiceObject.Resource, s_clusterDns, ClusterIpsOf, time, log, jitter) { ListsFromCache = true };
     }
 
     public ImmutableArray<IpAddress> All => _needed.Count == 0 ? _options.Resolvers : [.. _options.Resolvers.Concat(OfCluster).Concat(OnHost()).Distinct()];

@@ -68,7 +68,7 @@ public sealed class EncryptionEvidence
         _byPeer.GetValueOrDefault(peer)?.FindLast(step => step.From <= at).Protection;
 
     /// <summary>Why the journal is inconclusive for that time; null if it is conclusive.</summary>
-    internal string? DoubtAbout(NodeName peer, DateTimeOffset at) => DoubtsOf(peer).FirstOrDefault(doubt => doubt.From <= at && at < doubt.To).Reason;
+    internal string? WhyInconclusive(NodeName peer, DateTimeOffset at) => DoubtsOf(peer).FirstOrDefault(doubt => doubt.From <= at && at < doubt.To).Reason;
 
     private IEnumerable<(DateTimeOffset From, DateTimeOffset To, string Reason, ImmutableArray<NodeName> Peers)> DoubtsOf(NodeName peer) =>
         _doubts.Where(doubt => doubt.Peers.IsEmpty || doubt.Peers.Contains(peer));

@@ -77,7 +77,7 @@ public sealed record EncryptionReport(DateTimeOffset From, DateTimeOffset To, Im
 
         public bool HasForgotten(DateTimeOffset time) => time < Evidence?.ForgottenUntil;
 
-        public string? DoubtAt(DateTimeOffset time) => Evidence is null ? $"the journal of {Node} is missing" : Evidence.DoubtAbout(Peer, time);
+        public string? DoubtAt(DateTimeOffset time) => Evidence is null ? $"the journal of {Node} is missing" : Evidence.WhyInconclusive(Peer, time);
     }
 }
 

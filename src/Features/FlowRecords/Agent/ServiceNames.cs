@@ -20,7 +20,7 @@ internal sealed class ServiceNames : IAgentPart
     public ServiceNames(IKubernetesApi api, TimeProvider time, ILogger<ServiceNames> log, Func<double> jitter)
     {
         _time = time;
-        _services = new(api, ServiceObject.Resource, ObjectQuery.All, Places.Of, time, log, jitter) { TakesCached = true };
+        _services = new(api, ServiceObject.Resource, ObjectQuery.All, Places.Of, time, log, jitter) { ListsFromCache = true };
     }
 
     public async Task RunAsync(CancellationToken cancellationToken)

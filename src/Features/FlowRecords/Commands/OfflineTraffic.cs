@@ -23,7 +23,7 @@ public sealed class OfflineTraffic : IDisposable
         {
             if (Path.GetFileName(path) == TrafficFile.Name)
                 throw new CommandException(ExitCode.Usage, $"{path} does not name its node: give the journal beside it, and both are read");
-            foreach (var journal in SupportBundle.IsOne(path)
+            foreach (var journal in SupportBundle.IsSupportBundle(path)
                 ? await SupportBundle.UnpackJournalsAsync(path, Path.Combine(_unpacked.Value.FullName, $"{index}"), cancellationToken) : [path])
             {
                 await using var history = await NodeHistory.OpenAsync(journal, cancellationToken);

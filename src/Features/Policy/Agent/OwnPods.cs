@@ -87,7 +87,7 @@ internal sealed class OwnPods(TimeProvider time, Action<PodInfo> set, Action<str
     }
 
     /// <summary>Forgets pods that were to be attached and never were.</summary>
-    public void ForgetLate()
+    public void RemoveNeverAttached()
     {
         foreach (var key in _pods.Where(p => p.Value is { IsWatched: false, IsAttached: false }).Select(p => p.Key).ToList())
             Put(key, own => own);

@@ -188,7 +188,7 @@ internal sealed class PolicyAdmission(
                 await known.Synced.WaitAsync(seen, cancellationToken);
                 continue;
             }
-            own.ForgetLate();
+            own.RemoveNeverAttached();
             TimeSpan wait;
             try
             {

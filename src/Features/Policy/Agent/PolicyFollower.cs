@@ -35,7 +35,7 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
     /// The same timeout when pods are attached but their policies are unknown because the journal was lost. Their previous flows still apply, and the agent
     /// may first have to watch all pods itself.
     /// </summary>
-    private static readonly TimeSpan LostMembersTimeout = SharedPeers.FirstWithin + TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan LostMembersTimeout = SharedPeers.FirstResponseTimeout + TimeSpan.FromSeconds(3);
 
     private readonly KnownPods _known;
     private readonly NodeFold _fold;

@@ -39,14 +39,14 @@ internal sealed class PolicyObjects
         _multiPolicies = Follow(MultiNetworkPolicyObject.Resource, PolicyReader.Read, o => o.Spec, true);
         _attachments = new(api, AttachmentObject.Resource, ObjectQuery.All, o => o, time, log, jitter)
         {
-            TakesCached = true,
+            ListsFromCache = true,
             MayBeAbsent = true,
             OnChanged = (key, seen) => attachment($"{key}", seen?.Network()),
         };
         _namespaces = new(api, NamespaceObject.Resource, ObjectQuery.All, o => Announce(NamespaceObject.Resource, o, null, NamespaceSummary.Of(o)),
             time, log, jitter)
         {
-            TakesCached = true,
+            ListsFromCache = true,
             OnChanged = (key, note) => ns(key.Name, AnnounceIfDeleted(NamespaceObject.Resource, key, note)),
         };
 
@@ -56,7 +56,7 @@ internal sealed class PolicyObjects
                 time,
                 log, jitter)
             {
-                TakesCached = true,
+                ListsFromCache = true,
                 MayBeAbsent = mayBeAbsent,
                 OnChanged = (key, note) => policy(new PolicyRef(kind.Kind, key.Namespace, key.Name), AnnounceIfDeleted(kind, key, note)),
             };

@@ -47,7 +47,7 @@ internal sealed class PoliciesCommand
 
     private async Task<int> RunAsync(ParseResult parsed, CancellationToken cancellationToken)
     {
-        if (parsed.GetValue(_of) is not { } name || _state.IsOfThePast(parsed) || FetchedJournals.AreIn(parsed) || _state.TeamIn(parsed) is not null)
+        if (parsed.GetValue(_of) is not { } name || _state.IsHistorical(parsed) || FetchedJournals.AreIn(parsed) || _state.TeamIn(parsed) is not null)
             return await _state.RunAsync(parsed, cancellationToken);
         using var agent = _common.Connect(parsed);
         var (_, answer) = await agent.GetAsync(PolicyPaths.Policies, PolicyAnswerJson.Default.PoliciesAnswer, cancellationToken);

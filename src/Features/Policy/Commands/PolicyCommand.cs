@@ -53,7 +53,7 @@ internal sealed class PolicyCommand(CommonOptions common)
             Shows which connections policies would cut, and which they would newly allow, before they are applied. It changes nothing.
 
             It evaluates the connections that all nodes have recorded in the last day.
-            Exit code {ExitCode.WouldCut}: a connection would be cut. {ExitCode.Unreachable}: none is known to be, but records or names are missing.
+            Exit code {ExitCode.WouldBlock}: a connection would be cut. {ExitCode.Unreachable}: none is known to be, but records or names are missing.
             """)
         {
             _files, _deleted, _namespace,
@@ -80,7 +80,7 @@ internal sealed class PolicyCommand(CommonOptions common)
         var files = await PolicyFiles.ReadAsync(names, ns, cancellationToken);
         // The agent always queries all nodes.
         using var agent = common.Connect(parsed, asksAll: true);
-        var (raw, answer) = await PolicyTestQuestion.AskAsync(agent, files, deleted, ns, cancellationToken, common.Team);
+        var (raw, answer) = await PolicyTestRequest.AskAsync(agent, files, deleted, ns, cancellationToken, common.Team);
         if (common.IsJson(parsed))
         {
             await using var stdout = new AnswerStream();
@@ -96,6 +96,6 @@ internal sealed class PolicyCommand(CommonOptions common)
             await Console.Error.WriteLineAsync($"fabric: connections of node {silent.Node} are missing: {silent.Error}");
         if (answer.Departed is { } departed)
             await Console.Error.WriteLineAsync($"fabric: the connections of nodes that left in the last day are missing: {string.Join(", ", departed)}");
-        return !answer.Cut.IsEmpty ? ExitCode.WouldCut : !answer.Silent.IsEmpty || answer.Undecided is not null ? ExitCode.Unreachable : ExitCode.Ok;
+        return !answer.Cut.IsEmpty ? ExitCode.WouldBlock : !answer.Silent.IsEmpty || answer.Undecided is not null ? ExitCode.Unreachable : ExitCode.Ok;
     }
 }

@@ -55,7 +55,7 @@ internal static class ClusterPolicyReader
     }
 
     /// <summary>A subject, or a peer of an ingress rule: <c>namespaces</c> or <c>pods</c>.</summary>
-    private static PodScope? Pods(ObjectField field) => field.HasOnly("namespaces", "pods") && IsOne(field, "namespaces", "pods") ? Scope(field) : null;
+    private static PodScope? Pods(ObjectField field) => field.HasOnly("namespaces", "pods") && IsOneOf(field, "namespaces", "pods") ? Scope(field) : null;
 
     private static PodScope? Scope(ObjectField field)
     {
@@ -68,7 +68,7 @@ internal static class ClusterPolicyReader
                 : null;
     }
 
-    private static bool IsOne(ObjectField field, params ReadOnlySpan<string> names)
+    private static bool IsOneOf(ObjectField field, params ReadOnlySpan<string> names)
     {
         var given = 0;
         foreach (var name in names)
@@ -174,7 +174,7 @@ internal static class ClusterPolicyReader
         ObjectField item, ImmutableArray<PeerSelector>.Builder selectors, ImmutableArray<IpBlock>.Builder blocks, Action<ObjectField> readDomains)
     {
         if (!item.HasOnly("namespaces", "pods", "nodes", "networks", "domainNames")
-            || !IsOne(item, "namespaces", "pods", "nodes", "networks", "domainNames"))
+            || !IsOneOf(item, "namespaces", "pods", "nodes", "networks", "domainNames"))
         {
             return;
         }
@@ -210,7 +210,7 @@ internal static class ClusterPolicyReader
         var names = new List<PortName>();
         foreach (var item in items)
         {
-            if (!item.HasOnly("tcp", "udp", "sctp", "destinationNamedPort") || !IsOne(item, "tcp", "udp", "sctp", "destinationNamedPort"))
+            if (!item.HasOnly("tcp", "udp", "sctp", "destinationNamedPort") || !IsOneOf(item, "tcp", "udp", "sctp", "destinationNamedPort"))
                 continue;
             if (item["destinationNamedPort"] is { IsMissing: false } named)
             {
@@ -230,10 +230,10 @@ internal static class ClusterPolicyReader
 
     private static PortRange? Port(ObjectField protocol, byte number)
     {
-        if (!protocol.HasOnly("destinationPort") || !IsOne(protocol, "destinationPort"))
+        if (!protocol.HasOnly("destinationPort") || !IsOneOf(protocol, "destinationPort"))
             return null;
         var port = protocol["destinationPort"];
-        if (!port.HasOnly("number", "range") || !IsOne(port, "number", "range"))
+        if (!port.HasOnly("number", "range") || !IsOneOf(port, "number", "range"))
             return null;
         if (port["range"] is not { IsMissing: false } range)
             return port["number"].Number(1, ushort.MaxValue) is { } one ? new PortRange(number, (ushort)one) : null;

@@ -41,7 +41,7 @@ internal sealed partial class AddressWatch
     }
 
     /// <summary>Whether a node has stopped answering probes. A paused process sends none, so after a pause only the latest probe counts.</summary>
-    private bool IsSilent(NodeName node) => IsUpToDate ? _machines.NoWordFrom(node) >= VerifyAfter : !_machines.Answers(node);
+    private bool IsSilent(NodeName node) => IsUpToDate ? _machines.UnreachableFor(node) >= VerifyAfter : !_machines.Answers(node);
 
     /// <summary>Reads the current assignments from the store, or from other agents that may still reach it.</summary>
     private async Task<bool> VerifyOwnershipAsync(ImmutableArray<NodeName> others, CancellationToken cancellationToken)

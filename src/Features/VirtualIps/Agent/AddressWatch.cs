@@ -137,7 +137,7 @@ internal sealed partial class AddressWatch(
     private (AddressAssignments.Failure? Failure, long At)? HealthySince(ImmutableArray<NodeName> guards)
     {
         // Probing nodes that can't reach this node would report it as failed again at once.
-        if (Trouble is not null || guards.Any(g => _machines.NoWordFrom(g) >= VerifyAfter))
+        if (Trouble is not null || guards.Any(g => _machines.UnreachableFor(g) >= VerifyAfter))
             return null;
         var failure = assignments.State?.Failed.GetValueOrDefault(self);
         return _healthy is { } well && well.Failure == failure ? well : (failure, time.GetTimestamp());
@@ -151,13 +151,13 @@ internal sealed partial class AddressWatch(
         if (_healthy is { Failure: not null } well && time.GetElapsedTime(well.At) >= RecoveryDelay)
             return [new AddressAssignments.Command.Return(self)];
         return watched.Where(IsLost).Select(n => new AddressAssignments.Command.Fail(
-            n, $"its machine has not answered node {self} for {_machines.SilenceOf(n)!.Value.TotalSeconds:0.0} s", self));
+            n, $"its machine has not answered node {self} for {_machines.UnansweredFor(n)!.Value.TotalSeconds:0.0} s", self));
     }
 
     private bool IsLost(NodeName node)
     {
         var isSure = _machines.AnyAnswersBut(node) || fold.State.Tunnels.Count == 1;
-        return _machines.SilenceOf(node) >= (isSure ? FailureTimeout : IsolatedFailureTimeout);
+        return _machines.UnansweredFor(node) >= (isSure ? FailureTimeout : IsolatedFailureTimeout);
     }
 
     private async Task ReportAsync(AddressAssignments.Command news, CancellationToken cancellationToken)

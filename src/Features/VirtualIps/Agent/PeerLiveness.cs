@@ -26,11 +26,11 @@ internal sealed class PeerLiveness(IMachineProbe probe, TimeProvider time)
     }
 
     /// <returns>Null if the host responds, or has never responded, in which case a firewall may be blocking the probes.</returns>
-    public TimeSpan? SilenceOf(NodeName node) =>
+    public TimeSpan? UnansweredFor(NodeName node) =>
         _peers.GetValueOrDefault(node) is { Unanswered: >= MinFailedProbes } peer ? time.GetElapsedTime(peer.LastAnswer) : null;
 
     /// <summary>The same, but also counts probes that this host could not send.</summary>
-    public TimeSpan? NoWordFrom(NodeName node) =>
+    public TimeSpan? UnreachableFor(NodeName node) =>
         _peers.GetValueOrDefault(node) is { } peer && peer.Unanswered + peer.Unasked >= MinFailedProbes ? time.GetElapsedTime(peer.LastAnswer) : null;
 
     /// <summary>Whether the host answered the last probe.</summary>

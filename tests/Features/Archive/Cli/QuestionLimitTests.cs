@@ -12,7 +12,7 @@ namespace Fabric.Cli.Tests;
 [Trait("Feature", "archive")]
 public sealed class QuestionLimitTests
 {
-    private static readonly QuestionLimits s_limits = new(TimeSpan.FromDays(7), PerMinute: 5, Parallel: 8);
+    private static readonly QueryLimits s_limits = new(TimeSpan.FromDays(7), PerMinute: 5, Parallel: 8);
 
     [Fact]
     public async Task One_user_or_namespace_leaves_room_for_others()
@@ -70,8 +70,8 @@ public sealed class QuestionLimitTests
     private static async Task<int> RunAsync(string script, Action<string> read, CancellationToken cancellationToken = default)
     {
         var unused = new IPEndPoint(IPAddress.Loopback, 0);
-        using var runner = new QuestionRunner(
-            new UserOptions(new KubernetesTarget(), unused, unused, "/bin/sh", s_limits), TimeProvider.System, NullLogger<QuestionRunner>.Instance);
+        using var runner = new QueryRunner(
+            new UserOptions(new KubernetesTarget(), unused, unused, "/bin/sh", s_limits), TimeProvider.System, NullLogger<QueryRunner>.Instance);
         return await runner.RunAsync(new Question(["-c", script], [.. "input"u8]), new TeamScope("shop", default, default), new NodeName("a"), (part, _) =>
         {
             read(Encoding.UTF8.GetString(part.Output ?? part.Error!));

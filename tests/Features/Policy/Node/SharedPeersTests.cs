@@ -80,7 +80,7 @@ public sealed class SharedPeersTests
         (holder.IsSingleton, holder.IsSilent, member.Asks) = (true, true, holder);
         await api.PutAsync("web-0", "web", "10.244.9.1");
         member.Peers.Follow([Web]);
-        await Task.Delay(SharedPeers.FirstWithin / 2, time);
+        await Task.Delay(SharedPeers.FirstResponseTimeout / 2, time);
         Assert.Null(member.Peers.Members(Web));
         await member.UntilAsync(Web, "10.244.9.1/32");
         Assert.True(member.Peers.IsWatching);
@@ -104,7 +104,7 @@ public sealed class SharedPeersTests
         (holder.IsSilent, member.IsCutOff) = (true, true);
         await api.PutAsync("web-1", "web", "10.244.9.2");
         await member.UntilAsync(Web, "10.244.9.1/32", "10.244.9.2/32");
-        Assert.True(time.Elapsed - cutAt < SharedPeers.FirstWithin, $"took {time.Elapsed - cutAt}");
+        Assert.True(time.Elapsed - cutAt < SharedPeers.FirstResponseTimeout, $"took {time.Elapsed - cutAt}");
         (holder.IsSilent, member.IsCutOff) = (false, false);
         while (member.Peers.IsWatching)
             await Task.Delay(TimeSpan.FromSeconds(1), time);

@@ -18,11 +18,11 @@ public sealed class PeerLivenessTests : IMachineProbe
     public void Silence_counts_from_the_last_question_that_was_answered() => Play(async (machines, time) =>
     {
         await AskAsync(machines, PingResult.Alive);
-        Assert.Null(machines.SilenceOf(A));
+        Assert.Null(machines.UnansweredFor(A));
         await AskAsync(machines, PingResult.Silent, times: 4, time);
-        Assert.Equal(4, machines.SilenceOf(A)!.Value.TotalSeconds, 3);
+        Assert.Equal(4, machines.UnansweredFor(A)!.Value.TotalSeconds, 3);
         await AskAsync(machines, PingResult.Alive);
-        Assert.Null(machines.SilenceOf(A));
+        Assert.Null(machines.UnansweredFor(A));
     });
 
     [Fact]
@@ -31,17 +31,17 @@ public sealed class PeerLivenessTests : IMachineProbe
         await AskAsync(machines, PingResult.Alive);
         await Task.Delay(TimeSpan.FromMinutes(1), time);
         await AskAsync(machines, PingResult.Silent, times: 2, time);
-        Assert.Null(machines.SilenceOf(A));
+        Assert.Null(machines.UnansweredFor(A));
         await AskAsync(machines, PingResult.Silent);
-        Assert.NotNull(machines.SilenceOf(A));
+        Assert.NotNull(machines.UnansweredFor(A));
     });
 
     [Fact]
     public void A_machine_that_has_never_answered_may_be_behind_a_firewall() => Play(async (machines, time) =>
     {
         await AskAsync(machines, PingResult.Silent, times: 10, time);
-        Assert.Null(machines.SilenceOf(A));
-        Assert.Null(machines.NoWordFrom(A));
+        Assert.Null(machines.UnansweredFor(A));
+        Assert.Null(machines.UnreachableFor(A));
         Assert.False(machines.Answers(A));
     });
 
@@ -50,8 +50,8 @@ public sealed class PeerLivenessTests : IMachineProbe
     {
         await AskAsync(machines, PingResult.Alive);
         await AskAsync(machines, PingResult.Unknown, times: 4, time);
-        Assert.Null(machines.SilenceOf(A));
-        Assert.Equal(4, machines.NoWordFrom(A)!.Value.TotalSeconds, 3);
+        Assert.Null(machines.UnansweredFor(A));
+        Assert.Equal(4, machines.UnreachableFor(A)!.Value.TotalSeconds, 3);
     });
 
     [Fact]
@@ -72,7 +72,7 @@ public sealed class PeerLivenessTests : IMachineProbe
         await AskAsync(machines, PingResult.Alive);
         await AskAsync(machines, B);
         await AskAsync(machines, PingResult.Silent, times: 5, time);
-        Assert.Null(machines.SilenceOf(A));
+        Assert.Null(machines.UnansweredFor(A));
     });
 
     public Task<PingResult> PingAsync(IpAddress machine, TimeSpan timeout, CancellationToken cancellationToken) =>

@@ -144,7 +144,7 @@ public sealed class ChainFollower(IKubernetesApi api, TimeProvider time)
 
     private static Informer<Ovn4nfvObject, Ovn4nfvObject> Objects(IKubernetesApi api, string kind, TimeProvider time) => new(
         api, Ovn4nfvKind.All.Single(k => k.Resource.Kind == kind).Resource, ObjectQuery.All, o =>
-            o, time, NullLogger.Instance) { TakesCached = true, MayBeAbsent = true };
+            o, time, NullLogger.Instance) { ListsFromCache = true, MayBeAbsent = true };
 
     /// <param name="Pod">Null while the pod is not running.</param>
     private sealed record PodSeen(DateTimeOffset? Since, ChainPod? Pod)

@@ -28,7 +28,7 @@ public sealed class NetworkChains(IKubernetesApi api, KnownPods pods, NodeName n
 
     private readonly ChainFollower _chains = new(api, time);
     private readonly Informer<NamespaceObject, NamespaceObject> _namespaces = new(
-        api, NamespaceObject.Resource, ObjectQuery.All, o => o, time, NullLogger.Instance) { TakesCached = true };
+        api, NamespaceObject.Resource, ObjectQuery.All, o => o, time, NullLogger.Instance) { ListsFromCache = true };
 
     private readonly Ovn4nfvWarnings _warnings = new(api, Ovn4nfvKind.All.Single(k => !k.IsNetwork), node, time);
     private readonly AsyncSignal _wake = new();

@@ -31,7 +31,7 @@ internal sealed class OvsPlugin(
     public bool Serves(CniConfiguration configuration) => configuration.Ovs is not null;
 
     public async Task<(CniResult? Result, CniError? Error)> AddAsync(
-        CniRequest request, Sandbox sandbox, IpamRounds? ipam, CancellationToken cancellationToken)
+        CniRequest request, Sandbox sandbox, IpamInvoker? ipam, CancellationToken cancellationToken)
     {
         var attachment = request.Attachment!.Value;
         if (await steps.PrepareAsync(request, cancellationToken) is { } unprepared)
@@ -86,7 +86,7 @@ internal sealed class OvsPlugin(
         return (null, CniOutcomes.ErrorOf(answer, request, [], known, sandbox));
     }
 
-    public async Task<CniError?> CheckAsync(CniRequest request, Sandbox sandbox, IpamRounds? ipam, CancellationToken cancellationToken)
+    public async Task<CniError?> CheckAsync(CniRequest request, Sandbox sandbox, IpamInvoker? ipam, CancellationToken cancellationToken)
     {
         var attachment = request.Attachment!.Value;
         if (!fold.State.Ports.TryGetValue(attachment, out var port))
@@ -114,7 +114,7 @@ internal sealed class OvsPlugin(
     }
 
     /// <summary>Compares an attachment created by ovs-cni with the result of its ADD. Fabric does not repair such attachments.</summary>
-    private async Task<CniError?> CheckForeignAsync(CniRequest request, Sandbox sandbox, IpamRounds? ipam, CancellationToken cancellationToken)
+    private async Task<CniError?> CheckForeignAsync(CniRequest request, Sandbox sandbox, IpamInvoker? ipam, CancellationToken cancellationToken)
     {
         var (attachment, ovs) = (request.Attachment!.Value, request.Configuration.Ovs!);
         ImmutableSortedDictionary<string, UserBridge> bridgesByName;
@@ -147,7 +147,7 @@ internal sealed class OvsPlugin(
         return ipam is null || !hasInterface ? null : await ipam.ForwardPlainAsync(cancellationToken);
     }
 
-    public async Task<CniError?> StatusAsync(CniRequest request, IpamRounds? ipam, CancellationToken cancellationToken)
+    public async Task<CniError?> StatusAsync(CniRequest request, IpamInvoker? ipam, CancellationToken cancellationToken)
     {
         if (readiness() is { IsReady: false } now)
             return CniErrors.NotAvailable(now.Reason, request.Correlation);
@@ -156,7 +156,7 @@ internal sealed class OvsPlugin(
         return ipam is null ? null : await ipam.ForwardPlainAsync(cancellationToken);
     }
 
-    public async Task<CniError?> DelAsync(CniRequest request, Sandbox? sandbox, IpamRounds? ipam, CancellationToken cancellationToken)
+    public async Task<CniError?> DelAsync(CniRequest request, Sandbox? sandbox, IpamInvoker? ipam, CancellationToken cancellationToken)
     {
         if (ipam is not null && request.Configuration.LeasesLate)
         {
@@ -281,12 +281,12 @@ internal sealed class OvsPlugin(
     }
 
     private static async Task<(PortEvent.AttachmentRequested? Wanted, CniError? Error)> LeaseAsync(
-        PortEvent.AttachmentRequested wanted, CniRequest request, IpamRounds ipam, PendingAdds.Turn turn, CancellationToken cancellationToken)
+        PortEvent.AttachmentRequested wanted, CniRequest request, IpamInvoker ipam, PendingAdds.Turn turn, CancellationToken cancellationToken)
     {
         var (result, error) = await ipam.LeaseAsync(turn, cancellationToken);
         if (result is null)
             return (null, error);
-        var (addresses, routes) = IpamRounds.Shape(result);
+        var (addresses, routes) = IpamInvoker.Shape(result);
         return (wanted with
         {
             // As with ovs-cni, a virtual function keeps the MAC that is configured on its NIC.
@@ -302,14 +302,14 @@ internal sealed class OvsPlugin(
     /// requests them again.
     /// </summary>
     private async Task<(CniResult? Result, CniError? Error)> LeaseLateAsync(
-        PortState port, CniRequest request, Sandbox sandbox, IpamRounds ipam, CancellationToken cancellationToken)
+        PortState port, CniRequest request, Sandbox sandbox, IpamInvoker ipam, CancellationToken cancellationToken)
     {
         var attachment = request.Attachment!.Value;
         var outcome = await ipam.ForwardAsync(cancellationToken);
         var error = (outcome as IpamOutcome.Failed)?.Error;
         if (outcome is IpamOutcome.Leased { Result: var result })
         {
-            var (addresses, routes) = IpamRounds.Shape(result);
+            var (addresses, routes) = IpamInvoker.Shape(result);
             var lease = new LateLease(addresses, routes, new DelegatedAnswer([.. result.Ips.Select(ip => ip.Gateway)], result.Dns));
             var link = Plumbing.LinkOf(port with { Request = port.Request! with { DelegatedAddresses = addresses, Routes = routes } });
             try

@@ -95,7 +95,7 @@ public sealed class UserBridgePlumber(
         {
             enter("namespace");
             await StopJoining(call.Attachment).WaitAsync(until);
-            await policies.WhenOutOfAsync(call.Attachment).WaitAsync(until);
+            await policies.WhenNamespaceIdleAsync(call.Attachment).WaitAsync(until);
             enter("port");
             // Remove the port first: Open vSwitch would log an error for each port whose device vanishes.
             await bridges.RemoveAsync(port.Request!.UserBridge?.Database ?? "", a => a != call.Attachment, until);

@@ -47,7 +47,7 @@ public sealed class UserPortPolicies : IAgentPart
     }
 
     /// <summary>Completes when no work is running in the namespace of an attachment that is being detached. No new work starts after that.</summary>
-    public Task WhenOutOfAsync(AttachmentId attachment) => _inProgress.Attachment == attachment ? _inProgress.Work : Task.CompletedTask;
+    public Task WhenNamespaceIdleAsync(AttachmentId attachment) => _inProgress.Attachment == attachment ? _inProgress.Work : Task.CompletedTask;
 
     public async Task RunAsync(CancellationToken cancellationToken)
     {

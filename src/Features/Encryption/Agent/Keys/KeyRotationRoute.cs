@@ -24,7 +24,7 @@ internal sealed class KeyRotationRoute(NodeOptions options, NodeReader reader, C
         {
             AskResult.Rejected rejected => throw new AdminException(404, rejected.Reason.Message),
             AskResult.Unavailable unavailable => throw new AdminException(503, $"outcome unknown: {unavailable.Reason}. It is safe to repeat the command"),
-            _ => $"{(isOfAll ? "every node" : $"node {node}")} creates a new key, and deletes the old one 3 minutes after its last use. fabric mesh shows the keys",
+            _ => $"{(isOfAll ? "every node" : $"node {node}")} creates a new key, and deletes the old one once it is unused for --wireguard-key-overlap. fabric mesh shows the keys",
         };
         await request.WriteAsync(new OperationAnswer(time.GetUtcNow(), options.NodeName, done), AdminJson.Default.OperationAnswer);
     }

@@ -35,7 +35,7 @@ internal sealed class RemotePeers(AgentRemoting remoting, Func<NodeName?> holder
         {
             var status = 0;
             await using var lines = new LineStream(line => loop.Post(_ => Take(status, line), null));
-            await remoting.AskForAllAsync(node, isForAll => BuildQuery(part, isForAll), s => status = s, lines, ended);
+            await remoting.AskLeaderAsync(node, isForAll => BuildQuery(part, isForAll), s => status = s, lines, ended);
         }
 
         void Take(int status, byte[] line)
@@ -60,7 +60,7 @@ internal sealed class RemotePeers(AgentRemoting remoting, Func<NodeName?> holder
         try
         {
             var query = $"{PodIndexLine.Path}?format={PodIndexLine.Format}";
-            await Task.Run(() => remoting.AskForAllAsync(node, _ => query, s => status = s, lines, cancellationToken), CancellationToken.None);
+            await Task.Run(() => remoting.AskLeaderAsync(node, _ => query, s => status = s, lines, cancellationToken), CancellationToken.None);
         }
         finally
         {

@@ -63,10 +63,10 @@ internal sealed class SharedPeers : IPeerSets
     }
 
     /// <summary>How long an agent of a small cluster waits to receive a set for the first time.</summary>
-    public static TimeSpan FirstWithin { get; } = TimeSpan.FromSeconds(5);
+    public static TimeSpan FirstResponseTimeout { get; } = TimeSpan.FromSeconds(5);
 
     /// <summary>The minimum time for which it trusts received members after the last contact.</summary>
-    public static TimeSpan HoldsFor { get; } = TimeSpan.FromMinutes(3);
+    public static TimeSpan MinTrustPeriod { get; } = TimeSpan.FromMinutes(3);
 
     public Action<PeerSelector, string?>? Changed { get; set; }
 
@@ -212,8 +212,8 @@ internal sealed class SharedPeers : IPeerSets
         var listDelay = Shorter(Nodes() * GracePerNode, MaxGrace) + Nodes() * _jitterFactor * ListSpacing;
         // The serving agent may lack permission to read Services, and then the other agents would lack it too.
         var knowsAll = _wanted.All(s => _subscription.Members.ContainsKey(s) || s.IsOfServices && _subscription.WasServed);
-        var trustPeriod = HoldsFor * (1 + _jitterFactor);
-        if (AloneFor < Shorter(trustPeriod, _others!.IsCutOff ? listDelay : knowsAll ? trustPeriod : listDelay > FirstWithin ? listDelay : FirstWithin))
+        var trustPeriod = MinTrustPeriod * (1 + _jitterFactor);
+        if (AloneFor < Shorter(trustPeriod, _others!.IsCutOff ? listDelay : knowsAll ? trustPeriod : listDelay > FirstResponseTimeout ? listDelay : FirstResponseTimeout))
             return false;
         _jitterFactor = _jitter();
         return true;

@@ -41,7 +41,7 @@ internal sealed partial class WatchedPeers
     private Informer<ServiceCidrObject, ImmutableArray<Cidr>> Addresses() =>
         new(api, ServiceCidrObject.Resource, ObjectQuery.All, ServiceReader.Read, time, log, jitter)
         {
-            TakesCached = true,
+            ListsFromCache = true,
             MayBeAbsent = true,
             OnChanged = (key, blocks) => Take(key, blocks.IsDefault ? [] : blocks),
         };

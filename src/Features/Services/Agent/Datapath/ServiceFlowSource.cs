@@ -11,7 +11,7 @@ namespace Fabric.Services.Agent;
 /// <param name="nodePorts">The node addresses on which node ports are open, if the bridge serves them; empty: all.</param>
 public sealed class ServiceFlowSource(ImmutableArray<Cidr> nodePorts) : IFlowSource, IRefusalSource
 {
-    private readonly KeptEndpoints _kept = new();
+    private readonly AffinityTimeouts _kept = new();
     private FrontendPlan? _frontends;
     private ServiceScope _scope;
 

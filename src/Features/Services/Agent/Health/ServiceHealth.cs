@@ -127,7 +127,7 @@ internal sealed class ServiceHealth(IPEndPoint address, EventLoop loop, NodeFold
     }
 
     private async Task<bool> IsHealthyAsync(CancellationToken cancellationToken) =>
-        await _probe.TurnsAsync(cancellationToken) && time.GetUtcNow() - _inSyncAt < SyncTimeout;
+        await _probe.IsResponsiveAsync(cancellationToken) && time.GetUtcNow() - _inSyncAt < SyncTimeout;
 
     private static async Task WriteAsync<T>(HttpContext context, bool isGood, T answer, JsonTypeInfo<T> json)
     {

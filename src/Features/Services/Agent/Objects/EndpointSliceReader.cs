@@ -13,7 +13,7 @@ public sealed class EndpointSliceReader(string node, string? zone)
     /// <returns>Null if nodes do not proxy the slice, or if it has no usable endpoint.</returns>
     public SliceDefinition? Read(EndpointSliceObject slice)
     {
-        if (ServiceObjectReader.IsLeftAlone(slice.Metadata) || slice.AddressType is not ("IPv4" or "IPv6")
+        if (ServiceObjectReader.IsUnproxied(slice.Metadata) || slice.AddressType is not ("IPv4" or "IPv6")
             || slice.Metadata.Labels?.GetValueOrDefault(EndpointSliceObject.ServiceName) is not { Length: > 0 } service)
             return null;
         var problems = new List<ServiceProblem>();

@@ -21,7 +21,7 @@ public static class ServiceObjectReader
     public static ServiceDefinition? Read(ServiceObject service)
     {
         var spec = service.Spec ?? new ServiceSpec();
-        if (IsLeftAlone(service.Metadata) || spec.Type == "ExternalName" || spec.ClusterIPs is not [var first, ..] || first is "None" or "")
+        if (IsUnproxied(service.Metadata) || spec.Type == "ExternalName" || spec.ClusterIPs is not [var first, ..] || first is "None" or "")
             return null;
         var problems = new List<ServiceProblem>();
         var addresses = Addresses(service, problems);
@@ -40,7 +40,7 @@ public static class ServiceObjectReader
     /// <summary>The maximum number of problems reported for one object, to keep the report readable.</summary>
     internal const int MaxProblems = 20;
 
-    internal static bool IsLeftAlone(ObjectMeta metadata) => metadata.Labels is { } labels && (labels.ContainsKey(Headless) || labels.ContainsKey(ProxyName));
+    internal static bool IsUnproxied(ObjectMeta metadata) => metadata.Labels is { } labels && (labels.ContainsKey(Headless) || labels.ContainsKey(ProxyName));
 
     public static byte ProtocolOf(ServicePort port) => port.Protocol switch
     {

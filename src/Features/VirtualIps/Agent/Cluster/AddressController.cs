@@ -91,7 +91,7 @@ public sealed class AddressController(SingletonTerm term, IAddressObjects? sourc
         foreach (var (address, use) in held.SelectMany(h => h).ToList())
         {
             var seen = present.GetValueOrDefault(use.Holder.Uid);
-            if ((seen is null ? "it was deleted, or no longer requests an address" : VerdictOn(seen, held).WhyBack(address)) is not { } reason)
+            if ((seen is null ? "it was deleted, or no longer requests an address" : VerdictOn(seen, held).ReleaseReason(address)) is not { } reason)
                 continue;
             var release = new ClusterAddresses.Command.Return(use.Holder, address, reason);
             if (term.RetryIfFailed(await _addresses.AskAsync(release, cancellationToken, seen?.Ref)) is { } retry)

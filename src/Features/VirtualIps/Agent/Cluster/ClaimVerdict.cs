@@ -12,23 +12,23 @@ internal sealed class ClaimVerdict(AddressClaim seen, ClusterAddresses.State sta
 {
     private readonly ImmutableArray<IpAddress> _held = [.. held];
 
-    public bool IsLeftAlone => !seen.IsFabrics && (seen.ShowsHost || seen.Shown.Any(a => !IsOwn(a) && !IsOffered(a)));
+    public bool HasOtherLoadBalancer => !seen.IsFabrics && (seen.ShowsHost || seen.Shown.Any(a => !IsOwn(a) && !IsOffered(a)));
 
     /// <summary>Why an address of the Service must be released now, or null.</summary>
     /// <remarks>
     /// If a Service no longer requests an address, the address is removed from its status first. Otherwise there would be no record that Fabric had written it.
     /// </remarks>
-    public string? WhyBack(IpAddress address) => seen.Families.IsEmpty
+    public string? ReleaseReason(IpAddress address) => seen.Families.IsEmpty
         ? seen.Shown.Contains(address) ? null : "it no longer requests an address from Fabric"
         // An invalid spec does not show what was requested before, so nothing changes.
         : seen.Fault is not null && !seen.IsService ? null
-        : IsLeftAlone ? "another load balancer has given it an address"
+        : HasOtherLoadBalancer ? "another load balancer has given it an address"
         : seen.Families.Contains(address.IsV6) ? null : $"it asks for no {address.Family} address any more";
 
     /// <summary>The commands that request an address of each family; none if Fabric does not serve the Service.</summary>
     /// <remarks>A Service keeps the address in its status in spite of a faulty annotation, or one that names a pool of its former load balancer.</remarks>
     public IEnumerable<ClusterAddresses.Command.Give> Wants() =>
-        from isV6 in IsLeftAlone ? [] : seen.Families
+        from isV6 in HasOtherLoadBalancer ? [] : seen.Families
         let known = Of(seen.Shown, isV6)
         where seen.Fault is null || seen.IsService && known is not null
         let pools = seen.RequestedPool is null || known is not null ? seen.Pools : [.. seen.Pools.Where(p => p == seen.RequestedPool)]
@@ -37,7 +37,7 @@ internal sealed class ClaimVerdict(AddressClaim seen, ClusterAddresses.State sta
     /// <param name="refusals">Why the Service got no address, or not the one that it asks for.</param>
     public ClaimAnswer Answer(IReadOnlyCollection<string> refusals)
     {
-        if (IsLeftAlone)
+        if (HasOtherLoadBalancer)
             return new ClaimAnswer(seen, _held, null, null);
         if (seen.Families.IsEmpty)
             return new ClaimAnswer(seen, _held, seen.Shown.Any(_held.Contains) ? [.. seen.Shown.Except(_held)] : null, null);

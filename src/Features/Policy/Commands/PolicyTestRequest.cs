@@ -6,7 +6,7 @@ using Fabric.Messages;
 namespace Fabric.Policy;
 
 /// <summary>Asks which connections on all nodes the policies would cut if they were applied.</summary>
-internal static class PolicyTestQuestion
+internal static class PolicyTestRequest
 {
     /// <summary>Longer than the agent waits for the other agents.</summary>
     private static readonly TimeSpan s_timeout = TimeSpan.FromMinutes(2);

@@ -6,7 +6,7 @@ using Fabric.Messages.Cni;
 namespace Fabric.Agent.CniServer;
 
 /// <summary>Runs the IPAM plugin of one CNI call. Each run is an exec request to the CNI binary, which starts the plugin on the host.</summary>
-public sealed class IpamRounds(ICniExecutor executor, CniRequest request)
+public sealed class IpamInvoker(ICniExecutor executor, CniRequest request)
 {
     private uint _lastExecId;
 

@@ -12,7 +12,7 @@ namespace Fabric.HistoryServer;
 
 /// <summary>Runs a namespace-scoped user's query as a <c>fabric</c> child process, with memory, time and output limits. Thread-safe.</summary>
 /// <remarks>A child process reuses the CLI's implementation, and keeps a failing query from stopping the uploads.</remarks>
-internal sealed partial class QuestionRunner(UserOptions options, TimeProvider time, ILogger<QuestionRunner> log) : IDisposable
+internal sealed partial class QueryRunner(UserOptions options, TimeProvider time, ILogger<QueryRunner> log) : IDisposable
 {
     private const int MaxHeapBytes = 384 << 20, MaxOutputBytes = 32 << 20, ChunkBytes = 32 << 10;
 

@@ -8,7 +8,7 @@ namespace Fabric.Agent.Endpoints;
 /// <summary>Requests between agents. They use the admin socket's routes: <c>GET /v1/nodes/NAME/ports</c> here is <c>GET /v1/ports</c> on that node.</summary>
 /// <param name="answer">Answers a request to this agent's own admin socket.</param>
 /// <param name="find">The GET route of a path; null if there is none.</param>
-public sealed class RemoteQuestions(Func<HttpContext, Task> answer, Func<string, AdminRoute?> find) : IRemoteRequestHandler
+public sealed class RemoteRequestHandler(Func<HttpContext, Task> answer, Func<string, AdminRoute?> find) : IRemoteRequestHandler
 {
     /// <summary>Splits a path into the node's name and the path on that node; null if it names no node.</summary>
     public static (string Node, string Path)? Parse(string path) =>

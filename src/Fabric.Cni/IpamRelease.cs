@@ -8,7 +8,7 @@ namespace Fabric.Cni;
 /// Releases the pod's IPAM lease when the agent can't answer a DEL. Some runtimes ignore the error and never repeat the DEL, and CNI SPEC 1.1
 /// wants a DEL to do what it can.
 /// </summary>
-internal static class LeaseReturn
+internal static class IpamRelease
 {
     private const int DeadlineMs = 60_000;
 

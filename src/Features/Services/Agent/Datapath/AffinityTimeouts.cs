@@ -9,7 +9,7 @@ namespace Fabric.Services.Agent;
 /// Learning a flow again does not change its timeout. Also, a flow's idle timeout is at most 65,535 s, and a Service may ask for 86,400 s: a flow that has
 /// expired since the last check is added again for the remaining time.
 /// </remarks>
-internal sealed class KeptEndpoints
+internal sealed class AffinityTimeouts
 {
     private ImmutableArray<Flow> _cappedFlows = [];
 

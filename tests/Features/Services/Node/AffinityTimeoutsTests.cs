@@ -6,9 +6,9 @@ using Fabric.Services.Agent;
 namespace Fabric.Node.Tests.Reconcile;
 
 [Trait("Feature", "services")]
-public sealed class KeptEndpointsTests
+public sealed class AffinityTimeoutsTests
 {
-    private readonly KeptEndpoints _kept = new();
+    private readonly AffinityTimeouts _kept = new();
 
     [Fact]
     public void An_expired_flow_comes_back_once_for_the_rest_of_a_long_timeout()
