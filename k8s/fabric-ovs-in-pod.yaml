@@ -1021,7 +1021,8 @@ spec:
                 minimum: 0
                 type: integer
               previous:
-                description: The snapshot before, kept until the next one is stored.
+                description: The snapshot before, or a newer one that is still being
+                  written.
                 properties:
                   crc32C:
                     format: int64

@@ -52,9 +52,8 @@ public sealed class SnapshotPlugin : ActorBase
         var (slot, snapshot) = (NewSnapshot)save.Snapshot;
         try
         {
-            await slot.Kind.Journal.SaveSnapshotAsync(snapshot, slot.Host.Stopping);
-            if (slot.Kind.Shared is { } shared)
-                await PruneAsync(snapshot, shared.KeepEvents, slot);
+            if (!await HasRecentAsync(snapshot, slot))
+                await StoreAsync(snapshot, slot);
             slot.SnapshotSequenceNr = Math.Max(slot.SnapshotSequenceNr, snapshot.SequenceNr);
             sender.Tell(new SaveSnapshotSuccess(save.Metadata), self);
         }
@@ -65,6 +64,18 @@ public sealed class SnapshotPlugin : ActorBase
                 slot.Host.Observer.SnapshotFailed(snapshot.Stream, e.Message);
             sender.Tell(new SaveSnapshotFailure(save.Metadata, e), self);
         }
+    }
+
+    /// <summary>A snapshot becomes due for all writers of a shared stream at about the same event, and one of them is enough.</summary>
+    private static async Task<bool> HasRecentAsync(Snapshot snapshot, EntitySlot slot) => slot.Kind.Shared is not null
+        && await slot.Kind.Journal.ReadHeadAsync(snapshot.Stream, slot.Host.Stopping) is { SnapshotSequenceNr: > 0 and var stored }
+        && snapshot.SequenceNr - stored < slot.Host.Options.SnapshotEvery / 2;
+
+    private static async Task StoreAsync(Snapshot snapshot, EntitySlot slot)
+    {
+        await slot.Kind.Journal.SaveSnapshotAsync(snapshot, slot.Host.Stopping);
+        if (slot.Kind.Shared is { } shared)
+            await PruneAsync(snapshot, shared.KeepEvents, slot);
     }
 
     /// <summary>Reads the snapshot back to verify it, then prunes the events that it covers, except the last <paramref name="keepEvents"/>.</summary>

@@ -136,7 +136,7 @@ spec:
                       type: string
                       pattern: '^[0-9a-f]{16}$'
                 previous:
-                  description: The snapshot before, kept until the next one is stored.
+                  description: The snapshot before, or a newer one that is still being written.
                   type: object
                   required: [sequenceNr, manifest, hlc, crc32C, parts, digest]
                   properties:

@@ -81,7 +81,8 @@ internal sealed class KubernetesJournals(IKubernetesApi api, JournalNames names,
             // The journal is unchanged, so a quota or a webhook rejected the write. It would reject an immediate retry too.
             if (now.Version == known.Version)
                 throw;
-            DropUnused(stream, known.Version, PartsOnlyIn(stream, updated, now.Head), now);
+            // An announced snapshot has no parts yet, and will be announced again.
+            DropUnused(stream, known.Version, PartsOnlyIn(stream, updated with { Previous = null }, now.Head), now, maySweep: !IsLarge(now.Head));
             return (false, now);
         }
         catch (Exception e) when (e is KubernetesException or OperationCanceledException)
@@ -89,7 +90,7 @@ internal sealed class KubernetesJournals(IKubernetesApi api, JournalNames names,
             RecordFailedWrite(stream, known.Version);
             throw;
         }
-        DropUnused(stream, known.Version, PartsOnlyIn(stream, known.Head, updated), now);
+        DropUnused(stream, known.Version, PartsOnlyIn(stream, known.Head, updated), now, maySweep: updated.Last == known.Head.Last || !IsLarge(updated));
         return (true, now);
     }
 
@@ -132,16 +133,19 @@ internal sealed class KubernetesJournals(IKubernetesApi api, JournalNames names,
         _failedVersions[stream] = version;
     }
 
+    /// <summary>A sweep downloads all parts. In a large stream it therefore follows only the rare writes that append nothing, such as a snapshot.</summary>
+    private static bool IsLarge(JournalSpec head) => head.Snapshot is { Parts: > 1 } || head.Segments.Sum(segment => (long)segment.Bytes) > 256 << 10;
+
     private ImmutableArray<(bool IsSegment, string Name)> PartsOnlyIn(PersistenceId stream, JournalSpec one, JournalSpec other) =>
         [.. names.Parts(stream, one).Except(names.Parts(stream, other))];
 
     /// <summary>Deletes unreferenced parts in the background, and sweeps if there may be other orphans.</summary>
     /// <param name="after">The newest version of the journal that a writer of these parts can have known.</param>
     private void DropUnused(
-        PersistenceId stream, string after, ImmutableArray<(bool IsSegment, string Name)> unused, KnownJournal now)
+        PersistenceId stream, string after, ImmutableArray<(bool IsSegment, string Name)> unused, KnownJournal now, bool maySweep)
     {
         var hasNewVersion = now.Version != after;
-        var sweeps = !_swept.Contains(stream) && hasNewVersion && now.Exists;
+        var sweeps = maySweep && !_swept.Contains(stream) && hasNewVersion && now.Exists;
         if (hasNewVersion && (sweeps || !unused.IsEmpty))
             loop.RunInBackground(token => DropAsync(stream, unused, sweeps, token), KubernetesClusterStore.Deadline);
     }

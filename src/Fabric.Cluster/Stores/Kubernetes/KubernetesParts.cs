@@ -72,7 +72,7 @@ internal sealed class KubernetesParts(IKubernetesApi api, JournalNames names)
     }
 
     /// <param name="journalVersion">The version of the journal that it is written for.</param>
-    public async Task<SnapshotRef> WriteSnapshotAsync(Snapshot snapshot, string journalVersion, CancellationToken cancellationToken)
+    public SnapshotParts Split(Snapshot snapshot, string journalVersion)
     {
         var pieces = Pieces(snapshot.Payload);
         ImmutableArray<JournalSnapshotSpec> specs =
@@ -88,7 +88,13 @@ internal sealed class KubernetesParts(IKubernetesApi api, JournalNames names)
             new JournalSnapshotObject(new ObjectMeta(), spec), JournalSnapshotObject.Resource.Json))]);
         var reference = new SnapshotRef(snapshot.SequenceNr, snapshot.Manifest, snapshot.Hlc.ToString(),
             JournalRows.SnapshotChecksum(snapshot), specs.Length, digest);
-        foreach (var spec in specs)
+        return new SnapshotParts(snapshot.Stream, journalVersion, reference, specs);
+    }
+
+    public async Task<SnapshotRef> WriteSnapshotAsync(SnapshotParts snapshot, CancellationToken cancellationToken)
+    {
+        var reference = snapshot.Reference;
+        foreach (var spec in snapshot.Specs)
         {
             var metadata = names.PartMeta(snapshot.Stream, names.SnapshotPart(snapshot.Stream, reference, spec.Part));
             await CreateAsync(JournalSnapshotObject.Resource, new JournalSnapshotObject(metadata, spec), cancellationToken);
@@ -159,3 +165,6 @@ internal sealed class KubernetesParts(IKubernetesApi api, JournalNames names)
         }
     }
 }
+
+/// <summary>A snapshot that is ready to be written.</summary>
+internal sealed record SnapshotParts(PersistenceId Stream, string JournalVersion, SnapshotRef Reference, ImmutableArray<JournalSnapshotSpec> Specs);

@@ -3,9 +3,18 @@ using Fabric.Messages;
 
 namespace Fabric.Cluster;
 
-/// <summary>Snapshots, pruning and replacement. A snapshot's parts are stored before the journal refers to them.</summary>
+/// <summary>Snapshots, pruning and replacement. A snapshot's parts are stored before it becomes the journal's snapshot.</summary>
 internal sealed class KubernetesSnapshots(KubernetesJournals journals, KubernetesParts parts)
 {
+    /// <summary>A larger snapshot takes too long to write between two appends to a busy stream.</summary>
+    private const int LargeBytes = 64 << 10;
+
+    /// <summary>After this many further events, the writer of an announced snapshot is taken to have failed.</summary>
+    private const int AbandonedAfterEvents = 200;
+
+    /// <summary>The snapshots that this process has announced last.</summary>
+    private readonly Dictionary<PersistenceId, SnapshotRef> _announced = [];
+
     public async Task<Snapshot?> ReadAsync(PersistenceId stream, CancellationToken cancellationToken)
     {
         SnapshotRef? missing = null;
@@ -44,10 +53,10 @@ internal sealed class KubernetesSnapshots(KubernetesJournals journals, Kubernete
                 known = await journals.ReadChangedAsync(stream, known, cancellationToken);
                 continue;
             }
+            if (snapshot.Payload.Length > LargeBytes && snapshot.SequenceNr > head.SnapshotNr)
+                return await SaveLargeAsync(snapshot, known, cancellationToken);
             // The parts are written again for each version of the journal, because those for an earlier one may be deleted as garbage.
-            var version = known.Version;
-            var reference = await journals.WritePartsAsync(
-                stream, version, () => parts.WriteSnapshotAsync(snapshot, version, cancellationToken));
+            var reference = await WriteAsync(parts.Split(snapshot, known.Version), cancellationToken);
             // The previous snapshot stays until this one has a successor, because the writer may not have read this one back yet.
             var previous = head.SnapshotNr == snapshot.SequenceNr ? head.Previous : head.Snapshot;
             (var done, known) = await journals.UpdateAsync(
@@ -55,8 +64,7 @@ internal sealed class KubernetesSnapshots(KubernetesJournals journals, Kubernete
             if (done || known.Head.Snapshot == reference)
                 return true;
         }
-        throw new JournalException($"save snapshot of {stream}", $"it conflicted with other writers {KubernetesJournals.MaxAttempts} times",
-            isTransient: true);
+        throw Contended(stream);
     }
 
     public async Task<bool> PruneAsync(PersistenceId stream, long through, CancellationToken cancellationToken)
@@ -85,11 +93,49 @@ internal sealed class KubernetesSnapshots(KubernetesJournals journals, Kubernete
             known = await journals.ReadAsync(stream, cancellationToken);
         if (!replacement.Expects(JournalRecords.Head(stream, known.Head)))
             return false;
-        var reference = await journals.WritePartsAsync(stream, known.Version, () => parts.WriteSnapshotAsync(snapshot, known.Version, cancellationToken));
+        var reference = await WriteAsync(parts.Split(snapshot, known.Version), cancellationToken);
         var updated = JournalRecords.Advance(JournalRecords.Empty(known.Head.Cluster, stream), stream, snapshot.SequenceNr, replacement.Commit);
         var (_, now) = await journals.UpdateAsync(stream, known, updated with { Pruned = snapshot.SequenceNr, Snapshot = reference }, cancellationToken);
         return now.Head.Snapshot == reference;
     }
+
+    /// <summary>Announces the snapshot as the journal's <see cref="JournalSpec.Previous"/>, so that its parts are written once, whatever is appended.</summary>
+    private async Task<bool> SaveLargeAsync(Snapshot snapshot, KnownJournal known, CancellationToken cancellationToken)
+    {
+        var (stream, split) = (snapshot.Stream, parts.Split(snapshot, known.Version));
+        var earlier = _announced.GetValueOrDefault(stream);
+        _announced[stream] = split.Reference;
+        await UpdateAsync(stream, head => MayAnnounce(snapshot, head, earlier) ? head with { Previous = split.Reference } : null, cancellationToken);
+        await WriteAsync(split, cancellationToken);
+        await UpdateAsync(
+            stream, head => head.Previous == split.Reference ? head with { Snapshot = head.Previous, Previous = head.Snapshot } : null, cancellationToken);
+        return true;
+    }
+
+    private static bool MayAnnounce(Snapshot snapshot, JournalSpec head, SnapshotRef? own) =>
+        snapshot.SequenceNr > head.SnapshotNr && snapshot.SequenceNr <= head.Last
+        && (head.Previous is not { } other || other.SequenceNr <= head.SnapshotNr || other == own
+            || snapshot.SequenceNr - other.SequenceNr >= AbandonedAfterEvents);
+
+    /// <param name="change">Returns null if another writer's snapshot takes precedence.</param>
+    private async Task UpdateAsync(PersistenceId stream, Func<JournalSpec, JournalSpec?> change, CancellationToken cancellationToken)
+    {
+        var known = await journals.ReadAsync(stream, cancellationToken);
+        for (var attempt = 0; attempt < KubernetesJournals.MaxAttempts; attempt++)
+        {
+            var changed = change(known.Head) ?? throw new JournalException($"save snapshot of {stream}", "another agent is storing one", isTransient: true);
+            (var done, known) = await journals.UpdateAsync(stream, known, changed, cancellationToken);
+            if (done)
+                return;
+        }
+        throw Contended(stream);
+    }
+
+    private Task<SnapshotRef> WriteAsync(SnapshotParts snapshot, CancellationToken cancellationToken) =>
+        journals.WritePartsAsync(snapshot.Stream, snapshot.JournalVersion, () => parts.WriteSnapshotAsync(snapshot, cancellationToken));
+
+    private static JournalException Contended(PersistenceId stream) =>
+        new($"save snapshot of {stream}", $"it conflicted with other writers {KubernetesJournals.MaxAttempts} times", isTransient: true);
 
     private static JournalException Damaged(PersistenceId stream, string message) =>
         new($"read snapshot of {stream}", message, isTransient: false) { IsIncomplete = true };
