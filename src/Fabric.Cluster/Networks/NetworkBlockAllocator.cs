@@ -53,5 +53,6 @@ internal static class NetworkBlockAllocator
     }
 
     private static AddressSpace SpaceOf(Network network) => new(
-        network.Subnets, network.Holdings.Values.SelectMany(held => held.Blocks, (held, block) => (block, held.Node)), network.Quarantined, network.Claims.Keys);
+        network.Subnets, network.Holdings.Values.SelectMany(held => held.Blocks, (held, block) => (block, held.Node)),
+        network.Quarantined, network.Claims.Keys);
 }

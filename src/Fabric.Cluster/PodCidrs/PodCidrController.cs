@@ -54,7 +54,10 @@ internal sealed class PodCidrController(SingletonTerm term)
         while (true)
         {
             var assign = new PodCidr.Command.Assign(
-                [.. term.Members.Up.Select(m => m.Ref)], _quarantine.Update(_podCidr.State.Quarantined, term.Settings.Quarantine).Expired) { Reported = reported };
+                [.. term.Members.Up.Select(m => m.Ref)], _quarantine.Update(_podCidr.State.Quarantined, term.Settings.Quarantine).Expired)
+            {
+                Reported = reported,
+            };
             switch (await _podCidr.AskAsync(assign, cancellationToken))
             {
                 case AskResult.Replied { Reply: PodCidr.Reply.Assigned { Complete: true } assigned }:

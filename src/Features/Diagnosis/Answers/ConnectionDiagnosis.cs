@@ -65,7 +65,8 @@ internal sealed class ConnectionDiagnosis(EvidenceSource source, RoutePlan plan,
         // A namespace-scoped user sees a route only if it has recorded attempts, and those may be on a missing node.
         var needed = nodes.Union(lookups.SelectMany(lookup => lookup.Routes).SelectMany(route => route.Nodes))
             .Union(source.Team is null ? [] : plan.Connection.Source.Ends.Select(client => client.Node).OfType<NodeName>());
-        ImmutableArray<UnresponsiveNode> missing = [.. needed.Where(source.Missing.ContainsKey).Order().Select(node => new UnresponsiveNode(node, source.Missing[node]))];
+        ImmutableArray<UnresponsiveNode> missing =
+            [.. needed.Where(source.Missing.ContainsKey).Order().Select(node => new UnresponsiveNode(node, source.Missing[node]))];
         var isGone = !plan.Connection.Source.Ends.Any(client => client.Period.IsOpen && !client.Addresses.IsEmpty);
         var (status, summary) = isGone ? Gone(incidents) : incidents is [{ To: null } first, ..] ? Failing(first) : NotFailing(incidents, missing);
         var mostRelevant = plan.Routes.SelectMany(route => route.Findings).Where(finding => finding.Leg is not null).MaxBy(finding => finding.Period.To)?.Leg

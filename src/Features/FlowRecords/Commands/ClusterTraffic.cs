@@ -11,7 +11,8 @@ namespace Fabric.FlowRecords;
 /// <param name="Records">Oldest first.</param>
 /// <param name="LeftOut">The number of flows omitted because of the nodes' limits; some of them may match the filter.</param>
 /// <param name="Silent">The nodes whose records are missing.</param>
-internal sealed record ClusterTraffic(ImmutableArray<TrafficRecord> Records, int LeftOut, ImmutableArray<TrafficLoss> Losses, ImmutableArray<UnresponsiveNode> Silent)
+internal sealed record ClusterTraffic(
+    ImmutableArray<TrafficRecord> Records, int LeftOut, ImmutableArray<TrafficLoss> Losses, ImmutableArray<UnresponsiveNode> Silent)
 {
     public ImmutableArray<(NodeName Node, DeniedMinute Minute)> Denials { get; private init; } = [];
 

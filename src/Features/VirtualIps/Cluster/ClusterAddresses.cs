@@ -163,7 +163,8 @@ public sealed class ClusterAddresses : IReplicatedEntity<ClusterAddresses.State>
             Quarantined = state.Quarantined.Remove(x.Address),
         }, [x.Address]),
         ClusterAddressEvent.AddressReturned x => AddressIndex.Follow(state, Returned(state, x), [x.Address]),
-        ClusterAddressEvent.AddressesRested x => AddressIndex.Follow(state, state with { Quarantined = state.Quarantined.RemoveRange(x.Addresses) }, x.Addresses),
+        ClusterAddressEvent.AddressesRested x =>
+            AddressIndex.Follow(state, state with { Quarantined = state.Quarantined.RemoveRange(x.Addresses) }, x.Addresses),
         _ => throw new UnreachableException(e.ToString()),
     };
 
@@ -192,7 +193,8 @@ public sealed class ClusterAddresses : IReplicatedEntity<ClusterAddresses.State>
         if (!left.IsEmpty)
             return state with { Held = state.Held.SetItem(e.Address, left) };
         var pool = state.Held.GetValueOrDefault(e.Address, []).FirstOrDefault()?.Pool ?? "";
-        return state with { Held = state.Held.Remove(e.Address), Quarantined = state.Quarantined.SetItem(e.Address, new AddressQuarantine(pool, e.Holder, e.At)) };
+        var quarantine = new AddressQuarantine(pool, e.Holder, e.At);
+        return state with { Held = state.Held.Remove(e.Address), Quarantined = state.Quarantined.SetItem(e.Address, quarantine) };
     }
 
     internal static IEnumerable<Use> OthersAt(State state, IpAddress address, string holderUid) =>

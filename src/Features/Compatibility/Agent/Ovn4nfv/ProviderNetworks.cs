@@ -50,7 +50,8 @@ public sealed class ProviderNetworks : IAgentPart
     {
         (_own, _node, _fold, _host, _reconciler, _ports, _time, _log) = (own, node, fold, host, reconciler, ports, time, log);
         // The node that runs the singletons reports failures for all nodes, and a cluster that never had the plugin lacks the CRD.
-        _objects = new Informer<Ovn4nfvObject, Ovn4nfvObject>(api, s_kind.Resource, ObjectQuery.All, o => o, time, NullLogger.Instance) { ListsFromCache = true };
+        _objects =
+            new Informer<Ovn4nfvObject, Ovn4nfvObject>(api, s_kind.Resource, ObjectQuery.All, o => o, time, NullLogger.Instance) { ListsFromCache = true };
         _warnings = new Ovn4nfvWarnings(api, s_kind, node, time);
     }
 

@@ -36,7 +36,8 @@ public sealed record RulePosition(PipelineTable Table, ushort Priority, ushort D
         {
             return rule.IsForAll
                 ? new RulePosition(table, PolicyPriority.Rules.AnyPeerAnyPort, PolicyPriority.Rules.AnyPeerAnyPort, clauses, VerdictOf(rule))
-                : new RulePosition(table, (ushort)(PolicyPriority.Rules.RuleBase + rule.Id / RulesOfOnePriority % Priorities), PolicyPriority.Rules.ConjunctionVerdict,
+                : new RulePosition(
+                    table, (ushort)(PolicyPriority.Rules.RuleBase + rule.Id / RulesOfOnePriority % Priorities), PolicyPriority.Rules.ConjunctionVerdict,
                     clauses + 1, VerdictOf(rule));
         }
         // A ClusterNetworkPolicy rule with both numbered and named ports becomes two rules, which may allow the same packet.

@@ -213,7 +213,9 @@ internal sealed class SharedPeers : IPeerSets
         // The serving agent may lack permission to read Services, and then the other agents would lack it too.
         var knowsAll = _wanted.All(s => _subscription.Members.ContainsKey(s) || s.IsOfServices && _subscription.WasServed);
         var trustPeriod = MinTrustPeriod * (1 + _jitterFactor);
-        if (AloneFor < Shorter(trustPeriod, _others!.IsCutOff ? listDelay : knowsAll ? trustPeriod : listDelay > FirstResponseTimeout ? listDelay : FirstResponseTimeout))
+        var firstResponseDelay = listDelay > FirstResponseTimeout ? listDelay : FirstResponseTimeout;
+        var connectedDelay = knowsAll ? trustPeriod : firstResponseDelay;
+        if (AloneFor < Shorter(trustPeriod, _others!.IsCutOff ? listDelay : connectedDelay))
             return false;
         _jitterFactor = _jitter();
         return true;
