@@ -71,6 +71,13 @@ groups:
         annotations:
           summary: "Another program has changed the flows on {{ $labels.instance }}."
           runbook_url: docs/operate/troubleshooting.md#the-log-reports-repairs-or-drift
+      - alert: FabricHistoryLags
+        expr: fabric_history_lag_seconds > 90
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The history server lacks the newest history of {{ $labels.instance }}. fabric status there says why."
+          runbook_url: docs/guides/history-server.md#troubleshooting
       - alert: FabricFlowExportLoss
         expr: increase(fabric_flow_export_records_total{result!="sent"}[1h]) > 0
         labels: {severity: warning}
@@ -174,10 +181,3 @@ groups:
         annotations:
           summary: "The routes or rules of encryption were missing on {{ $labels.instance }}. The agent has restored them."
           runbook_url: docs/guides/encryption.md#troubleshooting
-      - alert: FabricHistoryLags
-        expr: fabric_history_lag_seconds > 90
-        for: 15m
-        labels: {severity: warning}
-        annotations:
-          summary: "The history server lacks the newest history of {{ $labels.instance }}. fabric status there says why."
-          runbook_url: docs/guides/history-server.md#troubleshooting

@@ -54,6 +54,7 @@ public sealed class MonitoringTests(MonitoringLab lab) : IClassFixture<Monitorin
         MustBeQuiet();
 
         await ExhaustResourcesAsync();
+        await FillIpPoolAsync();
         await BreakNodesAsync();
         await BreakRoutingAsync();
         await WithPoliciesAsync();
@@ -99,6 +100,26 @@ public sealed class MonitoringTests(MonitoringLab lab) : IClassFixture<Monitorin
             pods.ForEach(pod => pod.Dispose());
         }
         MustBeQuiet();
+    }
+
+    private async Task FillIpPoolAsync()
+    {
+        PutPool("{cidr: 10.60.0.0/30}");
+        using var pod = lab.First.NewPod();
+        pod.CniArgs = $"K8S_POD_NAMESPACE=default;K8S_POD_NAME=db;K8S_POD_UID={(await lab.PutPodAsync(lab.First, "db")).Metadata.Uid}";
+        await pod.AddWhenReadyAsync();
+        MustFire("FabricIPPoolLow");
+        PutPool("{cidr: 10.60.0.0/30}, {cidr: 10.60.1.0/24}");
+        MustBeQuiet();
+        // The other steps' pods must not wait for the pool while the API server is down.
+        PutPool("{cidr: 10.60.0.0/30}, {cidr: 10.60.1.0/24}", ns: "none");
+
+        void PutPool(string subnets, string ns = "default") => lab.Server.Apply($$"""
+            apiVersion: fabric.cni.dev/v1alpha1
+            kind: PodIPPool
+            metadata: {name: db}
+            spec: {allocation: Persistent, subnets: [{{subnets}}], namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: {{ns}} } } }
+            """);
     }
 
     /// <summary>The metrics port is no collector, so it answers with a status that must not be retried.</summary>
