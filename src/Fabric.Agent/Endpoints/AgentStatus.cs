@@ -35,7 +35,7 @@ public sealed record AgentStatus(
     public string? UnderlayFault { get; init; }
 
     /// <summary>Describes other programs' routes into the cluster CIDRs and their effect; null if there are none.</summary>
-    public string? OthersRoutes { get; init; }
+    public string? ForeignRoutesWarning { get; init; }
 
     /// <summary>The objects whose flows Open vSwitch refuses.</summary>
     public ImmutableArray<FlowRefusal> Refusals { get; init; } = [];
@@ -44,7 +44,7 @@ public sealed record AgentStatus(
     public RemotingStatus? Remoting { get; init; }
 
     /// <summary>The usage of the conntrack table; null while it is unknown.</summary>
-    public ConntrackLoad? Tracker { get; init; }
+    public ConntrackLoad? Conntrack { get; init; }
 
     /// <summary>Each function adds a feature's details, which are not in the journal, to a peer in <c>fabric mesh</c>.</summary>
     public ImmutableArray<Func<PeerEntry, PeerEntry>> PeerDetails { get; init; } = [];

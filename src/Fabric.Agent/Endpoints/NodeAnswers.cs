@@ -97,9 +97,9 @@ public static class NodeAnswers
         conditions.AddRange(status.Refusals.Take(10).Select(refusal => refusal.ToString()));
         if (status.Refusals.Length > 10)
             conditions.Add($"Open vSwitch refused flows of {status.Refusals.Length - 10} more objects; the agent's log names them");
-        if (status.Tracker?.Fault is { } full)
+        if (status.Conntrack?.Fault is { } full)
             conditions.Add(full);
-        if (status.OthersRoutes is { } others)
+        if (status.ForeignRoutesWarning is { } others)
             conditions.Add(others);
         conditions.AddRange(status.Conditions);
         if (status.State.Stranded is { IsEmpty: false } stranded)

@@ -29,7 +29,7 @@ internal sealed class NodeView(AgentIdentity identity, NodeFold fold, Reconciler
         {
             UnderlayFault = underlay.Fault,
             Refusals = reconciler.Refusals,
-            OthersRoutes = gateway.ForeignRoutes,
+            ForeignRoutesWarning = gateway.ForeignRoutes,
             Remoting = remoting?.Read(),
         }.WithConditions(fold.Repeats.Faults),
         (status, source) => source.AddTo(status));

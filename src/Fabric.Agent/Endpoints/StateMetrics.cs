@@ -30,7 +30,7 @@ public sealed class StateMetrics : IMetricSource
         metrics.Set("fabric_peer_path_up", "1 if BFD on the path to the peer is up, 0 if not; nothing where BFD is off.", "peer",
             facts.Paths.Values.Select(p => (p.Peer.Value, p.IsUp ? 1.0 : 0.0)));
         metrics.Set("fabric_attachments_stranded", "Attachments with addresses of a block that is no longer this node's.", state.Stranded.Length);
-        var zones = (facts.Tracker?.Limits ?? []).Select(l => (Name: l.Zone?.ToString(CultureInfo.InvariantCulture) ?? "all", Limit: l)).ToList();
+        var zones = (facts.Conntrack?.Limits ?? []).Select(l => (Name: l.Zone?.ToString(CultureInfo.InvariantCulture) ?? "all", Limit: l)).ToList();
         metrics.Set("fabric_conntrack_entries", "Connections that count for a conntrack limit, by zone.", "zone", zones.Select(z => (z.Name, (double)z.Limit.Tracked)));
         metrics.Set("fabric_conntrack_entries_limit", "The conntrack limit, by zone.", "zone", zones.Select(z => (z.Name, (double)z.Limit.Most)));
         if (facts.Cluster is { } cluster)

@@ -87,7 +87,7 @@ public static class NodeNetworkReport
     }
 
     /// <summary>Named after the Node conditions for memory and disk pressure.</summary>
-    private static ObjectCondition[] ConntrackCondition(AgentStatus facts, NodeNetworkStatus? before) => facts.Tracker is { Fault: { } fault } load
+    private static ObjectCondition[] ConntrackCondition(AgentStatus facts, NodeNetworkStatus? before) => facts.Conntrack is { Fault: { } fault } load
         ? [Condition("ConnectionPressure", "True", load.IsFull ? "TrackerFull" : "TrackerNearlyFull", fault, facts.At, before)] : [];
 
     private static ObjectCondition[] Refused(AgentStatus facts, NodeNetworkStatus? before) => facts.Refusals is [var first, .. var more]

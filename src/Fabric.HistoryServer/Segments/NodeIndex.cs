@@ -15,11 +15,11 @@ internal sealed class NodeIndex(IObjectStore store)
     /// <summary>A longer node name continues in a subfolder, because a file's name has at most 255 bytes.</summary>
     private const int MaxNamePart = 190;
 
-    /// <param name="isWhole">True indexes all of the node's pods. False indexes only new ones, because the day's earlier segments cover the rest.</param>
-    public Task AddAsync(SegmentHeader header, bool isWhole, CancellationToken cancellationToken)
+    /// <param name="indexAllPods">True indexes all of the node's pods. False indexes only new ones, because the day's earlier segments cover the rest.</param>
+    public Task AddAsync(SegmentHeader header, bool indexAllPods, CancellationToken cancellationToken)
     {
         var node = string.Join($"/{IndexTerms.End}", header.Id.Node.Value.Chunk(MaxNamePart).Select(part => new string(part)));
-        return Parallel.ForEachAsync(header.Added.Union(isWhole ? header.Present : []),
+        return Parallel.ForEachAsync(header.Added.Union(indexAllPods ? header.Present : []),
             new ParallelOptions { MaxDegreeOfParallelism = SegmentCatalog.Parallelism, CancellationToken = cancellationToken },
             async (term, token) => await store.PutAsync($"{Folder}{DayOf(header.Id.From)}/{term}{IndexTerms.End}{node}", [], token));
     }

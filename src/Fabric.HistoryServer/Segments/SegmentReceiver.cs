@@ -32,7 +32,7 @@ internal sealed class SegmentReceiver(IObjectStore store, SegmentCatalog catalog
         if (id.From > id.Series && !await HasPredecessorAsync(id, cancellationToken))
             throw new ArchiveException(HttpStatusCode.Conflict, $"the segment before {id.Key} is not stored, so the upload must begin earlier");
         // Write the index first: an extra entry only costs a read, but a missing one hides the segment from searches.
-        await index.AddAsync(segment.Header, isWhole: id.From == id.Series || id.From.UtcDateTime.TimeOfDay == TimeSpan.Zero, cancellationToken);
+        await index.AddAsync(segment.Header, indexAllPods: id.From == id.Series || id.From.UtcDateTime.TimeOfDay == TimeSpan.Zero, cancellationToken);
         await store.PutAsync(id.Key, segment.Bytes, cancellationToken);
         retention.Added(id, segment.Bytes.Length);
     }

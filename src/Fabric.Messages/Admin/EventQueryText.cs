@@ -10,7 +10,7 @@ public static class EventQueryText
     private static readonly ImmutableArray<string> BoundForms =
         [
             "an age: 90s, 10m, 2h, 1d", "a time of the last 24 hours: 02:55", "a date, year first: 2026-05-04 03:02, yesterday",
-            "RFC 3339: 2026-05-04T03:02:01Z", "an ordering: #1234 (%23 in a URL)",
+            "RFC 3339: 2026-05-04T03:02:01Z", "an event number: #1234 (write # as %23 in a URL)",
         ];
 
     /// <summary>Reads decoded parameters.</summary>

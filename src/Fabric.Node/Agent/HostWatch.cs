@@ -20,7 +20,7 @@ internal sealed class HostWatch(NodeFold fold, IEntityHost host, HostNetworkWatc
 
     public ConntrackLoad? Conntrack => _conntrack.Load;
 
-    public AgentStatus AddTo(AgentStatus facts) => facts with { Tracker = Conntrack };
+    public AgentStatus AddTo(AgentStatus facts) => facts with { Conntrack = Conntrack };
 
     public async Task RunAsync(CancellationToken cancellationToken)
     {

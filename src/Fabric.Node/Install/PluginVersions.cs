@@ -10,8 +10,8 @@ namespace Fabric.Node.Install;
 /// <remarks>
 /// The result is cached until the plugin's file changes, so a timeout on a busy node can't remove a working plugin from the configuration.
 /// </remarks>
-/// <param name="patience">The timeout for the plugin's response.</param>
-internal sealed class PluginVersions(string path, TimeSpan patience, TimeProvider time)
+/// <param name="timeout">The timeout for the plugin's response.</param>
+internal sealed class PluginVersions(string path, TimeSpan timeout, TimeProvider time)
 {
     private const int MaxResponseLength = 64 * 1024;
 
@@ -43,7 +43,7 @@ internal sealed class PluginVersions(string path, TimeSpan patience, TimeProvide
         start.Environment.Clear();
         foreach (var (name, value) in Variables)
             start.Environment[name] = value;
-        using var deadline = new CancellationTokenSource(patience, time);
+        using var deadline = new CancellationTokenSource(timeout, time);
         try
         {
             using var plugin = Process.Start(start)!;
@@ -53,7 +53,7 @@ internal sealed class PluginVersions(string path, TimeSpan patience, TimeProvide
             }
             catch (OperationCanceledException e)
             {
-                throw new IOException($"{path} does not answer VERSION within {patience.TotalSeconds:0.#} s", e);
+                throw new IOException($"{path} does not answer VERSION within {timeout.TotalSeconds:0.#} s", e);
             }
             finally
             {

@@ -95,7 +95,7 @@ public sealed class NodeNetworkReportTests
     public void It_says_that_the_connection_tracker_fills_up_while_it_does()
     {
         ObjectCondition Last(long tracked) =>
-            Report(Facts() with { Tracker = new ConntrackLoad("system", [new ConntrackLimit(null, tracked, 100)]) }).Conditions[^1];
+            Report(Facts() with { Conntrack = new ConntrackLoad("system", [new ConntrackLimit(null, tracked, 100)]) }).Conditions[^1];
         Assert.Equal("ClusterStore", Last(50).Type);
         Assert.Equal(("ConnectionPressure", "True", "TrackerNearlyFull"), (Last(95).Type, Last(95).Status, Last(95).Reason));
         Assert.Equal("TrackerFull", Last(100).Reason);

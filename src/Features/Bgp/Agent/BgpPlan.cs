@@ -26,7 +26,7 @@ internal sealed record BgpPlan(IpAddress RouterId, ImmutableArray<BgpNeighbor> N
     ImmutableArray<string> Faults)
 {
     /// <summary>The pools' addresses that are in use, outside this node's subnets, and selected by no advertisement.</summary>
-    public ImmutableArray<IpAddress> Unselected { get; init; } = [];
+    public ImmutableArray<IpAddress> Unadvertised { get; init; } = [];
 
     public static BgpPlan None { get; } = new(default, [], [], BgpState.Empty.Routes, [], ImmutableDictionary<Cidr, string>.Empty, []);
 }

@@ -38,7 +38,7 @@ internal sealed class BgpPlanner(BgpInputs inputs, NodeOptions options)
         // Only direct routing needs routes to other nodes' pods in the main table. In tunnel mode they would divert the host's own packets.
         var pods = bridge.DirectMtuBytes is null || !options.RoutesDirectly ? bridge.ClusterCidrs : bridge.PodCidrs.AddRange(bridge.RoutedCidrs ?? []);
         return new BgpPlan(RouterId(), [.. (peers ?? []).Select(peer => peer.Neighbor)], [.. pods, .. bridge.ServiceCidrs ?? []], routes.ToImmutable(),
-            [.. exports.All.Where(export => used.Contains(export.Tag))], withheld.ToImmutable(), [.. _faults]) { Unselected = [.. Unselected()] };
+            [.. exports.All.Where(export => used.Contains(export.Tag))], withheld.ToImmutable(), [.. _faults]) { Unadvertised = [.. Unadvertised()] };
     }
 
     /// <summary>Merges the routes of all objects with the same address. A peer gets the merged route if it would get any of them.</summary>
@@ -49,7 +49,7 @@ internal sealed class BgpPlanner(BgpInputs inputs, NodeOptions options)
     };
 
     /// <summary>The allocated addresses that no advertisement selects on any node, except those in this node's subnets, which ARP and NDP cover.</summary>
-    private IEnumerable<IpAddress> Unselected()
+    private IEnumerable<IpAddress> Unadvertised()
     {
         var services = inputs.Services.Services.Values
             .SelectMany(service => service.Addresses, (service, address) => (service.Labels, Routable: address)).ToLookup(use => use.Routable.Address);

@@ -35,7 +35,7 @@ internal sealed class BgpReconciler(BgpInputReader inputs, IBgpSpeaker speaker, 
     public ImmutableArray<string> Faults { get; private set; } = [];
 
     /// <summary>Describes the addresses that are advertised to no router. This is not a fault, because routers may have static routes to them.</summary>
-    public string? Unselected { get; private set; }
+    public string? Unadvertised { get; private set; }
 
     public Task RunAsync(CancellationToken cancellationToken) =>
         TaskGroup.RunAsync(token => [inputs.RunAsync(_wake.Set, token), ReconcileAsync(token)], cancellationToken);
@@ -101,10 +101,10 @@ internal sealed class BgpReconciler(BgpInputReader inputs, IBgpSpeaker speaker, 
         foreach (var fault in faults.Except(Faults).Where(fault => fault != inputs.Fault))
             log.LogWarning("BGP: {Problem}", fault);
         Faults = faults;
-        var unselected = _planned?.Plan.Unselected is not [_, ..] addresses ? null : $"no BGPAdvertisement selects {string.Join(", ", addresses.Take(MaxNamed))}"
+        var unselected = _planned?.Plan.Unadvertised is not [_, ..] addresses ? null : $"no BGPAdvertisement selects {string.Join(", ", addresses.Take(MaxNamed))}"
             + $"{(addresses.Length > MaxNamed ? $" and {addresses.Length - MaxNamed} more" : "")}: check the advertisements' addressPools and selectors";
-        if (unselected is not null && unselected != Unselected)
+        if (unselected is not null && unselected != Unadvertised)
             log.LogWarning("BGP: {Problem}", unselected);
-        Unselected = unselected;
+        Unadvertised = unselected;
     }
 }

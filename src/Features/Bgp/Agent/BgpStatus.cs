@@ -43,7 +43,7 @@ internal sealed class BgpRoutes(NodeReader reader, BgpReconciler? reconciler = n
         var answer = request["at"] is { } at
             ? await reader.ReadPastAsync(at, past => Task.FromResult(BgpAnswers.Of(past.At, [])), request.Aborted)
             : BgpAnswers.Of((await reader.ReadAsync(request.Aborted)).Now, reconciler is null ? ["BGP is off: set the option bgp to frr or kernel"]
-                : reconciler.Unselected is { } unselected ? reconciler.Faults.Add(unselected) : reconciler.Faults);
+                : reconciler.Unadvertised is { } unselected ? reconciler.Faults.Add(unselected) : reconciler.Faults);
         await request.WriteAsync(answer, BgpAnswerJson.Default.BgpAnswer);
     }
 }

@@ -53,7 +53,7 @@ internal sealed class WhyCommand(CommonOptions common)
 
     private readonly Option<bool> _noConfirm = new("--no-confirm")
     {
-        Description = "With --verbose or JSON, don't confirm each event with a private Open vSwitch; this is faster",
+        Description = "With --verbose or JSON, don't verify the verdicts by tracing in a temporary Open vSwitch; this is faster",
     };
 
     /// <summary>Whether a name is an address or NAMESPACE/NAME.</summary>
@@ -92,7 +92,7 @@ internal sealed class WhyCommand(CommonOptions common)
         }
         catch (UnknownNameException e)
         {
-            // In JSON output, hasPacket reports this case.
+            // JSON output reports an unknown source or destination as hasPacket: false.
             answer = common.IsJson(parsed) && packet is not null
                 ? new DiagnosisAnswer(DiagnosisStatus.Fails, e.Message, source.Range.Since, source.End, [], [], [])
                 : throw new CommandException(ExitCode.Wrong, e.Message, e);

@@ -10,7 +10,7 @@ namespace Fabric.FlowRecords.Agent;
 internal readonly record struct ConnectionKey(ushort Zone, byte Protocol, IpAddress Source, IpAddress Target, ushort Port)
 {
     /// <summary>The destination before DNAT; null if it was not translated.</summary>
-    public (IpAddress Address, ushort Port)? Asked { get; init; }
+    public (IpAddress Address, ushort Port)? OriginalTarget { get; init; }
 
     /// <summary>The source after the host's SNAT; null if it was not translated.</summary>
     public IpAddress? TranslatedSource { get; init; }

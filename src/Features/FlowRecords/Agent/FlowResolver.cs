@@ -108,7 +108,7 @@ internal sealed class FlowResolver(NodeName node, ImmutableArray<Cidr> notMasque
             return null;
         flow = flow with
         {
-            Service = key.Asked is var (address, port) ? _frontends.Find(address, key.Protocol, port)
+            Service = key.OriginalTarget is var (address, port) ? _frontends.Find(address, key.Protocol, port)
                 : isDefault && bridge.ServiceCidrs?.Any(cidr => cidr.Contains(key.Target)) == true ? _frontends.Find(key.Target, key.Protocol, key.Port)
                 : _frontends.Find(key.Frontend),
             TranslatedSource = key.TranslatedSource ?? MasqueradeOf(key, flow, bridge),
@@ -121,7 +121,7 @@ internal sealed class FlowResolver(NodeName node, ImmutableArray<Cidr> notMasque
     {
         if (key.DroppedAt is not null || key.Zone == ServiceLayout.ServiceZone)
             return true;
-        if (key is { Zone: 0, Asked: var (address, port) })
+        if (key is { Zone: 0, OriginalTarget: var (address, port) })
         {
             if (IsOwnPod(flow.Source))
                 _translatedByHost[(address, key.Protocol, port)] = sum.Last;
@@ -149,7 +149,7 @@ internal sealed class FlowResolver(NodeName node, ImmutableArray<Cidr> notMasque
         if (key.DroppedAt is not null || flow.Verdict != TrafficVerdict.Denied)
             return flow;
         // A Service's entry is created before policies see the packet, and a blocked connection keeps its entry. Their dropped packets are recorded instead.
-        if (counts.ReplyPackets == 0 && (key.Asked is not null || counts.Connections == 0))
+        if (counts.ReplyPackets == 0 && (key.OriginalTarget is not null || counts.Connections == 0))
             return null;
         // The connection was allowed before the policies changed.
         return flow with { Egress = null, Ingress = null };

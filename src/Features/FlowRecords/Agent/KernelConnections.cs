@@ -99,7 +99,7 @@ internal sealed class KernelConnections(ConnectionSums sums, OutcomeHints hints,
         if (KeyOf(report) is not { } key)
             return;
         sums.Add(key, new TrafficCounts(Sampling), _now);
-        hints.Created(key, report.Entry.Original.SourcePort);
+        hints.OnConnectionCreated(key, report.Entry.Original.SourcePort);
         // Conntrack also picks up running connections.
         if (!report.IsEstablished)
             _attempts.Begin(IdOf(report), Sampling, _now);
@@ -154,7 +154,7 @@ internal sealed class KernelConnections(ConnectionSums sums, OutcomeHints hints,
             return null;
         return new ConnectionKey(zone, protocol, IpAddress.From(original.Source), IpAddress.From(reply.Source), reply.SourcePort)
         {
-            Asked = isTranslated ? (IpAddress.From(original.Destination), original.DestinationPort) : null,
+            OriginalTarget = isTranslated ? (IpAddress.From(original.Destination), original.DestinationPort) : null,
             TranslatedSource = original.Source.Equals(reply.Destination) ? null : IpAddress.From(reply.Destination),
             Mark = zone == 0 ? 0 : report.Mark,
         };

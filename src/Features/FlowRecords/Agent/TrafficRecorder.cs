@@ -74,7 +74,7 @@ internal sealed class TrafficRecorder : IAgentPart, IStatusSource, IConnectionRe
         _resolver = new FlowResolver(_node, options.NoMasqueradeCidrs);
         _store = new TrafficStore(Path.Combine(options.StateDir, TrafficFile.Name), _node, options.FlowRecords!.Retention, time, log);
         ovs.PacketReceived += _denied.Take;
-        ovs.PacketReceived += _hints.Take;
+        ovs.PacketReceived += _hints.Enqueue;
     }
 
     /// <inheritdoc cref="KernelConnections.Sampling"/>
@@ -155,7 +155,7 @@ internal sealed class TrafficRecorder : IAgentPart, IStatusSource, IConnectionRe
                 _sums.DefaultZone = bridge.ConntrackZone;
                 _sums.Inside = [.. bridge.ClusterCidrs, .. bridge.ServiceCidrs ?? [], ServicePortal.Link(false), ServicePortal.Link(true)];
             }
-            _hints.Read(_time.GetUtcNow());
+            _hints.ProcessQueue(_time.GetUtcNow());
             CountLookupFailures();
             // A client that disconnects must not abort a listing, because its first part would then be counted twice.
             var working = isQuery ? CancellationToken.None : cancellationToken;

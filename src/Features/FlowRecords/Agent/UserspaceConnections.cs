@@ -59,7 +59,7 @@ internal sealed class UserspaceConnections(ConnectionSums sums, OutcomeHints hin
         var isOpen = entry.State == "ESTABLISHED" || c.Protocol == PortRange.Udp;
         var key = new ConnectionKey((ushort)c.Zone, c.Protocol, source, target, entry.ResponderPort)
         {
-            Asked = asked != target || c.TargetPort != entry.ResponderPort ? (asked, c.TargetPort) : null,
+            OriginalTarget = asked != target || c.TargetPort != entry.ResponderPort ? (asked, c.TargetPort) : null,
             Mark = entry.Mark,
         };
         if (isNew || isOpen)

@@ -142,7 +142,7 @@ public sealed class BgpPlannerTests
         _world.Service(1).Advertise("public", $"advertise: [LoadBalancerIP], addressPools: [{selected}]");
 
         Assert.Equal(isSent ? ["192.0.2.1/32 to tor"] : [], _world.Routes());
-        Assert.Equal(isSent ? [] : [address], _world.Plan().Unselected.AsEnumerable());
+        Assert.Equal(isSent ? [] : [address], _world.Plan().Unadvertised.AsEnumerable());
     }
 
     [Theory]

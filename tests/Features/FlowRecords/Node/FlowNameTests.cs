@@ -43,7 +43,7 @@ public sealed class FlowNameTests
         ConnectionKey[] entries =
         [
             new((ushort)bridge.ConntrackZone, PortRange.Tcp, gateway, Web.Address, 8080),
-            new(0, PortRange.Tcp, client, Web.Address, 8080) { Asked = (nodeIp, 30080), TranslatedSource = gateway },
+            new(0, PortRange.Tcp, client, Web.Address, 8080) { OriginalTarget = (nodeIp, 30080), TranslatedSource = gateway },
         ];
 
         var records = resolver.Resolve(entries.ToDictionary(key => key, _ => new ConnectionSum(Noon, Noon, new(1))),
@@ -66,7 +66,7 @@ public sealed class FlowNameTests
         Assert.Equal((false, TrafficVerdict.Allowed, false), (toHost.HasEndpoint, toHost.Verdict, resolver.IsTranslatedByHost(toHost)));
 
         // After a restart, the host's entry is only listed, and is idle.
-        Assert.Empty(Resolve(new ConnectionKey(0, PortRange.Tcp, Web.Address, Db.Address, 5432) { Asked = (clusterIp, 80) }, default));
+        Assert.Empty(Resolve(new ConnectionKey(0, PortRange.Tcp, Web.Address, Db.Address, 5432) { OriginalTarget = (clusterIp, 80) }, default));
         Assert.True(resolver.IsTranslatedByHost(toHost));
 
         List<TrafficRecord> Resolve(ConnectionKey key, TrafficCounts counts) =>

@@ -69,7 +69,7 @@ public sealed class PendingAttemptsTests
     public void The_leg_to_kube_proxy_is_no_attempt_of_its_own()
     {
         var clusterIp = Service.Address!.Value;
-        _hints.Created(s_key with { Zone = 0, Asked = (clusterIp, 80) }, 40000);
+        _hints.OnConnectionCreated(s_key with { Zone = 0, OriginalTarget = (clusterIp, 80) }, 40000);
         List(s_key with { Target = clusterIp, Port = 80 }, isReset: false, seconds: 4);
 
         Assert.Empty(Counted());

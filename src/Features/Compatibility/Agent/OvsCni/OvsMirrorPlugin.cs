@@ -57,7 +57,7 @@ internal sealed class OvsMirrorPlugin(IEntityHost host, NodeFold fold, IUserBrid
         if (await FindAsync(request, own, cancellationToken) is not { } place || place.Bridge.Name != wanted.Bridge)
         {
             return CniErrors.InvalidConfiguration("bridge", $"\"{wanted.Bridge}\"",
-                $"the bridge of {attachment}, and that has no port there", request.Correlation);
+                $"the bridge of {attachment}, which has no port on {wanted.Bridge}", request.Correlation);
         }
         if (Refusal(wanted, place) is (var mirror, var reason))
         {

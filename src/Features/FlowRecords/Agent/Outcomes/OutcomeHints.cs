@@ -7,7 +7,7 @@ using Fabric.Policy.Agent;
 namespace Fabric.FlowRecords.Agent;
 
 /// <summary>Collects the facts about a connection attempt that its conntrack entry lacks: ICMP errors, and NAT by the host.</summary>
-/// <remarks><see cref="Take"/> may be called on any thread, the rest on one at a time.</remarks>
+/// <remarks><see cref="Enqueue"/> may be called on any thread, the rest on one at a time.</remarks>
 internal sealed class OutcomeHints
 {
     private const int EthernetBytes = 14, V6HeaderBytes = 40, MaxWaiting = 4096, Capacity = 16_384;
@@ -23,7 +23,7 @@ internal sealed class OutcomeHints
     /// <summary>False while the host's conntrack events are off or sampled.</summary>
     public bool SeesAllTranslations { get; set; }
 
-    public void Take(PacketIn packet)
+    public void Enqueue(PacketIn packet)
     {
         if (packet.Table != (byte)PipelineTable.Commit)
             return;
@@ -32,7 +32,7 @@ internal sealed class OutcomeHints
             _waiting.Writer.TryWrite((IdOf(connection.Protocol, connection.Source, sourcePort, connection.Target, connection.Port), outcome));
     }
 
-    public void Read(DateTimeOffset now)
+    public void ProcessQueue(DateTimeOffset now)
     {
         _errors.Expire(now);
         _translated.Expire(now);
@@ -40,15 +40,15 @@ internal sealed class OutcomeHints
             _errors.Set(error.Attempt, error.Outcome);
     }
 
-    public void Created(in ConnectionKey key, ushort sourcePort)
+    public void OnConnectionCreated(in ConnectionKey key, ushort sourcePort)
     {
-        if (key is { Zone: 0, Asked: var (address, port) })
+        if (key is { Zone: 0, OriginalTarget: var (address, port) })
             _translated.Set(IdOf(key.Protocol, key.Source, sourcePort, address, port), true);
     }
 
     /// <summary>The attempt's ICMP error, if any. For an endpoint outside the pod network, the bridge sees it only with the Service's address.</summary>
     public TrafficOutcome? ErrorOf(in ConnectionKey key, ushort sourcePort) => _errors.Get(IdOf(key.Protocol, key.Source, sourcePort, key.Target, key.Port))
-        ?? (key.Asked is var (address, port) ? _errors.Get(IdOf(key.Protocol, key.Source, sourcePort, address, port)) : null);
+        ?? (key.OriginalTarget is var (address, port) ? _errors.Get(IdOf(key.Protocol, key.Source, sourcePort, address, port)) : null);
 
     /// <summary>Whether kube-proxy translated this connection after it left the bridge; null if that is not known.</summary>
     public bool? IsTranslated(in ConnectionKey key, ushort sourcePort) => _translated.Get(IdOf(key.Protocol, key.Source, sourcePort, key.Target, key.Port))

@@ -79,7 +79,7 @@ internal sealed class PendingAttempts(ConnectionSums sums, OutcomeHints hints)
     }
 
     private static bool ExpectsAnswer(in ConnectionKey key) =>
-        key is { Protocol: PortRange.Tcp or PortRange.Sctp or 1 or 58 } or { Port: DnsLayout.DnsPort } or { Asked.Port: DnsLayout.DnsPort };
+        key is { Protocol: PortRange.Tcp or PortRange.Sctp or 1 or 58 } or { Port: DnsLayout.DnsPort } or { OriginalTarget.Port: DnsLayout.DnsPort };
 
     private static int PairOf(in ConnectionKey key) => HashCode.Combine(key.Zone, key.Source, key.Target, key.Port);
 
