@@ -21,7 +21,7 @@ public sealed class LocalBlocks(NodeFold fold, IEntityHost host, TimeProvider ti
 
     private readonly HashSet<(PersistenceId Pool, AttachmentId Attachment)> _reserved = [];
     private readonly HashSet<PersistenceId> _shrinking = [];
-    private readonly Dictionary<(PersistenceId Pool, Cidr Block), long> _idleSince = [];
+    private readonly Dictionary<(PersistenceId Pool, Cidr Block), (long Timestamp, DateTimeOffset? LastRelease)> _idleSince = [];
 
     /// <summary>Earlier releases can't read a pool with several blocks.</summary>
     public bool CanGrow => fold.Journal.Level >= PoolBlock.Level;
@@ -72,7 +72,8 @@ public sealed class LocalBlocks(NodeFold fold, IEntityHost host, TimeProvider ti
         ImmutableArray<Cidr> removed = [];
         foreach (var block in StateOf(pool).Added.Reverse())
         {
-            if (!IsIdle(pool, block.Cidr) || CountSpare(pool) - long.CreateSaturating(block.CountUsable()) < minSpare)
+            var spareInBlock = long.CreateSaturating(block.CountUsable()) - CountQuarantined(pool, block.Cidr);
+            if (!IsIdle(pool, block.Cidr) || CountSpare(pool) - spareInBlock < minSpare)
                 continue;
             _shrinking.Add(pool);
             if (await RemoveAsync(pool, block.Cidr, "it is empty") is null)
@@ -108,6 +109,8 @@ public sealed class LocalBlocks(NodeFold fold, IEntityHost host, TimeProvider ti
     private int CountPending(PersistenceId pool) =>
         _reserved.Count(reservation => reservation.Pool == pool && !StateOf(pool).Allocator.Held.ContainsKey(reservation.Attachment));
 
+    private int CountQuarantined(PersistenceId pool, Cidr block) => StateOf(pool).Allocator.QuarantinedAt(time.GetUtcNow()).Count(block.Contains);
+
     private bool IsIdle(PersistenceId pool, Cidr block)
     {
         var state = StateOf(pool);
@@ -116,7 +119,11 @@ public sealed class LocalBlocks(NodeFold fold, IEntityHost host, TimeProvider ti
             _idleSince.Remove((pool, block));
             return false;
         }
-        _idleSince.TryAdd((pool, block), time.GetTimestamp());
-        return time.GetElapsedTime(_idleSince[(pool, block)]) >= IdleTime && !state.Allocator.QuarantinedAt(time.GetUtcNow()).Any(block.Contains);
+        // A pod may have come and gone since the last call.
+        var released = state.Allocator.Quarantined.Where(entry => block.Contains(entry.Key)).Max(entry => (DateTimeOffset?)entry.Value);
+        if (!_idleSince.TryGetValue((pool, block), out var since) || released is not null && released != since.LastRelease)
+            _idleSince[(pool, block)] = since = (time.GetTimestamp(), released);
+        // If the wall clock was set back, the quarantine ends by monotonic time.
+        return time.GetElapsedTime(since.Timestamp) >= (CountQuarantined(pool, block) > 0 ? Allocator<IpAddress>.Quarantine : IdleTime);
     }
 }
