@@ -109,6 +109,12 @@ internal static class NodeEventSamples
         {
             HasTunnelChecksums = true,
         },
+        ["bridge-configured-1.routed"] = new BridgeEvent.BridgeConfigured("br-fabric", "netdev", 2, new InterfaceName("fabric-gw0"),
+            MacAddress.Parse("0a:58:0a:f4:03:01"), new OfPort(2), new InterfaceName("fabric-tun0"), new OfPort(1), OverlayKind.Vxlan, 4789, new Vni(1),
+            1450, 65000, [Cidr.Parse("10.244.0.0/16"), Cidr.Parse("10.60.0.0/24")], [Cidr.Parse("10.244.3.0/24")], [IpAddress.Parse("192.0.2.10")])
+        {
+            RoutedCidrs = [Cidr.Parse("10.60.0.0/24")],
+        },
         ["bridge-configured-1.direct"] = new BridgeEvent.BridgeConfigured("br-fabric", "netdev", 2, new InterfaceName("fabric-gw0"),
             MacAddress.Parse("0a:58:0a:f4:03:01"), new OfPort(2), new InterfaceName("fabric-tun0"), new OfPort(1), OverlayKind.Vxlan,
             4789, new Vni(1), 1450, 65000, [Cidr.Parse("10.244.0.0/16")], [Cidr.Parse("10.244.3.0/24")], [IpAddress.Parse("192.0.2.10")])

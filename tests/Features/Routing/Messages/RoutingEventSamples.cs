@@ -9,6 +9,7 @@ internal sealed class RoutingEventSamples : IEventSamples
     {
         ["cluster-event-observed-1.routing"] = Routing(),
         ["routing-changed-1"] = Routing(),
+        ["routing-changed-1.prefixes"] = Routing() with { Paths = [Routing().Paths[0] with { CarriesPrefixes = true }] },
     };
 
     private static RoutingChanged Routing() => new(RoutingMode.Hybrid,
