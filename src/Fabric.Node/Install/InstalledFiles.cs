@@ -68,7 +68,7 @@ public sealed class InstalledFiles(string stateDir)
             File.Delete(AtomicFile.BesideOf(path));
             var content = File.Exists(path) ? File.ReadAllBytes(path) : [];
             var others = ThirdPartyPlugins(path, content);
-            // If the list named a removed plugin, the runtime would report the node as ready but fail to start pods.
+            // Remove an edited conflist too: with its plugin gone, the runtime would report the node as ready but fail to start pods.
             var isChanged = File.Exists(path) && others is null && !digests.Contains(Digest(content));
             // A package or another network plugin has replaced the file.
             var isThirdParty = isChanged && Path.GetFileName(path) is RuntimeDirectories.Loopback or RuntimeDirectories.Portmap;

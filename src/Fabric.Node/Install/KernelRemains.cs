@@ -31,7 +31,7 @@ internal sealed class KernelRemains(IEnumerable<HostCleanup> features) : IDispos
             if (_host.DeleteLink(link.Index))
                 report($"link {link.Name} removed");
         }
-        // Keep a NIC's devices, and remove only Fabric's marks. A virtual function returns to the host when its pod's namespace is deleted.
+        // Keep SR-IOV devices, and clear only their aliases. A virtual function returns to the host when its pod's namespace is deleted.
         foreach (var link in _host.ListLinks().Where(l => LinkAlias.TryParseRepresentor(l.Alias, out _) || LinkAlias.TryParseFunction(l.Alias, out _)))
             _host.ChangeLink(link.Index, new LinkChange { Alias = "" });
         foreach (var change in features.SelectMany(feature => feature.RemoveRoutes(_host)))

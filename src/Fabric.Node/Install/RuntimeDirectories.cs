@@ -9,7 +9,7 @@ public sealed partial record RuntimeDirectories(string Source, string BinDir, st
     /// <summary>The network name that the runtime is configured to use; empty if it uses the first file by name.</summary>
     public string Network { get; init; } = "";
 
-    /// <summary>Reference plugins that the agent installs where they are missing. containerd calls the first for every pod.</summary>
+    /// <summary>Reference plugins that the agent installs where they are missing. containerd calls loopback for every pod.</summary>
     internal const string Loopback = "loopback", Portmap = "portmap";
 
     internal const string DefaultBinDir = "/opt/cni/bin";
@@ -21,7 +21,7 @@ public sealed partial record RuntimeDirectories(string Source, string BinDir, st
 
     /// <summary>Finds the runtime that runs this container.</summary>
     /// <param name="mounts">
-    /// This process's <c>/proc/self/mountinfo</c>: a machine may have several runtimes, and the paths of a container's own files tell them apart.
+    /// This process's <c>/proc/self/mountinfo</c>: a host may have several runtimes, and the paths of a container's own files tell them apart.
     /// </param>
     /// <exception cref="IOException">The runtime's configuration can't be read.</exception>
     public static RuntimeDirectories Find(HostTree host, string mounts)
@@ -40,7 +40,7 @@ public sealed partial record RuntimeDirectories(string Source, string BinDir, st
             ?? (CrioConfiguration.IsThere(host) ? CrioConfiguration.Read(host) : new RuntimeDirectories("defaults", DefaultBinDir, DefaultConfDir));
     }
 
-    /// <summary>Of several plugin directories, takes the one that has plugins already, because the runtime needs <c>loopback</c> from there.</summary>
+    /// <summary>If there are several plugin directories, prefers the one with the <c>loopback</c> plugin, which the runtime needs.</summary>
     internal static RuntimeDirectories Of(string runtime, string file, HostTree host, string[] bins, string conf)
     {
         var bin = bins.FirstOrDefault(b => host.Find($"{b}/{Loopback}") is not null)

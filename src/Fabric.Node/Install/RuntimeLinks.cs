@@ -48,7 +48,7 @@ public sealed class RuntimeLinks(string stateDir)
     /// <summary>Whether the host has iptables, which portmap calls. An agent outside a container checks this directly.</summary>
     public bool HasIptables() => Directory.Exists(Folder) ? File.Exists(Iptables) : HasIptables(new HostTree(""));
 
-    /// <summary>Copies of needed plugins that the runtime's own directory lacks, for the agent to install.</summary>
+    /// <summary>The directory with copies of required plugins that the runtime's own directory lacks, for the agent to install.</summary>
     public string Plugins => Path.Combine(Folder, "plugins");
 
     /// <summary>Points the links to these directories, and copies missing plugins. Up-to-date files are not rewritten, and so need no disk space.</summary>

@@ -33,7 +33,7 @@ internal static class UninstallCommand
             if (given.GetValue(health) is { } text and not "off" && !IPEndPoint.TryParse(text, out _))
                 given.AddError($"--health-address: '{text}' must be an address with a port, such as 127.0.0.1:9440, or off");
         });
-        var command = new Command("uninstall", "Removes everything that the agent has put on this machine, and reports each removal.\n\n"
+        var command = new Command("uninstall", "Removes everything that the agent has installed on this host, and reports each removal.\n\n"
             + "It refuses while an agent runs or pods are attached. It leaves Open vSwitch itself, other bridges, and files that have been edited.\n\n"
             + "Options shared with the agent are read from the same environment variables and YAML file.\n\n"
             + "Example:\n  fabric-node uninstall --state-dir /var/lib/fabric")
@@ -145,6 +145,6 @@ internal static class UninstallCommand
     private static Option<string?> CreateSharedOption(OptionSpec spec)
     {
         var byDefault = spec.Name == "kubernetes" ? "off" : spec.DefaultText ?? spec.Default;
-        return new Option<string?>(spec.Flag) { Description = $"As the agent's: {spec.Help} [default: {byDefault}]", HelpName = spec.Value };
+        return new Option<string?>(spec.Flag) { Description = $"Same as for the agent: {spec.Help} [default: {byDefault}]", HelpName = spec.Value };
     }
 }

@@ -46,7 +46,7 @@ public sealed class Uninstallation(
         if (!pods.IsEmpty && !force)
         {
             throw new IOException($"pods are attached: {Names(pods)}. Without an agent the runtime can't delete them: start it again and delete them, "
-                + "or cut them off with --force");
+                + "or disconnect them with --force");
         }
         if (!pods.IsEmpty)
             report($"cut off: {Names(pods)}");

@@ -1,6 +1,6 @@
 namespace Fabric.Ovs.OpenFlow;
 
-/// <summary>Sends and commits one OpenFlow bundle.</summary>
+/// <summary>Sends an OpenFlow bundle, and commits it once all its messages are accepted. A bundle of only deletions is committed at once.</summary>
 internal sealed class BundleTransaction(OpenFlowChannel channel, uint bundle, IReadOnlyList<BridgeChange> mods)
 {
     // A message has a 16-bit length, and a bundled group_mod needs 40 bytes besides its buckets.

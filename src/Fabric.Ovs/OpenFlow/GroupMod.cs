@@ -19,7 +19,7 @@ public sealed record GroupMod(GroupModCommand Command, GroupDescription Group) :
 
     internal override bool IsDeletion => Command == GroupModCommand.Delete;
 
-    /// <summary>The bytes of its buckets and properties.</summary>
+    /// <summary>The encoded size of the group's buckets and properties, in bytes.</summary>
     internal int MeasureBuckets()
     {
         using var w = new WireWriter();

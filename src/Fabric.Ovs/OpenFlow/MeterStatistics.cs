@@ -2,8 +2,8 @@ namespace Fabric.Ovs.OpenFlow;
 
 /// <summary>The counters of a meter (OpenFlow 1.5.1, 7.3.5.12).</summary>
 /// <param name="Id">The meter's number.</param>
-/// <param name="Packets">All packets that it has seen.</param>
-/// <param name="Dropped">Those that its first band has dropped.</param>
+/// <param name="Packets">The number of packets that the meter has processed.</param>
+/// <param name="Dropped">The number of packets that its first band has dropped.</param>
 public sealed record MeterStatistics(uint Id, ulong Packets, ulong Dropped)
 {
     private const int HeaderLength = 40, LengthOffset = 4, PacketsOffset = 16;

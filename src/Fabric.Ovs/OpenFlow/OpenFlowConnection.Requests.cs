@@ -1,6 +1,6 @@
 namespace Fabric.Ovs.OpenFlow;
 
-/// <summary>The requests.</summary>
+/// <summary>Flow, group, port and conntrack requests.</summary>
 public sealed partial class OpenFlowConnection
 {
     /// <summary>

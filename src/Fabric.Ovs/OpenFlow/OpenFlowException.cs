@@ -24,7 +24,7 @@ public sealed class OpenFlowException : Exception
     /// <summary>The category of the failure.</summary>
     public OpenFlowFailure Failure { get; }
 
-    /// <summary>What was asked for; for a refused flow, its text.</summary>
+    /// <summary>The operation that failed, including the text of a refused flow.</summary>
     public string Operation { get; }
 
     /// <summary>Type of the switch's error message (OFPET_*), or 0.</summary>

@@ -54,7 +54,7 @@ public sealed partial class OxmField
     /// <summary>Bits a value may have; vlan_vid carries OFPVID_PRESENT above its 12 bits.</summary>
     internal int ValueBits { get; private init; }
 
-    /// <summary>Place in the printed match, or -1 when not matchable.</summary>
+    /// <summary>The position in the printed match, or -1 when not matchable.</summary>
     internal int MatchOrder { get; private init; } = -1;
 
     /// <summary>Whether other fields require this one to precede them on the wire.</summary>

@@ -13,10 +13,10 @@ internal abstract class PendingRequest(uint firstXid, int count)
     /// <summary>Whether this request sent the message with that xid. Unsigned wrap-around is intended.</summary>
     internal bool Owns(uint xid) => unchecked(xid - FirstXid) < (uint)Count;
 
-    /// <summary>An answer; returns whether it was the last one.</summary>
+    /// <summary>Handles a reply; returns whether it was the last one.</summary>
     internal abstract bool OnMessage(MessageType type, uint xid, ReadOnlySpan<byte> body);
 
-    /// <summary>An error message; returns whether the request ends with it.</summary>
+    /// <summary>Handles an error message; returns whether the request ends with it.</summary>
     internal abstract bool OnError(uint xid, ushort type, ushort code);
 
     internal abstract void Fail(OpenFlowException reason);

@@ -1,6 +1,6 @@
 namespace Fabric.Ovs.Ovsdb;
 
-/// <summary>Limits of an <see cref="OvsdbClient"/>. The defaults suit a server on the same machine.</summary>
+/// <summary>Limits of an <see cref="OvsdbClient"/>. The defaults suit a server on the same host.</summary>
 public sealed record OvsdbClientOptions
 {
     /// <summary>How long a request may take before it fails; ovsdb-server answers most within a millisecond.</summary>

@@ -25,7 +25,7 @@ public sealed class OvsdbException : Exception
     /// <summary>The error as the server named it, or the name of <see cref="Code"/> when it is the client's.</summary>
     public string Error { get; }
 
-    /// <summary>What the server says beside the error; may be empty.</summary>
+    /// <summary>The server's details about the error; may be empty.</summary>
     public string Details { get; }
 
     /// <summary>The request, or the JSON of the operation of a transaction, that failed.</summary>

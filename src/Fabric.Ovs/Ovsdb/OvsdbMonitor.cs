@@ -31,7 +31,7 @@ public sealed class OvsdbMonitor : IAsyncDisposable
         Tables = tables;
     }
 
-    /// <summary>What is watched.</summary>
+    /// <summary>The watched tables and columns.</summary>
     public ImmutableArray<OvsdbMonitorTable> Tables { get; }
 
     /// <summary>The rows after the last known commit.</summary>
@@ -117,7 +117,7 @@ public sealed class OvsdbMonitor : IAsyncDisposable
             writer.WriteStringValue(LastTransactionId.ToString());
     }
 
-    /// <summary>The reply to the monitor request of a connection.</summary>
+    /// <summary>Applies the reply to the monitor request, which is sent once on each connection.</summary>
     internal void Synchronise(MonitorMethod method, JsonElement reply)
     {
         var since = method is MonitorMethod.MonitorCondSince;
@@ -139,7 +139,7 @@ public sealed class OvsdbMonitor : IAsyncDisposable
         Started.TrySetResult(new(this, null));
     }
 
-    /// <summary>A notification: update (RFC 7047), update2 or update3 (ovsdb-server(7)).</summary>
+    /// <summary>Applies a notification: update (RFC 7047), update2 or update3 (ovsdb-server(7)).</summary>
     internal void Update(string method, JsonElement parameters)
     {
         var numbered = method is "update3";
@@ -212,7 +212,7 @@ public sealed class OvsdbMonitor : IAsyncDisposable
 /// </summary>
 public sealed record OvsdbMonitorTable(string Table, ImmutableArray<string>? Columns = null);
 
-/// <summary>The ways to watch a database, best first; an older server lacks the first ones.</summary>
+/// <summary>The RPC methods that monitor a database, in order of preference; an older server lacks the first ones.</summary>
 internal enum MonitorMethod
 {
     /// <summary>ovsdb-server(7): differences only, also across a reconnect (OVS 2.12).</summary>

@@ -66,7 +66,7 @@ internal sealed class OvsdbMonitors(string database, Action<string, Action<Utf8J
             {
                 if (_monitors.Contains(monitor))
                     monitor.Synchronise(method, reply.Result);
-                // Reset the backoff only now: if the server's answers end each connection, the client must not reconnect for ever without a pause.
+                // Reset the backoff only now: otherwise a malformed reply on every connection would cause a tight reconnect loop.
                 resetBackoff();
             }
             else if (failure.Code is OvsdbErrorCode.UnknownMethod && method < MonitorMethod.Monitor)

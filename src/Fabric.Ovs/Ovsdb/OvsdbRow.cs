@@ -5,7 +5,7 @@ namespace Fabric.Ovs.Ovsdb;
 
 /// <summary>
 /// Some or all columns of a row (RFC 7047, section 5.1, <c>&lt;row&gt;</c>), sorted by name. Immutable; equality is by
-/// content. Grows by <c>With</c>.
+/// content. <c>With</c> returns a copy with columns set.
 /// </summary>
 public sealed class OvsdbRow : IEquatable<OvsdbRow>, IEnumerable<KeyValuePair<string, OvsdbValue>>
 {

@@ -9,10 +9,10 @@ namespace Fabric.Ovs.Scratch;
 
 /// <summary>
 /// A private Open vSwitch for traces: it has real daemons, and its bridges have dummy ports. It needs no privileges and no network namespace, opens
-/// no device, sends no packet, and leaves the machine's own Open vSwitch alone.
+/// no device, sends no packet, and leaves the host's own Open vSwitch alone.
 /// </summary>
 /// <remarks>
-/// Everything lies in one folder, which is also OVS_RUNDIR for ovs-ofctl and ovs-appctl. Disposing, or a normal exit of the process, ends the daemons
+/// All files are in one folder, which is also OVS_RUNDIR for ovs-ofctl and ovs-appctl. Disposing, or a normal exit of the process, ends the daemons
 /// and deletes the folder, unless <see cref="Keep"/> was called. Not for use by several threads at once.
 /// </remarks>
 public sealed class ScratchSwitch : IAsyncDisposable
@@ -20,7 +20,7 @@ public sealed class ScratchSwitch : IAsyncDisposable
     // sun_path (unix(7)) holds 108 bytes including the NUL. A bridge's socket has the longest file name here.
     private const int MaxFolderBytes = 107 - 1 - 15 - 5;
 
-    // A special name, so that Stop never mistakes the machine's Open vSwitch for a scratch switch.
+    // A special name, so that Stop never mistakes the host's Open vSwitch for a scratch switch.
     private const string DatabaseFile = "scratch.db";
 
     private static readonly string[] Daemons = ["ovs-vswitchd", "ovsdb-server"];
@@ -51,7 +51,7 @@ public sealed class ScratchSwitch : IAsyncDisposable
 
     /// <summary>Starts the daemons.</summary>
     /// <param name="folder">A folder that does not exist or is empty.</param>
-    /// <exception cref="ScratchSwitchException">Open vSwitch is not installed or does not start, or the folder does not fit.</exception>
+    /// <exception cref="ScratchSwitchException">Open vSwitch is not installed or does not start, or the folder is unusable.</exception>
     public static async Task<ScratchSwitch> StartAsync(string folder, TimeProvider time, CancellationToken cancellation)
     {
         folder = Path.GetFullPath(folder).TrimEnd('/');
@@ -86,10 +86,10 @@ public sealed class ScratchSwitch : IAsyncDisposable
     }
 
     /// <summary>
-    /// Makes a bridge with ports and flows. Of a port, only the name and the requested number count, because all ports are dummies. To trace a packet
+    /// Creates a bridge with ports and flows. Only a port's name and requested number are used, because all ports are dummies. To trace a packet
     /// from a tunnel, set its tun_src and similar fields.
     /// </summary>
-    /// <exception cref="ScratchSwitchException">A port can't have its number.</exception>
+    /// <exception cref="ScratchSwitchException">A port's requested number is taken.</exception>
     /// <exception cref="OpenFlowException">The switch refuses a flow; then none is installed.</exception>
     public Task AddBridgeAsync(string name, IEnumerable<PortSpec> ports, IEnumerable<Flow> flows, CancellationToken cancellation) =>
         AddBridgeAsync(name, ports, [], flows, cancellation);
@@ -165,7 +165,7 @@ public sealed class ScratchSwitch : IAsyncDisposable
         }
         catch (IOException)
         {
-            // That task is disposing this, or still writing to the folder. The daemons were killed first.
+            // A background task is disposing this, or still writing to the folder. The daemons were killed first.
         }
     }
 
@@ -190,6 +190,6 @@ public sealed class ScratchSwitchException : Exception
     {
     }
 
-    /// <summary>Whether this machine, or this container, has no Open vSwitch.</summary>
+    /// <summary>Whether this host, or this container, has no Open vSwitch.</summary>
     public bool IsNotInstalled { get; internal init; }
 }

@@ -13,7 +13,8 @@ internal static class AddressTranslation
         if (nat.Min is null || nat.Max is not null || nat.PortMax != 0) return null;
         var source = (nat.Flags & NatFlags.Src) != 0;
         var ipv6 = packet[OxmField.EthType] == 0x86dd;
-        var address = source ? ipv6 ? OxmField.Ipv6Src : OxmField.IpSrc : ipv6 ? OxmField.Ipv6Dst : OxmField.IpDst;
+        var (sourceField, targetField) = ipv6 ? (OxmField.Ipv6Src, OxmField.Ipv6Dst) : (OxmField.IpSrc, OxmField.IpDst);
+        var address = source ? sourceField : targetField;
         packet = packet.With(address, FieldText.ToNumber(nat.Min).ToNumber())
             .With(OxmField.CtState, packet[OxmField.CtState] | (uint)(source ? CtStates.Snat : CtStates.Dnat));
         return nat.PortMin == 0 || Ports(packet) is not { } ports ? packet

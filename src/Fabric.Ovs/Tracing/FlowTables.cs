@@ -11,7 +11,7 @@ namespace Fabric.Ovs.Tracing;
 /// all of the old ones, so a history of thousands of changes can be walked and kept.
 /// </summary>
 /// <remarks>
-/// Flows of one table with the same priority and the same mask form a group. At most one flow of a group matches a packet, and it is found by the
+/// Flows of one table with the same priority and the same mask form a subtable. At most one of its flows matches a packet, and it is found by the
 /// packet's values. If two flows of equal priority match, OpenFlow leaves the winner undefined, as Open vSwitch does for two conjunctions. Here
 /// that depends on the flows alone, not on the order in which they were added.
 /// </remarks>
@@ -122,7 +122,7 @@ public sealed class FlowTables
         return false;
     }
 
-    /// <summary>What the flows of a group have in common: the priority, and the bits that they match.</summary>
+    /// <summary>The key of a subtable: the priority and the mask that its flows share.</summary>
     internal sealed record Shape(ushort Priority, Match Mask) : IComparable<Shape>
     {
         public static Shape Of(FlowKey key) => new(key.Priority, key.Match.WithValues(_ => 0));

@@ -9,7 +9,7 @@ namespace Fabric.Ovs.Tracing;
 public sealed record PacketTrace(ImmutableArray<TraceStep> Steps, TraceVerdict Verdict)
 {
     /// <summary>
-    /// Sends a packet through the tables, from table 0, as Open vSwitch does with <c>fail_mode=secure</c>. It asks no switch: the
+    /// Sends a packet through the tables, from table 0, as Open vSwitch does with <c>fail_mode=secure</c>. This is a pure simulation: the
     /// same flows, packet and options always give the same trace.
     /// </summary>
     public static PacketTrace Run(FlowTables tables, Packet packet, TraceOptions? options = null)

@@ -5,6 +5,8 @@ namespace Fabric.Ovs.Unixctl;
 
 /// <summary>A conntrack limit and its current usage.</summary>
 /// <param name="Zone">Null: all zones together.</param>
+/// <param name="Tracked">The current number of entries.</param>
+/// <param name="Most">The maximum number of entries.</param>
 public readonly record struct ConntrackLimit(int? Zone, long Tracked, long Most);
 
 /// <summary>Reads the limits of a datapath's connection tracker (<c>dpctl/ct-get-maxconns</c>, <c>dpctl/ct-get-limits</c>, ovs-dpctl(8)).</summary>

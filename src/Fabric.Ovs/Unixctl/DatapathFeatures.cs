@@ -8,7 +8,7 @@ namespace Fabric.Ovs.Unixctl;
 /// <param name="Missing">The features that the datapath lacks, by Open vSwitch's names, such as <c>CT state NAT</c>.</param>
 public sealed partial record DatapathFeatures(Version? Version, ImmutableSortedSet<string> Missing)
 {
-    /// <summary>Asks the daemon.</summary>
+    /// <summary>Reads the version and the features from ovs-vswitchd.</summary>
     /// <exception cref="UnixctlException">It does not run, or has no such bridge.</exception>
     public static async Task<DatapathFeatures> ReadAsync(UnixctlClient vswitchd, string bridge, CancellationToken cancellation)
     {

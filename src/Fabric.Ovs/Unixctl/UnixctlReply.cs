@@ -25,7 +25,7 @@ internal sealed class UnixctlReply
     /// <summary>The daemon's error message, or null.</summary>
     public string? Error { get; private set; }
 
-    /// <summary>The next part of the text.</summary>
+    /// <summary>Consumes the next bytes of the reply, and returns the result text that they contain.</summary>
     public string Read(ReadOnlySpan<byte> bytes)
     {
         if (_chars.Length < bytes.Length + 1) _chars = new char[bytes.Length + 1];

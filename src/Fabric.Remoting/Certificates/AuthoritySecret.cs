@@ -46,7 +46,7 @@ public sealed class AuthoritySecret(IKubernetesApi api, string ns) : ISharedReco
         }
         catch (KubernetesException e)
         {
-            // Admission comes before the comparison of versions, so an agent that lost the race to create the authority is refused, too.
+            // Admission control runs before the version check, so an agent that lost the race to create the CA may get a denial, not a conflict.
             // A write whose answer was lost has changed the version as well.
             if (Version(await SecretAsync(cancellationToken)) != expectedVersion)
                 return false;

@@ -7,7 +7,7 @@ public sealed class StoredAuthority(IClusterStore store) : ISharedRecord
 {
     private const string Name = "authority/remoting";
 
-    // Expiry is decided by observers, never by the store. This lease has no observer, so it never expires.
+    // The store never expires a lease; only the agents that watch it do. No agent watches this one, so its duration has no effect.
     private static readonly TimeSpan Unlimited = TimeSpan.FromDays(365);
 
     public async ValueTask<SharedValue?> ReadAsync(CancellationToken cancellationToken)

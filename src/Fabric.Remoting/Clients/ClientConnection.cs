@@ -4,7 +4,7 @@ using Fabric.Cluster;
 
 namespace Fabric.Remoting;
 
-/// <summary>Keeps a client, an agent without a member slot, connected to a member, so that the cluster knows about it.</summary>
+/// <summary>Keeps a cluster client (an agent that has not joined the Akka cluster) connected to a member, so that the cluster knows about it.</summary>
 internal sealed class ClientConnection(ActorSystem system, string node, ClientObservations observations, TimeProvider time)
 {
     private static readonly TimeSpan PingInterval = TimeSpan.FromSeconds(4);

@@ -28,7 +28,7 @@ internal sealed class ClientsActor : ReceiveActor, IWithTimers
 
     // A client that reconnects has a new actor of the same name, and the old one is reported as unreachable only afterwards.
     private readonly HashSet<IActorRef> _localClients = [];
-    private readonly Dictionary<Address, (ConnectedClients Said, long At)> _reports = [];
+    private readonly Dictionary<Address, (ConnectedClients Report, long At)> _reports = [];
 
     public ClientsActor(ClientObservations observations, TimeProvider time)
     {
@@ -51,7 +51,7 @@ internal sealed class ClientsActor : ReceiveActor, IWithTimers
         });
         Receive<ConnectedClients>(report =>
         {
-            var before = _reports.GetValueOrDefault(Sender.Path.Address).Said;
+            var before = _reports.GetValueOrDefault(Sender.Path.Address).Report;
             _reports[Sender.Path.Address] = (report, _time.GetTimestamp());
             if (before?.Nodes.SequenceEqual(report.Nodes) != true)
                 ScheduleMerge();
@@ -66,7 +66,7 @@ internal sealed class ClientsActor : ReceiveActor, IWithTimers
                 ScheduleMerge();
             }
         });
-        Receive<CountDue>(_ => _observations.ConnectedNodes = _reports.Values.SelectMany(t => t.Said.Nodes).ToImmutableHashSet(StringComparer.Ordinal));
+        Receive<CountDue>(_ => _observations.ConnectedNodes = _reports.Values.SelectMany(t => t.Report.Nodes).ToImmutableHashSet(StringComparer.Ordinal));
     }
 
     public ITimerScheduler Timers { get; set; } = null!;

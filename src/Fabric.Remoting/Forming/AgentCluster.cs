@@ -6,7 +6,7 @@ using Fabric.Cluster;
 
 namespace Fabric.Remoting;
 
-/// <summary>Keeps this agent in the agents' Akka cluster: as a member, or as a client if all member slots are taken.</summary>
+/// <summary>Keeps this agent in the agents' Akka cluster: as a member, or as a client if all member slots (leases that limit its size) are taken.</summary>
 /// <remarks>
 /// <para>
 /// Agents discover each other through the cluster store, and choose the founder there by compare-and-set. Akka detects failures and resolves
@@ -44,7 +44,7 @@ public sealed class AgentCluster(
     public bool IsReachable => IsConnectedClient || Status.IsUp
         && Members.Any(m => m.Node == options.Node && m.IsReachable) && Members.Count(m => !m.IsUnreachableFrom(options.Node)) * 2 > Members.Length;
 
-    /// <summary>The member that serves this agent while it is a client.</summary>
+    /// <summary>Selects the member that serves this agent while it is a client.</summary>
     public MemberChoice Contacts => _context.Contacts;
 
     /// <summary>Whether this agent is a client that is connected to a member.</summary>

@@ -3,10 +3,10 @@ using Akka.Actor;
 
 namespace Fabric.Remoting;
 
-/// <summary>An agent's own state in the Akka cluster, and what the member slots in the store say about the others.</summary>
+/// <summary>An agent's own state in the Akka cluster, and that of the others according to their member slots (leases in the cluster store).</summary>
 /// <param name="System">The current actor system; null while a downed one is being replaced.</param>
 /// <param name="Slot">The member slot; null if the agent has none.</param>
-/// <param name="Epoch">The epoch of the cluster in which the agent is up; 0 if there is none.</param>
+/// <param name="Epoch">The generation number of the cluster in which the agent is up; 0 if there is none.</param>
 /// <param name="Members">The addresses of the agents that are up.</param>
 public sealed record AgentClusterStatus(ActorSystem? System, int? Slot, long Epoch, ImmutableArray<Address> Members)
 {
@@ -19,7 +19,7 @@ public sealed record AgentClusterStatus(ActorSystem? System, int? Slot, long Epo
     /// <summary>The agents that stay out of the cluster because of a partition.</summary>
     public ImmutableArray<AgentObservation> Waiting { get; init; } = [];
 
-    /// <summary>Whether this agent is one of them.</summary>
+    /// <summary>Whether this agent stays out of the cluster because of a partition.</summary>
     public bool IsWaiting { get; init; }
 
     public bool IsUp => Epoch > 0;

@@ -17,7 +17,7 @@ internal sealed class ClusterJoiner(ClusterContext context, AkkaCluster cluster,
     private long _joinedAt;
     private long _foundedEpoch;
 
-    /// <summary>The epoch of the cluster in which the system is up; 0 until then.</summary>
+    /// <summary>The generation number of the cluster in which the system is up; 0 until then.</summary>
     public long Epoch { get; private set; }
 
     /// <summary>Whether Akka has been told to join, and the system is not up yet.</summary>
@@ -34,7 +34,7 @@ internal sealed class ClusterJoiner(ClusterContext context, AkkaCluster cluster,
         switch (Formation.Decide(snapshot, context.Options.Node, Epoch, joinsFirstSlot))
         {
             case Formation.Step.Leave leave:
-                return $"cluster {leave.Epoch} has replaced cluster {Epoch}: this agent joins it";
+                return $"cluster {leave.Epoch} has replaced cluster {Epoch}: this agent joins the new cluster";
             // Once the old cluster has welcomed a system, Akka ignores further requests to join.
             case Formation.Step.Join join when _join is not null && _join.Epoch != join.Epoch:
             case Formation.Step.Found when _join is not null:

@@ -4,7 +4,7 @@ using Fabric.Cluster;
 
 namespace Fabric.Remoting;
 
-/// <summary>One agent's snapshot of the cluster store.</summary>
+/// <summary>A snapshot of the leases from which the Akka cluster forms: one names its founder, and each member holds one as its slot.</summary>
 /// <param name="FoundingVersion">The version of the founding record's lease; 0 if there is none.</param>
 /// <param name="IsFoundingFresh">Whether that lease is still live, in which case the founder may be about to report that it is up.</param>
 /// <param name="Slots">The member slots, ordered by number.</param>

@@ -3,6 +3,7 @@ using System.Collections.Immutable;
 namespace Fabric.Remoting;
 
 /// <summary>Decides whether an agent joins, founds or leaves a cluster, so that all agents converge on the one with the highest epoch.</summary>
+/// <remarks>The epoch is incremented each time a cluster is founded. A slot is the numbered lease that a member holds in the cluster store.</remarks>
 internal static class Formation
 {
     /// <summary>The maximum number of seed nodes contacted at once. One reply is enough to join.</summary>
@@ -25,7 +26,7 @@ internal static class Formation
             .ToImmutableArray();
         if (members.Length > 0)
             return new Step.Join(newest, members);
-        // If this node is the founder but is not up, it has restarted and may found again at once. Another founder may just be paused, so wait until its
+        // If this node is the founder but is not up, it has restarted and may found a cluster at once. Another founder may just be paused, so wait until its
         // lease expires.
         return !snapshot.IsFoundingFresh || snapshot.Founding.Node == node ? new Step.Found(newest + 1) : new Step.Stay();
     }

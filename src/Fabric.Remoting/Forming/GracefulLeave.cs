@@ -9,7 +9,7 @@ internal sealed class GracefulLeave(ClusterContext context, LeaseObserver slots)
 
     public async Task RunAsync(ClusterSystem system, HeldSlot slot)
     {
-        // Clear the address, so that this agent is not used as a seed node, and members that leave at the same time do not wait for it.
+        // Clear the address in this agent's lease, so that it is not used as a seed node, and other leaving members do not wait for it.
         slot.Record = context.Vacant;
         using var left = new CancellationTokenSource();
         var alone = WhenAloneAsync(left.Token);

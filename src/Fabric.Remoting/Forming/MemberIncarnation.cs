@@ -2,7 +2,7 @@ using Fabric.Cluster;
 
 namespace Fabric.Remoting;
 
-/// <summary>Supervises one actor system of a member: renews its slot, publishes its status, and decides when it must be replaced.</summary>
+/// <summary>Supervises one actor system of a member: renews its slot (membership lease), publishes its status, and decides when it must be replaced.</summary>
 internal sealed class MemberIncarnation(ClusterContext context, ClusterSystem system, HeldSlot slot, LeaseWatcher watcher, ClusterJoiner joiner)
 {
     /// <summary>Akka publishes MemberUp a moment before its own state shows it, so a joining member polls that state.</summary>
@@ -35,7 +35,7 @@ internal sealed class MemberIncarnation(ClusterContext context, ClusterSystem sy
                     return end;
             }
             if (slot.Due == TimeSpan.Zero && !await slot.WriteAsync(cancellationToken))
-                return new IncarnationEnd("another agent has taken this one's member slot") { NeedsOtherSlot = true };
+                return new IncarnationEnd("another agent has taken this agent's member slot") { NeedsOtherSlot = true };
             if (watcher.Observer.IsReady)
                 context.StoreFault = slot.Fault;
             // After the write, so that the store shows the agent as up when its status does.

@@ -3,7 +3,7 @@ using Fabric.Messages;
 
 namespace Fabric.Remoting;
 
-/// <summary>Runs an agent that has a member slot. A downed actor system can't join again, so it starts a new incarnation each time.</summary>
+/// <summary>Runs an agent that has a member slot (a lease to join the Akka cluster). A downed actor system can't rejoin, so it is replaced.</summary>
 internal sealed class MemberMode(ClusterContext context)
 {
     private readonly LeaseWatcher _watcher = new(context.Store, RemotingJson.Prefix, context.Time,

@@ -3,7 +3,7 @@ using System.Text;
 
 namespace Fabric.Remoting;
 
-/// <summary>Chooses an agent's member slot: its previous slot, or else a free one.</summary>
+/// <summary>Chooses an agent's member slot (a numbered lease to join the Akka cluster): its previous slot, or else a free one.</summary>
 /// <remarks>The first slots are control slots, whose members decide which side survives a network partition. They are filled first.</remarks>
 internal sealed record MemberSlotSelector(int Slots, int MaxControlSlots)
 {

@@ -10,6 +10,7 @@ namespace Fabric.Remoting;
 /// Gossip converges only if all members reach each other, so the split brain resolver downs both ends of a broken path. If both joined again through a third
 /// member, they would be downed again and again. So only the one with the lower slot joins, and the other waits until a probe is answered.
 /// </remarks>
+/// <param name="slot">The number of this agent's member slot, its lease to join the cluster.</param>
 /// <param name="changed">Raised when a probe has ended.</param>
 internal sealed class RejoinGate(ClusterContext context, ActorSystem system, int slot, ChangeSignal changed) : IAsyncDisposable
 {

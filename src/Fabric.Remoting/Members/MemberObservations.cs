@@ -19,7 +19,7 @@ internal sealed class MemberObservations
 
     public ChangeSignal Changed { get; } = new();
 
-    /// <summary>The clients: agents without a member slot.</summary>
+    /// <summary>The clients: agents that connect to a member instead of joining the cluster.</summary>
     public ClientObservations Clients { get; }
 
     public SuspectNodes Suspects { get; } = new();

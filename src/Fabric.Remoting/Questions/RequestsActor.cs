@@ -17,14 +17,14 @@ internal sealed class RequestsActor : ReceiveActor
     /// <summary>The separate limit on subscriptions (<see cref="IRemoteRequestHandler.IsSubscription"/>): a few per member and per client of this member.</summary>
     public const int MaxSubscriptions = 2048;
 
-    private readonly Dictionary<long, (IActorRef Actor, bool IsLasting)> _responses = [];
+    private readonly Dictionary<long, (IActorRef Actor, bool IsSubscription)> _responses = [];
 
     public RequestsActor(IRemoteRequestHandler handler)
     {
         Receive<QuestionMessage.Ask>(ask =>
         {
             var isSubscription = handler.IsSubscription(ask.Text);
-            if (_responses.Values.Count(a => a.IsLasting == isSubscription) >= (isSubscription ? MaxSubscriptions : MaxRequests))
+            if (_responses.Values.Count(a => a.IsSubscription == isSubscription) >= (isSubscription ? MaxSubscriptions : MaxRequests))
             {
                 Sender.Tell(new QuestionMessage.Part(0, 503, true, "this agent has too many concurrent requests; try again"u8.ToArray()));
                 return;

@@ -68,7 +68,7 @@ internal sealed class SessionAuthenticator
         return context.Response.WriteAsync($"{message}\n");
     }
 
-    // Any port: it may be forwarded from another machine (ssh -L).
+    // Any port: it may be forwarded from another host (ssh -L).
     private static bool IsLoopbackHost(HostString host) =>
         host.Host is "localhost" || IPAddress.TryParse(host.Host.Trim('[', ']'), out var address) && IPAddress.IsLoopback(address);
 

@@ -73,13 +73,13 @@ internal static class UiServer
         catch (Exception e) when (e.GetBaseException() is SocketException error)
         {
             await app.DisposeAsync();
-            var problem = error.SocketErrorCode == SocketError.AddressAlreadyInUse ? "is taken on this machine" : $"can't be opened ({error.Message})";
+            var problem = error.SocketErrorCode == SocketError.AddressAlreadyInUse ? "is taken on this host" : $"can't be opened ({error.Message})";
             return port switch
             {
                 null => await StartAsync(0, cluster, auth, cancellationToken),
                 0 => throw new CommandException(ExitCode.Wrong,
                     $"no port of 127.0.0.1 can be opened ({error.Message}): check that the loopback interface has this address", e),
-                _ => throw new CommandException(ExitCode.Usage, $"port {port} {problem}: name another with --port, or leave it out", e),
+                _ => throw new CommandException(ExitCode.Usage, $"port {port} {problem}: choose another with --port, or omit the option", e),
             };
         }
     }

@@ -32,7 +32,7 @@ internal sealed class ClusterJournals(UiRequest request) : IJournalOrigin
         var journals = await NodeQuery.ForEachAsync(nodes, async node => NodeJournal.Chain(await ReadAsync(node, [.. byNode[node]])), cancellationToken);
         foreach (var (node, reason) in history.Lost)
             missing.TryAdd(node, reason);
-        return new CurrentJournals([.. journals.SelectMany(own => own).OrderBy(journal => journal.Node)], missing.ToImmutableSortedDictionary());
+        return new CurrentJournals([.. journals.SelectMany(perNode => perNode).OrderBy(journal => journal.Node)], missing.ToImmutableSortedDictionary());
 
         async Task<List<NodeJournal>> ReadAsync(NodeName node, List<NodeJournal> old)
         {
@@ -63,7 +63,7 @@ internal sealed class ClusterJournals(UiRequest request) : IJournalOrigin
             _folder.Value.Delete(recursive: true);
     }
 
-    /// <returns>Null if the agent is on another machine. A local file at the same path may be another node's journal.</returns>
+    /// <returns>Null if the agent is on another host. A local file at the same path may be another node's journal.</returns>
     private async Task<NodeJournal?> OpenLocalAsync(StatusAnswer status, NodeJournal? old, CancellationToken cancellationToken)
     {
         if (_agent.IsRemote || !File.Exists(status.Journal.Path) || old?.Folder is not null)

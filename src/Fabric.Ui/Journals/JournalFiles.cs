@@ -12,7 +12,7 @@ internal sealed class JournalFiles : IJournalOrigin
 {
     private readonly Lazy<DirectoryInfo> _folder = new(() => Directory.CreateTempSubdirectory("fabric-ui-"));
     private readonly string[] _given;
-    private (string Path, string Given)[]? _paths;
+    private (string Path, string Input)[]? _paths;
 
     public JournalFiles(string[] given) => _given = given;
 
@@ -41,7 +41,7 @@ internal sealed class JournalFiles : IJournalOrigin
             _folder.Value.Delete(recursive: true);
     }
 
-    private async Task<IEnumerable<(string Path, string Given)>> UnpackAsync(string given, int index, CancellationToken cancellationToken)
+    private async Task<IEnumerable<(string Path, string Input)>> UnpackAsync(string given, int index, CancellationToken cancellationToken)
     {
         if (!JournalBundle.IsBundle(given))
             return [(given, given)];

@@ -22,7 +22,7 @@ internal sealed class JournalSource : IAsyncDisposable
 
     private static readonly TimeSpan MinPollInterval = TimeSpan.FromSeconds(2);
 
-    /// <summary>The pause after a refresh, as a multiple of its duration. This limits the load on this machine and on the agents.</summary>
+    /// <summary>The pause after a refresh, as a multiple of its duration. This limits the load on this host and on the agents.</summary>
     private const int PauseFactor = 20;
 
     private readonly IJournalOrigin _origin;

@@ -13,7 +13,7 @@ internal sealed record NodeJournal(NodeName Node, NodeHistory History, string? F
     /// <summary>When this journal took over from the node's previous one; null if there is none.</summary>
     public DateTimeOffset? Since { get; init; }
 
-    /// <summary>Tells a node's journals apart. It stays the same when one is reopened with more events.</summary>
+    /// <summary>Distinguishes the journals of a reinstalled node. It stays the same when one is reopened with more events.</summary>
     public string Installation { get; init; } = "";
 
     public (NodeName, string) Key => (Node, Installation);

@@ -13,7 +13,7 @@ internal static class MapText
         return $"{string.Concat(text.TakeWhile(letter => (used += WidthOf(letter)) <= available))}…";
     }
 
-    /// <summary>In em, for DejaVu Sans, the widest of the usual system fonts.</summary>
+    /// <summary>A character's width in em, for DejaVu Sans, the widest of the usual system fonts.</summary>
     private static double WidthOf(char letter) => letter switch
     {
         'i' or 'j' or 'l' or '.' or ',' or ':' or ' ' or '/' => 0.33,

@@ -13,15 +13,15 @@ internal interface IPolicyDryRun
     Task<PolicyTestAnswer> TestAsync(PolicyFiles policies, string ns, CancellationToken cancellationToken);
 }
 
-/// <summary>Asks the agent, as <c>fabric policy test</c> does.</summary>
+/// <summary>Requests the dry run from the agent, as <c>fabric policy test</c> does.</summary>
 internal sealed class PolicyDryRun(JournalSource journals) : IPolicyDryRun
 {
     public async Task<PolicyTestAnswer> TestAsync(PolicyFiles policies, string ns, CancellationToken cancellationToken)
     {
         if (journals.AdminSocket is not { } socket)
         {
-            throw new CommandException(ExitCode.Unreachable, "The file is valid. A dry run needs agents, and this web UI shows journals "
-                + "without one: open it on a node, or run fabric policy test there.");
+            throw new CommandException(ExitCode.Unreachable, "The file is valid. A dry run needs agents, but this web UI only reads journal "
+                + "files: open it on a node, or run fabric policy test there.");
         }
         using var agent = new AgentClient(socket);
         return (await PolicyTestRequest.AskAsync(agent, policies, [], ns, cancellationToken)).Answer;

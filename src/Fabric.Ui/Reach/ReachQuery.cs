@@ -26,7 +26,7 @@ internal sealed record ReachQuery(string From, string To, string? Protocol, usho
         ("7d", "a week", TimeSpan.FromDays(7)), ("all", "everything", null),
     ];
 
-    /// <summary>False if the source or target is a workload, a DNS name or similar, which only the diagnosis supports.</summary>
+    /// <summary>False if the source or target is a workload, a DNS name or similar, which can't be traced as one packet.</summary>
     public bool IsSinglePacket => !NeedsDiagnosis(From) && !NeedsDiagnosis(To);
 
     /// <summary>The source in the URL, or else the selected pod.</summary>

@@ -11,7 +11,7 @@ internal static class NewestAnswer
     private const int MaxNodesTried = 3;
 
     /// <summary>Tries the nodes with the newest events, because their agents were running.</summary>
-    /// <returns>Null if their journals have no answer.</returns>
+    /// <returns>Null if the query fails on all of these journals.</returns>
     public static async Task<T?> AskAsync<T>(
         ImmutableArray<(NodeIndex Node, PastState? State)> nodes, DateTimeOffset? at, Func<PastAnswers, Task<T>> query, CancellationToken cancellationToken)
         where T : class

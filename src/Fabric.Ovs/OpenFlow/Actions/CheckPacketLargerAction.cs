@@ -18,7 +18,7 @@ public sealed record CheckPacketLargerAction : FlowAction
     /// <summary>The longest frame that leaves the bit cleared.</summary>
     public ushort FrameBytes { get; }
 
-    /// <summary>The bit.</summary>
+    /// <summary>The bit that receives the result.</summary>
     public Subfield Target { get; }
 
     internal override void AppendTo(StringBuilder s) => s.Append(CultureInfo.InvariantCulture, $"check_pkt_larger({FrameBytes})->{Target}");

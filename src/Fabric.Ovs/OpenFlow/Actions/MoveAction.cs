@@ -15,10 +15,10 @@ public sealed record MoveAction : FlowAction
         Target = target;
     }
 
-    /// <summary>Read from here.</summary>
+    /// <summary>The subfield that is read.</summary>
     public Subfield Source { get; }
 
-    /// <summary>Written to here.</summary>
+    /// <summary>The subfield that is written.</summary>
     public Subfield Target { get; }
 
     internal override void AppendTo(StringBuilder s) =>

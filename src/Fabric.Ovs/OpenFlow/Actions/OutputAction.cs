@@ -39,7 +39,7 @@ public sealed record OutputAction : FlowAction
 }
 
 /// <summary>Sends the packet out of the port whose number is in a field (NXAST_OUTPUT_REG).</summary>
-/// <param name="Source">Where the number is.</param>
+/// <param name="Source">The subfield that holds the port number.</param>
 public sealed record OutputFieldAction(Subfield Source) : FlowAction
 {
     internal override void AppendTo(StringBuilder s) => s.Append("output:").Append(Source.ToString());

@@ -114,7 +114,7 @@ internal static class ActionParser
         var (k, n) = (Octet(term, clause.Trim()), Octet(term, clauses.Trim()));
         return n is >= 2 and <= 64 && k >= 1 && k <= n
             ? new ConjunctionAction((uint)NumberText.Read(id.Trim(), uint.MaxValue, term), k, n)
-            : throw new FormatException($"'{term}' has not 2 to 64 clauses, or its clause is not one of them");
+            : throw new FormatException($"'{term}' must have 2 to 64 clauses, and a clause number from 1 to that count");
     }
 
     private static (string From, string To) Arrow(string term, string? argument) =>

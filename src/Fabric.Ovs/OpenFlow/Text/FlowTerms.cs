@@ -21,7 +21,7 @@ internal static class FlowTerms
         return depth == 0 ? terms : throw new FormatException($"'{text}' lacks a closing parenthesis");
     }
 
-    /// <summary>The name of a term and what it is given: <c>name</c>, <c>name=x</c>, <c>name:x</c> or <c>name(x)</c>.</summary>
+    /// <summary>Splits a term into its name and argument: <c>name</c>, <c>name=x</c>, <c>name:x</c> or <c>name(x)</c>.</summary>
     internal static (string Name, string? Argument) Parts(string term)
     {
         var end = term.AsSpan().IndexOfAny("=:(");

@@ -5,7 +5,7 @@ namespace Fabric.Ovs.OpenFlow;
 /// <summary>Parses numbers as ovs-ofctl does: decimal, or hexadecimal with the prefix 0x.</summary>
 internal static class NumberText
 {
-    /// <summary>Reads a number up to <paramref name="most"/>; <paramref name="what"/> names it in the fault.</summary>
+    /// <summary>Reads a number up to <paramref name="most"/>; <paramref name="what"/> names it in the error message.</summary>
     internal static UInt128 Read(string? text, UInt128 most, string what)
     {
         if (!TryRead(text, out var number)) throw new FormatException($"{what}: '{text}' is not a number");
