@@ -24,20 +24,20 @@ internal sealed class ServerCommand
         """;
 
     private readonly Option<string> _storage = Text("--storage", "DIR|s3://BUCKET[/PREFIX]", "Where the history is kept", "/var/lib/fabric-history");
-    private readonly Option<string> _endpoint = Text("--s3-endpoint", "URL", "The server of the bucket, if it is not Amazon's", "");
+    private readonly Option<string> _endpoint = Text("--s3-endpoint", "URL", "The URL of an S3-compatible server; empty for AWS", "");
     private readonly Option<string> _region = Text("--s3-region", "NAME", "The region of the bucket", "us-east-1");
     private readonly Option<string> _retention = Text("--retention", "TIME", "How long the history is kept", "30d");
     private readonly Option<string> _size = Text("--size", "SIZE", "The size above which the oldest hours are deleted early", "16GiB");
     private readonly Option<string> _tls = Text("--tls-dir", "DIR", "The folder with ca.crt, tls.crt and tls.key", "/etc/fabric-history-server");
     private readonly Option<string> _address = Text("--address", "[IP]:PORT", "Where the agents connect", $":{ArchiveRoutes.DefaultPort}");
     private readonly Option<string> _metrics = Text("--metrics-address", "[IP]:PORT", "Serves /metrics and /healthz", $":{ArchiveRoutes.DefaultPort + 1}");
-    private readonly Option<string> _kubernetes = Text("--kubernetes", "off|in-cluster|KUBECONFIG", "The cluster whose users may ask, by its RBAC", "off");
+    private readonly Option<string> _kubernetes = Text("--kubernetes", "off|in-cluster|KUBECONFIG", "The cluster whose RBAC authorizes queries", "off");
     private readonly Option<string> _api = Text("--api-address", "[IP]:PORT", "Where the API server sends users' requests", $":{HistoryApi.Port}");
-    private readonly Option<string> _agent = Text("--agent", "IP", "The node whose agent is asked first for users", "127.0.0.1");
+    private readonly Option<string> _agent = Text("--agent", "IP", "The node whose agent gets users' queries first", "127.0.0.1");
     private readonly Option<string> _agentPort = Text("--agent-port", "PORT", "The port of the agents' --history-query-address", $"{HistoryApi.AgentPort}");
-    private readonly Option<string> _range = Text("--question-range", "TIME", "The longest time that a team's question may cover", "7d");
-    private readonly Option<string> _rate = Text("--questions-per-minute", "N", "How many questions each user of a team may ask", "60");
-    private readonly Option<string> _parallel = Text("--parallel-questions", "N", "How many of the teams' questions run at a time", "8");
+    private readonly Option<string> _range = Text("--question-range", "TIME", "The longest time range of a namespace-scoped query", "7d");
+    private readonly Option<string> _rate = Text("--questions-per-minute", "N", "The rate limit for each user's namespace-scoped queries", "60");
+    private readonly Option<string> _parallel = Text("--parallel-questions", "N", "The maximum number of concurrent namespace-scoped queries", "8");
 
     public async Task<int> RunAsync(string[] args)
     {

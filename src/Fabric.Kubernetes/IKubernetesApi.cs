@@ -29,7 +29,7 @@ public interface IKubernetesApi : IKubernetesReader
         where T : class, IApiObject;
 
     /// <summary>Deletes the object. It also succeeds if the object is already gone.</summary>
-    /// <returns>Whether it was there.</returns>
+    /// <returns>Whether the object existed.</returns>
     Task<bool> DeleteAsync<T>(ResourceKind<T> kind, string? ns, string name, DeletePreconditions? preconditions,
         CancellationToken cancellationToken)
         where T : class, IApiObject;

@@ -7,7 +7,7 @@ namespace Fabric.Kubernetes;
 
 /// <summary>A cache of the objects of one kind. One list and one watch keep it up to date for any number of subscribers.</summary>
 /// <remarks>
-/// The informer stores only the projection that <c>keep</c> returns, so large objects cost no memory. Notifications are level-triggered: subscribers
+/// The informer stores only the projection that <paramref name="keep"/> returns, to save memory. Notifications are level-triggered: subscribers
 /// read the current objects, so a slow one misses nothing. When a watch ends, the next one resumes from its last version. If that has expired, the
 /// informer relists. Every list is a consistent read, because subscribers treat a missing object as deleted. After a failure, the informer keeps its
 /// cache and backs off. Use it from one event loop only.

@@ -71,7 +71,7 @@ public sealed class NetworkNamespace : IDisposable
         return null;
     }
 
-    /// <summary>Takes over a descriptor, such as one received over a socket; closes it when refused.</summary>
+    /// <summary>Takes over a descriptor, such as one received over a socket; closes it on failure.</summary>
     /// <exception cref="SystemCallException">The descriptor is not that of a network namespace (EINVAL).</exception>
     public static NetworkNamespace FromDescriptor(SafeFileHandle descriptor, string name)
     {

@@ -3,7 +3,7 @@ using Fabric.Messages;
 
 namespace Fabric.HistoryServer;
 
-/// <summary>Merges a node's small segments of one hour, so that a query reads few objects.</summary>
+/// <summary>Merges a node's small segments (uploaded time slices of its history) of one hour, so that a query reads few objects.</summary>
 /// <remarks>
 /// It writes the result before it deletes the parts, and deletes only what a stored segment covers. So it may be killed at any step, and two replicas may
 /// merge the same hour.

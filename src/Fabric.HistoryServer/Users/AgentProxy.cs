@@ -103,6 +103,6 @@ internal sealed partial class AgentProxy(ServerOptions server, UserOptions optio
         }
     }
 
-    [LoggerMessage(1, LogLevel.Warning, "an agent did not answer {Path} for a team: {Error}")]
+    [LoggerMessage(1, LogLevel.Warning, "an agent failed to serve {Path} for a namespace-scoped query: {Error}")]
     private partial void AgentFailed(string path, string error);
 }

@@ -97,7 +97,7 @@ internal sealed partial class ApiRegistration(IKubernetesApi api, ServerOptions 
         _fault = fault;
     }
 
-    [LoggerMessage(1, LogLevel.Information, "users can ask through the API server")]
+    [LoggerMessage(1, LogLevel.Information, "the history API is available through the API server")]
     private partial void Available();
 
     [LoggerMessage(2, LogLevel.Warning, "the history API is unavailable: {Reason}")]

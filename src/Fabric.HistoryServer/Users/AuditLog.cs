@@ -8,7 +8,7 @@ namespace Fabric.HistoryServer;
 /// <summary>Logs each query with its user, before it is answered. Values are JSON strings, so that a user can't forge a line.</summary>
 internal sealed partial class AuditLog(ServerMetrics metrics, ILogger<AuditLog> log)
 {
-    /// <param name="ns">Null for the whole cluster.</param>
+    /// <param name="ns">The namespace of a query by a team (a namespace-scoped user); null for the whole cluster.</param>
     public void Asked(string user, string? ns, IEnumerable<string> words)
     {
         metrics.CountQuery(isTeam: ns is not null);

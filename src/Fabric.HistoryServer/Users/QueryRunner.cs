@@ -10,7 +10,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Fabric.HistoryServer;
 
-/// <summary>Runs a namespace-scoped user's query as a <c>fabric</c> child process, with memory, time and output limits. Thread-safe.</summary>
+/// <summary>Runs the query of a team (a namespace-scoped user) as a <c>fabric</c> child process, with memory, time and output limits. Thread-safe.</summary>
 /// <remarks>A child process reuses the CLI's implementation, and keeps a failing query from stopping the uploads.</remarks>
 internal sealed partial class QueryRunner(UserOptions options, TimeProvider time, ILogger<QueryRunner> log) : IDisposable
 {
@@ -85,7 +85,7 @@ internal sealed partial class QueryRunner(UserOptions options, TimeProvider time
                 try
                 {
                     if ((sentBytes += count) > MaxOutputBytes)
-                        throw new ArchiveException(HttpStatusCode.RequestEntityTooLarge, $"the answer is cut at {MaxOutputBytes >> 20} MiB: use a filter or --limit");
+                        throw new ArchiveException(HttpStatusCode.RequestEntityTooLarge, $"output exceeds {MaxOutputBytes >> 20} MiB: filter or use --limit");
                     await send(partOf(buffer[..count]), cancellationToken);
                 }
                 catch
@@ -117,6 +117,6 @@ internal sealed partial class QueryRunner(UserOptions options, TimeProvider time
         return start;
     }
 
-    [LoggerMessage(1, LogLevel.Warning, "a question about namespace {Namespace} failed: {Error}")]
+    [LoggerMessage(1, LogLevel.Warning, "a query in namespace {Namespace} failed: {Error}")]
     private partial void CommandFailed(string @namespace, string error);
 }

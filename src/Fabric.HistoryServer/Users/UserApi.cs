@@ -52,7 +52,7 @@ internal sealed class UserApi(ApiRegistration registration, UserAuthorizer autho
         }
     }
 
-    /// <summary>Proxies requests from the <c>fabric</c> child processes, which run namespace-scoped users' queries, to the agents.</summary>
+    /// <summary>Proxies requests from the <c>fabric</c> child processes, which run the queries of teams (namespace-scoped users), to the agents.</summary>
     public async Task HandleCommandAsync(HttpContext context)
     {
         try
@@ -88,7 +88,7 @@ internal sealed class UserApi(ApiRegistration registration, UserAuthorizer autho
         }
         catch (JsonException e)
         {
-            throw new ArchiveException(HttpStatusCode.BadRequest, $"the question is invalid; ask with kubectl fabric: {e.Message}", e);
+            throw new ArchiveException(HttpStatusCode.BadRequest, $"the query is invalid; send it with kubectl fabric: {e.Message}", e);
         }
         catch (BadHttpRequestException e) when (e.StatusCode == StatusCodes.Status413PayloadTooLarge)
         {
@@ -102,7 +102,7 @@ internal sealed class UserApi(ApiRegistration registration, UserAuthorizer autho
         var review = registration.FrontProxy!.UserOf(context.Request.Headers);
         try
         {
-            var user = review?.User ?? throw new ArchiveException(HttpStatusCode.Unauthorized, "the API server has named no user");
+            var user = review?.User ?? throw new ArchiveException(HttpStatusCode.Unauthorized, "the API server sent no user name");
             await quotas.RunAsync(user, access.Namespace,
                 () => authorizer.RunAsync(review with { ResourceAttributes = access }, token => serve(user, token), stop.Token), stop.Token);
         }

@@ -48,7 +48,7 @@ internal sealed class UserAuthorizer(IKubernetesApi api, TimeProvider time) : ID
             return;
         var answer = await api.CreateAsync(AccessReviewObject.Resource, new AccessReviewObject(new ObjectMeta(), review), cancellationToken);
         if (answer is not { Status.Allowed: true })
-            throw new ArchiveException(HttpStatusCode.Forbidden, $"the user {review.User} has no role for this question: ask an administrator for one");
+            throw new ArchiveException(HttpStatusCode.Forbidden, $"the user {review.User} has no role for this query: ask an administrator for one");
         _allowed.Set(key, now + s_approvalLifetime, new MemoryCacheEntryOptions { Size = 1 });
     }
 }

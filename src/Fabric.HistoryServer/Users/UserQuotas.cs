@@ -15,10 +15,11 @@ internal sealed class UserQuotas(QueryLimits limits) : IDisposable
 
     private readonly Quota[] _queryQuotas =
     [
-        Rate(limits.PerMinute, $"you may ask {limits.PerMinute} questions a minute: wait a moment"),
-        Parallel(caller => caller.User, MaxQueriesPerUser, 0, $"you may run {MaxQueriesPerUser} questions at a time: end one"),
+        Rate(limits.PerMinute, $"you may run {limits.PerMinute} queries a minute: wait a moment"),
+        Parallel(caller => caller.User, MaxQueriesPerUser, 0, $"you may run {MaxQueriesPerUser} queries at a time: end one"),
         // Limit each namespace too, because its users can create any number of service accounts.
-        Parallel(caller => caller.Namespace, (limits.Parallel + 1) / 2, 0, "too many questions about this namespace are running: try again, or end a live observe"),
+        Parallel(caller => caller.Namespace, (limits.Parallel + 1) / 2, 0,
+            "too many queries about this namespace are running: try again, or end a live observe"),
         Parallel(_ => "", limits.Parallel, 0, "the history server is busy: try again. Its administrators can raise history.questions.parallel"),
     ];
 

@@ -4,18 +4,18 @@ namespace Fabric.Kubernetes;
 
 /// <summary>One backoff for all requests of a connection, so that no caller's retry loop can flood a failing API server.</summary>
 /// <remarks>
-/// After several failures in a row, requests that have failed are held back: they fail locally, except one probe per delay. Any other answer of the
-/// server ends that for all. A request that has not failed yet is sent, so that one broken resource or webhook blocks no other. Thread-safe.
+/// After several failures in a row, requests that have failed are suppressed: they fail locally, except one probe per delay. The backoff ends for all
+/// once the server recovers. A request that has not failed yet is sent, so that one broken resource or webhook blocks no other. Thread-safe.
 /// </remarks>
 /// <param name="jitter">Returns a number from 0 to 1.</param>
 internal sealed class RequestBackoff(TimeProvider time, Func<double> jitter)
 {
     private const int ToleratedFailures = 5;
 
-    /// <summary>Once this many different requests have failed, all requests are held back.</summary>
+    /// <summary>Once this many different requests have failed, all requests are suppressed.</summary>
     private const int MaxKeys = 256;
 
-    /// <summary>How soon a caller should retry a request that was held back. That costs the server nothing.</summary>
+    /// <summary>How soon a caller should retry a request that was suppressed. That costs the server nothing.</summary>
     private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1);
 
     /// <summary>With jitter, the maximum is half of a lease's default duration: after an outage, nodes renew before the leader gives up on them.</summary>
@@ -34,7 +34,7 @@ internal sealed class RequestBackoff(TimeProvider time, Func<double> jitter)
     private TimeSpan Now => time.GetElapsedTime(_began);
 
     /// <returns>How long to wait before sending: the rest of a short Retry-After.</returns>
-    /// <exception cref="KubernetesException">The request is held back. The exception repeats the server's last failure.</exception>
+    /// <exception cref="KubernetesException">The request is suppressed. The exception repeats the server's last failure.</exception>
     public TimeSpan Admit(ApiCall call)
     {
         lock (_gate)

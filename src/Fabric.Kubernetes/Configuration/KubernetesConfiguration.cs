@@ -67,7 +67,7 @@ internal sealed record KubernetesConfiguration(KubernetesClientConfiguration Cli
         if (ApiServerAddress.Read() is not { } address)
         {
             throw new FileNotFoundException(
-                "no kubeconfig was named, and KUBERNETES_SERVICE_HOST and KUBERNETES_SERVICE_PORT are not set, as they are in a pod");
+                "no kubeconfig was given, and KUBERNETES_SERVICE_HOST and KUBERNETES_SERVICE_PORT are not set, as they are in a pod");
         }
         var token = Path.Combine(folder, "token");
         if (!File.Exists(token))

@@ -32,10 +32,21 @@ internal sealed class ComponentFlags(string source, IReadOnlyList<string> words)
     }
 
     /// <summary>The values of <c>--NAME=VALUE</c> and <c>--NAME VALUE</c>, separated by commas; null if there are none.</summary>
-    public string? this[string name] => string.Join(',', words.Select((word, i) =>
-        word.StartsWith($"--{name}=", StringComparison.Ordinal) ? word[(name.Length + 3)..]
-        : word == $"--{name}" ? words.ElementAtOrDefault(i + 1)
-        : null).Where(value => value is { Length: > 0 })) is { Length: > 0 } values ? values : null;
+    public string? this[string name]
+    {
+        get
+        {
+            var values = string.Join(',', words.Select(ValueAt).Where(text => text is { Length: > 0 }));
+            return values.Length > 0 ? values : null;
+
+            string? ValueAt(string word, int index)
+            {
+                if (word.StartsWith($"--{name}=", StringComparison.Ordinal))
+                    return word[(name.Length + 3)..];
+                return word == $"--{name}" ? words.ElementAtOrDefault(index + 1) : null;
+            }
+        }
+    }
 
     /// <summary>A boolean flag takes its value only after an equals sign, and is true without one.</summary>
     public bool IsOn(string name) => words.LastOrDefault(word => word.Split('=')[0] == $"--{name}")?.Split('=') is [_] or [_, "true" or "True" or "1"];

@@ -12,7 +12,8 @@ public sealed record ObjectSelector(
     [JsonIgnore]
     public bool IsEmpty => MatchLabels is not { Count: > 0 } && MatchExpressions is not { IsEmpty: false };
 
-    /// <exception cref="FormatException">It can't be read; the message names its path.</exception>
+    /// <summary>Validates the operators. Returns this selector, or null if it is empty.</summary>
+    /// <exception cref="FormatException">An operator is invalid; the message names its path.</exception>
     public ObjectSelector? Checked(string path) => IsEmpty ? null
         : (MatchExpressions ?? []).FirstOrDefault(e => !s_operators.Contains(e.Operator, StringComparer.Ordinal)) is { } wrong
             ? throw new FormatException($"{path}.matchExpressions must have an operator of {string.Join(", ", s_operators)}, not '{wrong.Operator}'")

@@ -11,7 +11,7 @@ public static class SingleEvent
     /// <summary>The API's limit for a note.</summary>
     private const int MaxCharacters = 1024;
 
-    /// <summary>Creates the Event unless it exists. Its name is derived from the object, the text and the occasion.</summary>
+    /// <summary>Creates the Event unless it exists. Its name is derived from the object, the text and the occurrence id.</summary>
     /// <exception cref="KubernetesException">It could not be written.</exception>
     public static async Task WriteAsync(
         IKubernetesApi api, NodeName node, InvolvedObject about, EventText what, DateTimeOffset now, CancellationToken cancellationToken)

@@ -1,7 +1,7 @@
 namespace Fabric.Linux.Conntrack;
 
 /// <summary>A connection as an event or a listing of the kernel reports it.</summary>
-/// <param name="Id">With the tuple, it tells a connection from an earlier one of the same addresses and ports.</param>
+/// <param name="Id">Distinguishes a connection from an earlier one with the same addresses and ports.</param>
 /// <param name="IsEstablished">True for an established TCP or SCTP connection.</param>
 /// <param name="Sent">Zero without <c>nf_conntrack_acct</c>, and in the event of a new connection.</param>
 public readonly record struct ConntrackReport(

@@ -239,7 +239,7 @@ public sealed class NetlinkSocket : IDisposable
         }
     }
 
-    /// <summary>Takes waiting datagrams with one system call, and does not wait for any.</summary>
+    /// <summary>Receives the queued datagrams with one non-blocking system call.</summary>
     /// <param name="buffer">Divided into equal parts, one for each datagram.</param>
     /// <param name="lengths">Gets each datagram's length; 0 for one that is not from the kernel.</param>
     /// <returns>The number of datagrams.</returns>

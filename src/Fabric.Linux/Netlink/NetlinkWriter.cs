@@ -5,7 +5,7 @@ using System.Text;
 
 namespace Fabric.Linux.Netlink;
 
-/// <summary>Writes netlink messages one behind the other into one growing buffer (RFC 3549, linux/netlink.h).</summary>
+/// <summary>Writes consecutive netlink messages into one growing buffer (RFC 3549, linux/netlink.h).</summary>
 /// <remarks>Numbers are in host order except where a method says otherwise. Not thread-safe.</remarks>
 internal sealed class NetlinkWriter
 {

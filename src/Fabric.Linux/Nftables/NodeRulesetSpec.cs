@@ -56,7 +56,7 @@ public sealed record NodeRulesetSpec
     /// <summary>The Services' CIDRs, whose addresses are never the node's own, even if a device of the node has them.</summary>
     public IReadOnlyList<IPNetwork> ServiceCidrs { get; init; } = [];
 
-    /// <summary>Further parts of the table. Their rules follow those of the built-in parts.</summary>
+    /// <summary>Additional sections of the table. Their rules follow those of the built-in parts.</summary>
     public IReadOnlyList<INodeRules> Extensions { get; init; } = [];
 
     /// <summary>Whether the rules may send connections to 127.0.0.0/8 to the gateway device, which then needs <c>route_localnet</c>.</summary>

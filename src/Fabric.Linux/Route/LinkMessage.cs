@@ -66,7 +66,7 @@ internal static class LinkMessage
             writer.U32(NetNsFd, (uint)target.Handle.DangerousGetHandle());
     }
 
-    /// <summary>Keeps IPv6 link-local addresses off a link. One without IPv6 has none: its MTU is below 1280 bytes, or the kernel runs without IPv6.</summary>
+    /// <summary>Adds a request for addrgenmode none. Its error is ignored if the link has no IPv6 (MTU below 1280, or a kernel without IPv6).</summary>
     public static void AddWithoutLinkLocal(NetlinkBatch batch, int index)
     {
         var writer = batch.Add(Set, 0, $"keep link-local addresses off link {index}", excuses: e => e.Errno == Errno.FamilyNotSupported);

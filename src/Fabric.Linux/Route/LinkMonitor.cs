@@ -126,7 +126,7 @@ public sealed record LinkChange
     /// <summary>A new group.</summary>
     public uint? Group { get; init; }
 
-    /// <summary>The bridge, bond or the like whose port the link becomes; 0 takes it out.</summary>
+    /// <summary>The index of the new master device, such as a bridge or bond; 0 detaches the link from its master.</summary>
     public int? MasterIndex { get; init; }
 
     /// <summary>The namespace that the link moves to. It arrives there down, without addresses and routes, and takes <see cref="Name"/> there.</summary>

@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 
 namespace Fabric.Messages;
 
-/// <summary>The differences between a node's states at two moments.</summary>
+/// <summary>The differences between a node's states at two points in time.</summary>
 /// <param name="From">The earlier moment.</param>
 /// <param name="Groups">Ordered by the time of their causes.</param>
 /// <param name="PodsBetween">Attachments that were both created and deleted between the two moments.</param>
@@ -14,7 +14,7 @@ public sealed record DiffAnswer(
 /// <param name="Cause">The root cause of the changes; null if the journal has none.</param>
 public sealed record ChangeGroup(CauseEntry? Cause, ImmutableArray<ChangeEntry> Changes);
 
-/// <summary>One difference between the two moments.</summary>
+/// <summary>One difference between the two points in time.</summary>
 /// <param name="Change">added, removed or changed.</param>
 /// <param name="Kind">port, address, peer, member, network, pod CIDR, bridge, flow, service or endpoint.</param>
 /// <param name="Name">Empty for a flow.</param>

@@ -18,11 +18,14 @@ public sealed record EventBound(long? Ordering, DateTimeOffset? Time)
     {
         text = text.Trim();
         zone ??= TimeZoneInfo.Utc;
-        var time = text.StartsWith('#') ? null : TimeOf(text, now, zone);
-        bound = time is { } at ? new EventBound(null, at)
-            : text.StartsWith('#') && long.TryParse(text.AsSpan(1), NumberStyles.None, CultureInfo.InvariantCulture, out var ordering)
-                ? new EventBound(ordering, null)
-                : null;
+        bound = null;
+        if (text.StartsWith('#'))
+        {
+            if (long.TryParse(text.AsSpan(1), NumberStyles.None, CultureInfo.InvariantCulture, out var ordering))
+                bound = new EventBound(ordering, null);
+        }
+        else if (TimeOf(text, now, zone) is { } time)
+            bound = new EventBound(null, time);
         return bound is not null;
     }
 

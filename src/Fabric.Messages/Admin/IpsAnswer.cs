@@ -4,7 +4,7 @@ using System.Text.Json.Serialization;
 namespace Fabric.Messages;
 
 /// <summary><c>/v1/ips</c>: this node's address pools and their allocations.</summary>
-/// <param name="Ordering">The ordering of the newest event that the answer includes.</param>
+/// <param name="Ordering">The journal position of the newest event that the result includes.</param>
 public sealed record IpsAnswer(DateTimeOffset At, NodeName Node, long Ordering, ImmutableArray<PoolEntry> Pools, AsOfAnswer? AsOf = null)
     : IMomentAnswer;
 

@@ -6,7 +6,7 @@ namespace Fabric.Messages;
 /// <summary><c>/v1/members</c>: the cluster's nodes as this node knows them.</summary>
 /// <param name="Node">The node that answers.</param>
 /// <param name="Cluster">
-/// The connection to the cluster store, which shows how current the answer is. Null without a cluster store, and for the past.
+/// The connection to the cluster store, which shows how current the answer is. Null without a cluster store, and for historical queries.
 /// </param>
 public sealed record MembersAnswer(
     DateTimeOffset At, NodeName Node, ClusterAnswer? Cluster, ImmutableArray<MemberEntry> Members, AsOfAnswer? AsOf = null)
@@ -39,6 +39,7 @@ public sealed record MemberEntry(
 
 /// <summary>A node's agent as a member of the Akka cluster.</summary>
 /// <param name="Status">joining, weaklyup, up, leaving, exiting or down; or waiting, while a partition keeps it from joining.</param>
+/// <param name="Seat">The agent's member slot. The number of slots limits the size of the Akka cluster.</param>
 /// <param name="IsControl">Whether it is a control member. These decide which side survives a network partition.</param>
 /// <param name="UnreachableFrom">The nodes whose heartbeats it does not answer.</param>
 /// <param name="Since">When this last changed, by the answering node's clock.</param>

@@ -3,7 +3,7 @@ using System.Collections.Immutable;
 namespace Fabric.Messages;
 
 /// <summary><c>/v1/ports</c>: this node's pod interfaces.</summary>
-/// <param name="Ordering">The ordering of the newest event that the answer includes.</param>
+/// <param name="Ordering">The journal position of the newest event that the result includes.</param>
 public sealed record PortsAnswer(DateTimeOffset At, NodeName Node, long Ordering, ImmutableArray<PortEntry> Ports, AsOfAnswer? AsOf = null)
     : IMomentAnswer;
 

@@ -8,9 +8,9 @@ namespace Fabric.Messages;
 /// <param name="Conditions">Faults that do not keep pods from being attached, one sentence each.</param>
 /// <param name="Bridge">Null until the bridge is configured.</param>
 /// <param name="PortsByStage">The number of ports in each stage. Empty stages are omitted.</param>
-/// <param name="ReconciledOrdering">The ordering of the newest event that Open vSwitch's ports and flows reflect.</param>
+/// <param name="ReconciledOrdering">The journal position of the newest event that Open vSwitch's ports and flows reflect.</param>
 /// <param name="FoldedOrdering">
-/// The ordering of the newest event in the agent's state. <see cref="Journal"/> has that of the newest event in the journal.
+/// The journal position of the newest event that is applied to the agent's state. It may lag behind the end of the <see cref="Journal"/>.
 /// </param>
 /// <param name="MailboxDepth">The deepest mailbox of all entities.</param>
 /// <param name="Cluster">Null when the agent runs without a cluster store.</param>

@@ -9,6 +9,8 @@ public sealed record Verification(
     DateTimeOffset At, string Journal, long Ordering, string Bridge, int Flows, int Ports, int PodsNotSeen,
     ImmutableArray<DifferenceEntry> Differences);
 
+/// <summary>One mismatch between the desired state (<paramref name="Wanted"/>) and the actual state (<paramref name="Found"/>).</summary>
+/// <param name="What">The kind of mismatch.</param>
 /// <param name="Because">The event that defines the desired state; null if there is none, or retention has dropped it.</param>
 public sealed record DifferenceEntry(string What, string Subject, string? Wanted, string? Found, EventEntry? Because)
 {

@@ -42,6 +42,6 @@ public abstract record PodCidrEvent : IEvent
     public sealed record PodCidrRunningLow(bool IsV6, ImmutableArray<Cidr> ClusterCidrs, long Assigned, long Blocks) : PodCidrEvent
     {
         public override string Describe() =>
-            $"pod CIDRs are running low: {Assigned} of {Blocks} blocks of {string.Join(", ", ClusterCidrs)} are held";
+            $"pod CIDRs are running low: {Assigned} of {Blocks} blocks of {string.Join(", ", ClusterCidrs)} are assigned";
     }
 }

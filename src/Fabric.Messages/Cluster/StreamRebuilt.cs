@@ -3,9 +3,9 @@ using System.Text.Json.Serialization;
 
 namespace Fabric.Messages;
 
-/// <summary>A node has rebuilt a cluster stream from its replica.</summary>
+/// <summary>A node has restored an event stream in the cluster store from its local replica.</summary>
 /// <remarks>
-/// In the store it is a property of the snapshot with which the stream continues, where earlier releases ignore it. Each node copies it into its journal.
+/// The store keeps this event inside the rebuilt stream's snapshot, where earlier releases ignore it. Each node copies it into its journal.
 /// </remarks>
 /// <param name="Includes">The events that the rebuilt state includes. A node that has seen an event outside these ranges rebuilds the stream again.</param>
 /// <param name="IsMerged">Whether the state was merged from more than one source.</param>

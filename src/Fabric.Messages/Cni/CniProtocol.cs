@@ -4,7 +4,7 @@ namespace Fabric.Messages.Cni;
 /// <remarks>
 /// The binary sends one Request; the agent answers with any number of Exec frames, each answered by one ExecResult, and
 /// at last one Result. Every frame is a 12-byte header and a payload; numbers are little-endian, since both ends always
-/// run on one machine. The header's layout never changes between versions: it is how two versions tell each other
+/// run on one host. The header's layout never changes between versions: it is how two versions tell each other
 /// apart.
 /// </remarks>
 public static class CniProtocol

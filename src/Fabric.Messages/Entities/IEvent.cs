@@ -16,7 +16,7 @@ public interface IInterningEvent : IEvent
     ImmutableArray<(long Id, string Text)> Texts { get; }
 }
 
-/// <summary>An event about something that began before it could be recorded.</summary>
+/// <summary>An event that is recorded after its change took effect, such as a flow update that Open vSwitch confirms later.</summary>
 public interface IPastEvent : IEvent
 {
     /// <summary>The earliest time at which it may have begun.</summary>

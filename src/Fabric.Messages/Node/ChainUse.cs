@@ -16,6 +16,6 @@ public sealed record ChainUse(ImmutableArray<PodRoute> Routes, bool Forwards)
     public override int GetHashCode() => HashCode.Combine(Routes.Length, Forwards);
 
     public override string ToString() => this == None ? "no chain uses the interface any more"
-        : $"a chain uses the interface: {(Forwards ? "the pod forwards" : "the pod sends into it")}"
+        : $"a chain uses the interface: {(Forwards ? "the pod forwards" : "the pod sends traffic into the chain")}"
             + string.Concat(Routes.Select(r => $", {r.Destination} via {r.Gateway}"));
 }

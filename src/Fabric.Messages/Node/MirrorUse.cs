@@ -7,5 +7,5 @@ namespace Fabric.Messages;
 public sealed record MirrorUse(string Name, bool Ingress, bool Egress, bool Output)
 {
     public override string ToString() =>
-        $"{Name} ({(Output ? "gets the copies" : Ingress && Egress ? "both directions" : Ingress ? "from the pod" : "to the pod")})";
+        $"{Name} ({(Output ? "mirror output" : Ingress && Egress ? "both directions" : Ingress ? "from the pod" : "to the pod")})";
 }

@@ -98,7 +98,7 @@ public abstract record NodeEvent : IEvent
         public override string Describe() => $"journal replaced: {Finding}{(KeptAs.Length > 0 ? $"; the old one is kept as {KeptAs}" : "")}";
     }
 
-    /// <summary>The journal could not be written. This event is stored only once the journal can be written again, or with the gap's event.</summary>
+    /// <summary>The journal could not be written. This event is stored only after the journal has become writable again.</summary>
     public sealed record JournalUnwritable(string Reason) : NodeEvent
     {
         public override string Describe() => $"the journal could not be written: {Reason}";

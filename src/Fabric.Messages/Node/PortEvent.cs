@@ -192,6 +192,8 @@ public abstract record PortEvent : IEvent
         public override string Describe() => $"detach tried again: {Reason}";
     }
 
+    /// <summary>The attachment's address or ofport was released.</summary>
+    /// <param name="Holder">The address pool or bridge that had allocated it.</param>
     public sealed record HoldingReleased(PersistenceId Holder) : PortEvent
     {
         public override string Describe() => $"{(Holder.Kind == "bridge" ? "ofport" : "address")} released to {Holder}";
@@ -207,7 +209,7 @@ public abstract record PortEvent : IEvent
 public sealed record PodRef([property: Redact(Sensitive.Namespace)] string Namespace, [property: Redact(Sensitive.Pod)] string Name,
     [property: Redact(Sensitive.Uid)] string Uid)
 {
-    /// <summary>The pod as events name it.</summary>
+    /// <summary>The pod as an object reference for event metadata.</summary>
     public ObjectRef ToObjectRef() => new("Pod", Namespace, Name, Uid, "");
 
     public override string ToString() => $"{Namespace}/{Name}";

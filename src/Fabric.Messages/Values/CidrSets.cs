@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 
 namespace Fabric.Messages;
 
+/// <summary>Set operations on CIDRs.</summary>
 public static class CidrSets
 {
     /// <summary>The fewest CIDRs that cover a block without some of its subnets, in order.</summary>

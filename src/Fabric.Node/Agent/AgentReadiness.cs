@@ -39,7 +39,7 @@ public sealed class AgentReadiness(
         if (NeedsConfirmation)
         {
             return NotAvailable(
-                $"the cluster store has not confirmed this node's pod CIDR since the boot or a change of cluster: {store.Fault ?? "asking"}");
+                $"the cluster store has not confirmed this node's pod CIDR since the boot or a change of cluster: {store.Fault ?? "waiting for its response"}");
         }
         if (reconciler.Outage is { } reason)
             return state.Ports.IsEmpty ? NotAvailable(reason) : new Readiness((int)CniErrorCode.NotAvailableAndImpaired, reason);
@@ -54,18 +54,22 @@ public sealed class AgentReadiness(
     public Readiness Basic() => Fault() ?? JournalFault() ?? Readiness.Ready;
 
     /// <summary>Why the node accepts no pods at all, or null.</summary>
-    private Readiness? Fault() => !HasRecovered ? JournalFault() ?? NotAvailable("the agent is starting")
-        : fold.StopReason is { } stop ? NotAvailable(stop)
-        : standing.Removal is { } removal
-            ? NotAvailable($"this node was removed from the cluster ({removal}); it joins again once the cluster store answers")
-        : standing.IsDrained ? NotAvailable($"this node is drained; fabric node undrain {node.Options.NodeName} ends that")
-        : null;
+    private Readiness? Fault()
+    {
+        if (!HasRecovered)
+            return JournalFault() ?? NotAvailable("the agent is starting");
+        if (fold.StopReason is { } stop)
+            return NotAvailable(stop);
+        if (standing.Removal is { } removal)
+            return NotAvailable($"this node was removed from the cluster ({removal}); it joins again once the cluster store answers");
+        return standing.IsDrained ? NotAvailable($"this node is drained; fabric node undrain {node.Options.NodeName} lets it accept pods again") : null;
+    }
 
     private Readiness? JournalFault() => journal.Fault is { } fault ? NotAvailable($"the journal can't be written: {fault}") : null;
 
     private string PodCidrSourceHint() => node.Options.PodCidrSource == PodCidr.SourceFabric
-        ? ", the cluster's singleton assigns it"
-        : $": it is that of spec.podCIDRs of the Node object {node.Options.NodeName}, which kube-controller-manager sets if it runs "
+        ? "; the leader assigns it"
+        : $": it comes from spec.podCIDRs of the Node object {node.Options.NodeName}, which kube-controller-manager sets if it runs "
             + "with --allocate-node-cidrs; without such an allocator use --pod-cidr-source fabric";
 
     private Readiness? PoolFault(NodeState state)
@@ -78,7 +82,7 @@ public sealed class AgentReadiness(
                 return NotAvailable($"pool {pool} still has {cidr}, which is no longer this node's");
             // With other pod ranges configured, a full pod CIDR is no fault: an unready node would refuse those ranges' pods too.
             if (state.Bridge.Configured!.RoutedCidrs is null && poolState.CountFree() == 0)
-                return NotAvailable($"all addresses of {cidr} are held") with { IsFull = true };
+                return NotAvailable($"all addresses of {cidr} are allocated") with { IsFull = true };
         }
         return null;
     }

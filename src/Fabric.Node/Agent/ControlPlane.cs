@@ -27,7 +27,7 @@ internal static class ControlPlane
 {
     private const string StoreLoop = "cluster store";
 
-    /// <summary>This machine's kernel, Open vSwitch and cluster store.</summary>
+    /// <summary>Registers the drivers for the host's kernel, Open vSwitch and the cluster store.</summary>
     public static IServiceCollection AddMachine(this IServiceCollection services) => services
         .AddSingleton<IKernel>(OpenKernel)
         .AddSingleton<IMachineProbe>(s => new IcmpProbe(s.GetRequiredService<TimeProvider>(), s.GetLogger<IcmpProbe>()))
@@ -54,7 +54,7 @@ internal static class ControlPlane
 
     /// <summary>Registers the node's entities, their reconcilers, and the CNI handlers.</summary>
     /// <remarks>
-    /// It uses nothing of the real machine. It needs <see cref="NodeOptions"/>, <see cref="NodeParameters"/>, <see cref="AgentIdentity"/>,
+    /// It does not access the host directly. It needs <see cref="NodeOptions"/>, <see cref="NodeParameters"/>, <see cref="AgentIdentity"/>,
     /// <see cref="NodeFold"/>, <see cref="IKernel"/>, <see cref="ISwitch"/>, <see cref="TimeProvider"/> and <see cref="ILoggerFactory"/>.
     /// </remarks>
     public static IServiceCollection AddControlPlane(this IServiceCollection services) => services

@@ -135,5 +135,5 @@ internal sealed class NodeCore(
     }
 }
 
-/// <summary>Whether the cluster store has confirmed this node's pod CIDRs since the machine booted.</summary>
+/// <summary>Whether the cluster store has confirmed this node's pod CIDRs since the host booted.</summary>
 internal delegate bool BootConfirmed();

@@ -52,7 +52,7 @@ public sealed class Rebuild(IEnumerable<PortRecordReader> readers, IKernel kerne
             if (await AdoptAsync(record, links[record.Request.Attachment]))
                 adopted++;
         }
-        log.LogWarning("{Adopted} of {Ports} ports in Open vSwitch were taken into the new journal", adopted, records.Length);
+        log.LogWarning("{Adopted} of {Ports} ports in Open vSwitch were imported into the new journal", adopted, records.Length);
         return adopted;
     }
 

@@ -26,7 +26,7 @@ public sealed class CheckCommands(string version, TimeProvider time)
         var own = Addresses("--node-address", "An InternalIP of this node's Node object.");
         var peers = Addresses("--peer-address", "An address of another node.");
         var installsOvs = new Option<bool>("--installs-ovs") { Description = "Open vSwitch will be installed in pods." };
-        var command = new Command("check", "Checks whether this machine can run the agent. fabric check runs it on each node.\n\n"
+        var command = new Command("check", "Checks whether this host can run the agent. fabric check runs it on each node.\n\n"
             + "Example:\n  fabric-node check --config /etc/fabric/fabric.yaml") { _config, _host, own, peers, installsOvs };
         command.SetAction(async (parsed, cancellationToken) =>
         {

@@ -31,7 +31,7 @@ internal sealed class ConflistReconciler(string path, string? binDir, string soc
     /// <exception cref="IOException">The file is unreadable or invalid. If its content is unchanged at the next call, it is replaced.</exception>
     public async Task<byte[]?> ChangedAsync()
     {
-        var portmap = await VersionsOfAsync("portmap", "portmap is left out of the network configuration, and Fabric serves hostPort itself");
+        var portmap = await VersionsOfAsync("portmap", "portmap is omitted from the network configuration, and Fabric serves hostPort itself");
         var others = new List<ImmutableArray<string>>();
         foreach (var type in Read() is { } before ? Conflist.OthersIn(before) : [])
             others.Add(await VersionsOfAsync(type, $"{type}, which is not Fabric's, is in the network configuration, and the runtime can't call it"));

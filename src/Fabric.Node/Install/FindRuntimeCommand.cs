@@ -15,11 +15,11 @@ public static class FindRuntimeCommand
         };
         var stateDir = new Option<string>("--state-dir")
         {
-            Description = "The agent's state directory, which gets the links.", HelpName = "DIR",
+            Description = "The agent's state directory, in which the symlinks are created.", HelpName = "DIR",
             DefaultValueFactory = _ => NodeOptionSpecs.Named("state-dir").Default!,
         };
         var command = new Command("find-runtime", "Finds out where the container runtime looks for CNI plugins, and links to it in the state directory.\n\n"
-            + "The volumes of an agent's pod are these links.\n\n"
+            + "The agent's pod mounts these symlinks as volumes.\n\n"
             + "Example:\n  fabric-node find-runtime --host /host")
         {
             host, stateDir,
