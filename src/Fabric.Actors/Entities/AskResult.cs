@@ -2,7 +2,7 @@ using Fabric.Messages;
 
 namespace Fabric.Actors;
 
-/// <summary>The outcome of an ask.</summary>
+/// <summary>The outcome of sending a command to an event-sourced entity with the ask pattern.</summary>
 public abstract record AskResult
 {
     private AskResult()

@@ -15,7 +15,7 @@ public abstract record Decision
 
     /// <summary>
     /// The events to append; the reply comes later, with the <see cref="Effect.Answer"/> or <see cref="Effect.Refuse"/> that
-    /// names the same topic. Every caller that waits for the topic then gets it.
+    /// names the same topic (a key that the entity chooses). Every caller that waits for the topic then gets it.
     /// </summary>
     public sealed record Waiting(ImmutableArray<IEvent> Events, string Topic) : Decision;
 

@@ -35,7 +35,7 @@ internal sealed partial class EntityActor<TState>
         Context.Stop(Self);
     }
 
-    /// <summary>Whether all readers of the stream can read these events. If not, the caller gets Unavailable.</summary>
+    /// <summary>Checks that all agents support the format level (event schema version) of these events. If not, it replies Unavailable.</summary>
     /// <remarks>A reader that met an event which it does not know would stop following the stream.</remarks>
     /// <param name="level">The highest format level that may be written.</param>
     private bool IsReadable(ImmutableArray<IEvent> events, out int level)

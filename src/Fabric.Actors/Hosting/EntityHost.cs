@@ -183,7 +183,10 @@ public sealed partial class EntityHost : IEntityHost, IDisposable
         Observer.GapOpened(slot.Id, reason);
     }
 
-    /// <summary>Reads from an entity's journal. For a record stream it retries transient failures, so that queued commands are not lost.</summary>
+    /// <summary>
+    /// Reads from an entity's journal. For a record stream (a log of facts that no effect waits for) it retries transient failures, so that queued commands
+    /// are not lost.
+    /// </summary>
     /// <exception cref="JournalException">The journal can't be read.</exception>
     internal async Task<T> ReadAsync<T>(EntitySlot slot, Func<Task<T>> read)
     {

@@ -72,7 +72,7 @@ internal sealed class EntitySlot(PersistenceId id, EntityKind kind, EntityHost h
     }
 }
 
-/// <summary>A period during which a record stream can't be written or read.</summary>
+/// <summary>A period during which a record stream (a log of facts that no effect waits for) can't be written or read.</summary>
 internal sealed record RecordGap(DateTimeOffset From, string Reason);
 
 /// <summary>An entity's state in memory, after the event <paramref name="SequenceNr"/>.</summary>

@@ -24,6 +24,7 @@ public interface IHostObserver
     /// <summary>The stream contains an event of a newer version. The entity replies Unavailable until this agent is upgraded.</summary>
     void ManifestUnknown(PersistenceId id, string manifest, long sequenceNr);
 
+    /// <summary>A stream's events can't be persisted. Its entity keeps running in memory, which leaves a gap in its history.</summary>
     void GapOpened(PersistenceId id, string reason);
 
     void GapClosed(PersistenceId id, DateTimeOffset from, DateTimeOffset to);
@@ -33,7 +34,7 @@ public interface IHostObserver
     {
     }
 
-    /// <summary>The wall clock was set by this much since the last append (negative: back); to be recorded as ClockStepped.</summary>
+    /// <summary>The wall clock has jumped by this much since the last append (negative: backwards). Record it as a ClockStepped event.</summary>
     void ClockStepped(TimeSpan by);
 
     /// <summary>An event's timestamp is far ahead of the local clock. The event was applied, but did not advance the hybrid logical clock.</summary>

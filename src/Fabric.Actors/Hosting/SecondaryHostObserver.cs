@@ -3,7 +3,7 @@ using Fabric.Messages;
 namespace Fabric.Actors;
 
 /// <summary>Observes an additional entity host, and forwards only the problems that command replies do not report.</summary>
-/// <remarks>A problem with another journal does not affect the node's own, and this agent does not check other machines' clocks.</remarks>
+/// <remarks>A problem with another journal does not affect the node's own, and this agent does not check other nodes' clocks.</remarks>
 internal sealed class SecondaryHostObserver(IHostObserver agent) : IHostObserver
 {
     public void EntityFailed(PersistenceId id, Exception failure, bool restarts) => agent.EntityFailed(id, failure, restarts);

@@ -29,8 +29,8 @@ public sealed class SharedStream<TState> : SharedStream
     where TState : class
 {
     /// <summary>
-    /// The highest format level of events that may be written, given the entity's state after them. An event is written under the newest manifest up to that
-    /// level. If an event has no such manifest, the command fails.
+    /// The highest format level (schema version) of events that may be written, given the entity's state after them. An event is written under the newest
+    /// manifest up to that level. If an event has no such manifest, the command fails.
     /// </summary>
     public required Func<TState, int> EventLevel { get; init; }
 

@@ -34,7 +34,7 @@ internal static class AppendRules
     {
         ArgumentNullException.ThrowIfNull(snapshot);
         if (snapshot.SequenceNr < 1)
-            throw new ArgumentException($"a snapshot of {snapshot.Stream} needs a sequence number from 1 on", nameof(snapshot));
+            throw new ArgumentException($"a snapshot of {snapshot.Stream} needs a sequence number of at least 1", nameof(snapshot));
     }
 
     /// <summary>The event as it is stored: with its position in the journal, and its wall time truncated to UTC milliseconds.</summary>
@@ -48,7 +48,7 @@ internal static class AppendRules
         $"text {id} is already stored with other content", isTransient: false);
 
     public static JournalException FoldedStream(PersistenceId stream) => new($"append to {stream}",
-        "it holds the snapshot of a fold over the journal and takes no events", isTransient: false);
+        "the stream stores a projection's snapshots and takes no events", isTransient: false);
 
     public static JournalException SnapshotAhead(Snapshot snapshot, long last) => new($"save snapshot of {snapshot.Stream}",
         $"its sequence number {snapshot.SequenceNr} is beyond the stream's last one, {last}", isTransient: false);

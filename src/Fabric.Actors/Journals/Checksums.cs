@@ -4,7 +4,7 @@ using System.Text;
 
 namespace Fabric.Actors;
 
-/// <summary>How numbers and texts enter a checksum (docs/journal-format.md, checksum).</summary>
+/// <summary>Appends numbers and strings to a running CRC-32C (docs/journal-format.md, checksum).</summary>
 internal static class Checksums
 {
     private const int MaxStackBytes = 512;

@@ -5,7 +5,7 @@ namespace Fabric.Actors;
 /// <summary>A writer's hybrid logical clock: each reading exceeds the one before and that of every event it has adopted.</summary>
 /// <remarks>
 /// Kulkarni et al., Logical Physical Clocks, 2014. All time comes from the <see cref="TimeProvider"/>. Any thread may call it.
-/// Two faults are reported instead of hidden: a remote clock that is far ahead, and a wall clock that was set.
+/// Two faults are reported instead of hidden: a remote clock that is far ahead, and a wall clock that has jumped.
 /// </remarks>
 public sealed class HlcClock
 {
@@ -99,6 +99,6 @@ public sealed class HlcClock
 /// <summary>The clock's reading for one event.</summary>
 /// <param name="Wall">The wall clock as it was read for this event.</param>
 /// <param name="Stepped">
-/// By how much the wall clock was set since the reading before (negative: back); null if it was not. To be written as ClockStepped.
+/// How far the wall clock has jumped since the previous reading (negative: backwards), for a ClockStepped event; null if it has not.
 /// </param>
 public readonly record struct HlcReading(Hlc Hlc, DateTimeOffset Wall, TimeSpan? Stepped);

@@ -40,7 +40,7 @@ public sealed record StreamHead(PersistenceId Stream, long LastSequenceNr, Commi
 
 /// <summary>An entity's state after the event <paramref name="SequenceNr"/>.</summary>
 /// <param name="SequenceNr">
-/// At least 1. A fold (a projection of the whole node journal) stores its snapshots in a stream without events. For those, this is a position in the journal,
+/// At least 1. A projection of the whole node journal stores its snapshots in a stream without events. For those, this is a position in the journal,
 /// and is not checked against the stream's head.
 /// </param>
 /// <param name="Manifest">The state's format, for example <c>pool-state/1</c>.</param>

@@ -1,8 +1,8 @@
 namespace Fabric.Actors;
 
-/// <summary>Changes the content of a journal's copy. The copy gets checksums of its own.</summary>
+/// <summary>Transforms a journal's content while it is copied, for example to redact it. Checksums are recomputed.</summary>
 /// <remarks>
-/// The rewriter first sees all events and snapshots, in <c>Learn</c>. Then the copier passes it texts, so that their new ids are known when events
+/// The rewriter sees all events and snapshots, in a first pass. Then it gets the interned texts, so that their new ids are known when events
 /// name them; then events in order, snapshots and heads.
 /// </remarks>
 public interface IJournalRewriter

@@ -40,12 +40,12 @@ public interface INodeJournal : IJournal
 
     /// <summary>The newest snapshot at or before a sequence number, or null.</summary>
     /// <remarks>
-    /// A fold (a projection of the whole journal) stores its snapshots in a stream without events, numbered by journal position. Each is kept until
+    /// A projection of the whole journal stores its snapshots in a stream without events, numbered by journal position. Each is kept until
     /// compaction drops an event that follows it. Other streams keep their two newest snapshots.
     /// </remarks>
     ValueTask<Snapshot?> ReadSnapshotAtAsync(PersistenceId stream, long throughSequenceNr, CancellationToken cancellationToken);
 
-    /// <summary>The texts of these ids; an id that is not known is missing in the answer.</summary>
+    /// <summary>The interned texts with these ids. Unknown ids are omitted.</summary>
     ValueTask<ImmutableDictionary<long, string>> ReadTextsAsync(IReadOnlyCollection<long> ids, CancellationToken cancellationToken);
 
     /// <summary>
@@ -80,7 +80,7 @@ public sealed record CompactionReport(
     {
         if (HeldEvents == 0)
             return "";
-        return $"; {HeldEvents} events stay although they are older, because "
-            + (HeldBy is { } stream ? $"no snapshot of {stream} covers them yet" : "the state's snapshot does not reach them");
+        return $"; {HeldEvents} expired events are kept, because "
+            + (HeldBy is { } stream ? $"no snapshot of {stream} covers them yet" : "no snapshot of the node's state covers them yet");
     }
 }

@@ -1,6 +1,6 @@
 namespace Fabric.Actors;
 
-/// <summary>Asynchronous work on a loop, be it an <see cref="EventLoop"/> or the simulation's.</summary>
+/// <summary>Runs asynchronous work on an <see cref="EventLoop"/>, or on the loop of the simulation tests.</summary>
 public static class LoopWork
 {
     /// <summary>Runs <paramref name="work"/> on the loop and completes, off the loop, with its result.</summary>

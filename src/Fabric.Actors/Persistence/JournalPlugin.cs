@@ -71,7 +71,8 @@ public sealed class JournalPlugin : ActorBase
             slot.Host.ReportDamage(slot.Id, e);
             if (!slot.Kind.IsRecord)
                 throw;
-            // The gap begins when the earliest lost event began, which may be before this append.
+            // A record stream logs facts after they happen, and a gap is a period in which it lost events. The gap begins when the earliest lost event
+            // began, which may be before this append.
             slot.Host.OpenGap(slot, events.Select(n => n.Event).OfType<IPastEvent>().Select(p => p.Began).Append(began).Min(), e.Reason);
         }
     }

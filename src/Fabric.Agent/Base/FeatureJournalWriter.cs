@@ -8,7 +8,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Fabric.Agent.Base;
 
-/// <summary>Writes a <see cref="FeatureJournal"/>, with its snapshots and its retention. Lives on the event loop.</summary>
+/// <summary>Writes a <see cref="FeatureJournal"/> (a feature's own event log), with its snapshots and retention. Lives on the event loop.</summary>
 public sealed class FeatureJournalWriter : IAsyncDisposable
 {
     /// <summary>A snapshot is taken when the events since the last one reach its size, and at least this many bytes.</summary>

@@ -9,7 +9,7 @@ public sealed class HostNetworkWatch(IKernel kernel, TimeProvider time, ILogger<
 {
     private static readonly TimeSpan DebounceDelay = TimeSpan.FromMilliseconds(200);
 
-    /// <summary>Raised when links, addresses, routes, routing rules or nftables rules of this machine may have changed.</summary>
+    /// <summary>Raised when links, addresses, routes, routing rules or nftables rules of this host may have changed.</summary>
     public event Action? Changed;
 
     public async Task RunAsync(CancellationToken cancellationToken)

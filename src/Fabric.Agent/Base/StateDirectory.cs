@@ -38,7 +38,7 @@ public sealed class StateDirectory : IDisposable
         Incarnation = to;
     }
 
-    /// <summary>Whether the cluster store has confirmed this node's pod CIDRs since the machine booted.</summary>
+    /// <summary>Whether the cluster store has confirmed this node's pod CIDRs since the host booted.</summary>
     public bool IsBootConfirmed(string bootId) =>
         File.Exists(ConfirmedBootPath) && File.ReadAllText(ConfirmedBootPath).Trim() == bootId;
 

@@ -10,7 +10,7 @@ namespace Fabric.Agent.Cluster;
 
 /// <summary>Copies cluster events into the node's journal before they are acted on, each at most once.</summary>
 /// <remarks>
-/// After a restart without the store, the copies provide the mesh. They also provide the cluster's history, as far back as this node's journal reaches.
+/// After a restart without the store, the tunnel peers are restored from the copies. They also serve queries about the cluster's history.
 /// </remarks>
 public sealed class ClusterEventCopies(IEntityHost host, NodeFold fold, ILogger<ClusterEventCopies> log)
 {

@@ -15,7 +15,7 @@ namespace Fabric.Agent.Cluster;
 /// <param name="kubernetes">Null outside Kubernetes.</param>
 /// <param name="confirmed">Called on the loop once this node has read and applied its pod CIDRs from the store.</param>
 /// <remarks>
-/// Every cluster event is copied into the node's journal before it is acted on, so the mesh survives a restart without the store. Lives on the event loop. An
+/// Every cluster event is copied into the node's journal before it is acted on, so tunnels survive a restart without the store. Lives on the event loop. An
 /// unreachable store blocks nothing here.
 /// </remarks>
 public sealed class ClusterLink(
@@ -199,7 +199,7 @@ public sealed class ClusterLink(
 /// <summary>The host functions that the cluster code needs.</summary>
 /// <param name="OpenStore">Fails with <see cref="JournalException"/> while the store can't be reached.</param>
 /// <param name="RaiseIncarnation">Stores a higher incarnation; fails with <see cref="IOException"/>.</param>
-/// <param name="ConfirmBoot">Records that the store has confirmed this node's pod CIDRs since the machine booted.</param>
+/// <param name="ConfirmBoot">Records that the store has confirmed this node's pod CIDRs since the host booted.</param>
 public sealed record ClusterAccess(Func<IClusterStore> OpenStore, Action<long> RaiseIncarnation, Action ConfirmBoot, ICheckpointStore Checkpoints);
 
 /// <summary>The parts of this node that the cluster's streams act on.</summary>

@@ -8,7 +8,7 @@ namespace Fabric.Agent.Cluster;
 
 /// <summary>Sends the commands of operators and of this node to the cluster's entities.</summary>
 /// <remarks>
-/// It takes no lease: compare-and-set protects its actors and the leader's from each other. The leader watches these streams and carries out the follow-up work
+/// It needs no lease: optimistic concurrency resolves conflicts with the leader's writes. The leader watches these streams and carries out the follow-up work
 /// of a command.
 /// </remarks>
 /// <param name="access">The store, and this node's own actors for the cluster's entities; null before the node has joined.</param>
@@ -29,7 +29,7 @@ public sealed partial class ClusterOperations(
         return await cluster.Entities.Membership.AskAsync(drain, cancellationToken) is not AskResult.Replied and var answer
             ? NotDone(answer)
             : new OperationOutcome.Done(isDrained
-                ? $"node {name} takes no new pods. Once its pods are gone, its agent's orderly stop takes it out of the cluster"
+                ? $"node {name} takes no new pods. Once its pods are gone, stop its agent to remove it from the cluster"
                 : $"node {name} takes pods again");
     }
 
@@ -92,7 +92,7 @@ public sealed partial class ClusterOperations(
     /// Refreshes the membership before a decision on another stream, because the members limit which events may be written there. A follower may not have seen
     /// a new member yet.
     /// </summary>
-    /// <returns>Why the membership can't be read, or null. A node whose version can't read further uses the members that it knows.</returns>
+    /// <returns>Why the membership can't be read, or null. An agent too old for the newest events uses its last known members.</returns>
     private static async Task<AskResult?> ReadMembersAsync(ClusterEntities entities, CancellationToken cancellationToken) =>
         await entities.Membership.RefreshAsync(cancellationToken) is AskResult.Unavailable { NeedsNewerVersion: false } fault ? fault : null;
 

@@ -6,7 +6,7 @@ using Fabric.Messages;
 
 namespace Fabric.Agent.Cluster;
 
-/// <summary>Grows and shrinks this node's address pools, and reserves capacity in them for the ADDs in progress.</summary>
+/// <summary>Adds and removes the blocks (per-node CIDRs) of this node's address pools, and reserves capacity for CNI ADDs in progress.</summary>
 /// <remarks>
 /// Take a block from the cluster before adding it, and return it only after removing it. Then no crash lets this node assign an address that another node may
 /// own. Methods return the failure, or null. Lives on the event loop.

@@ -8,7 +8,7 @@ using Fabric.Messages;
 
 namespace Fabric.Agent.Cluster;
 
-/// <summary>Keeps a tunnel to every other node of a network's mesh, and to no other.</summary>
+/// <summary>Keeps a tunnel to every other node in a network's mesh (its set of tunnel endpoints), and closes all other tunnels.</summary>
 /// <param name="joined">The virtual network; null for the default one.</param>
 public sealed class MeshFollower(NodeParameters node, IEntityHost host, NodeFold fold, FollowedNetwork? joined = null)
     : StreamFollower<VtepMesh.State>(new VtepMesh(), joined is null ? VtepMesh.Id(node.Network) : VtepMesh.Id(joined.Network, joined.Vni),

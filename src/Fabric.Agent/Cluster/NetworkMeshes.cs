@@ -9,7 +9,7 @@ using Fabric.Messages;
 namespace Fabric.Agent.Cluster;
 
 /// <summary>
-/// Follows the mesh of each virtual network that this node is in. If one of them is routed, it follows the meshes of all other routed networks too.
+/// Follows the mesh (the tunnel endpoints) of each virtual network that this node is in. If one is routed, it follows all other routed networks too.
 /// </summary>
 /// <remarks>Lives on the event loop.</remarks>
 public sealed class NetworkMeshes(NodeParameters node, IEntityHost host, NodeFold fold, NetworksFollower known, FollowContext context)

@@ -38,7 +38,7 @@ public sealed class NetworkReconciler(
     private NetworksFollower? _known;
     private string? _failure;
 
-    /// <summary>Finds the uplink that connects a network to machines outside the cluster; null if there is none.</summary>
+    /// <summary>Finds the uplink that connects a network to hosts outside the cluster; null if there is none.</summary>
     public Func<Vni, NetworkUplink?>? UplinkOf { get; set; }
 
     /// <summary>Called when the cluster store is reached for the first time. From then on networks can be joined and left.</summary>

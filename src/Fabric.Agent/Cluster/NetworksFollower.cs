@@ -12,7 +12,8 @@ public sealed class NetworksFollower(NodeParameters node)
     /// <summary>Raised after each change of the state.</summary>
     public event Action? Changed;
 
-    // Copy only events about this node's own blocks and claims, and those that concern all nodes. Other nodes' blocks are known from the mesh.
+    // Copy only events about this node's own address blocks and single addresses, and those that concern all nodes. Other nodes' blocks arrive with their
+    // tunnel endpoints.
     protected override bool Concerns(IEvent e) => e switch
     {
         VirtualNetworkEvent.BlocksTaken taken => taken.NodeUid == node.NodeUid,

@@ -4,7 +4,7 @@ using Fabric.Datapath.Reconcile;
 
 namespace Fabric.Agent.Cluster;
 
-/// <summary>Records the leader's overlay as the cluster's, if its options confirm the change or it is the only node.</summary>
+/// <summary>Makes the leader's overlay options (type, port, VNI) the cluster's, if --confirm-change allows it or the leader is the only node.</summary>
 internal sealed class OverlayChangeController(SingletonTerm term, NodeParameters node, NodeFold fold) : ISingletonController
 {
     public Task WatchAsync(CancellationToken cancellationToken) => Task.Delay(Timeout.InfiniteTimeSpan, term.Time, cancellationToken);

@@ -6,7 +6,7 @@ using Fabric.Messages;
 
 namespace Fabric.Agent.Cluster;
 
-/// <summary>Derives the cluster state that a node's running pods depend on from its journal.</summary>
+/// <summary>Reconstructs, from a node's own journal, the cluster state that its running pods depend on. Used to rebuild a lost cluster store.</summary>
 internal static class StateInUse
 {
     public static PodCidr.State? PodCidrs(NodeParameters node, NodeState state)

@@ -5,7 +5,7 @@ namespace Fabric.Agent.Cluster;
 
 /// <summary>Tracks when the cluster store last answered this node, and why it is unavailable.</summary>
 /// <remarks>
-/// Each user (a component that uses the store) reports separately, because the store may allow reads but not writes. Each reason is logged once until all users
+/// Each component that uses the store reports separately, because the store may allow reads but not writes. Each reason is logged once until all components
 /// have recovered. Lives on the event loop.
 /// </remarks>
 public sealed class StoreContact(TimeProvider time, ILogger<StoreContact> log)
@@ -13,18 +13,18 @@ public sealed class StoreContact(TimeProvider time, ILogger<StoreContact> log)
     private readonly SortedDictionary<string, string> _faults = new(StringComparer.Ordinal);
     private readonly HashSet<string> _loggedReasons = new(StringComparer.Ordinal);
 
-    /// <summary>Raised when the store is lost or reached again, and when a user receives new data from it.</summary>
+    /// <summary>Raised when the store is lost or reached again, and when a component receives new data from it.</summary>
     public ChangeSignal Changes { get; } = new();
 
-    /// <summary>Why the store can't be used; null while it serves every user.</summary>
+    /// <summary>Why the store can't be used; null while it serves every component.</summary>
     public string? Fault => _faults.Count > 0 ? _faults.First().Value : LastAt is null ? "not reached yet" : null;
 
     public DateTimeOffset? LastAt { get; private set; }
 
-    /// <summary>Whether the store is currently unavailable to a user.</summary>
+    /// <summary>Whether the store is currently unavailable to a component.</summary>
     public bool IsInterrupted(string user) => _faults.ContainsKey(user);
 
-    /// <param name="user">The user that the store has answered.</param>
+    /// <param name="user">The component that the store has answered.</param>
     public void Reached(string user)
     {
         var isFirstContact = LastAt is null;
@@ -44,7 +44,7 @@ public sealed class StoreContact(TimeProvider time, ILogger<StoreContact> log)
             Changes.Raise();
     }
 
-    /// <param name="fault">Why the store is unavailable to the user; null if it is available.</param>
+    /// <param name="fault">Why the store is unavailable to the component; null if it is available.</param>
     public void Report(string user, string? fault)
     {
         if (fault is null)
@@ -53,7 +53,7 @@ public sealed class StoreContact(TimeProvider time, ILogger<StoreContact> log)
             Interrupted(user, fault);
     }
 
-    /// <summary>Called when a user does not need the store any more.</summary>
+    /// <summary>Called when a component does not need the store any more.</summary>
     public void Forget(string user)
     {
         if (!_faults.Remove(user) || _faults.Count > 0)

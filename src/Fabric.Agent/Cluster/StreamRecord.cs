@@ -7,7 +7,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Fabric.Agent.Cluster;
 
-/// <summary>Keeps a followed stream's state in this node's journal. Copied events alone would not show the state before the first of them.</summary>
+/// <summary>Snapshots a cluster stream's state into this node's journal, as the starting point for replaying the events that are copied there.</summary>
 /// <remarks>Lives on the event loop.</remarks>
 public sealed class StreamRecord<TState>(FollowedStream<TState> stream, NodeFold fold, TimeProvider time, ILogger log)
     where TState : class

@@ -93,9 +93,11 @@ internal sealed class UnderlayWatch(NodeOptions options, NodeParameters node, Ti
         var what = $"{gone} is no longer an address of this machine";
         if (!options.UnderlayAddresses.IsEmpty)
             return (null, $"{what}, so other nodes can't reach this node's pods; restore the address or change --underlay-address");
-        return !Next.IsEmpty ? ($"{what}, {string.Join(", ", Next)} is", null)
-            : Underlay.FindDefaultAddress() is { } next ? ($"{what}, {next} is", null)
-            : (null, $"{what}, and no default route provides another one: other nodes can't reach this node's pods");
+        if (!Next.IsEmpty)
+            return ($"{what}; the new address is {string.Join(", ", Next)}", null);
+        if (Underlay.FindDefaultAddress() is { } next)
+            return ($"{what}; the new address is {next}", null);
+        return (null, $"{what}, and no default route provides another one: other nodes can't reach this node's pods");
     }
 
     private (string? Change, string? Fault) CheckMtu(UnderlayMtu mtu, bool hasPeers)

@@ -51,7 +51,7 @@ internal sealed class Attacher(
         }
         // Until the attachment is in the journal, nothing else marks the network as in use on this node.
         using var use = joined;
-        // Machines on a provider network send frames of their LAN's MTU, which a smaller interface would drop without an ICMP error.
+        // Hosts on a provider network send frames of their LAN's MTU, which a smaller interface would drop without an ICMP error.
         if (use?.Joined.Uplink is { } uplink && await kernel.FindMtuAsync(uplink.Interface, cancellationToken) is { } lan)
             node = node with { MtuBytes = lan };
         var wanted = Wanted(request, sandbox, node, use);

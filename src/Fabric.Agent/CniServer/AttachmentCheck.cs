@@ -48,7 +48,7 @@ internal sealed class AttachmentCheck(
         {
             await host.AskPortAsync(request, new Port.Command.LearnMac(port.Attempt, seen.Mac));
             if (!await TryReconcileAsync(port, cancellationToken))
-                return CniErrors.TryAgainLater($"the MAC of {attachment} has changed, and Open vSwitch does not let it pass yet", request.Correlation);
+                return CniErrors.TryAgainLater($"the MAC of {attachment} has changed, and its flows are not updated yet", request.Correlation);
         }
         if (differences.Count > 0)
             return CniErrors.AttachmentDiffers(attachment, differences, request.Correlation);

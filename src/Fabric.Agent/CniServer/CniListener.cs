@@ -102,11 +102,13 @@ public sealed class CniListener(
         var correlation = newCorrelation();
         var parse = CniRequest.Parse(call.Frame, correlation, Readers);
         var request = (parse as CniParse.Parsed)?.Request;
-        var reply = parse is CniParse.Failed failed
-            ? CniReply.Failed(failed.Error, failed.CniVersion)
-            : RefusalOf(call, request!, hasSlot) is { } refusal
-                ? CniReply.Failed(refusal, request!.Configuration.CniVersion)
-                : await HandleAsync(connection, call, request!, cancellationToken);
+        CniResultFrame reply;
+        if (parse is CniParse.Failed failed)
+            reply = CniReply.Failed(failed.Error, failed.CniVersion);
+        else if (RefusalOf(call, request!, hasSlot) is { } refusal)
+            reply = CniReply.Failed(refusal, request!.Configuration.CniVersion);
+        else
+            reply = await HandleAsync(connection, call, request!, cancellationToken);
         // The runtime deletes the namespace once it has the reply, so the agent must release the namespace first.
         call.Dispose();
         await connection.SendAsync(reply, cancellationToken);
@@ -174,6 +176,7 @@ public interface IPodCallObserver
     void Answered(PodCall call);
 }
 
+/// <summary>The outcome of a CNI ADD or DEL for a pod.</summary>
 /// <param name="Container">As passed by the runtime, not validated.</param>
 /// <param name="Code">The CNI error code; 0 for success.</param>
 public sealed record PodCall(bool IsAdd, PodRef Pod, string Container, int Code, string Message, CorrelationId Correlation);

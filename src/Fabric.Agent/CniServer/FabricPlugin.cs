@@ -21,7 +21,7 @@ internal sealed class FabricPlugin(
         if (request.Configuration.Ipam?.Type == "dhcp")
         {
             return (null, CniErrors.UnsupportedField("ipam.type", "dhcp",
-                "no DHCP server can answer on the fabric's pod network; leave ipam out to get an address from Fabric, or use host-local or static",
+                "no DHCP server can answer on the fabric's pod network; omit ipam to get an address from Fabric, or use host-local or static",
                 request.Correlation));
         }
         var (annotated, invalid) = Annotate(request);
@@ -30,7 +30,7 @@ internal sealed class FabricPlugin(
         if (annotated.Configuration.Runtime.Bandwidth?.Egress is { } egress && !ovs.HasMeters)
         {
             return (null, CniErrors.UnsupportedField("runtimeConfig.bandwidth.egressRate", $"{egress.BitsPerSecond}",
-                "this machine's Open vSwitch has no meters, which need Linux 4.15; leave the limit out", request.Correlation));
+                "this host's Open vSwitch has no meters, which need Linux 4.15; remove the limit", request.Correlation));
         }
         if (hostPorts.Claim(annotated) is { } taken)
             return (null, taken);

@@ -2,7 +2,7 @@ using Fabric.Agent.CniSpec;
 
 namespace Fabric.Agent.CniServer;
 
-/// <summary>A feature's part in every ADD. Steps run in the order of their registration, on the event loop.</summary>
+/// <summary>A feature's hooks into every CNI ADD. Steps run in the order of their registration, on the event loop.</summary>
 public interface IAddStep
 {
     /// <summary>Adds the feature's data about the pod to the runtime's request. Runs first, once for each call.</summary>

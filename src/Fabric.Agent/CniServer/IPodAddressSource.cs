@@ -16,6 +16,7 @@ public interface IPodAddressSource
     void AddEnded(AttachmentId attachment);
 }
 
+/// <summary>The pools and addresses that a feature has chosen for a pod's interface.</summary>
 /// <param name="Pools">At most one of each IP family.</param>
 /// <param name="Addresses">The addresses to request from them; empty for any.</param>
 /// <param name="Mac">Used unless the pod asks for another.</param>

@@ -73,8 +73,8 @@ internal sealed class PodInterfaces(
         var error = await PluginOf(request).CheckAsync(request, sandbox, ipam, cancellationToken);
         foreach (var further in SecondariesOf(request.Attachment!.Value))
         {
-            var secondary = RequestOf(further, request);
-            error ??= await PluginOf(secondary).CheckAsync(secondary, sandbox, null, cancellationToken);
+            var secondaryRequest = RequestOf(further, request);
+            error ??= await PluginOf(secondaryRequest).CheckAsync(secondaryRequest, sandbox, null, cancellationToken);
         }
         return error;
     }
@@ -93,8 +93,8 @@ internal sealed class PodInterfaces(
         async Task<CniError?> DelSecondaryAsync(AttachmentId further)
         {
             using var registration = sandbox is null ? null : sandboxes.Register(further, sandbox);
-            var secondary = RequestOf(further, request);
-            return await PluginOf(secondary).DelAsync(secondary, sandbox, null, cancellationToken);
+            var secondaryRequest = RequestOf(further, request);
+            return await PluginOf(secondaryRequest).DelAsync(secondaryRequest, sandbox, null, cancellationToken);
         }
     }
 

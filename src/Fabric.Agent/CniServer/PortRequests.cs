@@ -5,6 +5,7 @@ using Fabric.Messages;
 
 namespace Fabric.Agent.CniServer;
 
+/// <summary>Sends commands for a CNI call to the entity that manages the pod's bridge port.</summary>
 public static class PortRequests
 {
     /// <summary>The runtime gives up after a few minutes; an attachment has its own, shorter deadline.</summary>

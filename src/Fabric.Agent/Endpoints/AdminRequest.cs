@@ -27,7 +27,7 @@ public sealed record AdminRequest(HttpContext Context, CancellationToken Aborted
         if (Query.FirstOrDefault(q => !known.Contains(q.Key)) is not { Key: { } name } extra)
             return;
         var message = known.Length > 1 ? $"there is no parameter '{name}'; there are {string.Join(", ", known)}"
-            : $"{Context.Request.Path.Value} takes {(known is [var only] ? $"only '{only}'" : "no parameters")}, so not '{name}'";
+            : $"{Context.Request.Path.Value} takes {(known is [var only] ? $"only '{only}'" : "no parameters")}; remove '{name}'";
         throw new AdminException(400, message, name, extra.Value.ToString(), known);
     }
 

@@ -89,7 +89,7 @@ public sealed class AdminServer(IEnumerable<IAdminRoutes> sources, NodeReader re
             var all = Routes.Select(r => r.Key).Order(StringComparer.Ordinal).ToList();
             throw new AdminException(404, $"there is no '{path}'; there are {string.Join(", ", all)}", null, null, [.. all]);
         }
-        DemandMethod(context, route.Method, $"{context.Request.Method} is not possible here: {path} answers {route.Method}");
+        DemandMethod(context, route.Method, $"{context.Request.Method} is not allowed: {path} accepts only {route.Method}");
         if (!route.ChecksParameters)
             request.AllowOnly(route.Parameters);
         context.Response.ContentType = route.ContentType;

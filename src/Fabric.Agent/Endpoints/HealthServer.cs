@@ -73,7 +73,7 @@ public sealed class HealthServer(EventLoop loop, LoopProbe probe, Func<bool> sta
 /// <remarks>Any thread. At most one probe is pending, so that repeated probes of a stuck loop use no extra memory.</remarks>
 public sealed class LoopProbe(EventLoop loop, TimeProvider time)
 {
-    /// <summary>Longer than any single piece of work on the loop, and shorter than a pod's owner would wait.</summary>
+    /// <summary>Longer than any single piece of work on the loop, and shorter than a user would wait for a pod.</summary>
     public static TimeSpan Deadline { get; } = TimeSpan.FromSeconds(5);
 
     private readonly Lock _gate = new();

@@ -91,7 +91,7 @@ public static class NodeAnswers
             conditions.Add($"the underlay: {fault}");
         if (PeersOfOtherFamily(status.State) is { Length: > 0 } peers)
         {
-            conditions.Add($"there is no tunnel to {string.Join(", ", peers.Take(10))}{(peers.Length > 10 ? " …" : "")}: no underlay address of theirs is of an "
+            conditions.Add($"there is no tunnel to {string.Join(", ", peers.Take(10))}{(peers.Length > 10 ? " …" : "")}: they have no underlay address of an "
                 + "IP family that this node's tunnel port carries (GRE on the kernel datapath carries one, IPv4 if there is one); set --underlay-address");
         }
         conditions.AddRange(status.Refusals.Take(10).Select(refusal => refusal.ToString()));

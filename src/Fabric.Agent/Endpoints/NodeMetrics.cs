@@ -75,7 +75,7 @@ public sealed class NodeMetrics(string version)
     /// <summary>All metrics in Prometheus' text format 0.0.4.</summary>
     public async Task<byte[]> ExportAsync(CancellationToken cancellationToken)
     {
-        // A rate needs a first sample.
+        // Publish these even at zero, because rate() needs an initial sample.
         CniSeconds.Publish();
         Array.ForEach([AppendsUnknown, ActorRestarts, Drifts, PodEventsDropped], counter => counter.Publish());
         Set("fabric_journal_writable", "1 unless the last attempt to write the journal failed.", _isJournalWritable);

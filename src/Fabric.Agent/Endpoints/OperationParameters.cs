@@ -105,7 +105,7 @@ public sealed class OperationParameters(IQueryCollection query)
         if (gateways.GroupBy(g => g.IsV6).Any(g => g.Count() > 1) || gateways.Any(g => !cidrs.Any(c => c.IsV6 == g.IsV6)))
             _fault ??= new AdminError("'gateway' is one address for each subnet", "gateway", Text("gateway"), []);
         if (excluded.Any(e => !cidrs.Any(c => c.IsV6 == e.IsV6)))
-            _fault ??= new AdminError("'exclude' names addresses of a family that the network has none of", "exclude", Text("exclude"), []);
+            _fault ??= new AdminError("'exclude' has addresses of an IP family for which there is no subnet", "exclude", Text("exclude"), []);
         return
         [
             .. cidrs.Select((cidr, i) => new NetworkSubnet(cidr,

@@ -39,7 +39,7 @@ public abstract class AgentFeature : IOptionSource
     /// <summary>Its nftables rules, routes and settings.</summary>
     public virtual HostFeature? NewHostSetup(NodeOptions options) => null;
 
-    /// <summary>Registers the parts that use the machine only through registered services. The simulation runs them too.</summary>
+    /// <summary>Registers the parts that access the host only through registered services. The simulation runs them too.</summary>
     public virtual void AddServices(IServiceCollection services, NodeOptions options)
     {
     }

@@ -5,7 +5,7 @@ using Fabric.Messages;
 
 namespace Fabric.Agent.Features;
 
-/// <summary>A feature's part in the agent's start, before its options are final.</summary>
+/// <summary>A feature's hooks into the agent's startup, before its options are final.</summary>
 public interface IStartStep : IContribution
 {
     /// <summary>Locates the Kubernetes API, with the features' adjustments. The uninstaller uses it too.</summary>
@@ -23,6 +23,7 @@ public interface IStartStep : IContribution
     Task<Action<NodeOptions>?> CompleteAsync(StartContext start, CancellationToken cancellationToken) => Task.FromResult<Action<NodeOptions>?>(null);
 }
 
+/// <summary>The inputs of a startup step, and the sinks for its messages.</summary>
 /// <param name="Api">Null if the agent has none, or no step uses it.</param>
 /// <param name="Errors">Receives a message for each error.</param>
 public sealed record StartContext(RawOptions Raw, IKubernetesApi? Api, ICollection<string> Errors, Action<string> Report);

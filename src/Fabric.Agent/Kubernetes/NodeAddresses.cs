@@ -21,7 +21,7 @@ public static class NodeAddresses
     ];
 
     /// <summary>Gets the Node's addresses from the API, and selects the tunnel endpoints.</summary>
-    /// <param name="isOwn">Whether an interface of this machine holds the address.</param>
+    /// <param name="isOwn">Whether an interface of this host has the address.</param>
     /// <param name="hasFallback">Whether the agent can start without an answer. If not, it waits for the API server.</param>
     /// <returns>Empty if there are none, or if the API does not answer in time; the reason is reported.</returns>
     public static async Task<ImmutableArray<IpAddress>> FindAsync(IKubernetesApi api, NodeName node, Func<IpAddress, bool> isOwn,

@@ -22,7 +22,7 @@ public sealed class NodeNetworkReporter(
     IKubernetesApi api, OwnNode own, NodeParameters node, Func<AgentStatus> facts, TimeProvider time, ILogger<NodeNetworkReporter> log,
     Func<double>? jitter = null)
 {
-    /// <summary>Users and programs wait for conditions, so this many changes of a condition's status are written without delay.</summary>
+    /// <summary>The token bucket's size: this many condition transitions are written without delay, because users and programs wait for them.</summary>
     private const int Burst = 5;
 
     /// <summary>Other changes wait for this time after the last write.</summary>

@@ -55,7 +55,7 @@ public sealed class NodeObjectReconciler(
             if (own.Current is not { } current || ChangesFor(current, cause, isOverdue) is not { Count: > 0 } changes)
                 await Task.Delay(PollInterval, time, cancellationToken);
             else if (await TryAsync(changes, cancellationToken))
-                await Task.Delay(_backoff.Reset(), time, cancellationToken); // Two writers that disagree must not write without end.
+                await Task.Delay(_backoff.Reset(), time, cancellationToken); // Avoids a hot loop if another controller reverts the change.
             else
                 await Task.Delay(_backoff.Next(), time, cancellationToken);
         }
@@ -65,7 +65,7 @@ public sealed class NodeObjectReconciler(
     {
         var (changes, now) = (new List<(ApiPatch, string?, string)>(), readiness());
         var condition = current.Status?.Conditions?.FirstOrDefault(c => c.Type == Condition);
-        // Where another plugin has set the condition, Fabric may serve no pod at all.
+        // If another plugin has set the condition, Fabric may have no pods here. Override it only if existing pods are affected.
         if (isOverdue && condition?.Status != "True" && (condition?.Reason == Up || now.Code == (int)CniErrorCode.NotAvailableAndImpaired))
             changes.Add((new ApiPatch.Strategic(ConditionPatch("True", Down, cause!)), "status", $"{Condition} is True: {cause}"));
         if (now.IsReady ? condition?.Status != "False" : cause is null && condition?.Reason == Down)

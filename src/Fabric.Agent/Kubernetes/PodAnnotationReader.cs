@@ -122,7 +122,8 @@ public sealed class PodAnnotationReader(
         if (error is not null || wanted!.Annotations != AnnotationUse.None || further is not null)
         {
             ignored(attached.Pod, "the Kubernetes API did not answer when this pod was attached, so its annotations "
-                + $"{(further is null ? "fabric.cni.dev/…" : further.Key)} had no effect{(error is null ? "" : $" (and {error.Message})")}; delete the pod to attach it as they say");
+                + $"{(further is null ? "fabric.cni.dev/…" : further.Key)} had no effect{(error is null ? "" : $" (and {error.Message})")}; "
+                + "recreate the pod to apply them");
         }
     }
 }

@@ -5,7 +5,7 @@ using Fabric.Messages;
 
 namespace Fabric.Agent.Kubernetes;
 
-/// <summary>Writes a series to its Event object.</summary>
+/// <summary>Creates or updates the Kubernetes Event that counts a pod's repeated failures.</summary>
 internal sealed class PodEventWriter(IKubernetesApi api, NodeName node, TimeProvider time)
 {
     /// <summary>Makes one attempt. It may have to be called again.</summary>

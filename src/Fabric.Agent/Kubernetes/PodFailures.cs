@@ -2,13 +2,13 @@ using Fabric.Agent.CniServer;
 
 namespace Fabric.Agent.Kubernetes;
 
-/// <summary>Decides which failed calls are worth an Event, and forgets resolved failures.</summary>
+/// <summary>Decides which failed CNI calls get a Kubernetes Event, and forgets resolved failures.</summary>
 /// <remarks>
 /// <para>
-/// A failed ADD is worth one at once. "Try again later" (11) is worth one only if no ADD of the pod has succeeded for <see cref="Patience"/>: the agent and
+/// A failed ADD gets an Event at once. "Try again later" (11) gets an Event only if no ADD of the pod has succeeded for <see cref="Patience"/>: the agent and
 /// Open vSwitch take seconds to start, and the runtime retries automatically.
 /// </para>
-/// <para>A failed DEL is worth one if the runtime has been repeating it for <see cref="DetachPatience"/>.</para>
+/// <para>A failed DEL gets an Event if the runtime has been repeating it for <see cref="DetachPatience"/>.</para>
 /// </remarks>
 internal sealed class PodFailures
 {

@@ -8,7 +8,7 @@ using Fabric.Messages;
 
 namespace Fabric.Agent.Options;
 
-/// <summary>The parameters that depend only on the options and this machine, and are known before the cluster is contacted.</summary>
+/// <summary>The parameters that depend only on the options and this host, and are known before the cluster is contacted.</summary>
 public sealed record NodeParameters(
     NodeOptions Options, string NodeUid, ImmutableArray<IpAddress> Vteps, int MtuBytes, string BootId, string Version)
 {

@@ -117,8 +117,9 @@ public sealed class AgentRemoting(NodeOptions options, IPEndPoint address, Singl
             throw new IOException($"node {node}'s agent does not answer {options.NodeName}; 'fabric members' shows whether other nodes reach it");
         // While member slots are free, each running agent has one, so an agent without a slot is stopped.
         var isStopped = status.IsUp && cluster.Members.Length + status.NonMembers.Length < options.ClusterSeats && !status.NonMembers.Contains(node.Value);
-        var target = cluster.Members.FirstOrDefault(m => m.Node == node.Value)?.Address ?? (isStopped ? null
-            : status.AddressOf(node.Value) ?? (underlay is null ? null : AgentCluster.AddressOf(new IPEndPoint(underlay, address.Port))));
+        var target = cluster.Members.FirstOrDefault(m => m.Node == node.Value)?.Address;
+        if (target is null && !isStopped)
+            target = status.AddressOf(node.Value) ?? (underlay is null ? null : AgentCluster.AddressOf(new IPEndPoint(underlay, address.Port)));
         if (target is null)
             throw new IOException($"node {node}'s agent is not in the cluster of agents; 'fabric members' shows which are");
         await RemoteRequest.CopyAsync(system, target, question, begin, answer, cancellationToken);
@@ -138,7 +139,7 @@ public sealed class AgentRemoting(NodeOptions options, IPEndPoint address, Singl
         var isMember = !status.IsClient;
         var target = isMember ? cluster.Members.FirstOrDefault(m => m.Node == holder?.Value)?.Address : cluster.Contacts.Current;
         if (target is null)
-            throw new IOException("no agent is known to run the singletons");
+            throw new IOException("no leader is known; 'fabric members' shows the state of the agents");
         using var abort = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         var watching = isMember ? CancelWhenUnreachableAsync(cluster, holder!.Value, abort) : Task.CompletedTask;
         try
@@ -268,11 +269,10 @@ public sealed class AgentRemoting(NodeOptions options, IPEndPoint address, Singl
         var isOverdue = _contact.LostFor >= (_contact.HadContact ? RejoinTimeout : JoinTimeout);
         // A single dead agent is a fault of its own node. An agent that is waiting to rejoin is running, so the path to it is broken.
         var isPartitioned = !unreachable.IsEmpty && (_contact.LostFor is not null || !status.Waiting.IsEmpty);
-        return isOverdue || isPartitioned
-            ? RemotingFault.Describe(unreachable.IsEmpty && status.IsUp
-                ? status.NonMembers
-                : unreachable, cluster.JoinFault, cluster.CertificateFault, address.Port)
-            : null;
+        if (!isOverdue && !isPartitioned)
+            return null;
+        var missingNodes = unreachable.IsEmpty && status.IsUp ? status.NonMembers : unreachable;
+        return RemotingFault.Describe(missingNodes, cluster.JoinFault, cluster.CertificateFault, address.Port);
     }
 
     private void Report(string what)

@@ -125,7 +125,7 @@ internal sealed class CheckCommand(CommonOptions common, Kubectl kubectl)
     }
 }
 
-/// <summary>What all checks of one run share.</summary>
+/// <summary>The context that all checks of one run share.</summary>
 internal sealed record CheckRun(Kubectl Kubectl, Installation Installation, TimeSpan PodTimeout, CancellationToken Interrupted)
 {
     public string Token { get; } = $"fabric-check-{Guid.NewGuid():N}";

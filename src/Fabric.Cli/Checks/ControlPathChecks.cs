@@ -6,6 +6,7 @@ using Fabric.Messages;
 
 namespace Fabric.Cli;
 
+/// <summary>A node, with the host-network test pod that sends its probes.</summary>
 /// <param name="Agent">Where the node's agent listens; null if none does.</param>
 internal sealed record ControlHost(string Node, TemporaryPod Pod, IPEndPoint? Agent);
 

@@ -6,6 +6,7 @@ namespace Fabric.Cli;
 /// <summary>A node's two test pods. A NetworkPolicy lets only the open pods connect to the isolated ones, and only to one port.</summary>
 internal sealed record TestNode(string Name, TemporaryPod Open, TemporaryPod Isolated, int Mtu);
 
+/// <summary>A packet that a test pod sends for one check.</summary>
 /// <param name="Peer">The destination's node; null for a Service.</param>
 internal sealed record PodProbe(string Check, string Node, TemporaryPod Source, string? Peer, Probe Probe);
 

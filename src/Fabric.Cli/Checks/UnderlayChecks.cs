@@ -3,6 +3,7 @@ using Fabric.Messages;
 
 namespace Fabric.Cli;
 
+/// <summary>A node, with its host-network test pod and its underlay addresses and ports.</summary>
 internal sealed record UnderlayHost(string Node, TemporaryPod Pod, NodeUnderlay Underlay);
 
 /// <summary>Before the installation: opens the agent's ports on each node, and sends to those of the next node.</summary>
@@ -30,7 +31,7 @@ internal sealed class UnderlayChecks(CheckRun run)
     private async Task<CheckResult> ListenAsync(UnderlayHost host, ProbeSession session)
     {
         var underlay = host.Underlay;
-        // With several NICs, a reply from the wildcard address could have another source than the request went to.
+        // With several NICs, a reply from the wildcard address could have a source address other than the request's destination.
         Listener[] listeners =
         [
             .. InstalledFeatures.Of<UdpPortSet>().SelectMany(set => set.Ports.Of(underlay) ?? []).Prepend(underlay.OverlayPort)

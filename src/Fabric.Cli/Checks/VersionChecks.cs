@@ -32,11 +32,13 @@ internal static partial class VersionChecks
     public static CheckResult Kubernetes(string text)
     {
         const string Name = "kubernetes";
-        return Parse(text) is not { } version ? CheckResult.Skip(Name, $"{text} is not a version number")
-            : version < s_minKubernetes ? CheckResult.Fail(Name, $"{text} is too old", $"upgrade to {s_minKubernetes} or later")
-            : version < s_admissionPolicies
-                ? CheckResult.Warn(Name, $"{text} can't limit each agent to its own Node and pods", $"upgrade to {s_admissionPolicies} or later")
-            : CheckResult.Pass(Name, text);
+        if (Parse(text) is not { } version)
+            return CheckResult.Skip(Name, $"{text} is not a version number");
+        if (version < s_minKubernetes)
+            return CheckResult.Fail(Name, $"{text} is too old", $"upgrade to {s_minKubernetes} or later");
+        if (version < s_admissionPolicies)
+            return CheckResult.Warn(Name, $"{text} can't limit each agent to its own Node and pods", $"upgrade to {s_admissionPolicies} or later");
+        return CheckResult.Pass(Name, text);
     }
 
     /// <param name="text">As a Node reports it: <c>containerd://2.1.4</c>.</param>

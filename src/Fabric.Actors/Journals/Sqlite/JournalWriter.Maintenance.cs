@@ -56,7 +56,7 @@ internal sealed partial class JournalWriter
 
     public void DropEvents(IReadOnlyCollection<long> orderings) => InTransaction(() => Delete(orderings));
 
-    /// <summary>Drops the snapshots of folds (projections of the whole journal) that are older than a dropped event, except each fold's newest.</summary>
+    /// <summary>Drops the snapshots of whole-journal projections that are older than a dropped event, except each projection's newest.</summary>
     public void DropFoldSnapshots() => InTransaction(() => _connection.Execute("""
         DELETE FROM snapshot WHERE pid IN (SELECT pid FROM head WHERE last_sequence_nr = 0)
           AND sequence_nr < (SELECT value FROM meta WHERE key = 'dropped_through')

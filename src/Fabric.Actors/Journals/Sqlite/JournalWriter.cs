@@ -232,7 +232,7 @@ internal sealed partial class JournalWriter : IDisposable
     private long StoredLastOrdering() => Math.Max(_connection.Query("SELECT max(ordering) FROM event"),
         _connection.Query("SELECT value FROM meta WHERE key = 'last_ordering'"));
 
-    // A commit under FULL syncs the whole log, so it also secures what NORMAL has written before it.
+    // A commit under FULL syncs the whole log, so it also makes earlier commits under NORMAL durable.
     private void SetSynchronous(bool full)
     {
         if (_syncing == full)

@@ -1,7 +1,7 @@
 namespace Fabric.Actors;
 
 /// <summary>Interns names as integer ids in a table, with an in-memory cache.</summary>
-/// <param name="prefix">The prefix of each name in the file, which keeps the names of several owners apart.</param>
+/// <param name="prefix">The prefix of each name in the file, which separates the journals that share the file.</param>
 internal sealed class NameTable(SqliteConnection connection, string table, string prefix = "")
 {
     /// <summary>
@@ -39,7 +39,7 @@ internal sealed class NameTable(SqliteConnection connection, string table, strin
         return id;
     }
 
-    /// <returns>Null for a number that the table does not hold, or that is another owner's: the file is damaged.</returns>
+    /// <returns>Null for a number that the table does not hold, or whose name has another prefix: the file is damaged.</returns>
     public string? NameOf(long id)
     {
         if (_names.TryGetValue(id, out var name))
