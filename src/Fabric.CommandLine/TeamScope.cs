@@ -3,7 +3,7 @@ using Fabric.Messages;
 
 namespace Fabric.CommandLine;
 
-/// <summary>What a team (a user with access to one namespace) may see. A server sets it for the command that it runs on that user's behalf.</summary>
+/// <summary>What a team (a namespace-scoped user) may see. A server sets it for the command that it runs on that user's behalf.</summary>
 /// <param name="Since">The namespace's creation. Earlier history belongs to a predecessor with the same name.</param>
 /// <param name="MaxRange">The longest time range that one query may cover.</param>
 public sealed record TeamScope(string Namespace, DateTimeOffset Since, TimeSpan MaxRange)

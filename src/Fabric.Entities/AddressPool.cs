@@ -7,7 +7,10 @@ using Fabric.Messages;
 
 namespace Fabric.Entities;
 
-/// <summary>The node's addresses of one network and IP family. An attachment has at most one address, and an address at most one owner.</summary>
+/// <summary>
+/// Allocates pod addresses of one network and IP family from the node's blocks (CIDRs). An attachment (a pod interface) has at most one address, and an
+/// address at most one owner.
+/// </summary>
 public sealed class AddressPool : IEntity<AddressPool.State>
 {
     public const string PersistenceKind = "pool";

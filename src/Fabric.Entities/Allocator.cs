@@ -4,12 +4,15 @@ using Fabric.Messages;
 
 namespace Fabric.Entities;
 
-/// <summary>Assigns addresses or port numbers to attachments. An attachment has at most one number, and a number at most one owner.</summary>
+/// <summary>Assigns addresses or port numbers to attachments (pod interfaces). An attachment has at most one number, and a number at most one owner.</summary>
 /// <remarks>
 /// Allocation is next-fit. A released number is quarantined for <see cref="Quarantine"/>, so that its previous owner's neighbor entries, connections and
 /// packets in flight are gone before it is reused (docs/reference/pod-network.md). <see cref="Quarantined"/> maps each quarantined number to the
 /// time of its release.
 /// </remarks>
+/// <param name="Held">The allocated number of each attachment.</param>
+/// <param name="Holders">The owner of each allocated number.</param>
+/// <param name="Last">The most recently allocated number.</param>
 public sealed record Allocator<T>(
     ImmutableSortedDictionary<AttachmentId, T> Held,
     ImmutableSortedDictionary<T, AttachmentId> Holders,

@@ -5,7 +5,7 @@ using Fabric.Messages;
 
 namespace Fabric.Entities;
 
-/// <summary>Copies the events of one source stream into the node's journal, in order and each at most once.</summary>
+/// <summary>Copies the events of one source stream, such as the cluster's membership, into the node's journal, in order and each at most once.</summary>
 public sealed class ClusterObserver : IEntity<ClusterObserver.State>
 {
     public const string PersistenceKind = "observed";

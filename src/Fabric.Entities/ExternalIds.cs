@@ -15,7 +15,7 @@ public static class ExternalIds
     /// <summary>The node at the other end of a path that BFD watches.</summary>
     public const string Peer = "fabric.cni.dev/peer";
 
-    /// <summary>Marks a host interface that connects the bridge to machines outside the cluster.</summary>
+    /// <summary>Marks a host interface that connects the bridge to hosts outside the cluster.</summary>
     public const string Uplink = "fabric.cni.dev/uplink";
 
     /// <summary>The node whose agent made a port or a mirror on a bridge that is not Fabric's. These have no <see cref="Owner"/>.</summary>

@@ -16,12 +16,12 @@ public static class GatewayLayout
     /// <summary>The next hop of the routes to pods.</summary>
     public static IpAddress NextHop(bool isV6) => isV6 ? s_nextHopV6 : s_nextHopV4;
 
-    /// <summary>In each block, address 1 is the gateway. Address 2 is the host identity, the host's source address towards pods.</summary>
+    /// <summary>In each pod CIDR, address 1 is the gateway. Address 2 is the host's source address towards pods.</summary>
     public sealed record Address(IpAddress Value, bool IsIdentity);
 
     /// <summary>The gateway device's addresses, in the order in which to add them.</summary>
     /// <remarks>
-    /// Masquerading uses the first address that it finds. In IPv6 that is the one added last, so there the host identity is added before the gateway.
+    /// Masquerading uses the first address that it finds. In IPv6 that is the one added last, so there the host's source address is added first.
     /// </remarks>
     public static IEnumerable<Address> Addresses(ImmutableArray<Cidr> podCidrs) => podCidrs.SelectMany(cidr =>
     {
@@ -33,7 +33,7 @@ public static class GatewayLayout
     public static ImmutableArray<Cidr> ServiceDestinations(ImmutableArray<Cidr> serviceCidrs) =>
         [.. serviceCidrs, ServicePortal.Link(false), ServicePortal.Link(true)];
 
-    /// <summary>The routes to all pods, with the host identity as source address.</summary>
+    /// <summary>The routes to all pods, with address 2 of the pod CIDR as source.</summary>
     public static IEnumerable<(Cidr Destination, IpAddress NextHop, IpAddress Source)> Routes(
         ImmutableArray<Cidr> podCidrs, ImmutableArray<Cidr> clusterCidrs) =>
         from family in podCidrs.GroupBy(c => c.IsV6)

@@ -3,7 +3,7 @@ using Fabric.Messages;
 
 namespace Fabric.Entities;
 
-/// <summary>A feature's part of <see cref="NodeState"/>: an immutable value that is folded over the same events.</summary>
+/// <summary>A feature's part of <see cref="NodeState"/>: an immutable value that is built by applying the same events.</summary>
 /// <remarks>A feature registers its initial value.</remarks>
 public interface IStateSlice : IContribution
 {

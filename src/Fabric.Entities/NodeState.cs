@@ -9,6 +9,8 @@ namespace Fabric.Entities;
 /// The node's desired state, computed by applying the journal's events in order. Reconcilers read nothing else. Stopping at an earlier event gives
 /// the state at that time.
 /// </summary>
+/// <param name="Ordering">The journal position of the last applied event.</param>
+/// <param name="Observed">For each stream that is copied into the journal, the sequence number of its last copied event.</param>
 public sealed record NodeState(
     long Ordering,
     Hlc Hlc,

@@ -15,7 +15,7 @@ public static class NodeStateSnapshot
 
     public static PersistenceId Id { get; } = new("node-state", "all");
 
-    /// <summary>One JSON object: the state's own properties, and one more for each stored slice.</summary>
+    /// <summary>One JSON object: the state's own properties, and one more for each stored slice (a feature's part of the state).</summary>
     public static Snapshot Of(NodeState state)
     {
         using var json = new MemoryStream();
@@ -33,7 +33,7 @@ public static class NodeStateSnapshot
         return new Snapshot(Id, state.Ordering, Manifest, state.Hlc, json.ToArray());
     }
 
-    /// <returns>Null if there is no snapshot, or if this version does not know its format: then fold from the beginning.</returns>
+    /// <returns>Null if there is no snapshot, or if this version does not know its format: then replay the journal from its beginning.</returns>
     /// <exception cref="JournalException">The journal is damaged.</exception>
     public static NodeState? Read(Snapshot? snapshot)
     {

@@ -51,6 +51,7 @@ public sealed class Port : IEntity<PortState>
         /// <summary>The host's end of the link was wrong and has been repaired.</summary>
         public sealed record LinkRepaired(ImmutableArray<string> Findings) : Command;
 
+        /// <summary>The driver has created the veth pair, port and flows.</summary>
         public sealed record Plumbed(PortEvent.AttachmentReady Facts) : Command;
 
         /// <summary>Records a new MAC of the pod's interface. The flows accept the pod's packets only from the recorded MAC.</summary>
@@ -68,6 +69,7 @@ public sealed class Port : IEntity<PortState>
 
         public sealed record PlumbFailed(int Attempt, string Stage, RejectionCode Code, string Message) : Command;
 
+        /// <summary>The driver has removed the flows, port and veth pair.</summary>
         public sealed record Unplumbed(int Attempt) : Command;
 
         public sealed record UnplumbFailed(int Attempt, string Reason) : Command;

@@ -66,6 +66,7 @@ public interface IRoutedPrefixSource : IStateSlice
     string StreamKind { get; }
 }
 
+/// <summary>An event that changes the routed prefixes.</summary>
 public interface IRoutedPrefixEvent : IEvent
 {
     /// <summary>The prefixes that are no longer routed to these nodes.</summary>

@@ -16,7 +16,7 @@ public readonly record struct ServicePortal(IpAddress Address, ushort Port)
 
     private static readonly (Cidr V4, Cidr V6) s_link = (Cidr.Parse("169.254.1.0/24"), Cidr.Parse("100::/120"));
 
-    /// <summary>The subnet used only between the host and the bridge. The host routes it to the bridge, and no other machine can use it.</summary>
+    /// <summary>The subnet used only between the host and the bridge. The host routes it to the bridge, and no other host can use it.</summary>
     public static Cidr Link(bool isV6) => isV6 ? s_link.V6 : s_link.V4;
 
     /// <summary>The source address that hostNetwork endpoints see. Replies to it return through the bridge.</summary>

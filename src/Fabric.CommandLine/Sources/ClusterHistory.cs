@@ -6,7 +6,10 @@ using Fabric.Messages;
 
 namespace Fabric.CommandLine.Sources;
 
-/// <summary>Chooses for each node whether to read history from its agent or from the archive, and records the gaps that neither covers. Thread-safe.</summary>
+/// <summary>
+/// Chooses for each node whether to read history from its agent or from the history server's archive, and records the gaps that neither covers.
+/// Thread-safe.
+/// </summary>
 /// <remarks>An agent that covers the whole time range is preferred, so queries about running nodes don't depend on the archive.</remarks>
 public sealed class ClusterHistory : IDisposable
 {
@@ -119,14 +122,18 @@ public sealed class ClusterHistory : IDisposable
             return null;
         if (horizon is { } first && first < end && end - archived.To > s_maxLag)
         {
-            _lost[node] = $"its own files begin at {Rfc3339TimeConverter.Text(first)}, and the archive lags. Ask about the time before with --until";
+            _lost[node] = $"its local history begins at {Rfc3339TimeConverter.Text(first)}, and the archive lags. Use --until to query an earlier period";
             return null;
         }
         try
         {
             var restored = await archive.RestoreAsync(node, Path.Combine(_folder.Value.FullName, node.Value, $"{hasFailed}"), _cancellation);
-            return horizon < end || restored.Periods[^1].To is var last && last >= end ? restored
-                : restored with { EndsAt = last, Gaps = restored.Gaps.Add($"its history ends at {Rfc3339TimeConverter.Text(last)}") };
+            if (horizon < end)
+                return restored;
+            var last = restored.Periods[^1].To;
+            if (last >= end)
+                return restored;
+            return restored with { EndsAt = last, Gaps = restored.Gaps.Add($"its history ends at {Rfc3339TimeConverter.Text(last)}") };
         }
         catch (Exception e) when (e is HistoryException or JournalException)
         {

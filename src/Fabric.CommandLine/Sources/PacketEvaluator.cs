@@ -7,7 +7,7 @@ using Fabric.Ovs.Unixctl;
 
 namespace Fabric.CommandLine.Sources;
 
-/// <summary>Determines what flows do to a packet.</summary>
+/// <summary>Traces a packet through OpenFlow tables: with the running Open vSwitch, with a temporary one, or in this process.</summary>
 public sealed class PacketEvaluator : IAsyncDisposable
 {
     private readonly IPacketTracer _tracer;
@@ -36,14 +36,14 @@ public sealed class PacketEvaluator : IAsyncDisposable
         catch (UnixctlException e)
         {
             throw new CommandException(ExitCode.Unreachable,
-                $"{e.Message}\nName its run directory with --ovs-run-dir; --at -1s asks the journal instead", e);
+                $"{e.Message}\nSet its run directory with --ovs-run-dir, or use --at -1s to trace the flows recorded in the journal", e);
         }
     }
 
     /// <summary>Evaluates recorded flows in this process, without a startup delay.</summary>
     public static PacketEvaluator OfRecordedFlows() => new("Fabric's own evaluation of the flows of that time", new RecordedTracer(), null);
 
-    /// <summary>Starts a private Open vSwitch. On a machine without one, Fabric evaluates the same flows itself.</summary>
+    /// <summary>Starts a private Open vSwitch. On a host without one, Fabric evaluates the same flows itself.</summary>
     /// <param name="tell">Receives the reason for that fallback.</param>
     public static async Task<PacketEvaluator> StartScratchSwitchAsync(Action<string> tell, CancellationToken cancellationToken)
     {

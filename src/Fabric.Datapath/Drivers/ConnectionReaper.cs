@@ -8,7 +8,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Fabric.Datapath.Drivers;
 
-/// <summary>Deletes the host's conntrack entries of pods that are gone or get another source address, in the background.</summary>
+/// <summary>Deletes the host's conntrack entries of deleted pods and of pods whose SNAT address changes, in the background.</summary>
 /// <remarks>
 /// A released address is quarantined for only a minute (<see cref="Allocator{T}"/>). A UDP peer that keeps sending would keep its NAT entry alive
 /// beyond that, and reach the address's next owner. Thread-safe.

@@ -68,7 +68,7 @@ public sealed class EchoSocket : IDisposable
     {
         var filter = new byte[length];
         Array.Fill(filter, byte.MaxValue);
-        // The filter consists of 32-bit words in host byte order, which is little-endian on all supported machines.
+        // The filter consists of 32-bit words in host byte order, which is little-endian on all supported hosts.
         filter[type / 8] &= (byte)~(1 << type % 8);
         return filter;
     }

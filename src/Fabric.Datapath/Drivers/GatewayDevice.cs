@@ -38,7 +38,7 @@ public sealed class GatewayDevice(RouteNetlink host, Sysctl sysctl, HostConnecti
         {
             throw new KernelException(RejectionCode.Kernel, "configure the gateway",
                 $"pods have IPv6 addresses, and their MTU is {request.MtuBytes}: IPv6 needs {PodLinkRequest.MinIpv6MtuBytes} bytes; "
-                    + "set --mtu, or let the underlay carry larger packets", isTransient: false);
+                    + "set --mtu, or raise the underlay's MTU", isTransient: false);
         }
         _settings.Apply(request.Interface.Value, hasV6, changes);
         if (link.MtuBytes != request.MtuBytes || MacAddress.From(link.Mac) != request.Mac)

@@ -5,10 +5,10 @@ using Fabric.Messages;
 
 namespace Fabric.Datapath.Drivers;
 
-/// <summary>The gateway device's addresses and routes on a host that may have foreign routes into the cluster CIDRs.</summary>
+/// <summary>The gateway device's addresses and routes on a host that may have foreign routes (those of other programs) into the cluster CIDRs.</summary>
 /// <remarks>
 /// Foreign routes are kept and take precedence. The gateway gets no address within a foreign connected subnet, because the node could then no longer
-/// reach the machine that has this address.
+/// reach the host that has this address.
 /// </remarks>
 /// <param name="ForeignRoutes">The foreign routes into the cluster CIDRs.</param>
 /// <param name="Lans">The directly connected subnets among them, such as the pod subnet of a Linux bridge.</param>

@@ -4,5 +4,7 @@ namespace Fabric.Datapath.Drivers;
 
 /// <summary>The result of configuring the gateway.</summary>
 /// <param name="Changes">What was changed, one sentence each.</param>
-/// <param name="ForeignRoutes">Foreign routes into the cluster CIDRs, in <c>ip route</c> format. They are kept, and take precedence over Fabric's.</param>
+/// <param name="ForeignRoutes">
+/// Other programs' routes into the cluster CIDRs, in <c>ip route</c> format. They are kept, and take precedence over Fabric's.
+/// </param>
 public sealed record GatewayResult(ImmutableArray<string> Changes, ImmutableArray<string> ForeignRoutes);

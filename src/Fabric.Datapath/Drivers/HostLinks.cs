@@ -41,7 +41,7 @@ internal sealed class HostLinks(RouteNetlink host, IngressDrop ingressDrop, bool
         return repairs.ToImmutable();
     }
 
-    /// <summary>The limit on what the host's end sends, which is what the pod receives.</summary>
+    /// <summary>The pod's ingress limit, which is enforced on the egress of the host end.</summary>
     private static TokenBucket BucketOf(RateLimit limit) => new(limit.BitsPerSecond / 8, limit.BurstBits / 8);
 
     private IReadOnlyList<int> FindWrongRateLimits(ImmutableArray<HostLinkRequest> wanted)

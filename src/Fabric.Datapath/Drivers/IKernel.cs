@@ -73,7 +73,7 @@ public interface IKernel
     /// <summary>All host ends with Fabric's alias.</summary>
     Task<ImmutableArray<HostLink>> ListAsync(CancellationToken cancellationToken);
 
-    /// <summary>Repairs the hosts' ends of pods' links. A missing one is skipped.</summary>
+    /// <summary>Repairs the host ends of pods' links. A missing one is skipped.</summary>
     /// <returns>What was wrong, for each attachment that was repaired.</returns>
     Task<ImmutableArray<HostLinkRepair>> RepairLinksAsync(ImmutableArray<HostLinkRequest> wanted, CancellationToken cancellationToken);
 

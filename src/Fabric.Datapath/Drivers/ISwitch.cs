@@ -12,7 +12,7 @@ namespace Fabric.Datapath.Drivers;
 public interface ISwitch
 {
     /// <summary>
-    /// Waits for Open vSwitch, makes the bridge with its gateway and tunnel ports, and opens a session.
+    /// Waits for Open vSwitch, creates the bridge with its gateway and tunnel ports, and opens a session.
     /// </summary>
     Task ConnectAsync(BridgeEvent.BridgeConfigured bridge, CancellationToken cancellationToken);
 

@@ -4,7 +4,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Fabric.Datapath.Drivers;
 
-/// <summary>Pings machines, using one socket for each IP family.</summary>
+/// <summary>Pings hosts, using one socket for each IP family.</summary>
 /// <remarks>Thread-safe.</remarks>
 public sealed class IcmpProbe : IMachineProbe, IDisposable
 {
@@ -18,7 +18,7 @@ public sealed class IcmpProbe : IMachineProbe, IDisposable
     private int _hasReported;
 
     /// <summary>Opens the sockets in the calling thread's network namespace.</summary>
-    /// <param name="log">Called once if sending echo requests is not permitted.</param>
+    /// <param name="log">Receives one warning if sending echo requests is not permitted.</param>
     public IcmpProbe(TimeProvider time, ILogger log)
     {
         (_time, _log) = (time, log);

@@ -2,7 +2,7 @@ using Fabric.Linux.Nftables;
 
 namespace Fabric.Datapath.Drivers;
 
-/// <summary>The nft tables that features keep beside the node's own.</summary>
+/// <summary>The nft tables that features manage in addition to the agent's main table.</summary>
 public sealed class OwnedTables : IDisposable
 {
     private readonly Dictionary<string, OwnedTable> _tables = new(StringComparer.Ordinal);

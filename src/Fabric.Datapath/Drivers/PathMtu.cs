@@ -9,7 +9,7 @@ namespace Fabric.Datapath.Drivers;
 /// <summary>Finds the MTU and source address of the paths to peers by route lookups.</summary>
 internal sealed class PathMtu(RouteNetlink netlink)
 {
-    private static readonly UnderlayPath Ethernet = new(1500, "Ethernet, since no route leads out of this machine yet (MTU 1500)");
+    private static readonly UnderlayPath Ethernet = new(1500, "the Ethernet default, because this host has no external route yet (MTU 1500)");
 
     private readonly Dictionary<int, Link> _links = netlink.ListLinks().ToDictionary(l => l.Index);
 
@@ -20,7 +20,7 @@ internal sealed class PathMtu(RouteNetlink netlink)
     public static IPAddress ExternalV6 { get; } = IPAddress.Parse("2001:db8::1");
 
     /// <summary>The MTU of the paths to the peers. While no peer is known, the MTUs of the likely paths.</summary>
-    /// <param name="own">An address of this machine.</param>
+    /// <param name="own">An address of this host.</param>
     /// <param name="linkIndex">The index of the interface that has the address.</param>
     public UnderlayMtu Mtu(IpAddress own, int linkIndex, IEnumerable<IpAddress> peers)
     {

@@ -16,8 +16,8 @@ internal sealed partial class PciFunctions(string devices = PciFunctions.Devices
     /// <summary>Drivers that expose a VF to userspace, so that the kernel has no network device for it.</summary>
     private static readonly string[] s_userspaceDrivers = ["vfio-pci", "uio_pci_generic", "igb_uio"];
 
-    /// <returns>Either the VF's devices, or the requirement that the address violates.</returns>
-    public (VfTopology? Place, string? Rule) Find(string address)
+    /// <returns>Either the VF's devices, or the requirement that the address violates, phrased to follow "must be".</returns>
+    public (VfTopology? Topology, string? Requirement) Find(string address)
     {
         var function = Path.Combine(devices, address);
         if (!Directory.Exists(function))
@@ -43,7 +43,7 @@ internal sealed partial class PciFunctions(string devices = PciFunctions.Devices
             : (new VfTopology(number, uplink.Device, representor.Device, DevicesOf(address), HasUserspaceDriver(function)), null);
     }
 
-    /// <summary>Whether the machine still has the device.</summary>
+    /// <summary>Whether the host still has the device.</summary>
     public bool Exists(string address) => Directory.Exists(Path.Combine(devices, address));
 
     /// <summary>The names of the PCI device's network interfaces in the host's namespace.</summary>

@@ -19,7 +19,9 @@ internal sealed class SwitchDatabase(string database, TimeProvider time)
     /// <summary>Null before the first connection.</summary>
     public OpenVSwitchDatabase? Session { get; private set; }
 
-    /// <summary>False from a lost session until the next <see cref="OpenAsync"/>, although the client may have reconnected before the loop saw the loss.</summary>
+    /// <summary>
+    /// False from a lost session until the next <see cref="OpenAsync"/>, although the client may have reconnected before the loop saw the loss.
+    /// </summary>
     public bool IsOpen => !_wasLost && Session is { Monitor.IsCurrent: true };
 
     public SwitchPorts? Ports { get; private set; }

@@ -7,7 +7,7 @@ using Fabric.Ovs.Ovsdb.OpenVSwitch;
 
 namespace Fabric.Datapath.Drivers;
 
-/// <summary>Manages uplinks: host interfaces that connect Fabric's bridge to machines outside the cluster. Lives on the event loop.</summary>
+/// <summary>Manages uplinks: host interfaces that connect Fabric's bridge to hosts outside the cluster. Lives on the event loop.</summary>
 /// <param name="database">Null while Open vSwitch does not answer.</param>
 /// <param name="bridge">Fabric's own bridge.</param>
 public sealed class UplinkPorts(Func<OpenVSwitchDatabase?> database, string bridge)
@@ -47,8 +47,8 @@ public sealed class UplinkPorts(Func<OpenVSwitchDatabase?> database, string brid
     {
         if (AddressOf(name) is { } address)
         {
-            return $"{name} has the node's own address {address}, which would be cut off: name a VLAN interface on it; or give the address to a Linux "
-                + $"bridge that has {name} and one end of a veth pair, and name the pair's other end";
+            return $"{name} has the node's own address {address}, which would become unreachable: use a VLAN interface on it; or move the address to a Linux "
+                + $"bridge that has {name} and one end of a veth pair, and use the pair's other end";
         }
         if (Read().ContainsKey(name))
             return null;
@@ -57,9 +57,9 @@ public sealed class UplinkPorts(Func<OpenVSwitchDatabase?> database, string brid
         if (netlink.FindLink(name.Value) is not { } link)
             return $"there is no interface {name}";
         if (view.Bridges.Keys.FirstOrDefault(b => view.PortsOf(b).Any(p => p.Name == name.Value)) is { } other)
-            return $"{name} is a port of the Open vSwitch bridge {other}: take it out there (ovs-vsctl del-port {other} {name})";
+            return $"{name} is a port of the Open vSwitch bridge {other}: remove it first (ovs-vsctl del-port {other} {name})";
         return link.MasterIndex == 0 ? null
-            : $"{name} belongs to {netlink.FindLink(link.MasterIndex)?.Name}: take it out there (ip link set {name} nomaster)";
+            : $"{name} belongs to {netlink.FindLink(link.MasterIndex)?.Name}: remove it first (ip link set {name} nomaster)";
     }
 
     /// <summary>Makes the interface a port of the bridge.</summary>
@@ -79,7 +79,7 @@ public sealed class UplinkPorts(Func<OpenVSwitchDatabase?> database, string brid
                 .Concat(taken.Select(t => (long?)t.Value)).ToHashSet();
             var number = Enumerable.Range(FirstOfPort, Bridge.FirstPodOfPort - FirstOfPort).FirstOrDefault(n => !used.Contains(n));
             if (number == 0)
-                throw new SwitchException($"add {name} to {bridge}", "all port numbers for interfaces of the node are taken", isTransient: false);
+                throw new SwitchException($"add {name} to {bridge}", "all OpenFlow port numbers reserved for uplinks are in use", isTransient: false);
             var ids = ImmutableSortedDictionary<string, string>.Empty.Add(ExternalIds.Owner, bridge).Add(ExternalIds.Uplink, "true");
             await db.AddPortsAsync(bridge,
                 [new PortSpec(name.Value) { OfPortRequest = number, PortExternalIds = ids, InterfaceExternalIds = ids }], cancellationToken);
@@ -90,7 +90,7 @@ public sealed class UplinkPorts(Func<OpenVSwitchDatabase?> database, string brid
     /// <summary>Removes the interface from the bridge.</summary>
     /// <exception cref="SwitchException">Open vSwitch rejected the change or is unavailable.</exception>
     public Task RemoveAsync(InterfaceName name, CancellationToken cancellationToken) =>
-        ChangeAsync($"take {name} out of {bridge}", db => db.RemovePortsAsync(bridge, [name.Value], cancellationToken));
+        ChangeAsync($"remove {name} from {bridge}", db => db.RemovePortsAsync(bridge, [name.Value], cancellationToken));
 
     private OpenVSwitchDatabase Database() =>
         database() ?? throw new SwitchException("read the bridge's ports", "Open vSwitch does not answer", isTransient: true);

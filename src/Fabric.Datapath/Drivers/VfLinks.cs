@@ -105,7 +105,7 @@ internal sealed class VfLinks(RouteNetlink host, NetworkNamespace hostNamespace,
     /// <summary>Sets the VF's MAC through the physical function. The NIC may otherwise drop the pod's frames.</summary>
     /// <returns>False if the NIC's driver does not support it.</returns>
     private bool TrySetMac(VirtualFunction function, PhysicalAddress mac) =>
-        functions.Find(function.Address).Place is { } topology && host.FindLink(topology.Uplink) is { } uplink
+        functions.Find(function.Address).Topology is { } topology && host.FindLink(topology.Uplink) is { } uplink
         && (mac.Equals(host.FindFunctionMac(uplink.Index, topology.Number)) || host.SetFunctionMac(uplink.Index, topology.Number, mac));
 
     private static KernelException Refused(string reason) => new(RejectionCode.Kernel, "attach a virtual function", reason, isTransient: false);

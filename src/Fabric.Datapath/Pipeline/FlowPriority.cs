@@ -3,7 +3,10 @@ using Fabric.Entities;
 namespace Fabric.Datapath.Pipeline;
 
 /// <summary>The priorities of the core's flows, by table; the highest match wins (OpenFlow 1.5.1, 5.3).</summary>
-/// <remarks>Features declare their own. docs/ovs-pipeline.md shows how they interleave.</remarks>
+/// <remarks>
+/// Features declare their own. docs/ovs-pipeline.md shows how they interleave. An uplink is a host interface that connects a network to a LAN. A transit
+/// pod forwards traffic in a service chain.
+/// </remarks>
 public static class FlowPriority
 {
     /// <summary>The priority of each table's default flow. It belongs to the table's owner.</summary>

@@ -52,7 +52,7 @@ public sealed record NetworkParameters
     /// <summary>The router's own addresses in a routed network.</summary>
     public ImmutableArray<IpAddress> RouterAddresses { get; init; } = [];
 
-    /// <summary>The port to machines on this network that are outside the cluster; null if this node has none.</summary>
+    /// <summary>The port to hosts on this network that are outside the cluster; null if this node has none.</summary>
     public Uplink? Uplink { get; init; }
 
     /// <summary>The pods, on any node, that forward a service chain's traffic on this network.</summary>

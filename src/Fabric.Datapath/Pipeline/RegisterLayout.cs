@@ -69,6 +69,6 @@ public enum PacketSource : byte
     /// <summary>From a pod on this node.</summary>
     Pod = 3,
 
-    /// <summary>From a machine outside of the cluster that is on a provider network.</summary>
+    /// <summary>From a host outside of the cluster that is on a provider network.</summary>
     Uplink = 4,
 }

@@ -1,6 +1,6 @@
 namespace Fabric.Datapath.Pipeline;
 
-/// <summary>RFC 9293, section 3.1.</summary>
+/// <summary>The TCP header's flag bits (RFC 9293, section 3.1).</summary>
 public static class TcpFlag
 {
     public const ushort Syn = 0x2, Ack = 0x10;

@@ -7,7 +7,7 @@ using static Fabric.Datapath.Pipeline.PipelineSteps;
 namespace Fabric.Datapath.Pipeline;
 
 /// <summary>
-/// The flows that connect a network's local pods to the LAN on a host interface. Pods use their own MACs there, and pods and external machines
+/// The flows that connect a network's local pods to the LAN on a host interface. Pods use their own MACs there, and pods and external hosts
 /// resolve each other by ARP and NDP.
 /// </summary>
 /// <remarks>
@@ -107,7 +107,7 @@ public static class UplinkFlows
                 flows.Add(Flow(cookie, table, FlowPriority.ArpNdResponder.UplinkOtherAddress, resolve(fromPod), [.. OutputTo(uplink)]));
                 flows.Add(Flow(cookie, table, FlowPriority.ArpNdResponder.UplinkOtherAddress, resolve(fromOutside)));
             }
-            // Admit any unicast MAC, because pods and external machines address each other directly.
+            // Admit any unicast MAC, because pods and external hosts address each other directly.
             flows.Add(Flow(cookie, table, FlowPriority.ArpNdResponder.UplinkToOutside,
                 Family(v6).OfNetwork(network).EthDst(s_zeroMac, s_groupBit), Goto(PipelineTable.Conntrack)));
         }
@@ -158,7 +158,7 @@ public static class UplinkFlows
         [FlowAction.Load(RegisterLayout.OutPort, uplink.Port.Value), Goto(PipelineTable.Output)];
 }
 
-/// <summary>The connection between a network's local pods and machines outside the cluster.</summary>
+/// <summary>The connection between a network's local pods and hosts outside the cluster.</summary>
 public sealed record Uplink
 {
     /// <summary>The port of the node's interface.</summary>
@@ -170,6 +170,6 @@ public sealed record Uplink
     /// <summary>The addresses of the network's subnets that no pod can have.</summary>
     public required ImmutableArray<Cidr> Outside { get; init; }
 
-    /// <summary>This node's blocks.</summary>
+    /// <summary>The parts of the network's subnets that this node assigns to its pods.</summary>
     public required ImmutableArray<Cidr> Blocks { get; init; }
 }

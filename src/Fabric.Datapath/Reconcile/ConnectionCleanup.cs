@@ -6,7 +6,7 @@ using Fabric.Ovs.OpenFlow;
 
 namespace Fabric.Datapath.Reconcile;
 
-/// <summary>Flushes the connections that an address's next owner would inherit, and those that a changed group has made stale.</summary>
+/// <summary>Flushes the connections that an address's next owner would inherit, and those that a changed OpenFlow group has made stale.</summary>
 /// <remarks>
 /// A flush scans the whole conntrack table, so it runs concurrently with the reconciler's passes. Requests that arrive meanwhile are batched into the
 /// next flush. Lives on the event loop.

@@ -7,10 +7,10 @@ using Fabric.Ovs.OpenFlow;
 
 namespace Fabric.Datapath.Reconcile;
 
-/// <summary>The difference between the flows on the bridge and the wanted ones.</summary>
-/// <param name="Foreign">On the bridge, but not wanted in this form.</param>
-/// <param name="Missing">Wanted, but not on the bridge in this form.</param>
-/// <param name="ToRemove">What must be deleted: foreign flows whose key no wanted flow replaces.</param>
+/// <summary>The difference between the flows on the bridge and the desired ones.</summary>
+/// <param name="Foreign">On the bridge, but not desired in this form.</param>
+/// <param name="Missing">Desired, but not on the bridge in this form.</param>
+/// <param name="ToRemove">What must be deleted: foreign flows whose key no desired flow replaces.</param>
 public sealed record FlowComparison(
     ImmutableArray<PlannedFlow> Foreign, ImmutableArray<PlannedFlow> Missing, ImmutableArray<Flow> ToRemove)
 {

@@ -5,7 +5,9 @@ using Fabric.Messages;
 
 namespace Fabric.Datapath.Reconcile;
 
-/// <summary>Knows for each entity the event that last changed its flows, so that programmed flows are recorded with their cause.</summary>
+/// <summary>
+/// Tracks the event that last changed the flows of each owner (a port, tunnel or other entity), so that programmed flows are recorded with their cause.
+/// </summary>
 /// <remarks>
 /// <see cref="NodeFold"/> updates it in memory. Look up causes at the time you read the state, because later they may belong to a newer state. Lives
 /// on the event loop.

@@ -8,10 +8,13 @@ using Fabric.Ovs.OpenFlow;
 
 namespace Fabric.Datapath.Reconcile;
 
-/// <summary>The pipeline's flows for a node's state. Each plan reuses what has not changed since the last one.</summary>
+/// <summary>
+/// Computes a plan: the desired flows for a node's state, grouped by owner (a port, tunnel or other entity). Each plan reuses what has not changed since
+/// the last one.
+/// </summary>
 /// <remarks>
-/// Each attachment takes several passes. Most of them find nothing changed, and get the same plan object. If one port among hundreds has changed,
-/// each of the others costs one comparison. Not thread-safe; lives on the event loop.
+/// Each attachment takes several reconciliation passes. Most of them find nothing changed, and get the same plan object. If one port among hundreds has
+/// changed, each of the others costs one comparison. Not thread-safe; lives on the event loop.
 /// </remarks>
 public sealed class FlowPlan(IEnumerable<IFlowSource> sources)
 {

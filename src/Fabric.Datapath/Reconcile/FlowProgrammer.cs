@@ -36,7 +36,7 @@ internal sealed class FlowProgrammer(
             return;
         }
         var sent = time.GetUtcNow();
-        // Look up the cause now: events that are folded while Open vSwitch works belong to later changes.
+        // Look up the cause now: events that are applied while Open vSwitch works belong to later changes.
         var cause = log.CauseOf(change.Owners);
         var (removed, added) = Programmed.ToSend(change);
         var refused = await _sender.SendAsync(removed, added, groupChanges, change.Plan, cancellationToken);

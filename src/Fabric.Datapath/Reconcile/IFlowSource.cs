@@ -7,7 +7,10 @@ using Fabric.Ovs.OpenFlow;
 namespace Fabric.Datapath.Reconcile;
 
 /// <summary>Computes a feature's flows, groups and meters from the state. <see cref="Reconciler"/> compares and sends them.</summary>
-/// <remarks>Lives on the event loop. Only <see cref="Start"/> and <see cref="Update"/> are required.</remarks>
+/// <remarks>
+/// A plan holds the desired flows by owner (a port, Service or other entity). Lives on the event loop. Only <see cref="Start"/> and <see cref="Update"/>
+/// are required.
+/// </remarks>
 public interface IFlowSource
 {
     /// <summary>Resets the source for a new plan without any of its flows. Called initially, and after each change of the bridge's parameters.</summary>
@@ -34,7 +37,7 @@ public interface IFlowSource
     /// <returns>Learned flows to write again.</returns>
     ImmutableArray<Flow> Claim(List<Flow> flows, List<GroupDescription> unplanned, NodeState state) => [];
 
-    /// <summary>Further conntrack zones with connections of pods on the default network. They are flushed when a pod is detached.</summary>
+    /// <summary>Additional conntrack zones with connections of pods on the default network. They are flushed when a pod is detached.</summary>
     IEnumerable<int> ConntrackZones => [];
 }
 

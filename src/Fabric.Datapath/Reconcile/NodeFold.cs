@@ -8,7 +8,7 @@ namespace Fabric.Datapath.Reconcile;
 /// <remarks>Lives on the event loop. The state is immutable, so a reader may keep it as long as it likes.</remarks>
 public sealed class NodeFold(INodeJournal journal, EventCatalog catalog, HlcClock clock, params IEnumerable<CauseRule> causes)
 {
-    /// <summary>A snapshot of the fold is stored after this many events, so that recovery reads at most that many.</summary>
+    /// <summary>A snapshot of the state is stored after this many events, so that recovery reads at most that many.</summary>
     public const int SnapshotEvery = 10_000;
 
     private readonly SortedDictionary<long, List<TaskCompletionSource>> _waiting = [];
@@ -37,7 +37,7 @@ public sealed class NodeFold(INodeJournal journal, EventCatalog catalog, HlcCloc
     /// <summary>Called on the loop after a snapshot of the state was stored.</summary>
     public Func<CancellationToken, Task>? SnapshotSaved { get; set; }
 
-    /// <summary>Why the fold stopped, if it met an event that this version does not know; else null.</summary>
+    /// <summary>Why the projection stopped, if it met an event that this version does not know; else null.</summary>
     public string? StopReason { get; private set; }
 
     /// <summary>The time of the last event that the journal held before this agent; null if there was none.</summary>
@@ -103,7 +103,7 @@ public sealed class NodeFold(INodeJournal journal, EventCatalog catalog, HlcCloc
         return new Deferral(this);
     }
 
-    /// <summary>Sets a slice of the state that is not derived from this journal.</summary>
+    /// <summary>Sets a feature's part of the state that is not derived from this journal.</summary>
     public void Set(IStateSlice slice)
     {
         var state = State.With(slice);

@@ -5,7 +5,7 @@ using Fabric.Messages;
 
 namespace Fabric.Datapath.Reconcile;
 
-/// <summary>The steps of creating and removing an attachment that are the same for every bridge.</summary>
+/// <summary>The steps of creating and removing an attachment (a pod interface) that are the same for every bridge.</summary>
 /// <remarks>Lives on the event loop. Ignores a request that a newer attempt or stage of the port has made obsolete.</remarks>
 public sealed class Plumbing(NodeFold fold, Sandboxes sandboxes, PodLinkQueue links, IEntityHost host, TimeProvider time, IPlumberObserver observer)
 {
@@ -115,7 +115,7 @@ public interface IPortDriver : IDriver
 /// <summary>A pod's link that has not been added to a bridge yet.</summary>
 public sealed record NewLink(PortState Port, PodLinkRequest Request, PodLinkResult Created, Sandbox Sandbox);
 
-/// <summary>A port that forwards.</summary>
+/// <summary>A bridge port that has begun to forward traffic.</summary>
 /// <param name="At">When it began to forward.</param>
 /// <param name="UserOfPort">Its number on a bridge that is not Fabric's.</param>
 public sealed record ForwardingPort(OfPort OfPort, string InterfaceUuid, DateTimeOffset At, int? UserOfPort = null);

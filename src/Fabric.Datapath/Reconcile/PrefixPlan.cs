@@ -6,7 +6,10 @@ using Fabric.Ovs.OpenFlow;
 
 namespace Fabric.Datapath.Reconcile;
 
-/// <summary>Plans a flow source's flows for the peers' routed prefixes. A change computes only the flows of the prefixes that have moved.</summary>
+/// <summary>
+/// Plans a flow source's flows for the peers' routed prefixes (pod addresses outside their pod CIDRs). A change computes only the flows of the prefixes
+/// that have moved.
+/// </summary>
 /// <typeparam name="TPath">The flow source's own input for a peer. If it changes, all of that peer's flows are recomputed.</typeparam>
 /// <param name="source">Distinguishes the flow sources.</param>
 public sealed class PrefixPlan<TPath>(string source, Func<Peer, TPath, Cidr, IEnumerable<Flow>> flowsOf)

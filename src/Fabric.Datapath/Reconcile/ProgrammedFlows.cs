@@ -4,7 +4,7 @@ using Fabric.Ovs.OpenFlow;
 
 namespace Fabric.Datapath.Reconcile;
 
-/// <summary>The flows that Open vSwitch has confirmed, by owner.</summary>
+/// <summary>The flows that Open vSwitch has confirmed, by owner (a port, tunnel or other entity).</summary>
 public sealed class ProgrammedFlows
 {
     private readonly Dictionary<FlowKey, int> _refCounts = [];

@@ -6,7 +6,9 @@ using Fabric.Ovs.OpenFlow;
 
 namespace Fabric.Datapath.Reconcile;
 
-/// <summary>Tracks the bridge's groups by keeping the state that they were computed from. The groups themselves are neither cached nor journalled.</summary>
+/// <summary>
+/// Tracks the bridge's OpenFlow groups by keeping the state that they were computed from. The groups themselves are neither cached nor journalled.
+/// </summary>
 /// <param name="audit">Requests an audit.</param>
 internal sealed class ProgrammedGroups(FlowPlan plan, ConnectionCleanup connections, Action audit)
 {

@@ -25,7 +25,7 @@ internal sealed class ReconcileLog(
         Record(bridge, new FlowEvent.FlowsChanged(
             [.. change.Removed.Select(f => f.Text.Id)], [.. change.Added.Select(f => f.Text.Id)], Reason(change), sent, time.GetUtcNow())
         {
-            // Include the texts of removed flows: compaction may drop the append that brought them before it drops this one.
+            // Include the texts of removed flows: compaction may drop the event that first stored them before it drops this one.
             Texts = [.. change.Added.Concat(change.Removed).Select(f => (f.Text.Id, f.Text.Text))],
         }, cause);
 

@@ -5,7 +5,7 @@ using Fabric.Messages;
 
 namespace Fabric.Datapath.Reconcile;
 
-/// <summary>Tracks the callers that wait for an attachment to forward, for its removal, or for an audit.</summary>
+/// <summary>Tracks the callers that wait for an attachment to forward, for its removal, or for an audit (a check of the bridge's flows for drift).</summary>
 internal sealed class ReconcileWaiters(NodeFold fold, ISwitch ovs, Reconciler reconciler)
 {
     private enum Until

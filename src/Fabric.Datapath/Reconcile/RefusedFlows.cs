@@ -3,7 +3,10 @@ using Fabric.Messages;
 
 namespace Fabric.Datapath.Reconcile;
 
-/// <summary>Excludes refused flows from later bundles. An owner is retried when its flows change, and after <see cref="RetryAll"/>.</summary>
+/// <summary>
+/// Excludes flows that Open vSwitch refused from later bundles. Their owner (a port, tunnel or other entity) is retried when its flows change, and after
+/// <see cref="RetryAll"/>.
+/// </summary>
 internal sealed class RefusedFlows(FlowPlan planner)
 {
     private readonly SortedDictionary<PersistenceId, Entry> _byOwner = [];

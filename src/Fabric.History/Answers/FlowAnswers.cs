@@ -5,7 +5,7 @@ using Fabric.Messages;
 
 namespace Fabric.History;
 
-/// <summary>The flows on the bridge, each with its cause.</summary>
+/// <summary>Builds the API response that lists the flows on the bridge, each with its cause.</summary>
 public static class FlowAnswers
 {
     /// <param name="programmed">The flows that Fabric programmed, in ovs-ofctl syntax.</param>

@@ -7,7 +7,7 @@ namespace Fabric.History;
 /// <summary>Finds the entities that caused flows, for all cookies at once.</summary>
 internal static class FlowCauses
 {
-    /// <returns>Keyed by the id of the cause set; causes that the journal has dropped are missing.</returns>
+    /// <returns>Keyed by the owner id in the cookie; causes that the journal has dropped are missing.</returns>
     /// <remarks>Nearly all owners are in the state. Recently removed ones are looked up in the journal, within its retention.</remarks>
     /// <exception cref="JournalException">The journal can't be read.</exception>
     public static async Task<IReadOnlyDictionary<ulong, PersistenceId>> FindAsync(

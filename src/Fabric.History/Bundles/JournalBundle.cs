@@ -7,7 +7,7 @@ using Fabric.Messages;
 
 namespace Fabric.History;
 
-/// <summary>Exports a journal or a range of it as one compressed file, for bug reports and for replay on another machine.</summary>
+/// <summary>Exports a journal or a range of it as one compressed file, for bug reports and for replay on another host.</summary>
 /// <remarks>
 /// The format is a gzip stream of concatenated SQLite files (docs/journal-format.md): the node journal, then each <see cref="FeatureJournal"/> that has events.
 /// SQLite ignores data beyond the size in a file's header, so a version without feature journals can still read the node journal.
@@ -38,7 +38,7 @@ public static class JournalBundle
     /// <param name="since">If null or before the journal's first event, the export starts at that event.</param>
     /// <param name="until">Null: up to now.</param>
     /// <param name="redaction">Gives names and addresses pseudonyms; null keeps them.</param>
-    /// <returns>The range's first and last ordering, and a warning for each feature journal that could not be included.</returns>
+    /// <returns>The range's first and last journal position, and a warning for each feature journal that could not be included.</returns>
     /// <exception cref="HistoryException">The range has no event, or the file exists.</exception>
     /// <exception cref="JournalException">The journal can't be read.</exception>
     public static async Task<(long First, long Last, ImmutableArray<string> Missing)> ExportAsync(
@@ -202,7 +202,7 @@ public static class JournalBundle
             : since!.Ordering ?? (await history.MomentAsync(since, cancellationToken)).Ordering + 1;
         if (first > last)
             throw new HistoryException($"the journal at {history.Path} has no event from {since} to {until?.ToString() ?? "now"}");
-        // Dropped events survive only in the journal's state snapshots, which may need any text: copy all texts.
+        // Dropped events survive only in the journal's state snapshots, which may refer to any interned string: copy them all.
         if (fromStart && (last == horizon.LastOrdering || horizon.DroppedThrough > 0))
             return new JournalRange(0, last, null, null);
         var state = fromStart ? NodeState.Initial : await TryStateAsync(history, first - 1, cancellationToken);

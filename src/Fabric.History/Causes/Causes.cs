@@ -7,7 +7,8 @@ namespace Fabric.History;
 
 /// <summary>Follows causation links from an event, entity or flow back to the original request.</summary>
 /// <remarks>
-/// Each step is one indexed lookup, however long the journal is. Cluster events are read from this node's copies.
+/// Each step is one indexed lookup, however long the journal is. Cluster events are read from this node's copies. The journal interns flow texts and owner
+/// ids (it stores each once), and knows which event last did so. An ordering is an event's position in the journal.
 /// </remarks>
 public sealed class Causes(NodeHistory history)
 {

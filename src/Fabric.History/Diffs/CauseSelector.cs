@@ -3,7 +3,7 @@ using Fabric.Messages;
 
 namespace Fabric.History;
 
-/// <summary>Selects the events of a stream that explain one state item.</summary>
+/// <summary>Selects the events of a stream that explain the change of one item in <c>fabric diff</c>, such as a port or a peer.</summary>
 /// <param name="Subject">The name of the item within the stream; empty if the whole stream is about the item.</param>
 public readonly record struct CauseSelector(PersistenceId Stream, string Subject = "")
 {

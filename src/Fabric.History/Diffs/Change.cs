@@ -2,7 +2,7 @@ using Fabric.Messages;
 
 namespace Fabric.History;
 
-/// <summary>A change, and the events that explain it.</summary>
+/// <summary>One change in the output of <c>fabric diff</c>, and the events that explain it.</summary>
 public sealed record Change(ChangeEntry Entry, CauseSelector? Events)
 {
     public const string Added = "added";

@@ -2,7 +2,7 @@ using Fabric.Messages;
 
 namespace Fabric.History;
 
-/// <summary>Filters a comparison of two moments. A null filter matches everything.</summary>
+/// <summary>Filters the output of <c>fabric diff</c>. A null filter matches everything.</summary>
 /// <param name="Pod">One pod's port, addresses and flows: NAMESPACE/NAME.</param>
 /// <param name="Node">One other node: its membership, the tunnels to it, and their flows.</param>
 public sealed record DiffScope(string? Pod, NodeName? Node, bool FlowsOnly)

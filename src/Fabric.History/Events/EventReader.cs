@@ -13,7 +13,7 @@ public sealed class EventReader(INodeJournal journal, EventQuery query, EventFil
     // Appends to different streams may commit out of timestamp order, but by less than this.
     private static readonly TimeSpan OrderSlack = TimeSpan.FromSeconds(5);
 
-    /// <summary>The newest events that match, at most the query's limit, oldest first, up to an ordering.</summary>
+    /// <summary>The newest events that match, at most the query's limit, oldest first, up to a journal position (an ordering).</summary>
     /// <exception cref="JournalException">The journal is damaged or can't be read.</exception>
     public async IAsyncEnumerable<EventEnvelope> ReadAsync(
         long through, [EnumeratorCancellation] CancellationToken cancellationToken)

@@ -8,7 +8,7 @@ namespace Fabric.History;
 /// <summary>
 /// Reads when ports, addresses and tunnels last changed. The node state has no timestamps, so only queries that need them pay for the lookup.
 /// </summary>
-/// <remarks>Thread-safe. Events after the state's ordering are ignored, so that the times match the state.</remarks>
+/// <remarks>Thread-safe. Events after the state's journal position are ignored, so that the times match the state.</remarks>
 public sealed class StreamTimes(INodeJournal journal, EventCatalog catalog)
 {
     public async Task<Dictionary<AttachmentId, PortTimes>> PortsAsync(NodeState state, CancellationToken cancellationToken)

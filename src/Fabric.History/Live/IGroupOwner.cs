@@ -4,7 +4,7 @@ using Fabric.Ovs.OpenFlow;
 
 namespace Fabric.History;
 
-/// <summary>A feature with groups on the bridge. Groups are not journalled: <c>trace</c> and <c>verify</c> derive them from the state.</summary>
+/// <summary>A feature with OpenFlow groups on the bridge. Groups are not journalled: <c>trace</c> and <c>verify</c> derive them from the state.</summary>
 public interface IGroupOwner : IContribution
 {
     /// <summary>The feature's groups, each listed before the groups that refer to it.</summary>

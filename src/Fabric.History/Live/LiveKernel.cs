@@ -10,7 +10,9 @@ namespace Fabric.History;
 public sealed record LiveKernel(
     ImmutableDictionary<AttachmentId, LiveLink> Links, ImmutableDictionary<AttachmentId, LivePod?> Pods, LiveGateway? Gateway);
 
-/// <param name="ReachesHostStack">Whether the pod's frames also reach the host network stack. Fabric has to prevent that only with the userspace datapath.</param>
+/// <param name="ReachesHostStack">
+/// Whether the pod's frames also reach the host network stack. Fabric has to prevent that only with the userspace datapath.
+/// </param>
 public sealed record LiveLink(InterfaceName Name, bool IsUp, int MtuBytes, bool ReachesHostStack);
 
 public sealed record LivePod(int MtuBytes, ImmutableArray<IpAddress> Addresses);

@@ -7,7 +7,7 @@ using Fabric.Ovs.Ovsdb.OpenVSwitch;
 namespace Fabric.History;
 
 /// <summary>The current state of a bridge in Open vSwitch.</summary>
-/// <param name="Flows">Keyed by the ids of their texts.</param>
+/// <param name="Flows">Keyed by the id under which the journal interns each flow's text.</param>
 public sealed record LiveSwitch(
     OpenVSwitchView Rows, ImmutableDictionary<long, Flow> Flows, ImmutableArray<GroupDescription> Groups)
 {
@@ -36,7 +36,7 @@ public sealed record LiveSwitch(
         }
         catch (Exception e) when (e is OvsdbException or OpenFlowException)
         {
-            throw Unavailable($"{e.Message}; --ovs-db and --ovs-run-dir name its sockets", e);
+            throw Unavailable($"{e.Message}; check --ovs-db and --ovs-run-dir", e);
         }
         catch (OperationCanceledException e) when (!cancellationToken.IsCancellationRequested)
         {

@@ -6,7 +6,7 @@ using Fabric.Messages;
 namespace Fabric.History;
 
 /// <summary>A feature's separate journal file, for state that changes too often to share the node journal's retention.</summary>
-/// <remarks>It has its own orderings but uses the node's clock, so positions in the two journals are matched by time.</remarks>
+/// <remarks>It has its own orderings (event positions) but uses the node's clock, so positions in the two journals are matched by time.</remarks>
 public abstract class FeatureJournal : IContribution
 {
     public static IReadOnlyList<FeatureJournal> All => InstalledFeatures.Of<FeatureJournal>();

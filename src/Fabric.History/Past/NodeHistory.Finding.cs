@@ -7,7 +7,7 @@ namespace Fabric.History;
 
 public sealed partial class NodeHistory
 {
-    /// <summary>Reads an event by its ordering; null if it was dropped or its type is unknown.</summary>
+    /// <summary>Reads an event by its ordering (its position in the journal); null if it was dropped or its type is unknown.</summary>
     public async Task<RecordedEvent?> EventAsync(long ordering, CancellationToken cancellationToken)
     {
         await foreach (var e in EventsAsync(ordering, ordering, cancellationToken))

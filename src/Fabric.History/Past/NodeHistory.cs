@@ -7,7 +7,10 @@ using Fabric.Messages;
 namespace Fabric.History;
 
 /// <summary>Queries one node's journal, and rebuilds the state at any retained moment.</summary>
-/// <remarks>Read-only and thread-safe. An agent may write concurrently: each call sees the events committed so far.</remarks>
+/// <remarks>
+/// An ordering is an event's position in the journal. Read-only and thread-safe. An agent may write concurrently: each call sees the events committed so
+/// far.
+/// </remarks>
 public sealed partial class NodeHistory : IAsyncDisposable
 {
     // Read in batches, because an open read blocks SQLite's WAL checkpoints.
@@ -66,7 +69,7 @@ public sealed partial class NodeHistory : IAsyncDisposable
     }
 
     /// <summary>The moment of an ordering or a time; the newest one if <paramref name="at"/> is null.</summary>
-    /// <remarks>A time means HLC time, which never goes back when the machine's clock does.</remarks>
+    /// <remarks>A time means HLC time, which never goes back when the host's clock does.</remarks>
     /// <exception cref="HistoryException">The moment is outside the journal's range.</exception>
     public async Task<Moment> MomentAsync(EventBound? at, CancellationToken cancellationToken)
     {
@@ -275,7 +278,7 @@ public sealed partial class NodeHistory : IAsyncDisposable
 
     private async Task<HistoryException> StateDroppedErrorAsync(Moment moment, CancellationToken cancellationToken) => new(
         $"the state at #{moment.Ordering} can't be rebuilt: the journal at {Path} has dropped events before it. "
-        + (await FirstStateAsync(cancellationToken) is { } first ? $"It knows all states from #{first} on" : "No state is available")
+        + (await FirstStateAsync(cancellationToken) is { } first ? $"The earliest available state is at #{first}" : "No state is available")
         + "; fabric events shows the earlier events that are still retained");
 }
 

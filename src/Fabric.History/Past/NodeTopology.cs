@@ -39,7 +39,7 @@ public sealed class NodeTopology
         return new NodeTopology(history, decoder, [.. intervals]);
     }
 
-    /// <param name="through">The ordering of the last event to include.</param>
+    /// <param name="through">The ordering (journal position) of the last event to include.</param>
     /// <returns>Null if the journal's retention has dropped events that it needs.</returns>
     /// <exception cref="JournalException">The journal is damaged.</exception>
     public async Task<NodeState?> AtAsync(long through, CancellationToken cancellationToken) =>

@@ -10,6 +10,7 @@ namespace Fabric.History;
 /// <param name="StoppedAt">Null if the state is complete. Otherwise names the first event that could not be applied, and why.</param>
 public sealed record PastStream<TState>(PersistenceId Source, TState State, string? StoppedAt);
 
+/// <summary>Rebuilds a cluster stream's state from the copies of its events in a node's journal.</summary>
 public static class PastStreams
 {
     /// <returns>Null if the node had not read the stream yet, or the journal has dropped it.</returns>

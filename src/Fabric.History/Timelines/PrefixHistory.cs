@@ -8,7 +8,7 @@ namespace Fabric.History;
 /// <param name="Until">Null if it still is.</param>
 public sealed record PrefixOwner(Cidr Prefix, NodeName Node, DateTimeOffset? Until);
 
-/// <summary>Reads the owners of routed prefixes. Every node journals those of the whole cluster.</summary>
+/// <summary>Reads the owners of routed prefixes (pod addresses outside the nodes' pod CIDRs). Every node journals those of the whole cluster.</summary>
 public static class PrefixHistory
 {
     /// <returns>Oldest first.</returns>

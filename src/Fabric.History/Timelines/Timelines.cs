@@ -6,7 +6,7 @@ using Fabric.Ovs.OpenFlow;
 
 namespace Fabric.History;
 
-/// <summary>Shows how long each stage of an attachment's attempts took.</summary>
+/// <summary>Shows how long each stage of attaching or detaching a pod interface took.</summary>
 public sealed class Timelines(NodeHistory history)
 {
     private const string Attach = "attach";

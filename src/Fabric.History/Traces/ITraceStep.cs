@@ -6,7 +6,7 @@ using Fabric.Ovs.Tracing;
 
 namespace Fabric.History;
 
-/// <summary>A feature's hooks in <c>fabric trace</c> and <c>fabric why</c>. All are optional.</summary>
+/// <summary>A feature's hooks in <c>fabric trace</c> and <c>fabric why</c>. All are optional. An exchange is a traced packet and its reply.</summary>
 public interface ITraceStep : IContribution
 {
     static IReadOnlyList<ITraceStep> All => InstalledFeatures.Of<ITraceStep>();

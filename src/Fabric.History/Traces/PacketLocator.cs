@@ -6,7 +6,7 @@ namespace Fabric.History;
 
 /// <summary>Locates the source and target of a traced packet on the nodes.</summary>
 /// <remarks>
-/// An address that no pod has is reached through the host network: it is the node itself, another machine, or a Service that the host translates. If it is in
+/// An address that no pod has is reached through the host network: it is the node itself, another host, or a Service that the host translates. If it is in
 /// the pod CIDR of a peer whose journal is not available, its packets arrive through the tunnel from that peer.
 /// </remarks>
 public static class PacketLocator

@@ -9,7 +9,9 @@ public sealed record RuleResult(Exchange Exchange, VerdictFlip? Flip)
     public DateTimeOffset From { get; init; } = Flip?.Event.Envelope.Hlc.Time ?? DateTimeOffset.MinValue;
 }
 
-/// <summary>Evaluates many packets in one pass over the journals. Unlike <see cref="Verdicts"/>, it reports every change of a result's reason.</summary>
+/// <summary>
+/// Evaluates many packets in one pass over the journals. Unlike <see cref="Verdicts"/>, it also reports when only the reason for a verdict changes.
+/// </summary>
 public static class RuleReplay
 {
     /// <param name="since">A journal that begins later contributes its oldest state.</param>

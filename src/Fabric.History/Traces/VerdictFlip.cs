@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 
 namespace Fabric.History;
 
-/// <summary>An event that changed whether a packet is answered.</summary>
+/// <summary>An event that changed a traced packet's verdict: whether it arrives and gets a reply.</summary>
 /// <param name="NodesBefore">The nodes right before the event, so that another tracer can check them.</param>
 /// <param name="WasBrief">
 /// Whether the event reports a fault that is already repaired. <paramref name="After"/> is the outcome during the fault, and <paramref name="Before"/> applies

@@ -4,7 +4,7 @@ using Fabric.Messages;
 
 namespace Fabric.History;
 
-/// <summary>Builds the output of <c>fabric why</c>: how a verdict changed over a period.</summary>
+/// <summary>Builds the output of <c>fabric why</c>: how a packet's verdict (whether it arrives and gets a reply) changed over a period.</summary>
 public static class WhyReport
 {
     /// <param name="confirmed">For each change that was checked against Open vSwitch, whether it gave the same verdicts.</param>

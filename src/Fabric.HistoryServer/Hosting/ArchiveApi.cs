@@ -50,7 +50,7 @@ internal sealed partial class ArchiveApi(SegmentCatalog catalog, SegmentReceiver
             var limiter = isUpload || request.Path == ArchiveRoutes.Position ? _uploads : _reads;
             using var lease = await limiter.AcquireAsync(isUpload ? (int)(request.ContentLength!.Value >> 20) + 1 : 1, context.RequestAborted);
             if (!lease.IsAcquired)
-                throw new ArchiveException(HttpStatusCode.ServiceUnavailable, "it is overloaded; if that lasts, add replicas");
+                throw new ArchiveException(HttpStatusCode.ServiceUnavailable, "the server is overloaded; if this persists, add replicas");
             await DispatchAsync(context, context.RequestAborted);
         }
         catch (ArchiveException e)
@@ -79,8 +79,12 @@ internal sealed partial class ArchiveApi(SegmentCatalog catalog, SegmentReceiver
         ? prefix
         : throw Invalid(request, "prefix", "pods/NAMESPACE/NAME or addresses/ADDRESS, with _ for each dot and colon");
 
-    private DateTimeOffset? TimeIn(HttpRequest request, string name) => $"{request.Query[name]}" is not { Length: > 0 } text ? null
-        : EventBound.TryParse(text, time.GetUtcNow(), out var bound) && bound.Time is { } given ? given : throw Invalid(request, name, "a time");
+    private DateTimeOffset? TimeIn(HttpRequest request, string name)
+    {
+        if ($"{request.Query[name]}" is not { Length: > 0 } text)
+            return null;
+        return EventBound.TryParse(text, time.GetUtcNow(), out var bound) && bound.Time is { } given ? given : throw Invalid(request, name, "a time");
+    }
 
     private Task DispatchAsync(HttpContext context, CancellationToken cancellationToken)
     {
@@ -94,7 +98,7 @@ internal sealed partial class ArchiveApi(SegmentCatalog catalog, SegmentReceiver
             ("GET", ArchiveRoutes.Nodes) => WriteAsync(catalog.ListNodesAsync(since, until, cancellationToken), json.NodeList),
             ("GET", ArchiveRoutes.Segments) => WriteAsync(catalog.ListAsync(NodeIn(request), since, until, cancellationToken), json.SegmentList),
             ("GET", ArchiveRoutes.Index) => WriteAsync(index.SearchAsync(PrefixIn(request), since, until, cancellationToken), json.NodeList),
-            _ => throw new ArchiveException(HttpStatusCode.NotFound, $"it has no route {request.Method} {request.Path}; use the agents' version"),
+            _ => throw new ArchiveException(HttpStatusCode.NotFound, $"unknown route {request.Method} {request.Path}; run the agents' version on the server"),
         };
 
         async Task WriteAsync<T>(Task<T> answer, JsonTypeInfo<T> type) => await context.Response.WriteAsJsonAsync(await answer, type, null, cancellationToken);

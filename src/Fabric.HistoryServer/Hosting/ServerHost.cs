@@ -63,7 +63,7 @@ internal static class ServerHost
 
         var (users, registration) = (services.GetRequiredService<UserApi>(), services.GetRequiredService<ApiRegistration>());
         kestrel.Listen(options.Users.Address, Serve(users.HandleAsync,
-            () => registration.FrontProxy?.TlsOptions(options.TlsFolder) ?? throw new IOException("the API server's authority is not known yet")));
+            () => registration.FrontProxy?.TlsOptions(options.TlsFolder) ?? throw new IOException("the front-proxy CA has not been loaded yet")));
         kestrel.ListenUnixSocket(services.GetRequiredService<QueryRunner>().Socket, Serve(users.HandleCommandAsync, null));
     }
 

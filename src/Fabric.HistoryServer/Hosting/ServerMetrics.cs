@@ -2,7 +2,7 @@ using Prometheus;
 
 namespace Fabric.HistoryServer;
 
-/// <summary>The server's Prometheus metrics.</summary>
+/// <summary>The server's Prometheus metrics. A team is a namespace-scoped user.</summary>
 internal sealed class ServerMetrics
 {
     private readonly CollectorRegistry _registry = Metrics.NewCustomRegistry();
@@ -14,9 +14,9 @@ internal sealed class ServerMetrics
         var factory = Metrics.WithCustomRegistry(_registry);
         _requests = factory.CreateCounter("fabric_history_server_requests_total", "Requests by method and HTTP status.", "method", "code");
         _failures = factory.CreateCounter("fabric_history_server_maintenance_failures_total", "Failed merges and rounds of retention.", "task");
-        _questions = factory.CreateCounter("fabric_history_server_questions_total", "Teams' questions, and cluster viewers' requests.", "scope");
-        _refusals = factory.CreateCounter("fabric_history_server_refused_questions_total", "Those that were refused or cut short, by HTTP status.", "code");
-        _available = factory.CreateGauge("fabric_history_server_api_available", "1 if users can ask through the API server.");
+        _questions = factory.CreateCounter("fabric_history_server_questions_total", "Queries by namespace-scoped and cluster-wide users.", "scope");
+        _refusals = factory.CreateCounter("fabric_history_server_refused_questions_total", "Rejected or aborted user queries, by HTTP status.", "code");
+        _available = factory.CreateGauge("fabric_history_server_api_available", "1 if users can query history through the API server.");
         var size = factory.CreateGauge("fabric_history_server_stored_bytes", "The size of all segments.");
         var age = factory.CreateGauge("fabric_history_server_retained_seconds", "The age of the oldest hour.");
         _registry.AddBeforeCollectCallback(() =>

@@ -5,7 +5,10 @@ using Fabric.Archive;
 
 namespace Fabric.HistoryServer;
 
-/// <summary>Deletes the oldest hours of all nodes to keep the archive within its age and size. Every replica does that, with the same result.</summary>
+/// <summary>
+/// Deletes the oldest segments (uploaded time slices of nodes' history), an hour at a time, to keep the archive within its age and size limits. Every
+/// replica does that, with the same result.
+/// </summary>
 internal sealed class ArchiveRetention(IObjectStore store, SegmentCatalog catalog, NodeIndex index, Retention limits, TimeProvider time)
 {
     /// <summary>Segment sizes are rounded up to this file system block size.</summary>
@@ -29,9 +32,9 @@ internal sealed class ArchiveRetention(IObjectStore store, SegmentCatalog catalo
     public void EnsureWithinLimits(SegmentId id)
     {
         if (id.To <= AcceptsSince)
-            throw new ArchiveException(HttpStatusCode.Conflict, $"{id.Key} is older than the archive keeps");
+            throw new ArchiveException(HttpStatusCode.Conflict, $"{id.Key} is older than the archive's retention period");
         if (_isFull)
-            throw new ArchiveException(HttpStatusCode.InsufficientStorage, $"one hour takes more than {limits.SizeBytes >> 20} MiB: raise its --size");
+            throw new ArchiveException(HttpStatusCode.InsufficientStorage, $"one hour of history exceeds {limits.SizeBytes >> 20} MiB: raise its --size");
     }
 
     public void Added(SegmentId id, long bytes) =>
