@@ -1,6 +1,6 @@
 namespace Fabric.Cni;
 
-/// <summary>A moment on the monotonic clock.</summary>
+/// <summary>A deadline on the monotonic clock.</summary>
 internal readonly struct Deadline(int milliseconds)
 {
     private readonly long _end = Environment.TickCount64 + milliseconds;

@@ -4,7 +4,7 @@ using Fabric.Messages.Cni;
 
 namespace Fabric.Cni;
 
-/// <summary>Runs a delegated plugin on the host, where its binary, its files and its peers are; the agent's container
+/// <summary>Runs a delegated plugin on the host, where its binary, its files and its daemons are; the agent's container
 /// has none of them.</summary>
 internal static unsafe class DelegatedPlugin
 {

@@ -35,7 +35,7 @@ internal static unsafe class Descriptors
         }
     }
 
-    /// <summary>Writes all of <paramref name="bytes"/> to a blocking descriptor; the errno, or 0.</summary>
+    /// <summary>Writes all of <paramref name="bytes"/> to a blocking descriptor. Returns the errno, or 0.</summary>
     public static int WriteAll(int descriptor, ReadOnlySpan<byte> bytes)
     {
         while (bytes.Length > 0)

@@ -161,7 +161,7 @@ internal static unsafe partial class Libc
     public static partial int SetNamespace(int descriptor, int kind);
 
     [LibraryImport("libc", EntryPoint = "ioctl", SetLastError = true)]
-    public static partial int Control(int socket, nuint request, InterfaceRequest* device);
+    public static partial int Ioctl(int socket, nuint request, InterfaceRequest* device);
 
     [LibraryImport("libc", EntryPoint = "sendmsg", SetLastError = true)]
     public static partial nint SendMessage(int socket, MessageHeader* message, int flags);

@@ -22,12 +22,12 @@ internal static unsafe class LoopbackPlugin
 
         var request = new Libc.InterfaceRequest { Name = 'l' | 'o' << 8 };
         var socket = Libc.Socket(Libc.Unix, Libc.Stream | Libc.CloseOnExec, 0);
-        if (socket < 0 || Libc.Control(socket, Libc.GetInterfaceFlags, &request) < 0)
+        if (socket < 0 || Libc.Ioctl(socket, Libc.GetInterfaceFlags, &request) < 0)
             return call.Fail(CniErrorCode.InputOutput, "the pod's device lo can't be read: " + Libc.Describe(Libc.Error));
         if (call.Command == "CHECK")
             return (request.Flags & Libc.InterfaceUp) != 0 ? 0 : call.Fail(CniErrorCode.InputOutput, "the pod's device lo is down");
         request.Flags |= Libc.InterfaceUp;
-        if (Libc.Control(socket, Libc.SetInterfaceFlags, &request) < 0)
+        if (Libc.Ioctl(socket, Libc.SetInterfaceFlags, &request) < 0)
             return call.Fail(CniErrorCode.InputOutput, "the pod's device lo can't be set up: " + Libc.Describe(Libc.Error));
         var previous = TopLevelJson.Object(call.Stdin, "prevResult");
         return Descriptors.WriteAll(1, previous.IsEmpty ? Encoding.UTF8.GetBytes("{\"cniVersion\":\"" + call.CniVersion + "\"}\n") : previous) == 0 ? 0 : 1;

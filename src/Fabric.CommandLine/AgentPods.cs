@@ -18,7 +18,7 @@ public sealed class AgentPods(Kubectl kubectl)
     private static readonly TimeSpan NextProbeAfter = TimeSpan.FromSeconds(2);
 
     /// <summary>The notice that names the chosen node, if the user did not specify one.</summary>
-    public static string Chosen(string node) => $"fabric: {node} answers; kubectl fabric --node NAME … asks another node";
+    public static string Chosen(string node) => $"fabric: querying node {node}; choose another with kubectl fabric --node NAME";
 
     /// <summary>Whether the API server says that the user may not exec. If it does not answer, the next call of kubectl reports that.</summary>
     public async Task<bool> IsExecForbiddenAsync()
@@ -94,7 +94,7 @@ public sealed class AgentPods(Kubectl kubectl)
                     faults.Add($"{pod.Node}: {fault}");
                 }
             }
-            throw new CommandException(ExitCode.Unreachable, $"no agent answers; kubectl fabric --node NAME … asks a node\n{string.Join('\n', faults)}");
+            throw new CommandException(ExitCode.Unreachable, $"no agent responds; choose a node with kubectl fabric --node NAME\n{string.Join('\n', faults)}");
         }
         finally
         {

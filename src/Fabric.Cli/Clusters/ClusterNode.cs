@@ -22,7 +22,7 @@ internal sealed record ClusterNode(NodeObject Object, string? Agent)
     /// <summary>The command that shows why pods don't start on the node.</summary>
     public string Describe => $"kubectl describe node {Name}";
 
-    /// <param name="names">Empty: all.</param>
+    /// <param name="names">The nodes to list; empty for all.</param>
     /// <exception cref="CommandException">A name does not match any Linux node.</exception>
     public static async Task<ImmutableArray<ClusterNode>> ListAsync(
         IKubernetesReader api, IReadOnlyCollection<string> names, CancellationToken cancellationToken)

@@ -2,10 +2,10 @@ using System.Text.Json.Nodes;
 
 namespace Fabric.Cli;
 
-/// <summary>The pods in which commands run something on a node. They use Fabric's image, so that nothing has to be downloaded.</summary>
+/// <summary>Specs of the temporary pods in which CLI commands run probes. They use Fabric's image, so that nothing has to be downloaded.</summary>
 internal static class PodSpecs
 {
-    /// <summary>Where a host pod has the node's root directory.</summary>
+    /// <summary>Where a host-network pod mounts the node's root directory.</summary>
     public const string HostRoot = "/host";
 
     /// <summary>A pod on the pod network that meets the Pod Security standard <c>restricted</c>.</summary>

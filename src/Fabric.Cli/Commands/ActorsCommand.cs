@@ -28,7 +28,7 @@ internal static class ActorsCommand
                 if (answer.Actors.IsEmpty)
                 {
                     throw new CommandException(ExitCode.Wrong,
-                        $"no actor '{wanted}' is in memory on {answer.Node}; 'fabric actors' lists those that are. An actor leaves memory after two minutes without work");
+                        $"no actor '{wanted}' is in memory on {answer.Node}; 'fabric actors' lists those that are. Idle actors stop after two minutes");
                 }
             }
             await using var output = AnswerStream.Buffered();

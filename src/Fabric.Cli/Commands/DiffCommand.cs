@@ -8,7 +8,7 @@ using Fabric.Messages;
 
 namespace Fabric.Cli;
 
-/// <summary><c>fabric diff WHEN [WHEN]</c></summary>
+/// <summary><c>fabric diff WHEN [WHEN]</c>: compares a node's state at two times, from its journal.</summary>
 internal sealed class DiffCommand(CommonOptions common)
 {
     private readonly HistoryOptions _history = new();

@@ -8,7 +8,7 @@ using Fabric.Messages;
 
 namespace Fabric.Cli;
 
-/// <summary><c>fabric events</c></summary>
+/// <summary><c>fabric events</c>: prints events from an agent, from journal files, or from the cluster's archive of journals.</summary>
 internal sealed class EventsCommand(CommonOptions common)
 {
     private const int ShownLimit = 100;
@@ -21,7 +21,7 @@ internal sealed class EventsCommand(CommonOptions common)
     };
     private readonly Option<string?> _node = new("--node")
     {
-        Description = "Show what this node knows of another node of the cluster",
+        Description = "Show this node's events about another node",
         HelpName = "NAME",
     };
     private readonly Option<string?> _entity = new("--entity") { Description = "Show one entity's events, such as tunnel/node-b", HelpName = "KIND/KEY" };
@@ -141,7 +141,7 @@ internal sealed class EventsCommand(CommonOptions common)
     private async Task<int> AskAllAsync(EventQuery query, ParseResult parsed, StreamWriter output, DateTimeOffset now, CancellationToken cancellationToken)
     {
         if (query.Follow)
-            throw new CommandException(ExitCode.Usage, "--follow follows the events of one node: leave out --all-nodes");
+            throw new CommandException(ExitCode.Usage, "--follow supports only one node: omit --all-nodes");
         using var agent = common.Connect(parsed, asksAll: true);
         var unreachable = new List<(NodeName Node, string Fault)>();
         using var history = await ClusterHistory.OpenAsync(agent, RangeOf(query), cancellationToken);

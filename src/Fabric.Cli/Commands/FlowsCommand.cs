@@ -4,7 +4,7 @@ using Fabric.Messages;
 
 namespace Fabric.Cli;
 
-/// <summary><c>fabric flows</c></summary>
+/// <summary><c>fabric flows</c>: lists the OpenFlow rules, from the agent or, for a past time, from the journal.</summary>
 internal static class FlowsCommand
 {
     public static Command Make(CommonOptions common) => new StateCommand<FlowsAnswer>(common, AdminPaths.Flows, () => AdminJson.Default.FlowsAnswer,

@@ -74,7 +74,7 @@ internal static class IpCommand
     private static void WriteOfCluster(AddressHeld owners, TextWriter output)
     {
         if (owners.Holders.IsEmpty)
-            output.Write($"no pod got or released {owners.Address} as far as the journals reach; fabric explain ip {owners.Address} says what it is\n");
+            output.Write($"no pod got or released {owners.Address} in the recorded history; fabric explain ip {owners.Address} shows its current use\n");
         else
             new CauseView(output, DateTimeOffset.UtcNow).Write(owners);
     }
@@ -82,7 +82,7 @@ internal static class IpCommand
     private static void Write(AddressHeld a, TextWriter output, DateTimeOffset now)
     {
         if (a.Holders.IsEmpty)
-            output.Write($"no pod of this node held {a.Address} as far as the journal reaches; fabric explain ip {a.Address} says what it is\n");
+            output.Write($"no pod of this node held {a.Address} in the recorded history; fabric explain ip {a.Address} shows its current use\n");
         else
             new CauseView(output, now).Write(a);
     }

@@ -4,7 +4,7 @@ using Fabric.Messages;
 
 namespace Fabric.Cli;
 
-/// <summary><c>fabric ips</c></summary>
+/// <summary><c>fabric ips</c>: lists the address pools, from the agent or, for a past time, from the journal.</summary>
 internal static class IpsCommand
 {
     public static Command Make(CommonOptions common) => new StateCommand<IpsAnswer>(common, AdminPaths.Ips, () => AdminJson.Default.IpsAnswer,

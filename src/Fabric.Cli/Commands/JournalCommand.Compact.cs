@@ -62,7 +62,7 @@ internal sealed partial class JournalCommand
         if (status.Journal.Path != path)
         {
             throw new CommandException(ExitCode.Wrong,
-                $"{held}, and the agent at {parsed.GetValue(common.AdminSocket)} writes {status.Journal.Path}: name its --admin-socket");
+                $"{held}, and the agent at {parsed.GetValue(common.AdminSocket)} writes {status.Journal.Path}: set --admin-socket to the lock holder's");
         }
         return (await agent.PostAsync(
             AdminPaths.CompactJournal + query, AdminJson.Default.OperationAnswer, cancellationToken, CompactTimeout)).Answer;

@@ -4,7 +4,7 @@ using Fabric.Messages;
 
 namespace Fabric.Cli;
 
-/// <summary><c>fabric mesh [--network NAME]</c></summary>
+/// <summary><c>fabric mesh [--network NAME]</c>: lists the tunnels, from the agent or, for a past time, from the journal.</summary>
 internal static class MeshCommand
 {
     public static Command Make(CommonOptions common)

@@ -4,7 +4,7 @@ using Fabric.Messages;
 
 namespace Fabric.Cli;
 
-/// <summary><c>fabric ports</c></summary>
+/// <summary><c>fabric ports</c>: lists the pods' interfaces, from the agent or, for a past time, from the journal.</summary>
 internal static class PortsCommand
 {
     public static Command Make(CommonOptions common) => new StateCommand<PortsAnswer>(common, AdminPaths.Ports, () => AdminJson.Default.PortsAnswer,

@@ -10,7 +10,7 @@ using Fabric.Ovs.Scratch;
 
 namespace Fabric.Cli;
 
-/// <summary><c>fabric replay</c></summary>
+/// <summary><c>fabric replay</c>: steps through a journal, or loads a past flow table into a private ("scratch") Open vSwitch.</summary>
 internal sealed class ReplayCommand(CommonOptions common)
 {
     private readonly HistoryOptions _history = new();

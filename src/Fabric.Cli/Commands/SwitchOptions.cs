@@ -9,7 +9,7 @@ internal sealed class SwitchOptions
         "Open vSwitch's database");
 
     public Option<string> RunDirectory { get; } = FromAgent("--ovs-run-dir", "FABRIC_OVS_RUN_DIR", "DIR", "/var/run/openvswitch",
-        "Where BRIDGE.mgmt is");
+        "The directory of the BRIDGE.mgmt socket");
 
     private static Option<string> FromAgent(string name, string variable, string value, string otherwise, string what) => new(name)
     {

@@ -27,7 +27,7 @@ internal static class TeamCommand
             await File.AppendAllTextAsync(Path.Combine(Path.GetTempPath(), TeamScope.ErrorFile), $"{e}\n");
             throw new CommandException(ExitCode.Wrong, e is OutOfMemoryException
                 ? "the query needs too much memory: choose a shorter time range"
-                : "the query can't be answered; the cluster's administrators find the reason in the server's log", e);
+                : "the query failed; ask a cluster administrator to check the server's log", e);
         }
     }
 

@@ -22,7 +22,7 @@ internal sealed class TraceCommand
             """
             Follows a packet and its reply through each flow table and node, and names the flow that decides. Exit code 1: no reply arrives.
 
-            Without --at and --journal, this machine's Open vSwitch answers for the present. With them, the flows of that moment are loaded into a
+            Without --at and --journal, this host's Open vSwitch traces its current flows. With them, the flows of that moment are loaded into a
             private Open vSwitch, which is removed afterwards. No packet is sent.
             """, async (parsed, cancellationToken) =>
             {

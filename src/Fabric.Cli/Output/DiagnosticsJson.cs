@@ -4,7 +4,7 @@ using Fabric.Messages;
 
 namespace Fabric.Cli;
 
-/// <summary>The JSON of commands that read journals themselves, in the admin socket's style.</summary>
+/// <summary>JSON serialization of the results that the CLI computes itself, with the same conventions as the agent's admin API.</summary>
 [JsonSourceGenerationOptions(
     PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase,
     Converters = [typeof(Rfc3339TimeConverter)])]

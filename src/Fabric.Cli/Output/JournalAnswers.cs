@@ -4,14 +4,14 @@ using Fabric.History;
 
 namespace Fabric.Cli;
 
-/// <summary><c>fabric journal info</c></summary>
+/// <summary>The result of <c>fabric journal info</c>.</summary>
 internal sealed record JournalInfo(string Path, JournalSummary Journal, ImmutableArray<HistoryGap> Gaps);
 
-/// <summary><c>fabric journal check</c></summary>
+/// <summary>The result of <c>fabric journal check</c>.</summary>
 internal sealed record JournalVerdict(string Path, bool IsIntact, long Events, ImmutableArray<JournalFinding> Findings);
 
-/// <summary><c>fabric journal export</c></summary>
+/// <summary>The result of <c>fabric journal export</c>.</summary>
 internal sealed record BundleMade(string Bundle, long SizeBytes, long FirstOrdering, long LastOrdering, bool IsRedacted);
 
-/// <summary><c>fabric journal import</c></summary>
+/// <summary>The result of <c>fabric journal import</c>.</summary>
 internal sealed record BundleOpened(string Path, ImmutableArray<JournalFinding> Findings);

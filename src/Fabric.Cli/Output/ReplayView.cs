@@ -24,6 +24,7 @@ internal sealed record ScratchMade(
     string Folder, string Bridge, long Ordering, DateTimeOffset Time, int Ports, int Flows, ImmutableArray<int> Pids,
     ImmutableArray<string> Commands);
 
+/// <summary>Prints the results of <c>fabric replay</c> as text.</summary>
 internal static class ReplayView
 {
     public static void Step(ReplayedEvent replayed, DateTimeOffset now, TextWriter output)

@@ -44,12 +44,19 @@ internal static class StatusView
             : $"{r.Members} members, this one at {r.Address}{(r.Unreachable.IsEmpty ? "" : $", UNREACHABLE {string.Join(", ", r.Unreachable)}")}");
     }
 
-    private static string Upgrade(UpgradeAnswer u, DateTimeOffset at) => u.IsFinal
-        ? "final: agents of earlier releases can no longer join"
-        : "not final: agents can roll back to the previous release until fabric upgrade finalize"
-            + (u.FinalAt is { } final ? $", or for {Words.Duration(final > at ? final - at : TimeSpan.Zero)}"
-                : u.FinalAfterSeconds is { } after ? $", or until all have run this release for {Words.Duration(TimeSpan.FromSeconds(after))}" : "")
-            + (u.Lagging.IsEmpty ? "" : $"; it waits for {string.Join(", ", u.Lagging)}");
+    private static string Upgrade(UpgradeAnswer u, DateTimeOffset at)
+    {
+        if (u.IsFinal)
+            return "final: agents of earlier releases can no longer join";
+
+        var text = "not final: agents can roll back to the previous release until fabric upgrade finalize";
+        if (u.FinalAt is { } final)
+            text += $", or for {Words.Duration(final > at ? final - at : TimeSpan.Zero)}";
+        else if (u.FinalAfterSeconds is { } after)
+            text += $", or until all have run this release for {Words.Duration(TimeSpan.FromSeconds(after))}";
+
+        return u.Lagging.IsEmpty ? text : $"{text}; it waits for {string.Join(", ", u.Lagging)}";
+    }
 
     private static string Version(SwitchAnswer s) => s.Version is { } version ? $", version {version}" : "";
 

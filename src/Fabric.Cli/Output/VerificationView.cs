@@ -3,7 +3,7 @@ using Fabric.Messages;
 
 namespace Fabric.Cli;
 
-/// <summary><c>fabric verify</c></summary>
+/// <summary>Prints the differences that <c>fabric verify</c> found between the journal and the node.</summary>
 internal static class VerificationView
 {
     public static void Write(Verification v, TextWriter output)

@@ -27,14 +27,14 @@ internal static class AddressQuestion
         if (archived.IsEmpty && routed.Count == 0)
             return null;
         var parts = await NodeQuery.ForEachAsync(archived.Union(owners).Union(routed), ReadNodeAsync, cancellationToken);
-        return parts.SelectMany(own => own).ToArray() is [_, ..] all ? Merge(address, all) : null;
+        return parts.SelectMany(results => results).ToArray() is [_, ..] all ? Merge(address, all) : null;
 
         async Task<AddressHeld[]> ReadNodeAsync(NodeName node)
         {
             if (await history.RestoreAsync(node) is not { } restored)
             {
-                var own = await FetchedJournals.TryFetchAsync(agent, node, null, cancellationToken);
-                return own is null ? [] : [await ReadAsync(address, own, null, cancellationToken)];
+                var fetched = await FetchedJournals.TryFetchAsync(agent, node, null, cancellationToken);
+                return fetched is null ? [] : [await ReadAsync(address, fetched, null, cancellationToken)];
             }
             FetchedJournals.ReportGaps(restored.Gaps, node);
             return await Task.WhenAll(restored.Periods.Select(period =>

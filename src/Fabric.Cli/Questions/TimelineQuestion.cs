@@ -5,7 +5,7 @@ using Fabric.Messages;
 
 namespace Fabric.Cli;
 
-/// <summary>How long each step of attaching and detaching took.</summary>
+/// <summary>Reads from the journal how long each step of a pod's CNI ADD and DEL took.</summary>
 internal static class TimelineQuestion
 {
     /// <param name="pod">NAMESPACE/NAME, or a container's id.</param>
@@ -27,7 +27,7 @@ internal static class TimelineQuestion
         runs = [.. runs.Where(r => r.Correlation == request)];
         return runs.IsEmpty
             ? throw new CommandException(ExitCode.Wrong, $"the journal has no attachment or detachment of request {request}: "
-                + "the request was refused before one began, as its error says, or the journal no longer reaches back to it")
+                + "either the request was rejected at once (see its CNI error), or it is older than the journal's retention")
             : runs;
     }
 

@@ -32,7 +32,7 @@ internal static class PastSwitch
         catch (ScratchSwitchException e)
         {
             throw new HistoryException(e.IsNotInstalled
-                ? $"{e.Message}. Take the journal to a machine that has it: fabric journal export" : e.Message, e);
+                ? $"{e.Message}. Copy the journal to a host that has Open vSwitch: fabric journal export" : e.Message, e);
         }
     }
 

@@ -68,7 +68,7 @@ internal sealed class BundleRedactor(SupportBundle bundle, Redaction redaction)
         }
         catch (Exception e) when (e is HistoryException or JournalException)
         {
-            bundle.ReportMissing(Path.GetFileName(Path.GetDirectoryName(journal))!, $"its journal can't be redacted, and is left out: {e.Message}");
+            bundle.ReportMissing(Path.GetFileName(Path.GetDirectoryName(journal))!, $"its journal can't be redacted, and is omitted: {e.Message}");
             bundle.WriteMissing();
         }
         Directory.Delete(folder, recursive: true);
@@ -84,7 +84,7 @@ internal sealed class BundleRedactor(SupportBundle bundle, Redaction redaction)
         }
         catch (JournalException e)
         {
-            bundle.ReportMissing(Path.GetFileName(Path.GetDirectoryName(records))!, $"its {own.Contents} can't be redacted, and are left out: {e.Message}");
+            bundle.ReportMissing(Path.GetFileName(Path.GetDirectoryName(records))!, $"its {own.Contents} can't be redacted, and are omitted: {e.Message}");
             bundle.WriteMissing();
         }
         own.Delete(plain);
@@ -124,17 +124,26 @@ internal sealed class BundleRedactor(SupportBundle bundle, Redaction redaction)
     /// <param name="field">The name of the field that contains the JSON node or its list.</param>
     private JsonNode? Redact(JsonNode? node, string field = "") => node switch
     {
-        JsonObject members => new JsonObject(members.Where(m => !s_dropped.Contains(m.Key)).Select(m => KeyValuePair.Create(RedactKey(m.Key, field),
-            s_labels.Contains(field) && m.Value is JsonValue label ? RedactLabel(m.Key, $"{label}")
-            : m is { Key: "values", Value: JsonArray values } && members["key"] is JsonValue key
-                ? new JsonArray([.. values.Select(value => RedactLabel($"{key}", $"{value}"))])
-            : Redact(m.Value, m.Key)))),
+        JsonObject members => new JsonObject(members.Where(m => !s_dropped.Contains(m.Key))
+            .Select(m => KeyValuePair.Create(RedactKey(m.Key, field), RedactMember(m, members, field)))),
         JsonArray items => new JsonArray([.. items.Select(item => Redact(item, field))]),
         JsonValue value when value.TryGetValue(out string? text) => redaction.Redact(text),
         _ => node?.DeepClone(),
     };
 
-    /// <summary>A plain word is a field of the API, except where users choose the keys.</summary>
+    private JsonNode? RedactMember(KeyValuePair<string, JsonNode?> member, JsonObject parent, string field)
+    {
+        if (s_labels.Contains(field) && member.Value is JsonValue label)
+            return RedactLabel(member.Key, $"{label}");
+
+        // A requirement in a label selector's matchExpressions.
+        if (member is { Key: "values", Value: JsonArray values } && parent["key"] is JsonValue key)
+            return new JsonArray([.. values.Select(value => RedactLabel($"{key}", $"{value}"))]);
+
+        return Redact(member.Value, member.Key);
+    }
+
+    /// <summary>Keeps keys made only of letters, which are API field names, except in labels and ConfigMap data, where users choose the keys.</summary>
     private string RedactKey(string key, string field) =>
         key.All(char.IsAsciiLetter) && field != "data" && !s_labels.Contains(field) ? key : redaction.RedactIdentifier(key);
 

@@ -31,7 +31,7 @@ internal sealed partial class ClusterCollector(Kubectl kubectl, SupportBundle bu
 
     private readonly ParallelOptions _parallel = new() { MaxDegreeOfParallelism = 8, CancellationToken = cancellationToken };
 
-    /// <param name="named">Empty: all nodes.</param>
+    /// <param name="named">The nodes to collect from; empty for all.</param>
     /// <returns>Whether the files of every node were collected.</returns>
     public async Task<bool> CollectAsync(string[] named)
     {

@@ -14,7 +14,7 @@ using Fabric.Messages;
 
 namespace Fabric.Cli;
 
-/// <summary>Collects this machine's part of a support bundle. Each file is collected independently, because the agent or Open vSwitch may be down.</summary>
+/// <summary>Collects this host's part of a support bundle. Each file is collected independently, because the agent or Open vSwitch may be down.</summary>
 internal sealed class NodeCollector(string journal, string adminSocket, string ovsDatabase, string ovsRunDirectory)
 {
     private static readonly AddressFamily[] s_families = [AddressFamily.InterNetwork, AddressFamily.InterNetworkV6];

@@ -62,7 +62,7 @@ public sealed class ClusterEntity<TState> : ClusterEntity
     /// <summary>The actor's latest state.</summary>
     public TState State { get; private set; }
 
-    /// <summary>Offers a follower's state for the next command, so that the actor need not download a large snapshot.</summary>
+    /// <summary>Gives the actor a state that this node has already read from the stream, so that it need not download a large snapshot.</summary>
     public void Seed(TState state, long sequenceNr, Hlc hlc) => Host.Seed(Id, state, sequenceNr, hlc);
 
     internal void SetState(TState state, long sequenceNr) => (State, SequenceNr) = (state, sequenceNr);

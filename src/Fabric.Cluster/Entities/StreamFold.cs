@@ -4,8 +4,8 @@ using Fabric.Messages;
 
 namespace Fabric.Cluster;
 
-/// <summary>An entity's state, folded from the events read so far.</summary>
-/// <remarks>At an unknown manifest the fold stops permanently, keeps its last state, and sets <see cref="StallReason"/>.</remarks>
+/// <summary>An entity's state, projected from the events read so far.</summary>
+/// <remarks>At an unknown manifest the projection stops permanently, keeps its last state, and sets <see cref="StallReason"/>.</remarks>
 internal sealed class StreamFold<TState>(IEntity<TState> entity, PersistenceId id, EventCatalog catalog)
     where TState : class
 {
@@ -16,7 +16,7 @@ internal sealed class StreamFold<TState>(IEntity<TState> entity, PersistenceId i
     /// <summary>The sequence number of the last applied event.</summary>
     public long SequenceNr { get; private set; }
 
-    /// <summary>Why the fold can't continue, or null.</summary>
+    /// <summary>Why the projection can't continue, or null.</summary>
     public string? StallReason { get; private set; }
 
     public void Restore(TState state, long sequenceNr) => (State, SequenceNr) = (state, sequenceNr);

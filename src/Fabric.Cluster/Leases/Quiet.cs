@@ -2,7 +2,7 @@ using Fabric.Actors;
 
 namespace Fabric.Cluster;
 
-/// <summary>Waits that end without an exception when they are cancelled, for loops that normally end by cancellation.</summary>
+/// <summary>Async helpers that return on cancellation instead of throwing, for loops that normally end that way.</summary>
 public static class Quiet
 {
     public static async Task Delay(TimeSpan duration, TimeProvider time, CancellationToken cancellationToken)

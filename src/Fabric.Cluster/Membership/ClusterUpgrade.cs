@@ -51,6 +51,7 @@ internal static class ClusterUpgrade
         $"its agent runs release {version}, which can't join because the cluster's upgrade is final: install the release of the other nodes";
 }
 
+/// <summary>The highest event format level that all members can read.</summary>
 /// <param name="Level">See <see cref="FormatLevel"/>.</param>
 /// <param name="Since">By the clock of the node that observed it.</param>
 public sealed record LevelReached(int Level, DateTimeOffset Since);

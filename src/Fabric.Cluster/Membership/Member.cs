@@ -8,7 +8,7 @@ namespace Fabric.Cluster;
 /// <param name="EventLevel">The highest event format level that its release can read (<see cref="EventCatalog.Level"/>).</param>
 /// <param name="IsDrained">Whether it refuses new pods. This survives restarts.</param>
 /// <param name="Since">When it entered its present state.</param>
-/// <param name="ObjectUid">The uid of its Node object in Kubernetes; null outside.</param>
+/// <param name="ObjectUid">The uid of its Node object in Kubernetes; null without Kubernetes.</param>
 public sealed record Member(
     NodeName Node,
     [property: Redact(Sensitive.Uid)] string Uid,
@@ -53,11 +53,11 @@ public enum MemberState
     Removed,
 }
 
-/// <summary>A uid that is no longer a member: it was removed, or another machine has its name.</summary>
+/// <summary>A uid that is no longer a member: it was removed, or another host has its name.</summary>
 /// <param name="Incarnation">The last one known. The uid can join again only with a higher one.</param>
 /// <param name="State"><see cref="MemberState.Removed"/>, or <see cref="MemberState.Down"/> if it was replaced.</param>
 /// <param name="FreesCidrs">Whether its addresses are confirmed to be unused, so that its CIDRs can be released.</param>
-/// <param name="ObjectUid">The uid of its Node object in Kubernetes; null outside.</param>
+/// <param name="ObjectUid">The uid of its Node object in Kubernetes; null without Kubernetes.</param>
 public sealed record FormerMember(
     NodeName Node, [property: Redact(Sensitive.Uid)] string Uid, long Incarnation, MemberState State, bool FreesCidrs, string Reason, DateTimeOffset Since,
     [property: Redact(Sensitive.Uid)] string? ObjectUid = null)

@@ -82,7 +82,7 @@ internal sealed class MembershipController(SingletonTerm term, SingletonLeaseRec
     {
         if (observation is { Liveness: not LeaseLiveness.Expired, Lease: { State: NodeLeaseState.Up } lease }
             && lease.EventLevel < term.Members.EventLevel)
-            term.Report($"node {lease.Node} is left out: {ClusterUpgrade.Outdated(lease.Version)}");
+            term.Report($"node {lease.Node} is rejected: {ClusterUpgrade.Outdated(lease.Version)}");
     }
 
     private async Task<TimeSpan?> RemoveSilentAsync(CancellationToken cancellationToken)

@@ -322,7 +322,7 @@ public sealed class NodeLeaseException(string code, string message) : Exception(
 /// <summary>This node's identity, before it has joined.</summary>
 /// <param name="Uid">Random, kept in the state directory. If two directories have the same uid, one is a copy.</param>
 /// <param name="EventLevel">The highest event format level that its release can read (<see cref="EventCatalog.Level"/>).</param>
-/// <param name="ObjectUid">The uid of its Node object in Kubernetes; null outside.</param>
+/// <param name="ObjectUid">The uid of its Node object in Kubernetes; null without Kubernetes.</param>
 /// <param name="LastIncarnation">The highest incarnation that this state directory has seen; 0 for a new one.</param>
 public sealed record NodeIdentity(
     NodeName Node,

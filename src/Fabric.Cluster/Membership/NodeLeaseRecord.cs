@@ -8,10 +8,10 @@ namespace Fabric.Cluster;
 /// <summary>The value of a node's lease: its identity and addresses.</summary>
 /// <param name="Uid">Random, made once and kept in the node's state directory.</param>
 /// <param name="Incarnation">Grows with each start of the agent.</param>
-/// <param name="UnderlayAddresses">The machine's own addresses.</param>
+/// <param name="UnderlayAddresses">The host's own addresses.</param>
 /// <param name="Vteps">The tunnel endpoints, one for each family that the underlay has.</param>
 /// <param name="EventLevel">The highest event format level that its release can read (<see cref="EventCatalog.Level"/>).</param>
-/// <param name="ObjectUid">The uid of its Node object in Kubernetes; null outside.</param>
+/// <param name="ObjectUid">The uid of its Node object in Kubernetes; null without Kubernetes.</param>
 public sealed record NodeLeaseRecord(
     NodeName Node,
     string Uid,

@@ -37,7 +37,7 @@ public sealed partial class VtepMesh : IReplicatedEntity<VtepMesh.State>
             public bool Replaces { get; init; }
         }
 
-        /// <summary>All members, and the number of the last <c>podcidr</c> event that their CIDRs come from.</summary>
+        /// <summary>Reconciles the mesh with these members, whose CIDRs are as of the given event of the <c>podcidr</c> stream.</summary>
         public sealed record Sync(ImmutableArray<MeshMember> Members, long PodCidrsSequenceNr) : Command;
     }
 

@@ -59,7 +59,7 @@ public sealed class VirtualNetworks : IReplicatedEntity<VirtualNetworks.State>
         }
 
         /// <summary>Releases blocks in which the node has no pod.</summary>
-        /// <param name="Only">Null for all of them.</param>
+        /// <param name="Only">The blocks to release; null for all.</param>
         public sealed record ReturnBlocks(NetworkName Network, NodeRef Node, string Reason, ImmutableArray<Cidr>? Only = null) : Command;
 
         /// <summary>Claims an address outside the node's block for one attachment.</summary>
@@ -110,7 +110,7 @@ public sealed class VirtualNetworks : IReplicatedEntity<VirtualNetworks.State>
             other is null ? 1 : Vni.CompareTo(other.Vni) is not 0 and var order ? order : Network.CompareTo(other.Network);
     }
 
-    /// <param name="Holdings">By node uid.</param>
+    /// <param name="Holdings">The nodes' block allocations, by node uid.</param>
     /// <param name="Quarantined">
     /// Quarantined blocks: released ones, and the claimed addresses of removed nodes as single-address blocks. An entry is removed when it is assigned
     /// again or its quarantine ends.

@@ -131,7 +131,7 @@ public sealed class PodCidr : IReplicatedEntity<PodCidr.State>
             $"pod CIDRs come from {state.Source}, so {SourceFabric} assigns none"),
         Command.Assign assign => PodCidrAllocator.Assign(state, assign),
         Command.Record when state.Source != SourceKubernetes => Decision.Reject(RejectionCode.SourceFixed,
-            $"pod CIDRs come from {state.Source ?? "nowhere yet"}, so those of Node objects do not count"),
+            $"pod CIDRs come from {state.Source ?? "nowhere yet"}, so the Nodes' spec.podCIDRs are ignored"),
         Command.Record record => KubernetesPodCidrs.Record(state, record, at),
         Command.Free free => Free(state, free, at),
         _ => throw new UnreachableException(command.ToString()),

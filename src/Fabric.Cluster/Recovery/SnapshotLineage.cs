@@ -11,7 +11,7 @@ internal static class SnapshotLineage
 {
     public const int MaxRanges = 64;
 
-    /// <summary>A node that was away for longer accepts the store's state, because its replica would undo too many newer decisions.</summary>
+    /// <summary>A node that was offline for longer accepts the store's state, because its replica would undo too many newer decisions.</summary>
     private static readonly TimeSpan MaxAge = TimeSpan.FromDays(1);
 
     private static ReadOnlySpan<byte> Prefix => "{\"lineage\":"u8;

@@ -4,16 +4,16 @@ using Fabric.Messages;
 
 namespace Fabric.Cluster;
 
-/// <summary>Merges what a node knows of a stream with what the store still has, and replaces the stream by the result.</summary>
+/// <summary>Repairs a stream after the cluster store lost data: merges this node's replica with the stored remainder, and writes the result.</summary>
 internal sealed class StreamRebuilder<TState>(IReplicatedEntity<TState> entity, IClusterStore store, ReplicaSettings settings, TimeProvider time)
     where TState : class
 {
     private const int MaxConflicts = 20;
 
     /// <param name="replica">Null if the node has none of this cluster.</param>
-    /// <param name="inUse">What the node uses according to its journal, if the replica may lack some of it.</param>
+    /// <param name="inUse">The allocations that the node's pods use, according to its journal; null if the replica is up to date.</param>
     /// <param name="highest">The highest sequence number that the node has seen.</param>
-    /// <returns>The sequence number of the snapshot that includes all that the node knows; null if the stream has changed meanwhile.</returns>
+    /// <returns>The sequence number of the merged snapshot; null if the stream has changed meanwhile.</returns>
     /// <exception cref="JournalException">The store is unavailable.</exception>
     public async Task<long?> RebuildAsync(
         StreamHead head, RebuildCause cause, Checkpoint<TState>? replica, TState? inUse, long highest, CancellationToken cancellationToken)

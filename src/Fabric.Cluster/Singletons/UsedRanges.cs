@@ -2,7 +2,8 @@ using Fabric.Messages;
 
 namespace Fabric.Cluster;
 
-/// <param name="Use">For messages, such as <c>a cluster CIDR</c>.</param>
+/// <summary>An address range that is already in use.</summary>
+/// <param name="Use">Its purpose, for messages, such as <c>a cluster CIDR</c>.</param>
 public sealed record UsedRange(AddressRange Range, string Text, string Use)
 {
     public static UsedRange Of(Cidr cidr, string use) => new(new AddressRange(cidr.Network, cidr.Last), cidr.Size == 1 ? $"{cidr.Network}" : $"{cidr}", use);
@@ -22,7 +23,7 @@ public interface IRangeOwner
 /// <summary>The addresses that a new range must not overlap.</summary>
 public static class UsedRanges
 {
-    /// <returns>Those of the cluster and of all other controllers; null if a stream can't be read.</returns>
+    /// <returns>The ranges of the cluster and of all other controllers; null if a stream can't be read.</returns>
     public static async Task<List<UsedRange>?> ReadAsync(SingletonTerm term, IRangeOwner asker, CancellationToken cancellationToken)
     {
         var ranges = OfCluster(term).ToList();

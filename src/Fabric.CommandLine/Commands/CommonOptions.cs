@@ -47,7 +47,7 @@ public sealed class CommonOptions
         Recursive = true,
     };
 
-    /// <summary>The limits of a namespace-scoped user; null if the output may show the whole cluster.</summary>
+    /// <summary>The limits of a team (a namespace-scoped user); null if the output may show the whole cluster.</summary>
     public TeamScope? Team { get; init; }
 
     public CommonOptions() => Output.AcceptOnlyFromAmong("table", "json");
@@ -63,7 +63,7 @@ public sealed class CommonOptions
     public AgentClient Connect(ParseResult parsed, bool asksAll = false)
     {
         if (!asksAll && parsed.GetValue(AllNodes))
-            throw new CommandException(ExitCode.Usage, "this command asks one node: leave out --all-nodes");
+            throw new CommandException(ExitCode.Usage, "this command queries one node: omit --all-nodes");
         var node = parsed.GetResult(Node) is null ? null : parsed.GetValue(Node);
         if (node is null)
             return new AgentClient(parsed.GetValue(AdminSocket)!);

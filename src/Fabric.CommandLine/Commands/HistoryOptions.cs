@@ -14,7 +14,7 @@ public sealed class HistoryOptions
 
     public Option<string[]> Journals { get; } = new("--journal")
     {
-        Description = $"The journal to read, or a copy of it; give one for each node that the question concerns. "
+        Description = $"The journal to read, or a copy of it; give one for each node that the query concerns. "
             + $"{JournalVariable} sets it too. Default: the journal of the admin socket's agent, or {DefaultJournal}",
         HelpName = "PATH",
         AllowMultipleArgumentsPerToken = false,
@@ -36,7 +36,7 @@ public sealed class HistoryOptions
     /// Finds the journals to read, in this order: those that the user named, those of the nodes that have the subjects, or the journal of the admin
     /// socket's agent, if that agent responds and the file exists locally.
     /// </summary>
-    /// <param name="about">The subjects of the query.</param>
+    /// <param name="about">The pods, addresses or requests that the query is about.</param>
     public Task<string[]> FindAsync(ParseResult parsed, CancellationToken cancellationToken, params Subject[] about) =>
         FindAsync(parsed, null, cancellationToken, about);
 
@@ -56,7 +56,7 @@ public sealed class HistoryOptions
         if (named is { Length: > 1 } || parsed.GetValue(Journals) is { Length: > 0 })
             return named!;
         var agentJournal = await FindAgentJournalAsync(parsed, cancellationToken);
-        // The variable may name the agent's own journal, or another one that only the user knows.
+        // The variable may name the agent's own journal, or a different file, which is then read as given.
         if (named is [var only] && only != agentJournal)
             return named;
         return await FindBySubjectsAsync(about, agentJournal, parsed, range, cancellationToken);

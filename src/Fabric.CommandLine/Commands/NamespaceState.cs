@@ -8,7 +8,7 @@ namespace Fabric.CommandLine.Commands;
 
 /// <summary>Makes a <see cref="StateCommand{T}"/> show one namespace on all nodes.</summary>
 /// <param name="Nothing">Printed if no node has anything to show. "in namespace NAME" follows.</param>
-/// <param name="Build">Reduces a node's answer to the part that a namespace-scoped user may see.</param>
+/// <param name="Build">Reduces a node's answer to the part that a team (a namespace-scoped user) may see.</param>
 public sealed record NamespaceView<T>(string Nothing, Func<T, TeamScope, T> Build, Predicate<T> IsEmpty);
 
 /// <summary>Reads the state of the nodes that may have a namespace's pods, from their agents or the archive.</summary>

@@ -20,7 +20,7 @@ public sealed class StateCommand<T>(CommonOptions common, string path, Func<Json
 
     private readonly Option<string?> _namespace = new("--namespace", "-n")
     {
-        Description = "Show this namespace on all nodes, as its team sees it", HelpName = "NAME",
+        Description = "Show this namespace on all nodes, as a user limited to it sees it", HelpName = "NAME",
     };
 
     /// <summary>The prefix of lines that are not part of the table.</summary>
@@ -46,7 +46,7 @@ public sealed class StateCommand<T>(CommonOptions common, string path, Func<Json
 
     public bool IsHistorical(ParseResult parsed) => _history.AreIn(parsed);
 
-    /// <summary>The namespace that the query is restricted to; null if it covers whole nodes.</summary>
+    /// <summary>The scope of a team (a namespace-scoped user), or that of --namespace; null if the query covers whole nodes.</summary>
     public TeamScope? TeamIn(ParseResult parsed) =>
         common.Team ?? (parsed.GetValue(_namespace) is { } ns ? new TeamScope(ns, DateTimeOffset.MinValue, TimeSpan.Zero) : null);
 

@@ -2,7 +2,7 @@ using Fabric.Messages;
 
 namespace Fabric.CommandLine.Output;
 
-/// <summary>The point in time that an answer describes, and the journal's time range.</summary>
+/// <summary>Formats the footer of a result from a journal: the time that it describes, and the journal's time range.</summary>
 internal static class AsOfLines
 {
     public static IEnumerable<string> Of(AsOfAnswer asOf, DateTimeOffset now)

@@ -1,6 +1,6 @@
 namespace Fabric.CommandLine.Output;
 
-/// <summary>The maximum line width.</summary>
+/// <summary>Fits lines to the terminal's width.</summary>
 public static class Terminal
 {
     private const int MinColumns = 60;

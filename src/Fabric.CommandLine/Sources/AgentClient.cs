@@ -199,7 +199,7 @@ public sealed class AgentClient : IDisposable
         var socket = e.InnerException as SocketException;
         var (reason, advice) = socket?.SocketErrorCode switch
         {
-            SocketError.AccessDenied => ("permission denied", "Only the agent's own user may ask it: run as root."),
+            SocketError.AccessDenied => ("permission denied", "Only the agent's user may access the socket: run as root."),
             SocketError.ConnectionRefused => ("nothing listens on it", NotRunning),
             SocketError.AddressNotAvailable => ("there is no such socket", NotRunning),
             null => (e.Message, NotRunning),

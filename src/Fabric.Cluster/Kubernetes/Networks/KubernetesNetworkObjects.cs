@@ -13,7 +13,7 @@ public sealed class KubernetesNetworkObjects(IKubernetesApi api, TimeProvider ti
 
     public override ImmutableArray<NetworkObservation>? Snapshot() => Objects.HasSynced ? base.Snapshot() : null;
 
-    protected override async Task<(TimeSpan? Next, bool IsInTrouble)> WriteAsync(
+    protected override async Task<(TimeSpan? Next, bool HasFailed)> WriteAsync(
         IEnumerable<NetworkObject> objects, ImmutableSortedDictionary<string, NetworkResult> results, CancellationToken cancellationToken) =>
         (await _writer.WriteAsync(objects, results, cancellationToken), _writer.IsApiUnavailable);
 

@@ -61,7 +61,7 @@ public abstract class WatchedNetworkObjects<T> : INetworkObjects
     /// <summary>Writes the results of reconciliation to the objects.</summary>
     /// <param name="results">The results by object uid.</param>
     /// <returns>The requeue delay, and whether a write failed. After a failure, even new results wait for that delay.</returns>
-    protected abstract Task<(TimeSpan? Next, bool IsInTrouble)> WriteAsync(
+    protected abstract Task<(TimeSpan? Next, bool HasFailed)> WriteAsync(
         IEnumerable<T> objects, ImmutableSortedDictionary<string, NetworkResult> results, CancellationToken cancellationToken);
 
     // Every change of an object produces new results, so waiting for results is enough.

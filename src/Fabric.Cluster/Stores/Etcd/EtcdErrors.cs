@@ -21,7 +21,7 @@ internal static class EtcdErrors
 {
     private const string PermissionDenied = "permission denied";
 
-    private static readonly (string Says, EtcdFault Fault, string? Hint)[] Known =
+    private static readonly (string Pattern, EtcdFault Fault, string? Hint)[] Known =
     [
         ("user name is empty", EtcdFault.Token, "it needs a user: add user=NAME&password-file=PATH to --cluster-store"),
         ("invalid auth token", EtcdFault.Token, null),
@@ -42,13 +42,13 @@ internal static class EtcdErrors
     ];
 
     /// <summary>Grpc.Net.Client's message for a non-gRPC response. It may come from a proxy that did forward the request.</summary>
-    private static readonly (string Says, string Hint) NonGrpcResponse =
+    private static readonly (string Pattern, string Hint) NonGrpcResponse =
         ("Bad gRPC response", "is it etcd 3.4 or later, and not behind an HTTP/1.1-only proxy?");
 
-    /// <summary>An error that a member answered with.</summary>
+    /// <summary>Translates a member's gRPC error status.</summary>
     public static EtcdException Of(EtcdEndpoint member, Status status)
     {
-        if (status.Detail.Contains(NonGrpcResponse.Says, StringComparison.Ordinal))
+        if (status.Detail.Contains(NonGrpcResponse.Pattern, StringComparison.Ordinal))
             return new EtcdException(member, $"{status.Detail}; {NonGrpcResponse.Hint}", EtcdFault.Member, isKnownNotApplied: false);
         // All known errors are returned before the Raft proposal, or instead of applying it.
         return Find(status.Detail) is { } known

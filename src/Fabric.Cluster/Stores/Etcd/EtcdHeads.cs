@@ -3,7 +3,7 @@ using Fabric.Messages;
 
 namespace Fabric.Cluster;
 
-/// <summary>Reads the streams' heads, and updates them by compare-and-set. Used on the store's event loop.</summary>
+/// <summary>Reads each stream's head (its last event and snapshot), and updates it by compare-and-set. Used on the store's event loop.</summary>
 internal sealed class EtcdHeads(EtcdClient client, EtcdKeys keys)
 {
     /// <summary>The limit on conflicts during one write. More than a few occur only if another writer keeps updating the head.</summary>
@@ -15,7 +15,7 @@ internal sealed class EtcdHeads(EtcdClient client, EtcdKeys keys)
 
     public void ClearCache() => _heads.Clear();
 
-    /// <summary>Replaces the known head, if it is still the stored one.</summary>
+    /// <summary>Replaces the expected head, if it is still the stored one.</summary>
     /// <returns>Whether the write succeeded, and the current head.</returns>
     public async Task<(bool Done, KnownHead Now)> UpdateAsync(
         PersistenceId stream, KnownHead known, EtcdHead updated, RequestOp? extra, CancellationToken cancellationToken)

@@ -1,5 +1,5 @@
 namespace Fabric.Cluster;
 
-/// <summary>A watch of leases with the request that feeds it.</summary>
-/// <param name="Running">Completes some time after <paramref name="Stop"/> was cancelled, and disposes of it.</param>
+/// <summary>A running lease watch: the gRPC stream (<paramref name="Feed"/>) and the buffer that it fills (<paramref name="Watch"/>).</summary>
+/// <param name="Running">The feed's task. It ends after <paramref name="Stop"/> is cancelled, and disposes that token source.</param>
 internal sealed record EtcdLeaseWatch(EtcdFeed Feed, EtcdWatch Watch, CancellationTokenSource Stop, Task Running);

@@ -77,7 +77,7 @@ internal static class EtcdRecords
         }
         catch (JsonException e)
         {
-            throw new ArgumentException($"an event of {append.Stream} is no JSON: {e.Message}", nameof(append), e);
+            throw new ArgumentException($"an event of {append.Stream} is not valid JSON: {e.Message}", nameof(append), e);
         }
     }
 

@@ -7,7 +7,7 @@ namespace Fabric.Cluster;
 
 /// <summary>Buffers the changes of keys with a prefix until the consumer reads them.</summary>
 /// <param name="isLatestOnly">Whether only the newest change of each key is kept.</param>
-/// <remarks>Belongs to the store's loop.</remarks>
+/// <remarks>Used on the store's event loop.</remarks>
 internal sealed class EtcdWatch(ByteString prefix, bool isLatestOnly)
 {
     private const long MaxBufferedBytes = 16L << 20;

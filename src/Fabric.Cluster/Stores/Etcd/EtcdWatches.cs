@@ -6,7 +6,7 @@ namespace Fabric.Cluster;
 /// <summary>All watches of a store: one request for the commits of all streams, one for each watch of leases.</summary>
 /// <remarks>
 /// A node watches the <c>singleton</c> lease or, while it holds that, the nodes' leases: two requests, whatever the number
-/// of streams and nodes. Belongs to the store's loop.
+/// of streams and nodes. Used on the store's event loop.
 /// </remarks>
 internal sealed class EtcdWatches(EtcdClient client, TimeProvider time, EtcdKeys keys)
 {

@@ -14,7 +14,7 @@ namespace Fabric.Cluster;
 /// Versions are compared as numbers, because they are revisions of the etcd behind the API. If a list is older than the last one, the cluster was restored
 /// from a backup, and all watches end.
 /// </para>
-/// <para>Belongs to the store's loop.</para>
+/// <para>Used on the store's event loop.</para>
 /// </remarks>
 /// <param name="post">Posts work from a timer thread to the event loop.</param>
 internal sealed class JournalFeed(IKubernetesApi api, ObjectQuery journals, TimeProvider time, Action<Action> post)

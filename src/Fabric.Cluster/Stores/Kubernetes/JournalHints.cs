@@ -10,7 +10,7 @@ internal static class JournalHints
         ApiFault.NotFound => $"{e.Reason}; check that namespace {ns} exists, and install Fabric's CRDs: kubectl apply -f k8s/base/crds",
         ApiFault.Forbidden => $"{e.Reason}; if this lasts, Fabric's Role and RoleBinding are missing in namespace {ns}: kubectl apply -k k8s/base",
         ApiFault.Unauthorized => $"{e.Reason}; the service account's token or the kubeconfig's credentials are no longer valid",
-        ApiFault.Invalid => $"{e.Reason}; do the installed kinds belong to this version of Fabric? kubectl apply -f k8s/base/crds",
+        ApiFault.Invalid => $"{e.Reason}; the installed CRDs may be from another Fabric version: kubectl apply -f k8s/base/crds",
         _ => e.Reason,
     };
 }

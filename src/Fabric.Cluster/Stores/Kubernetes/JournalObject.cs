@@ -58,9 +58,9 @@ internal sealed record StoredCommit(string Commit, long First, ImmutableArray<St
     public long Last => First + Events.Length - 1;
 }
 
-/// <param name="Hlc">MILLISECONDS.COUNTER: as a number it would not survive a reader that knows only doubles.</param>
+/// <param name="Hlc">The hybrid logical clock, as MILLISECONDS.COUNTER. A JSON number would lose precision in parsers that use doubles.</param>
 /// <param name="At">The writer's wall clock, milliseconds since 1970.</param>
-/// <param name="Cause">SEQUENCENUMBER STREAM.</param>
+/// <param name="Cause">The causing event: its sequence number, a space, and its stream.</param>
 /// <param name="Object">Kind, namespace, name, uid and resource version.</param>
 /// <param name="Json">The event's JSON as text, byte for byte. Null: it is in <paramref name="Base64"/>.</param>
 internal sealed record StoredEvent(

@@ -29,7 +29,7 @@ internal sealed record JournalSnapshotObject(ObjectMeta Metadata, JournalSnapsho
         JournalKinds.Snapshots, IsNamespaced: true, KubernetesJournalJson.Relaxed.JournalSnapshotObject);
 }
 
-/// <param name="After">As in a segment.</param>
+/// <param name="After">The journal's resourceVersion when this part was written, as for a segment.</param>
 /// <param name="Part">The zero-based index.</param>
 /// <param name="Text">The part's bytes as text. Null: they are in <paramref name="Base64"/>.</param>
 internal sealed record JournalSnapshotSpec(int Format, string Cluster, string Stream, long SequenceNr, string After, int Part, int Parts,

@@ -3,7 +3,7 @@ using Fabric.Actors;
 namespace Fabric.Cluster;
 
 /// <summary>Holds the latest version of one Journal object for a consumer.</summary>
-/// <remarks>Belongs to the store's loop.</remarks>
+/// <remarks>Used on the store's event loop.</remarks>
 internal sealed class JournalWatch(string name)
 {
     private readonly ChangeSignal _changed = new();

@@ -220,7 +220,7 @@ public sealed class KubernetesClusterStore : IClusterStore
                 // Snapshots and pruning also update the head, without adding an event.
                 known = now;
             }
-            return new AppendOutcome.Unknown($"others changed the journal of {stream} {KubernetesJournals.MaxAttempts} times meanwhile");
+            return new AppendOutcome.Unknown($"the append to {stream} conflicted with other writers {KubernetesJournals.MaxAttempts} times");
         }
         catch (KubernetesException e)
         {

@@ -56,9 +56,9 @@ internal sealed class KubernetesJournals(IKubernetesApi api, JournalNames names,
                 isTransient: false) { IsIncomplete = true };
     }
 
-    /// <summary>Replaces the known head, if it is still the stored one.</summary>
+    /// <summary>Replaces the cached head, if it is still the stored one.</summary>
     /// <returns>Whether the write succeeded, and the current head.</returns>
-    /// <exception cref="KubernetesException">The write failed although the known head is still stored, or its outcome is unknown.</exception>
+    /// <exception cref="KubernetesException">The write failed although the cached head is still stored, or its outcome is unknown.</exception>
     public async Task<(bool Done, KnownJournal Now)> UpdateAsync(
         PersistenceId stream, KnownJournal known, JournalSpec updated, CancellationToken cancellationToken)
     {
@@ -81,7 +81,7 @@ internal sealed class KubernetesJournals(IKubernetesApi api, JournalNames names,
             // The journal is unchanged, so a quota or a webhook rejected the write. It would reject an immediate retry too.
             if (now.Version == known.Version)
                 throw;
-            // An announced snapshot has no parts yet, and will be announced again.
+            // Previous may name a large snapshot that has no parts to delete yet. The retry names it again.
             DropUnused(stream, known.Version, PartsOnlyIn(stream, updated with { Previous = null }, now.Head), now, maySweep: !IsLarge(now.Head));
             return (false, now);
         }

@@ -12,7 +12,7 @@ internal sealed class KubernetesSnapshots(KubernetesJournals journals, Kubernete
     /// <summary>After this many further events, the writer of an announced snapshot is taken to have failed.</summary>
     private const int AbandonedAfterEvents = 200;
 
-    /// <summary>The snapshots that this process has announced last.</summary>
+    /// <summary>The last snapshot of each stream that this process announced: named in the journal before uploading its parts.</summary>
     private readonly Dictionary<PersistenceId, SnapshotRef> _announced = [];
 
     public async Task<Snapshot?> ReadAsync(PersistenceId stream, CancellationToken cancellationToken)
@@ -99,7 +99,7 @@ internal sealed class KubernetesSnapshots(KubernetesJournals journals, Kubernete
         return now.Head.Snapshot == reference;
     }
 
-    /// <summary>Announces the snapshot as the journal's <see cref="JournalSpec.Previous"/>, so that its parts are written once, whatever is appended.</summary>
+    /// <summary>First announces the snapshot in <see cref="JournalSpec.Previous"/>, so that concurrent appends don't make its parts garbage.</summary>
     private async Task<bool> SaveLargeAsync(Snapshot snapshot, KnownJournal known, CancellationToken cancellationToken)
     {
         var (stream, split) = (snapshot.Stream, parts.Split(snapshot, known.Version));

@@ -6,7 +6,7 @@ using Fabric.Messages;
 namespace Fabric.Cluster;
 
 /// <summary>
-/// A cluster store in one SQLite file, for nodes that share a machine; any number of processes may have it open.
+/// A cluster store in one SQLite file, for nodes that share a host; any number of processes may have it open.
 /// </summary>
 /// <remarks>
 /// <para>
