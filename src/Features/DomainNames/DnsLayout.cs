@@ -7,7 +7,7 @@ namespace Fabric.DomainNames;
 /// <summary>The tables, register bits and meters that domain names use in the pipeline (docs/ovs-pipeline.md).</summary>
 public sealed class DnsLayout : IFeatureTables
 {
-    /// <summary>Holds the lease: for each trusted resolver, a flow that expires unless the agent renews it.</summary>
+    /// <summary>Holds the lease, which shows that the agent is alive: for each trusted resolver, a flow that expires unless it is renewed.</summary>
     public const PipelineTable LeaseTable = (PipelineTable)151;
 
     /// <summary>Sends a DNS answer only to the agent while the lease is valid, and otherwise to both the pod and the agent.</summary>

@@ -6,7 +6,8 @@ using Fabric.Messages;
 
 namespace Fabric.Egress;
 
-/// <summary>How this node's pods leave the cluster: the fold over the node's <see cref="EgressChanged"/>.</summary>
+/// <summary>The egress IPs of this node's pods, projected from the node's <see cref="EgressChanged"/> events.</summary>
+/// <param name="Ways">The egress path (IPs and their nodes) of each EgressAddress. The name is part of the stored format.</param>
 /// <param name="Pods">By <see cref="PodEgress.Key"/>. While there are egress objects, a missing pod has not been evaluated yet.</param>
 public sealed record EgressState(
     ImmutableSortedDictionary<EgressNumber, EgressPath> Ways, ImmutableSortedDictionary<string, PodEgress> Pods) : IPeerPathSource, IOutboundAddresses

@@ -6,7 +6,7 @@ using Fabric.Messages;
 
 namespace Fabric.Encryption;
 
-/// <summary>What this node encrypts, and with which keys: the fold over its <see cref="EncryptionChanged"/>.</summary>
+/// <summary>What this node encrypts, and with which keys: a projection of its <see cref="EncryptionChanged"/> events.</summary>
 /// <param name="Keys">This node's keys, newest last.</param>
 /// <param name="ByPeer">The peers that have keys.</param>
 public sealed record EncryptionState(EncryptionMode Mode, ImmutableArray<WireGuardKey> Keys, ImmutableSortedDictionary<NodeName, EncryptionPeer> ByPeer)

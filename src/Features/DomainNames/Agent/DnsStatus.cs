@@ -53,7 +53,7 @@ internal sealed class DnsStatus(DnsInterceptor interceptor, AnswerLearner learne
             var why = cause == DnsLoss.Rate
                 ? "they exceeded the pod's rate limit: let it cache answers"
                 : "a queue was full: give the agent and ovs-vswitchd more processor time";
-            yield return ("AnswersLost", $"DNS answers to pod {receiver} were lost before the agent (most recently {packets}), because {why}");
+            yield return ("AnswersLost", $"DNS answers to pod {receiver} were lost on the way to the agent (most recently {packets}), because {why}");
         }
         if (recorder.Fault is { } unwritten)
             yield return ("JournalFault", $"DNS answers can't be journalled: {unwritten}");

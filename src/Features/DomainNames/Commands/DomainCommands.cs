@@ -35,6 +35,7 @@ internal sealed class DomainCommands : ICommandSource, IConditionCheck
         tree.Add(CommandGroup.State, command, "fabric domains", "fabric domains '*.example.org'", "fabric domains shop/web-0 --at 02:55");
     }
 
+    /// <summary>Keeps only the answers that a team (a namespace-scoped user) may see.</summary>
     private static DomainsAnswer OfTeam(DomainsAnswer node, TeamScope team) => new(node.At, node.Node, node.Resolvers,
         [.. node.Answers.Where(entry => team.Owns(entry.Pod) && entry.Answer.At >= team.Since)], TeamScope.MomentOf(node.AsOf));
 

@@ -5,7 +5,7 @@ using Fabric.Messages;
 namespace Fabric.DomainNames;
 
 /// <summary>A change of the DNS answers recorded for a node's pods.</summary>
-/// <param name="Gone">The attachments whose answers are all forgotten. They are applied first.</param>
+/// <param name="Gone">The attachments (pod interfaces) whose answers are all removed. This is applied first.</param>
 public sealed record DnsAnswersChanged(ImmutableArray<PodAnswersChanged> Pods, ImmutableArray<AttachmentId> Gone) : IPodEvent
 {
     public bool IsAbout(string pod) => Pods.Any(p => p.Pod == pod);
@@ -21,7 +21,7 @@ public sealed record DnsAnswersChanged(ImmutableArray<PodAnswersChanged> Pods, I
 
 /// <param name="Pod">NAMESPACE/NAME.</param>
 /// <param name="Set">New answers, and those that were renewed or have expired.</param>
-/// <param name="Evicted">Valid answers that the pod's limits have displaced.</param>
+/// <param name="Evicted">Valid answers that were evicted because the pod reached a limit.</param>
 /// <param name="Forgotten">Expired and untrusted answers that are no longer kept.</param>
 public sealed record PodAnswersChanged(
     AttachmentId Attachment,

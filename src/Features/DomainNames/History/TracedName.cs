@@ -6,7 +6,7 @@ using Fabric.Policy;
 
 namespace Fabric.DomainNames;
 
-/// <summary>What a pod's DNS answers mean for a traced connection.</summary>
+/// <summary>Explains how a pod's DNS answers affect the verdict on a traced connection.</summary>
 /// <param name="Verdict">The verdict of the pod's egress policies; null if none selects it.</param>
 /// <param name="Answers">The pod's answers with the target's address or its LoadBalancer IPs, the newest first.</param>
 internal sealed record TracedName(PastNode Node, AttachmentId Pod, ConnectionTuple Connection, PolicyVerdict? Verdict, ImmutableArray<DnsAnswer> Answers)

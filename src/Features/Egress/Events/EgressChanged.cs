@@ -7,8 +7,8 @@ namespace Fabric.Egress;
 
 /// <summary>A change of the egress IPs that a node's pods use, or of the nodes that hold them.</summary>
 /// <param name="Because">The cause, as a sentence: "EgressAddress billing changed".</param>
-/// <param name="Ways">New and changed objects. A changed object keeps its number.</param>
-/// <param name="RemovedWays">Objects that are gone.</param>
+/// <param name="Ways">The egress paths of new and changed EgressAddress objects. A changed object keeps its number.</param>
+/// <param name="RemovedWays">The numbers of deleted EgressAddress objects.</param>
 /// <param name="Pods">The new egress settings of these pods.</param>
 /// <param name="FreedPods">The keys of pods that are gone.</param>
 public sealed record EgressChanged(
@@ -32,7 +32,7 @@ public sealed record EgressChanged(
     [JsonIgnore]
     public bool IsEmpty => Ways.IsEmpty && RemovedWays.IsEmpty && Pods.IsEmpty && FreedPods.IsEmpty && Services is null;
 
-    /// <summary>An object's flows are derived directly from these events, so the events carry the text of the flows' cause.</summary>
+    /// <summary>The cause texts that flow cookies refer to by id. These events carry them, because the flows are derived directly from them.</summary>
     [JsonIgnore]
     public ImmutableArray<(long Id, string Text)> Texts =>
         [.. Ways.Select(w => w.Owner).Append(Source).Select(CauseSet.Of).Select(cause => (cause.Id, cause.Text))];
@@ -50,7 +50,7 @@ public sealed record EgressChanged(
 
 /// <summary>Where the pods of an egress object leave the cluster.</summary>
 /// <param name="Name">The object's name.</param>
-/// <param name="Exits">One for each family in which it has an address. Its pods' egress traffic of another family is dropped.</param>
+/// <param name="Exits">The egress IPs and their nodes, at most one per IP family. Its pods' egress traffic of another family is dropped.</param>
 public sealed record EgressPath(EgressNumber Number, [property: Redact(Sensitive.Identifier)] string Name, ImmutableArray<EgressExit> Exits)
 {
     /// <summary>The kind of <see cref="Owner"/>.</summary>
@@ -91,7 +91,7 @@ public sealed record PodEgress(
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public PodEgress? Predecessor { get; init; }
 
-    /// <summary>This pod and its predecessors, each by itself.</summary>
+    /// <summary>This pod and its predecessors as separate entries.</summary>
     public IEnumerable<PodEgress> Flatten() => Predecessor is null ? [this] : Predecessor.Flatten().Prepend(this with { Predecessor = null });
 }
 

@@ -12,7 +12,7 @@ internal sealed class EgressTrace : ITraceStep
     public PacketOutcome Explain(PacketOutcome end, Packet packet, TracedEnds ends) => end switch
     {
         PacketOutcome.Dropped dropped when DropReasonOf(dropped.Node, dropped.Verdict, packet) is { } reason =>
-            dropped with { Explanation = new(reason, "kubectl describe egressaddresses shows what it lacks") },
+            dropped with { Explanation = new(reason, "kubectl describe egressaddresses shows the reason") },
         PacketOutcome.ToHost host when ToHost(host.Node, packet) is { } onward => host with { NextAction = onward },
         PacketOutcome.SentToPeer left when ToPeer(left.Node, packet) is { } onward => left with { NextAction = onward },
         _ => end,
@@ -52,7 +52,7 @@ internal sealed class EgressTrace : ITraceStep
         var isV6 = IsV6(packet);
         return path.ExitOf(isV6) is not { } exit ? $"EgressAddress {path.Name} has no {(isV6 ? "IPv6" : "IPv4")} address"
             : exit.Node is null ? $"no node has {exit.Address} of EgressAddress {path.Name}"
-            : $"{node.Name} does not reach node {exit.Node}, which has {exit.Address} of EgressAddress {path.Name}";
+            : $"{node.Name} can't reach node {exit.Node}, which has {exit.Address} of EgressAddress {path.Name}";
     }
 
     private static string? DescribeEgressIp(PastNode node, ushort number, Packet packet) =>

@@ -52,7 +52,7 @@ internal sealed class EncryptionJournal(NodeOptions options, IEntityHost host, N
         log.LogWarning("encryption: {Problem}; the agent is repairing it", interruption.Summarize());
     }
 
-    /// <summary>Queues the kernel's current state for the next write.</summary>
+    /// <summary>Tracks when strict mode took effect in the kernel, for the next write.</summary>
     public void NoteMode(EncryptionMode mode) => _strictSince = mode == EncryptionMode.Strict ? _strictSince ?? time.GetUtcNow() : null;
 
     /// <summary>Journals any protection that a plan removes. Call it before the plan is applied.</summary>

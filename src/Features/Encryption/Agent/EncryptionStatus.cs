@@ -83,7 +83,7 @@ internal sealed class EncryptionStatus(NodeOptions options, EncryptionController
 
     private static string? ExplainKeyless(EncryptionState state, NodeState node) =>
         NodeList.Describe(node.Tunnels.Keys.Where(peer => !state.ByPeer.ContainsKey(peer))) is { } peers
-            ? $"no WireGuard key is known of {peers}, so pod traffic there is {(state.Mode == EncryptionMode.Strict ? "dropped" : "plaintext")}: "
+            ? $"no WireGuard key is known for {peers}, so pod traffic there is {(state.Mode == EncryptionMode.Strict ? "dropped" : "plaintext")}: "
                 + "see fabric status there"
             : null;
 

@@ -9,7 +9,7 @@ internal sealed class FirewallWatch(TimeProvider time)
     /// <summary>The readings needed to report drops. A single reading may catch a packet in flight between the two counters.</summary>
     private const int MinReadings = 2;
 
-    /// <summary>How long a drop is reported without further traffic, which alone could show a fix. Exceeds TCP's retransmission interval.</summary>
+    /// <summary>How long a drop is reported while idle, since only new traffic can show a fix. Exceeds TCP's retransmission interval.</summary>
     private static readonly TimeSpan DropLifetime = TimeSpan.FromMinutes(3);
 
     private Observation[] _observations = [];
@@ -42,6 +42,6 @@ internal sealed class FirewallWatch(TimeProvider time)
         return time.GetElapsedTime(previous.LastDrop) < DropLifetime ? previous with { Count = count } : new Observation(count);
     }
 
-    /// <param name="ReadingsWithDrops">Since a packet last passed.</param>
+    /// <param name="ReadingsWithDrops">The number of readings with drops since a packet last passed.</param>
     private sealed record Observation(FirewallCount Count, int ReadingsWithDrops = 0, long LastDrop = 0);
 }

@@ -44,8 +44,11 @@ internal sealed class ModeSelector(NodeParameters node, NodeFold fold, ClusterLi
         return _isStrictDue ? null : obstacle ?? $"it begins when all nodes have encrypted for {delay.TotalSeconds:0} s";
     }
 
-    private string? WhyNotOff(EncryptionState current, ClusterKeys.State? keys) =>
-        keys is null ? current.Mode == EncryptionMode.Off ? null : "the cluster store has not been read"
-        : NodeList.Describe(keys.Members.Where(m => m.Value.Published.IsStrict && m.Key != node.Options.NodeName).Select(m => m.Key)) is { } strict
-            ? $"strict mode is on at {strict}" : null;
+    private string? WhyNotOff(EncryptionState current, ClusterKeys.State? keys)
+    {
+        if (keys is null)
+            return current.Mode == EncryptionMode.Off ? null : "the cluster store has not been read";
+        var strict = NodeList.Describe(keys.Members.Where(m => m.Value.Published.IsStrict && m.Key != node.Options.NodeName).Select(m => m.Key));
+        return strict is null ? null : $"strict mode is on at {strict}";
+    }
 }

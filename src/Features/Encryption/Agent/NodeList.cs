@@ -6,7 +6,7 @@ internal static class NodeList
 {
     private const int MaxNamed = 3;
 
-    /// <summary>Names the first few for a message; null if there are none.</summary>
+    /// <summary>Lists the first few nodes for a message; null if there are none.</summary>
     public static string? Describe(IEnumerable<NodeName> nodes) => nodes.ToList() switch
     {
         [] => null,

@@ -16,7 +16,7 @@ public abstract record EncryptionEvent : FeatureEvent
 }
 
 /// <param name="Keys">This node's keys from now on, the newest last.</param>
-/// <param name="Peers">New and changed ones.</param>
+/// <param name="Peers">New and changed peers.</param>
 public sealed record EncryptionChanged(
     EncryptionMode Mode, ImmutableArray<WireGuardKey> Keys, ImmutableArray<EncryptionPeer> Peers, ImmutableArray<NodeName> RemovedPeers) : EncryptionEvent
 {

@@ -10,10 +10,10 @@ public sealed record NodeEncryption(EncryptionMode Mode, ImmutableArray<PublicKe
 
 /// <summary>A peer's encryption in <see cref="MeshAnswer"/>.</summary>
 /// <param name="PublicKey">The peer's key that is in use, else its newest; null if it has none.</param>
-/// <param name="Statistics">Null in an answer about the past.</param>
+/// <param name="Statistics">Null if the query is for a past time.</param>
 public sealed record PeerEncryption(PeerProtection Protection, PublicKey? PublicKey, SessionStatistics? Statistics);
 
-/// <summary>What <c>wg show</c> says of a peer.</summary>
+/// <summary>A peer's statistics, as in <c>wg show</c>.</summary>
 /// <param name="LastHandshake">Null if there has been none.</param>
 public sealed record SessionStatistics(string Device, string? Endpoint, DateTimeOffset? LastHandshake, long ReceivedBytes, long SentBytes);
 

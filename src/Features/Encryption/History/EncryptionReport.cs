@@ -4,7 +4,7 @@ using Fabric.Messages;
 
 namespace Fabric.Encryption;
 
-/// <summary>The answer of <c>fabric encryption report</c>: how each pair of nodes protected its pod traffic during a period.</summary>
+/// <summary>The result of <c>fabric encryption report</c>: how each pair of nodes protected its pod traffic during a period.</summary>
 /// <param name="Nodes">The nodes whose journals were read.</param>
 /// <param name="Spans">By pair and time. They cover the times in which one of the two had a tunnel to the other.</param>
 public sealed record EncryptionReport(DateTimeOffset From, DateTimeOffset To, ImmutableArray<NodeName> Nodes, ImmutableArray<PairSpan> Spans)

@@ -24,7 +24,7 @@ internal readonly record struct ConnectionKey(ushort Zone, byte Protocol, IpAddr
     /// <summary>For dropped packets, the number of the Service frontend that translated them; otherwise 0.</summary>
     public uint Frontend { get; init; }
 
-    /// <summary>Set if the key counts attempts with this outcome. They were counted as connections under the key without it.</summary>
+    /// <summary>Set if the key counts attempts with this outcome. The same key without an outcome counts them as connections.</summary>
     public TrafficOutcome? Outcome { get; init; }
 
     /// <summary>For failed attempts, whether the host is known not to have translated them, as with a Service without endpoints.</summary>

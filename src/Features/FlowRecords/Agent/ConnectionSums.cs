@@ -29,7 +29,7 @@ internal sealed class ConnectionSums(NodeName node, TimeProvider time)
     /// <param name="began">When the attempts began.</param>
     public void Add(ConnectionKey key, TrafficOutcome outcome, long attempts, DateTimeOffset began)
     {
-        // An outcome must not displace a connection.
+        // The last quarter of the capacity is reserved for connections, which matter more than their outcomes.
         if (_sums.Count < MaxKeys * 3 / 4)
             Add(key with { Outcome = outcome }, new TrafficCounts(attempts), began);
     }

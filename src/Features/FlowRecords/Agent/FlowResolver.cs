@@ -30,7 +30,7 @@ internal sealed class FlowResolver(NodeName node, ImmutableArray<Cidr> notMasque
     // Masks for ct_mark.
     private static readonly uint s_fromGateway = 1u << ConntrackLayout.FromGateway.Offset, s_toService = 1u << ServiceLayout.CtToService.Offset;
 
-    /// <summary>Longer than the interval between two listings of a long-lived connection.</summary>
+    /// <summary>Longer than the interval between two conntrack dumps of a long-lived connection.</summary>
     private static readonly TimeSpan s_translated = TimeSpan.FromMinutes(5);
 
     private readonly FrontendIndex _frontends = new();

@@ -11,8 +11,8 @@ namespace Fabric.FlowRecords.Agent;
 /// Counts the connections in the kernel's conntrack table: those of the kernel datapath, and those that the host translates. One thread at a time.
 /// </summary>
 /// <remarks>
-/// Each new connection is counted from its event, however short it is. Packets and bytes come from listings and from the destroy event, each of which adds
-/// the increase since the last listing. The methods throw <see cref="SystemCallException"/> or <see cref="NetlinkException"/> on kernel errors.
+/// Each new connection is counted from its event, however short it is. Packets and bytes come from dumps and from the destroy event, each of which adds
+/// the increase since the last dump. The methods throw <see cref="SystemCallException"/> or <see cref="NetlinkException"/> on kernel errors.
 /// </remarks>
 /// <param name="maxEvents">The limit per second. Above it, the kernel delivers a random sample, which is scaled up.</param>
 internal sealed class KernelConnections(ConnectionSums sums, OutcomeHints hints, Sysctl settings, int maxEvents, TimeProvider time) : IDisposable
@@ -34,7 +34,7 @@ internal sealed class KernelConnections(ConnectionSums sums, OutcomeHints hints,
     /// <summary>The sampling rate: 1 in this many events is read.</summary>
     public uint Sampling { get; private set; } = 1;
 
-    /// <summary>False if the host has turned conntrack events off. Listings then count the connections, and miss the shortest.</summary>
+    /// <summary>False if the host has turned conntrack events off. Dumps then count the connections, and miss the shortest.</summary>
     public bool HasEvents { get; private set; } = true;
 
     /// <returns>The number of events.</returns>
@@ -62,9 +62,9 @@ internal sealed class KernelConnections(ConnectionSums sums, OutcomeHints hints,
         (_now, _listing) = (time.GetUtcNow(), _listing + 1);
         _table.List(report => Listed(report, isBaseline));
         _attempts.EndListing();
-        // The listing has loaded the kernel module, which provides the sysctl.
+        // The dump has loaded the kernel module, which provides the sysctl.
         HasEvents = settings.Exists(EventsSetting) && settings.Read(EventsSetting) != "0";
-        // The event of a connection that ended during the last listing has been read by now.
+        // The event of a connection that ended during the last dump has been read by now.
         foreach (var (id, followed) in _followed)
         {
             if (followed.Listing < _listing - 1)

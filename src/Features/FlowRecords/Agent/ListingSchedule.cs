@@ -1,9 +1,9 @@
 namespace Fabric.FlowRecords.Agent;
 
-/// <summary>How often conntrack is listed. A listing takes longer the more entries there are.</summary>
+/// <summary>How often conntrack is dumped. A dump takes longer the more entries there are.</summary>
 internal static class ListingSchedule
 {
-    /// <summary>The maximum share of time spent on listings, without and with a waiting query.</summary>
+    /// <summary>The maximum share of time spent on dumps, without and with a waiting query.</summary>
     private const double MaxShare = 0.02, MaxShareOfQueries = 0.1;
 
     /// <summary>The share with conntrack events. It is lower because events count every connection, and report the totals of closed ones.</summary>
@@ -14,8 +14,8 @@ internal static class ListingSchedule
     /// <summary>Records are summed by the minute, so a long connection should be seen in each.</summary>
     private static readonly TimeSpan s_resolution = TimeSpan.FromMinutes(1);
 
-    /// <summary>The time from the beginning of one listing to the next.</summary>
-    /// <param name="took">How long the last one took.</param>
+    /// <summary>The time from the start of one dump to the next.</summary>
+    /// <param name="took">How long the last dump took.</param>
     /// <param name="isQuery">Whether a query waits for the latest counts.</param>
     public static TimeSpan Interval(TimeSpan took, bool hasEvents, bool isQuery) => isQuery ? took / MaxShareOfQueries
         : Longer(took / MaxShare, hasEvents ? Shorter(Longer(s_withEvents, took / ShareWithEvents), s_resolution) : s_withoutEvents);

@@ -4,17 +4,17 @@ using Fabric.Services;
 
 namespace Fabric.FlowRecords.Agent;
 
-/// <summary>Counts the connections of the userspace datapath by comparing listings. It has neither events nor counters. One thread at a time.</summary>
+/// <summary>Counts the connections of the userspace datapath by comparing dumps. It has neither events nor counters. One thread at a time.</summary>
 /// <param name="runDirectory">The directory of ovs-vswitchd's control socket.</param>
 internal sealed class UserspaceConnections(ConnectionSums sums, OutcomeHints hints, string runDirectory, TimeProvider time)
 {
     /// <summary>The timeout of UDP and ICMP entries with a reply. Without one it is 60 s, and nothing else tells them apart.</summary>
     private const int RepliedSeconds = 30;
 
-    /// <summary>Up to this age, an unreplied entry's remaining timeout exceeds that of a replied one. Listings must be at most this far apart.</summary>
+    /// <summary>Up to this age, an unreplied entry's remaining timeout exceeds that of a replied one. Dumps must be at most this far apart.</summary>
     private static readonly TimeSpan s_young = TimeSpan.FromSeconds(14);
 
-    /// <summary>How long Open vSwitch keeps a closed connection. Listings at longer intervals miss some connections.</summary>
+    /// <summary>How long Open vSwitch keeps a closed connection. Dumps at longer intervals miss some connections.</summary>
     private static readonly TimeSpan s_remembered = TimeSpan.FromSeconds(30);
 
     private readonly PendingAttempts _attempts = new(sums, hints);

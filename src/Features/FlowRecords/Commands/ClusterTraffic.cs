@@ -119,6 +119,8 @@ internal sealed record ClusterTraffic(
 }
 
 /// <summary>The JSON of <c>fabric observe --top</c>.</summary>
+/// <param name="LeftOut">The number of flows omitted because of the nodes' limits.</param>
+/// <param name="Silent">The nodes that did not respond.</param>
 internal sealed record TopTalkers(ImmutableArray<TrafficSummary> Top, int LeftOut, ImmutableArray<TrafficLoss> Losses, ImmutableArray<UnresponsiveNode> Silent);
 
 [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, Converters = [typeof(Rfc3339TimeConverter)])]

@@ -13,6 +13,7 @@ internal sealed class FlowRecordCommands : ICommandSource, IBundleFile
 
     public void AddTo(CommandTree tree)
     {
+        // A team (a namespace-scoped user) may use only the listed options.
         var observe = tree.AllowTeams(new ObserveCommand(tree.Common).Make(),
             ["--since", "--until", "--top", "--why", "--limit", "--node", "--all-nodes", .. TrafficFilter.Parameters.Select(name => $"--{name}")]);
         tree.Add(CommandGroup.Connections, observe, ObserveCommand.Examples);

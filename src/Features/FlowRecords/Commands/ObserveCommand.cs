@@ -9,7 +9,7 @@ using Fabric.Policy;
 
 namespace Fabric.FlowRecords;
 
-/// <summary><c>fabric observe</c></summary>
+/// <summary><c>fabric observe</c>: shows flow records. A team (a namespace-scoped user) sees only those of its namespace.</summary>
 internal sealed class ObserveCommand(CommonOptions common)
 {
     private const int DefaultRows = 50;
@@ -116,7 +116,7 @@ internal sealed class ObserveCommand(CommonOptions common)
         else if (isJson)
             WriteJson(records.TakeLast(limit), output);
         else if (records.IsEmpty)
-            output.Write("no flow record of that time matches\n");
+            output.Write("no flow record matches in that time range\n");
         else if (!top.IsDefault)
             TrafficView.WriteTop(top.Take(limit), output);
         else
@@ -151,7 +151,7 @@ internal sealed class ObserveCommand(CommonOptions common)
     {
         await WarnAsync(traffic);
         var record = traffic.Records.LastOrDefault()
-            ?? throw new CommandException(ExitCode.Wrong, "no flow record of that time matches: look further back with --since");
+            ?? throw new CommandException(ExitCode.Wrong, "no flow record matches in that time range: look further back with --since");
         if (!common.IsJson(parsed))
         {
             await using var output = AnswerStream.Buffered();

@@ -19,7 +19,7 @@ internal sealed record PolicySuggestion(ImmutableArray<JsonObject> Policies, Imm
 
     /// <param name="isAudited">Whether the policies begin in audit mode.</param>
     /// <param name="pods">The cluster's pods with all their labels, as far as they are known.</param>
-    /// <param name="isForTeam">Whether other namespaces' labels are hidden, so that rules must select those namespaces as a whole.</param>
+    /// <param name="isForTeam">Whether the user is namespace-scoped. Other namespaces' labels are then hidden, so rules select them as a whole.</param>
     public static PolicySuggestion Of(IReadOnlyCollection<TrafficRecord> records, string ns, bool isAudited, IEnumerable<RecordedPod> pods,
         ServiceTranslation translation, bool isForTeam = false)
     {
@@ -30,11 +30,11 @@ internal sealed record PolicySuggestion(ImmutableArray<JsonObject> Policies, Imm
         foreach (var side in flows.SelectMany(flow => SidesOf(flow, translation)).Where(side => side.Pod.Namespace == ns))
         {
             if (side.Flow.Verdict == TrafficVerdict.Denied)
-                notes.Add($"denied traffic is left out. To record what the workloads need, first switch to audit mode: {AuditCommand(ns)}");
+                notes.Add($"denied traffic is omitted. To record what the workloads need, first switch to audit mode: {AuditCommand(ns)}");
             else if (side.Flow.Network is { } network)
-                notes.Add($"traffic on the virtual network {network} is left out: it needs a MultiNetworkPolicy");
+                notes.Add($"traffic on the virtual network {network} is omitted: it needs a MultiNetworkPolicy");
             else if (!side.Flow.HasEndpoint)
-                notes.Add($"connections of {side.Pod.WorkloadName} to the Service {side.Flow.Service} that reached no endpoint are left out");
+                notes.Add($"connections of {side.Pod.WorkloadName} to the Service {side.Flow.Service} that reached no endpoint are omitted");
             else if (selectors.LabelsOf(side.Pod) is not { } labels)
                 notes.Add($"{side.Pod.WorkloadName} has no policy, because it has no label to select it by, or only ones that change between its pods");
             else
@@ -103,7 +103,7 @@ internal sealed record PolicySuggestion(ImmutableArray<JsonObject> Policies, Imm
         var needed = workload.Where(s => !(s.Peer.Kind == TrafficEndKind.Node && s.Peer.Node == s.Pod.Node && s.Flow.Service is null)
             && s.Peer.Address != s.Pod.Address).ToList();
         foreach (var side in needed.Where(s => s.Flow.Port == 0))
-            notes.Add($"{name}: {side.Flow.PortName} with {side.Peer.WorkloadName} is left out, because only a rule for all ports would allow it");
+            notes.Add($"{name}: {side.Flow.PortName} with {side.Peer.WorkloadName} is omitted, because only a rule for all ports would allow it");
         needed.RemoveAll(s => s.Flow.Port == 0);
         foreach (var direction in needed.Where(s => !IsByName(s)).GroupBy(s => s.Direction).OrderBy(d => d.Key))
             spec[Names.Of(direction.Key)] = new JsonArray([.. Rules([.. direction], ns, Select, note => notes.Add($"{name}: {note}"))]);

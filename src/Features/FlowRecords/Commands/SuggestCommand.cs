@@ -10,7 +10,7 @@ using Fabric.Services;
 
 namespace Fabric.FlowRecords;
 
-/// <summary><c>fabric policy suggest -n NAMESPACE</c></summary>
+/// <summary><c>fabric policy suggest -n NAMESPACE</c>. For a team (a namespace-scoped user), it uses only the records that the team may see.</summary>
 internal sealed class SuggestCommand(CommonOptions common)
 {
     private readonly Option<string> _namespace = new("--namespace", "-n")
@@ -77,7 +77,7 @@ internal sealed class SuggestCommand(CommonOptions common)
         return [.. services.Frontends.Where(f => f.ExternalTrafficPolicy == TrafficPolicy.Cluster).Select(f => $"{f.Namespace}/{f.Name}")];
     }
 
-    /// <summary>Asks for the last day's pods. An agent that does not watch policies does not know them, so only the flow records are used then.</summary>
+    /// <summary>Fetches the last day's pods. An agent that does not watch policies does not know them, so only the flow records are used then.</summary>
     private static async Task<List<ConnectionsAnswer>> AskNodesAsync(AgentClient agent, MembersAnswer members, CancellationToken cancellationToken)
     {
         var (path, json, answers) = ($"{PolicyPaths.Connections}?most=0", PolicyAnswerJson.Default.ConnectionsAnswer, new List<ConnectionsAnswer>());

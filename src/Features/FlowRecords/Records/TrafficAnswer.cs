@@ -6,7 +6,7 @@ namespace Fabric.FlowRecords;
 
 /// <summary><c>/v1/traffic</c>: a node's flow records of a time range, one for each flow.</summary>
 /// <param name="Records">Denied and audited flows first, then the largest. They include flows that match the filter only after merging.</param>
-/// <param name="LeftOut">Further flows that the limit has excluded, whether they match the filter or not.</param>
+/// <param name="LeftOut">The number of flows omitted because of the limit, whether they match the filter or not.</param>
 /// <param name="Denials">The minutes with denied connections, if the query asks for them.</param>
 public sealed record TrafficAnswer(
     NodeName Node, ImmutableArray<TrafficRecord> Records, int LeftOut, ImmutableArray<TrafficLoss> Losses, ImmutableArray<DeniedMinute> Denials)

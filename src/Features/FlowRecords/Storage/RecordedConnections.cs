@@ -108,7 +108,7 @@ public static class RecordedConnections
     }
 }
 
-/// <summary>What the running agent knows beyond its records.</summary>
+/// <summary>The running agent's state that the stored records lack.</summary>
 /// <param name="Dns">The pods' current DNS answers. A new rule would match all of them, including those newer than a flow record.</param>
 /// <param name="HasServiceProxy">Whether the bridge translates the pods' connections to Services. Otherwise policies also see the Service's address.</param>
 public sealed record AgentKnowledge(DnsIndex Dns, bool HasServiceProxy);

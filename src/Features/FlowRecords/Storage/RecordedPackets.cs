@@ -5,7 +5,7 @@ using Fabric.Messages;
 
 namespace Fabric.FlowRecords;
 
-/// <summary>A dry run evaluates the newest recorded connections.</summary>
+/// <summary>Supplies the newest recorded connections as test packets for a dry run.</summary>
 internal sealed class RecordedPackets : IDryRunSource
 {
     private const int MaxConnections = 2000;

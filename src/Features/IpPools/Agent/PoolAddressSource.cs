@@ -85,7 +85,7 @@ internal sealed class PoolAddressSource(
         }
     }
 
-    /// <summary>Replaces each of the node's own pools that is full with the first overflow pool that has room.</summary>
+    /// <summary>Replaces each of the node's own pools that is full with the first overflow pool that has a free address.</summary>
     private async Task<(AddressGrant? Grant, AskResult? Failure)> OverflowAsync(PortEvent.AttachmentRequested wanted, CancellationToken cancellationToken)
     {
         var candidates = PoolChoice.ByPriority(fold.State.IpPools.Pools)

@@ -29,7 +29,7 @@ public sealed record IpPool(
     [property: Redact(Sensitive.Identifier)] string Name, PoolAllocation Allocation,
     ImmutableArray<NetworkSubnet> Subnets, PoolSelection Selection, bool Masquerade)
 {
-    /// <summary>False stands for IPv4, which comes first.</summary>
+    /// <summary>The pool's IP families: false for IPv4, which comes first, and true for IPv6.</summary>
     public IEnumerable<bool> Families() => Subnets.Select(subnet => subnet.Cidr.IsV6).Distinct().Order();
 
     public NetworkSubnet? SubnetOf(IpAddress address) => Subnets.FirstOrDefault(subnet => subnet.Cidr.Contains(address));

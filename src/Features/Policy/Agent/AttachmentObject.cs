@@ -33,9 +33,12 @@ internal sealed record AttachmentObject(ObjectMeta Metadata, AttachmentSpec? Spe
         }
     }
 
-    private static NetworkName? Of(JsonElement plugin, string? name) => TextOf(plugin, "type") == UserBridgePort.PluginType
-        ? NetworkName.TryParse(name, null, out var bridged) ? UserBridgePort.PolicyNetwork(bridged) : null
-        : NetworkName.TryParse(TextOf(plugin, "network"), null, out var network) ? network : null;
+    private static NetworkName? Of(JsonElement plugin, string? name)
+    {
+        if (TextOf(plugin, "type") == UserBridgePort.PluginType)
+            return NetworkName.TryParse(name, null, out var bridged) ? UserBridgePort.PolicyNetwork(bridged) : null;
+        return NetworkName.TryParse(TextOf(plugin, "network"), null, out var network) ? network : null;
+    }
 
     private static string? TextOf(JsonElement json, string member) =>
         json.TryGetProperty(member, out var value) && value.ValueKind == JsonValueKind.String ? value.GetString() : null;

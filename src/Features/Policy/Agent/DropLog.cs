@@ -8,11 +8,11 @@ using Microsoft.Extensions.Logging;
 namespace Fabric.Policy.Agent;
 
 /// <summary>
-/// Logs the packets that policies drop, with pod and node names: the first packet of each kind immediately, then a count once a minute. Packets of one kind
+/// Logs the packets that policies drop, with pod and node names: the first packet of each key immediately, then a count once a minute. Packets with one key
 /// have the same source, destination and port.
 /// </summary>
 /// <remarks>
-/// During a flood, the pipeline's meter limits the packets that arrive here, and the number of logged kinds is capped. Only the flow counters count every
+/// During a flood, the pipeline's meter limits the packets that arrive here, and the number of logged keys is capped. Only the flow counters count every
 /// drop. Lives on the event loop, except <see cref="Take"/>.
 /// </remarks>
 internal sealed class DropLog(Func<NodeState> now, TimeProvider time, ILogger<DropLog> log) : IAgentPart
@@ -167,7 +167,7 @@ internal sealed class DropLog(Func<NodeState> now, TimeProvider time, ILogger<Dr
     {
         public string Reason => reason;
 
-        /// <summary>When this kind was last logged.</summary>
+        /// <summary>When this key was last logged.</summary>
         public long Since { get; set; } = since;
 
         public int More { get; set; }

@@ -165,7 +165,7 @@ internal sealed class AnswerTable(int maxNames, int maxAddresses, Action<DnsAnsw
         // A client may still use an earlier answer with a longer TTL.
         entry.Answer = earlier.Status == answer.Status && earlier.Expires > answer.Expires ? answer with { Expires = earlier.Expires } : answer;
         Link(entry);
-        // After a restart, the reported TTL stands for the renewals that were not reported.
+        // Such a renewal need not be journalled: after a restart, the answer is extended by the last reported TTL.
         if (isSame && answer.TtlSeconds <= entry.ReportedTtlSeconds)
             return false;
 
@@ -194,7 +194,7 @@ internal sealed class AnswerTable(int maxNames, int maxAddresses, Action<DnsAnsw
         changed(answer, why);
     }
 
-    /// <summary>Makes an entry the newest of its rank.</summary>
+    /// <summary>Recomputes an entry's eviction rank, and makes it the newest of that rank.</summary>
     private void Link(Entry entry)
     {
         entry.Node.List?.Remove(entry.Node);

@@ -2,7 +2,7 @@ using Fabric.Messages;
 
 namespace Fabric.DomainNames.Agent;
 
-/// <summary>Counts since the agent's start, and the latest events that need an operator. Lives on the event loop.</summary>
+/// <summary>Counts since the agent's start, and the latest problems to report in the status. Lives on the event loop.</summary>
 internal sealed class DnsStatistics
 {
     /// <summary>Messages of trusted resolvers, with or without addresses.</summary>
@@ -24,7 +24,7 @@ internal sealed class DnsStatistics
 
     public (DateTimeOffset At, string Pod, DnsLoss Cause, long Packets)? LastLoss { get; set; }
 
-    /// <summary>Addresses that a rule allowed, and that <c>--dns-max-names</c> has displaced.</summary>
+    /// <summary>Addresses that a rule allowed, and that were evicted because of <c>--dns-max-names</c>.</summary>
     public long EvictedByNames { get; set; }
 
     public long EvictedByAddresses { get; set; }

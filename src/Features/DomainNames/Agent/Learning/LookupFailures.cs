@@ -33,7 +33,7 @@ public sealed class LookupFailures
         return final ?? (IReadOnlyList<LookupFailure>)[];
     }
 
-    /// <param name="error">Null if the resolver has answered without one.</param>
+    /// <param name="error">Null if the lookup succeeded.</param>
     internal void Add(ConnectionTuple query, string name, string? error, DateTimeOffset now)
     {
         if (error is null && _pending.Count == 0)

@@ -8,6 +8,7 @@ using Fabric.VirtualIps.Agent;
 
 namespace Fabric.Egress.Agent;
 
+/// <summary>An EgressAddress's request for IPs from the address pools.</summary>
 /// <param name="Generation">Changes with the spec.</param>
 /// <param name="Pods">The selected pods, as in <see cref="EgressEvent.EgressSet"/>; null if the selectors can't be read.</param>
 internal sealed record EgressClaim(ObjectRef Ref, ImmutableArray<IpAddress> Shown, long Generation, string? Pods) : AddressClaim(Ref, [], Shown, []);

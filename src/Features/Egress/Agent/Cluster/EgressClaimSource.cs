@@ -9,7 +9,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Fabric.Egress.Agent;
 
-/// <summary>The EgressAddress objects: claims their addresses, and tells all nodes by <see cref="Egresses"/> which pods each one selects.</summary>
+/// <summary>Runs on the leader: requests IPs for the EgressAddress objects, and publishes their pod selectors in <see cref="Egresses"/>.</summary>
 public sealed class EgressClaimSource(SingletonTerm term, IKubernetesApi api, ILogger log) : IAddressClaimSource
 {
     private readonly Informer<EgressAddressObject, EgressAddressObject> _objects =

@@ -25,7 +25,7 @@ public sealed class ClusterKeys : IReplicatedEntity<ClusterKeys.State>
 
         public sealed record Publish(KeysPublished Keys) : Command;
 
-        /// <summary>Removes a node's keys, unless they belong to another machine with the same name.</summary>
+        /// <summary>Removes a node's keys, unless they belong to another host with the same name.</summary>
         public sealed record Withdraw(NodeRef Node, string Reason) : Command;
 
         /// <param name="Node">Null: every node.</param>

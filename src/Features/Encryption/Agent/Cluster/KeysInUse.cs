@@ -4,7 +4,7 @@ using Fabric.Entities;
 
 namespace Fabric.Encryption.Agent;
 
-/// <summary>The public keys in a node's journal. A rebuilt store without them would make the node send plaintext.</summary>
+/// <summary>Recovers the public keys from a node's journal when the cluster store is rebuilt. Without them the node would send plaintext.</summary>
 internal static class KeysInUse
 {
     public static ClusterKeys.State? Of(NodeParameters node, NodeState state)

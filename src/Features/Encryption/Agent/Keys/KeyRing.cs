@@ -77,9 +77,12 @@ internal sealed class KeyRing(
     private bool MayBeClone() => fold.State.Agent is { } previous && previous.Node != node.Options.NodeName
         || fold.State.Bridge.Configured is { } bridge && !bridge.Vteps.Intersect(node.Vteps).Any();
 
-    private ImmutableArray<OwnKey> Obsolete(EncryptionMode mode, ClusterKeys.Entry? entry) =>
-        mode == EncryptionMode.Off ? entry is null ? Keys : []
-        : Keys is [var old, var newest] && entry?.Published.Keys.Contains(newest.Key) == true ? [old] : [];
+    private ImmutableArray<OwnKey> Obsolete(EncryptionMode mode, ClusterKeys.Entry? entry)
+    {
+        if (mode == EncryptionMode.Off)
+            return entry is null ? Keys : [];
+        return Keys is [var old, var newest] && entry?.Published.Keys.Contains(newest.Key) == true ? [old] : [];
+    }
 
     private string? WhyNewKey(ClusterKeys.Entry? entry) => Keys switch
     {

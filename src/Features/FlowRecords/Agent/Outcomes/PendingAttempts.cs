@@ -3,7 +3,7 @@ using Fabric.Messages;
 
 namespace Fabric.FlowRecords.Agent;
 
-/// <summary>Follows new conntrack entries until their outcomes are known, and counts each at the time when it began. One thread at a time.</summary>
+/// <summary>Tracks new conntrack entries until their outcomes are known, and counts each at the time when it began. One thread at a time.</summary>
 internal sealed class PendingAttempts(ConnectionSums sums, OutcomeHints hints)
 {
     /// <summary>Beyond this limit, successes are not counted. The same capacity again is reserved for unanswered attempts.</summary>
@@ -46,7 +46,7 @@ internal sealed class PendingAttempts(ConnectionSums sums, OutcomeHints hints)
         RememberServer(key, now);
     }
 
-    /// <summary>Handles a listed entry that has no reply, or only a reset.</summary>
+    /// <summary>Handles a dumped entry that has no reply, or only a reset.</summary>
     public void Waiting(ulong id, in ConnectionKey key, ushort sourcePort, bool isReset, DateTimeOffset now)
     {
         if (!_attempts.TryGetValue(id, out var attempt))
@@ -67,7 +67,7 @@ internal sealed class PendingAttempts(ConnectionSums sums, OutcomeHints hints)
             TryFail(new Attempt(isKnown ? attempt.Began : now, weight, _listing, HasFailed: false), key, sourcePort, isReset, now);
     }
 
-    /// <summary>Removes the entries that were missing from two consecutive listings.</summary>
+    /// <summary>Removes the entries that were missing from two consecutive conntrack dumps.</summary>
     public void EndListing()
     {
         foreach (var (id, attempt) in _attempts)

@@ -37,7 +37,7 @@ internal static class AllocationsMerge
             pools.TryGetValue(name, out var pool) && pool.Allocation == allocation ? pool.SubnetOf(address) : null;
     }
 
-    /// <summary>The allocations that follow from a node's journal, which may be newer than its replica.</summary>
+    /// <summary>Derives the allocations from a node's journal, which may be newer than the node's replica of the cluster store.</summary>
     public static Allocations? InUse(NodeRef self, NodeState node)
     {
         if (node.IpPools.Pools.IsEmpty)
@@ -99,7 +99,7 @@ internal static class AllocationsMerge
         return pools;
     }
 
-    /// <summary>A node that either side has made the owner since the loss, and that is not the owner now.</summary>
+    /// <summary>A node that became the owner in the replica or the store after the events were lost, but is not the owner after the merge.</summary>
     private static NodeRef? LoserOf(StateMerge<Allocations> merge, Func<Allocations, NodeRef?> ownerIn, NodeRef kept) =>
         new[] { ownerIn(merge.Replica), ownerIn(merge.Stored) }.FirstOrDefault(owner => owner is not null && owner != kept && owner != ownerIn(merge.Base));
 

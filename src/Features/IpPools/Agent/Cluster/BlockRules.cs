@@ -4,7 +4,7 @@ using Fabric.Messages;
 
 namespace Fabric.IpPools.Agent;
 
-/// <summary>Decides which node gets which block of a pool.</summary>
+/// <summary>Decides which node gets which block (a per-node part of a subnet) of a PodIPPool.</summary>
 internal static class BlockRules
 {
     public static Decision Take(Allocations state, IpAllocator.Command.TakeBlock take)
@@ -12,7 +12,7 @@ internal static class BlockRules
         if (state.Pools.GetValueOrDefault(take.Pool) is not { Allocation: PoolAllocation.Blocks } pool)
             return new Decision.Rejected(PoolRules.Unknown(take.Pool, PoolAllocation.Blocks));
         var space = state.SpaceOf(pool);
-        // A block that the node owns and does not use answers an earlier request, whose reply was lost.
+        // If the node owns a block that it does not use, the reply to an earlier request was lost. Grant that block again.
         var own = state.BlocksOf(pool.Name).Where(block => block.Value.Node == take.Node && block.Key.IsV6 == take.IsV6).Select(block => block.Key);
         return own.Concat(space.FreeBlocks(take.Node.Uid, take.IsV6)).Except(take.InUse).Take(1).ToList() is [var found]
             ? Grant(pool, found, take.Node)

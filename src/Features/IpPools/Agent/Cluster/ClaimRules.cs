@@ -4,7 +4,7 @@ using Fabric.Messages;
 
 namespace Fabric.IpPools.Agent;
 
-/// <summary>Decides which claim gets which addresses, and which pod has it.</summary>
+/// <summary>Allocates addresses to PodIPClaims, and binds the claims to pods.</summary>
 internal static class ClaimRules
 {
     /// <summary>Every node keeps all claims in memory, and has flows for each bound one.</summary>
@@ -65,7 +65,7 @@ internal static class ClaimRules
 
     public static bool Satisfies(IpClaim claim, ClaimRequest request) => claim.Pool == request.Pool && request.Addresses.All(claim.Addresses.Contains);
 
-    /// <summary>A claim's addresses as a node's pools have them.</summary>
+    /// <summary>A claim's addresses as single-address blocks, for a node's local pools.</summary>
     public static ImmutableArray<PoolBlock> BlocksOf(Allocations state, string key)
     {
         var claim = state.Claims[key];
@@ -103,7 +103,7 @@ internal static class ClaimRules
         return (new IpPoolEvent.ClaimReserved(request.Claim, pool.Name, addresses.Sort(), request.Owner), null);
     }
 
-    /// <returns>Null unless the pool has gained an IP family since the claim was made, and has room in it.</returns>
+    /// <returns>Null unless the pool has gained an IP family since the claim was made, and has a free address of that family.</returns>
     private static IpPoolEvent.ClaimReserved? AddFamily(Allocations state, string key)
     {
         var claim = state.Claims[key];
@@ -113,7 +113,7 @@ internal static class ClaimRules
             : null;
     }
 
-    /// <summary>A claim of another namespace may be another team's, so it is not named.</summary>
+    /// <summary>A claim in another namespace is not named, because the requester may have no access to that namespace.</summary>
     private static string NameHolder(Allocations state, IpAddress address, string requester)
     {
         var holder = state.Claims.First(claim => claim.Value.Addresses.Contains(address)).Key;

@@ -28,10 +28,10 @@ public sealed class IpAllocator : IReplicatedEntity<Allocations>
 
         public sealed record RemovePool(string Pool) : Command;
 
-        /// <summary>Gives a node a block that it does not use yet. It always writes an event, with which a delayed return then conflicts.</summary>
+        /// <summary>Gives a node a block that it does not use yet. It always writes an event, so that a delayed release fails its compare-and-set.</summary>
         public sealed record TakeBlock(string Pool, NodeRef Node, bool IsV6, ImmutableArray<Cidr> InUse) : Command;
 
-        /// <summary>Takes back a block in which the node has pods, after it was removed or the store has lost events.</summary>
+        /// <summary>Reclaims a block in which the node has pods, after the node was removed or the store has lost events.</summary>
         public sealed record RetakeBlock(string Pool, NodeRef Node, Cidr Block) : Command;
 
         public sealed record ReturnBlock(NodeRef Node, Cidr Block) : Command;
@@ -61,7 +61,7 @@ public sealed class IpAllocator : IReplicatedEntity<Allocations>
         {
         }
 
-        /// <summary>What the node may add to its pools.</summary>
+        /// <summary>The blocks that the node may add to its local pools.</summary>
         public sealed record Granted(ImmutableArray<PoolBlock> Blocks) : Reply;
 
         public sealed record Reserved(ImmutableArray<(string Claim, Rejection Reason)> Refused) : Reply;

@@ -4,7 +4,7 @@ using Fabric.Messages;
 
 namespace Fabric.IpPools.Agent;
 
-/// <summary>Decides the changes of pools. A pool only grows, and goes only when it is unused.</summary>
+/// <summary>Validates changes to PodIPPools. A pool can only grow, and can be removed only when it is unused.</summary>
 internal static class PoolRules
 {
     /// <summary>Every node has flows, routes and nftables rules for each subnet.</summary>
@@ -49,7 +49,7 @@ internal static class PoolRules
         if (state.ClaimsOf(pool.Name).ToList() is [var first, .. var others])
             return $"it is used by PodIPClaim {first.Key}{(others.Count > 0 ? $" and {others.Count} more" : "")}: delete the claims or their workloads";
         if (state.BlocksOf(pool.Name).Select(block => block.Value.Node.Node).Distinct().Order().ToList() is [_, ..] nodes)
-            return $"it has blocks on {AddressSpace.ListNodes(nodes)}: they return a minute after its last pod there is deleted";
+            return $"it has blocks on {AddressSpace.ListNodes(nodes)}: they are released a minute after its last pod there is deleted";
         return state.Quarantined.Keys.Any(block => pool.SubnetOf(block.Network) is not null) ? "a removed node's block is still quarantined: wait" : null;
     }
 

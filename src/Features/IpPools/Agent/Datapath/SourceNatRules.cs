@@ -9,7 +9,7 @@ using Fabric.Messages;
 
 namespace Fabric.IpPools.Agent;
 
-/// <summary>Keeps the source address of pools' pods at kube-proxy's ClusterIPs, and with <c>masquerade: false</c> also outside the cluster.</summary>
+/// <summary>Exempts PodIPPool addresses from SNAT to kube-proxy's ClusterIPs, and with <c>masquerade: false</c> also to external destinations.</summary>
 /// <param name="Peers">Connections to them stay masqueraded: a node would reply through its bridge, which has not seen the request.</param>
 internal sealed record SourceNatRules(ImmutableArray<IpPool> Pools, ImmutableSortedDictionary<NodeName, TunnelEvent.TunnelOpened> Peers)
     : IHostSetup, INodeRules

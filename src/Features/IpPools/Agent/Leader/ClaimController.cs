@@ -11,7 +11,7 @@ using Microsoft.Extensions.Logging;
 namespace Fabric.IpPools.Agent;
 
 /// <summary>Keeps the PodIPClaim objects and the cluster's claims in sync.</summary>
-/// <remarks>Only a deletion that the finalizer has shown releases addresses at once. A missing object may have been lost in a restore of etcd.</remarks>
+/// <remarks>Addresses are released at once only if the finalizer saw the deletion. A missing object may have been lost in a restore of etcd.</remarks>
 internal sealed class ClaimController(SingletonTerm term, IKubernetesApi api, KnownNamespaces namespaces, ILogger<ClaimController> log) : ISingletonController
 {
     private readonly ClusterEntity<Allocations> _allocator = term.Entities.Of(IpAllocator.Stream);
@@ -21,7 +21,7 @@ internal sealed class ClaimController(SingletonTerm term, IKubernetesApi api, Kn
     private readonly QuarantineTimer<string, IpClaim> _missing = new(term.Time);
     private readonly ObjectWriter _writer = new(api, term.Time, log);
 
-    /// <summary>The objects that show their claim correctly, so that a round only looks at those that have changed.</summary>
+    /// <summary>The objects whose status is up to date. A reconcile pass skips them.</summary>
     private readonly ConditionalWeakTable<ObservedClaim, IpClaim> _inSync = [];
 
     private (object? Objects, object? State, long Namespaces) _reconciled;
@@ -56,14 +56,14 @@ internal sealed class ClaimController(SingletonTerm term, IKubernetesApi api, Kn
         changed.ForEach(observed => Publish(observed, refusals.GetValueOrDefault(observed.Key)));
         _writer.Commit();
         _reconciled = (next is null ? objects : null, before, labels);
-        // A command may have read other nodes' events, and a release may let a pool go.
+        // A command may have read other nodes' events, and a release may allow a pool's removal.
         return ReferenceEquals(before, State) ? next : TimeSpan.Zero;
     }
 
     /// <summary>A claim that Fabric made for a single pod ends with that pod's sandbox, so that finished Jobs keep no addresses.</summary>
     private static bool IsObsolete(IpClaim claim) => claim is { Binding: null, Owner.Kind: "Pod" };
 
-    /// <summary>The spec has the addresses, because backups often leave out the status.</summary>
+    /// <summary>The spec has the addresses, because backups often omit the status.</summary>
     private static PodIPClaimObject ObjectOf(string key, IpClaim claim)
     {
         var ((ns, name), owner) = (ObservedClaim.KeyOf(key), claim.Owner!);
@@ -117,7 +117,7 @@ internal sealed class ClaimController(SingletonTerm term, IKubernetesApi api, Kn
         return null;
     }
 
-    /// <summary>Otherwise one team could use up another's pool.</summary>
+    /// <summary>Enforces the pool's namespaceSelector, so that one namespace can't exhaust another's pool.</summary>
     private string? CheckNamespace(ObservedClaim observed)
     {
         var ns = observed.Object.Metadata.Namespace!;

@@ -8,7 +8,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Fabric.IpPools.Agent;
 
-/// <summary>Applies the PodIPPool objects, and frees what the nodes that are gone had.</summary>
+/// <summary>Applies the PodIPPool objects, and releases the blocks and claims of removed nodes. Runs on the leader.</summary>
 internal sealed class PoolController(SingletonTerm term, PoolWatch objects, IKubernetesApi api, ILogger<PoolController> log) : ISingletonController, IRangeOwner
 {
     private readonly ClusterEntity<Allocations> _allocator = term.Entities.Of(IpAllocator.Stream);
@@ -32,7 +32,7 @@ internal sealed class PoolController(SingletonTerm term, PoolWatch objects, IKub
         return objects.IsCurrent ? SingletonTerm.Sooner(next, await RemovePoolsAsync(cancellationToken) ?? await SetPoolsAsync(cancellationToken)) : next;
     }
 
-    /// <summary>A silent node keeps everything, because its pods may still run.</summary>
+    /// <summary>A node that is merely unreachable keeps its blocks and claims, because its pods may still run.</summary>
     private async Task<TimeSpan?> FreeNodesAsync(CancellationToken cancellationToken)
     {
         var bound = State.Claims.Values.Select(claim => claim.Binding?.Node).OfType<NodeRef>().Distinct().ToList();
@@ -49,7 +49,7 @@ internal sealed class PoolController(SingletonTerm term, PoolWatch objects, IKub
             if (await AskAsync(command, cancellationToken) is { } retry)
                 return retry;
         }
-        // A commit may not have had room for all.
+        // The size of a commit is limited, so the commands may have to be repeated.
         return commands.Count > 0 ? SingletonTerm.RetryAfter : null;
     }
 
@@ -66,7 +66,7 @@ internal sealed class PoolController(SingletonTerm term, PoolWatch objects, IKub
             var use = PoolRules.DescribeUse(State, pool);
             if (use is null && await AskAsync(new IpAllocator.Command.RemovePool(pool.Name), cancellationToken) is { } retry)
                 return retry;
-            // As after a restore of etcd.
+            // The object can be missing after a restore of etcd.
             if (use is not null && objects.Find(pool.Name) is null)
                 term.Report($"{pool} has no object, and stays in effect while it is in use: apply the object again");
         }
@@ -115,7 +115,7 @@ internal sealed class PoolController(SingletonTerm term, PoolWatch objects, IKub
     {
         if (await UsedRanges.ReadAsync(term, this, cancellationToken) is not { } used)
             return new AskResult.Unavailable($"PodIPPool {observed.Name} can't be compared with the cluster's other ranges yet");
-        // Nodes would no longer reach the machines in such a subnet.
+        // Nodes would no longer reach the hosts in such a subnet.
         used.AddRange(term.Interfaces.Subnets.Select(subnet => UsedRange.Of(subnet, "a subnet of the nodes")));
         var meta = observed.Object.Metadata;
         return await _allocator.AskAsync(new IpAllocator.Command.SetPool(observed.Pool!, used), cancellationToken,

@@ -6,7 +6,7 @@ using Fabric.Messages;
 
 namespace Fabric.IpPools.Agent;
 
-/// <summary>Follows the cluster's <see cref="Allocations"/>.</summary>
+/// <summary>Keeps this node's copy of the cluster's <see cref="Allocations"/> up to date.</summary>
 internal sealed class AllocationFollower(NodeParameters node) : StreamFollower<Allocations>(IpAllocator.Stream.Entity,
     IpAllocator.Stream.Id(node.Options.ClusterName), inUse: state => AllocationsMerge.InUse(new NodeRef(node.Options.NodeName, node.NodeUid), state))
 {
@@ -16,7 +16,7 @@ internal sealed class AllocationFollower(NodeParameters node) : StreamFollower<A
 
     public ChangeSignal Changed { get; } = new();
 
-    /// <summary>The sequence number of the state's last event. The one that was read last may be ahead.</summary>
+    /// <summary>The sequence number of the state's last event. Later events may have been read, but not applied yet.</summary>
     public long Version { get; private set; }
 
     public void Seed(ClusterEntity<Allocations> allocator) => allocator.Seed(State ?? Allocations.Empty, Version, _hlc);

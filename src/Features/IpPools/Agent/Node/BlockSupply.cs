@@ -6,7 +6,7 @@ using Fabric.Messages;
 
 namespace Fabric.IpPools.Agent;
 
-/// <summary>Takes and returns this node's blocks of the pools with spec.allocation Blocks. Lives on the event loop.</summary>
+/// <summary>Allocates and releases this node's address blocks in the PodIPPools with spec.allocation Blocks. Lives on the event loop.</summary>
 internal sealed class BlockSupply(LocalPools local, LocalBlocks blocks, AllocationFollower cluster)
 {
     /// <summary>With fewer spare addresses a node takes its next block, so that no ADD has to wait for the cluster store.</summary>
@@ -25,7 +25,7 @@ internal sealed class BlockSupply(LocalPools local, LocalBlocks blocks, Allocati
         return failure is null ? (new AddressGrant([.. pool.Families().Select(isV6 => LocalPools.IdOf(pool.Name, isV6))], previous), null) : (null, failure);
     }
 
-    /// <summary>Reserves room for an attachment. The cluster store is asked only if this node's blocks are full.</summary>
+    /// <summary>Reserves an address of each family for a pod interface. The cluster store is contacted only if this node's blocks are full.</summary>
     public async Task<AskResult?> ReserveAsync(
         IpPool pool, IEnumerable<bool> families, PortEvent.AttachmentRequested wanted, CancellationToken cancellationToken)
     {
@@ -44,7 +44,7 @@ internal sealed class BlockSupply(LocalPools local, LocalBlocks blocks, Allocati
         return null;
     }
 
-    /// <summary>Removes empty blocks, and takes one ahead of need.</summary>
+    /// <summary>Removes empty blocks, and preallocates a block when few addresses are free.</summary>
     /// <param name="expectsPods">Whether spare addresses are worth keeping.</param>
     public Task<AskResult?> ResizeAsync(IpPool pool, bool isV6, bool expectsPods, CancellationToken cancellationToken) =>
         local.ExclusiveAsync(pool.Name, async token =>
@@ -53,12 +53,12 @@ internal sealed class BlockSupply(LocalPools local, LocalBlocks blocks, Allocati
             var blockSize = pool.Subnets.Where(subnet => subnet.Cidr.IsV6 == isV6).Min(subnet => subnet.Cidr.Size / subnet.Blocks());
             var spare = expectsPods ? (int)UInt128.Min(MinSpare, blockSize / 4) : 0;
             var hasEmptyBlock = local.BlocksOf(pool.Name, isV6).Any(block => !blocks.StateOf(id).HoldersIn(block.Cidr).Any());
-            // The last free block is left for a node that needs it now, and without one no node keeps a spare block.
+            // The last free block is left for a node that needs it now. If the pool has no free block, no node keeps a spare one.
             await blocks.ShrinkAsync(id, hasEmptyBlock && CountFree(pool, isV6, atMost: 1) == 0 ? 0 : spare);
             return blocks.CountSpare(id) < spare && !hasEmptyBlock && CountFree(pool, isV6, atMost: 2) == 2 ? await TakeAsync(pool, isV6, null, token) : null;
         }, cancellationToken);
 
-    /// <summary>Returns a block that this node owns, unless it has begun to use it.</summary>
+    /// <summary>Releases a block that this node owns, unless it has begun to use it.</summary>
     public Task<AskResult?> ReturnAsync(string pool, Cidr block, CancellationToken cancellationToken) => local.ExclusiveAsync(pool, async token =>
     {
         if (local.BlocksOf(pool, block.IsV6).Any(used => used.Cidr == block))

@@ -84,7 +84,7 @@ internal sealed class ClaimBinder(LocalPools local, LocalBlocks blocks, Allocati
 
     private IpClaim? Find(string key) => cluster.State?.Claims.GetValueOrDefault(key);
 
-    /// <summary>A rebuilt binding has no uid.</summary>
+    /// <summary>A binding that was rebuilt after data loss in the cluster store has no pod uid, and is compared by name.</summary>
     private bool IsBoundToOther(string key, PodRef pod) =>
         Find(key)?.Binding is { } binding && (binding.Node != cluster.Self || binding.Pod != pod && binding.Pod != pod with { Uid = "" });
 

@@ -13,7 +13,7 @@ namespace Fabric.IpPools.Agent;
 internal sealed class LocalPools(
     AllocationFollower cluster, RouteRecorder routes, ClusterLink link, LocalBlocks blocks, NodeFold fold, GatewayReconciler gateway, TimeProvider time)
 {
-    /// <summary>No network's name has a slash.</summary>
+    /// <summary>Keeps these pools' ids apart from those of networks, whose names can't contain a slash.</summary>
     private const string Prefix = "ippool/";
 
     private readonly KeyedLock<string> _locks = new();
@@ -72,7 +72,7 @@ internal sealed class LocalPools(
         return null;
     }
 
-    /// <summary>The same interface in the pod's earlier sandboxes. The kubelet has given them up, although their DEL may never have come.</summary>
+    /// <summary>The same interface in the pod's earlier sandboxes. The kubelet has abandoned them, although their DEL may never have come.</summary>
     public List<PortState> PredecessorsOf(PortEvent.AttachmentRequested wanted) =>
     [
         .. fold.State.Ports.Values.Where(port => port.Request is { Pod.Uid.Length: > 0 } old && old.Pod == wanted.Pod

@@ -11,7 +11,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Fabric.IpPools.Agent;
 
-/// <summary>Keeps what this node owns in the cluster equal to what its pods need. Lives on the event loop.</summary>
+/// <summary>Reconciles this node's PodIPPool blocks and claims with the needs of its pods. Lives on the event loop.</summary>
 internal sealed class PoolReconciler(
     LocalPools local, BlockSupply supply, ClaimBinder claims, AllocationFollower cluster, RouteRecorder routes, PoolWatch objects,
     LocalBlocks blocks, NodeFold fold, NodeParameters node, KubernetesLink kubernetes, TimeProvider time, ILogger<PoolReconciler> log) : IAgentPart
@@ -44,7 +44,7 @@ internal sealed class PoolReconciler(
         }
     }
 
-    // A DEL may free a claim for which another node waits. An ADD leaves its follow-up to the timer.
+    // A DEL may free a claim for which another node waits. After an ADD, the next periodic pass is soon enough.
     private void OnFolded()
     {
         if (fold.State.Ports.Count < _ports)
@@ -57,7 +57,7 @@ internal sealed class PoolReconciler(
         while (true)
         {
             await (IsIdle ? _wake.WaitAsync(cancellationToken) : _wake.WaitAsync(s_interval, time, cancellationToken));
-            // The leader would take back whatever a removed node took.
+            // The leader would release any block or claim that a removed node allocated.
             if (fold.State.Removal is not null)
                 continue;
             string? fault = null;
@@ -67,7 +67,7 @@ internal sealed class PoolReconciler(
                 fault ??= StoreRequest.FailureOf(failure);
             }
             if (fault is not null && fault != Fault)
-                log.LogWarning("this node's blocks and claims of PodIPPools can't be updated, which is retried: {Reason}", fault);
+                log.LogWarning("this node's blocks and claims of PodIPPools can't be updated; retrying: {Reason}", fault);
             Fault = fault;
             if (fault is not null)
                 await Task.Delay(s_interval, time, cancellationToken);

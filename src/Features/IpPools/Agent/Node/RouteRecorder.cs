@@ -50,7 +50,7 @@ internal sealed class RouteRecorder(
 
     internal static IEnumerable<IpPoolsChanged> Difference(IpPoolState known, Allocations cluster, NodeRef self)
     {
-        // What an earlier machine of this name had is not this node's.
+        // Skip the routes of an earlier host that had this node's name.
         var routes =
             cluster.Routes().Where(own => own.Route.Node != self.Node || own.NodeUid == self.Uid).ToDictionary(own => own.Route.Prefix, own => own.Route);
         var withdrawn = new List<RoutedPrefix>();

@@ -7,8 +7,8 @@ using Microsoft.Extensions.Logging;
 
 namespace Fabric.IpPools.Agent;
 
-/// <summary>Writes finalizers and statuses outside the leader's rounds, which must not wait for the API server.</summary>
-/// <remarks>Each write applies only to the version that was read. After a conflict, the watch delivers the newer one for the next round.</remarks>
+/// <summary>Writes finalizers and statuses outside the leader's reconcile passes, which must not wait for the API server.</summary>
+/// <remarks>Each write applies only to the version that was read. After a conflict, the watch delivers the newer one for the next pass.</remarks>
 internal sealed class ObjectWriter(IKubernetesApi api, TimeProvider time, ILogger log)
 {
     public const string Finalizer = "fabric.cni.dev/ip-protection";
@@ -62,7 +62,7 @@ internal sealed class ObjectWriter(IKubernetesApi api, TimeProvider time, ILogge
         {
             var failure = await WriteAsync(cancellationToken);
             if (failure is not null && failure.Reason != last)
-                log.LogWarning("a PodIPPool or PodIPClaim can't be updated, which is retried: {Reason}", failure.Message);
+                log.LogWarning("a PodIPPool or PodIPClaim can't be updated; retrying: {Reason}", failure.Message);
             last = failure?.Reason;
             if (failure is null)
             {

@@ -72,7 +72,7 @@ internal sealed record ObservedPool(PodIPPoolObject Object, IpPool? Pool, string
             throw new FormatException($"{path}.cidr must be a CIDR whose host bits are zero, such as 10.60.0.0/22, not '{entry.Cidr}'");
         var longest = cidr.Network.Width - 2;
         if (cidr.PrefixLength > longest)
-            throw new FormatException($"{path}: {cidr} has no room beside its network and gateway addresses: use a /{longest} or a larger subnet");
+            throw new FormatException($"{path}: {cidr} has no addresses besides its network and gateway addresses: use a /{longest} or a larger subnet");
         if (allocation == PoolAllocation.Persistent && entry.BlockPrefixLength is not null)
             throw new FormatException($"{path}.blockPrefixLength needs spec.allocation Blocks: remove it");
         // Every node with a pod needs a block, so even a small subnet gets 16 of them.

@@ -6,7 +6,7 @@ using Fabric.Messages;
 
 namespace Fabric.IpPools.Agent;
 
-/// <summary>Warns the pods that did not get a pool that was meant for them. Lives on the event loop.</summary>
+/// <summary>Reports an Event for each pod that a PodIPPool selects, but that got its address elsewhere. Lives on the event loop.</summary>
 internal sealed class MissedPools(PoolSelector selector, PoolWatch objects, KubernetesLink kubernetes, KnownNamespaces namespaces, NodeFold fold) : IAgentPart
 {
     public const string PoolIgnored = "FabricPoolIgnored";
@@ -16,7 +16,7 @@ internal sealed class MissedPools(PoolSelector selector, PoolWatch objects, Kube
     /// <summary>The last pods that got an address of the node's pod CIDR.</summary>
     private readonly List<PodRef> _recent = [];
 
-    /// <summary>Those of them that were attached while they or a pool were not known.</summary>
+    /// <summary>The recent pods that were attached before their Pod or a pool had been read from the API.</summary>
     private readonly HashSet<PodRef> _unchecked = [];
 
     private string?[] _knownPoolUids = [];
@@ -71,7 +71,7 @@ internal sealed class MissedPools(PoolSelector selector, PoolWatch objects, Kube
         var isSelected = objects.Objects.Values.Select(o => o.Selection is { AutoAssign: true, Overflow: false } selection ? facts.Match(selection) : false)
             .Aggregate((bool?)PoolSelector.AsksForPool(summary), (any, match) => any | match);
         if (isSelected == true && fold.State.Ports.Values.Any(port => port.Request?.Pod == pod))
-            kubernetes.Report(pod, PoolIgnored, "this pod did not get its PodIPPool, because the Kubernetes API told its node too late: delete the pod");
+            kubernetes.Report(pod, PoolIgnored, "this pod did not get its PodIPPool, because its node saw the pod or the pool too late: delete the pod");
         return isSelected is not null;
     }
 }

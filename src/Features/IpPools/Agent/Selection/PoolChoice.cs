@@ -16,7 +16,7 @@ internal abstract record PoolChoice
     /// <summary>It can't be decided yet.</summary>
     public sealed record Undecided(string Reason) : PoolChoice;
 
-    /// <summary>The pod asks for something that it can't have.</summary>
+    /// <summary>The pod requests a pool or claim that it can't use.</summary>
     public sealed record Refused(string Reason) : PoolChoice;
 
     /// <summary>Chooses among the pools in effect, unless an object that the leader has yet to apply would change the choice.</summary>

@@ -6,7 +6,7 @@ using Fabric.Messages;
 
 namespace Fabric.IpPools.Agent;
 
-/// <summary>The decision for one pod.</summary>
+/// <summary>The pool and claim that were selected for a pod.</summary>
 /// <param name="Claim">Set for a Persistent pool.</param>
 /// <param name="MayReserve">Whether Fabric creates the claim.</param>
 internal sealed record PodSelection(PoolChoice Choice, ClaimRequest? Claim = null, bool MayReserve = false);
@@ -42,7 +42,7 @@ internal sealed class PoolSelector(
         }
     }
 
-    /// <summary>OpenKruise's StatefulSet counts too. Another workload's pods have no stable names.</summary>
+    /// <summary>The claim's owner: the pod's StatefulSet (also OpenKruise's), or else the pod, since other workloads have no stable pod names.</summary>
     public static ClaimOwner OwnerOf(PodSummary pod) => pod.Controller is { Kind: "StatefulSet" } set
         ? new ClaimOwner(set.ApiVersion, set.Kind, set.Name, set.Uid)
         : new ClaimOwner("v1", "Pod", pod.Name, pod.Uid);
@@ -82,7 +82,8 @@ internal sealed class PoolSelector(
     private PodSelection OfClaim(PodRef pod, ClaimRequest claim, string? requested)
     {
         if (requested is not null && requested != claim.Pool)
-            return Refused($"it asks for PodIPPool {requested}, but PodIPClaim {claim.Claim} is of PodIPPool {claim.Pool}: delete the claim to change the pool");
+            return Refused(
+                $"it asks for PodIPPool {requested}, but PodIPClaim {claim.Claim} is in PodIPPool {claim.Pool}: delete the claim to change the pool");
         var choice = Choose(pod, claim.Pool);
         return choice is PoolChoice.Refused refused
             ? Refused($"it has PodIPClaim {claim.Claim}, but {refused.Reason}, or delete the claim")

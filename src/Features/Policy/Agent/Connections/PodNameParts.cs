@@ -29,7 +29,7 @@ internal static class PodNameParts
     private static AskNode Through(AgentRemoting remoting, NodeFold fold) => async (node, path, cancellationToken) =>
     {
         if (fold.State.Tunnels.Count >= MaxNodes)
-            throw new IOException($"other nodes are not asked in a cluster of more than {MaxNodes} nodes");
+            throw new IOException($"other nodes are not queried in a cluster of more than {MaxNodes} nodes");
         var underlay = fold.State.Tunnels.GetValueOrDefault(node)?.Vteps[0].ToNet();
         using var answer = new MemoryStream();
         var status = 0;

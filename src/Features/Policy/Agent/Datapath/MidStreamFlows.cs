@@ -55,7 +55,7 @@ internal static class MidStreamFlows
     private static FlowKey Key(PipelineTable table, ushort priority, Match match) => new((byte)table, priority, match);
 }
 
-/// <summary>The known TCP servers of a pod.</summary>
+/// <summary>The result of scanning a pod for listening TCP ports.</summary>
 /// <param name="Ports">The listening ports; null if the pod can't be scanned.</param>
 public sealed record PodServers(ImmutableSortedSet<ushort>? Ports)
 {

@@ -19,7 +19,7 @@ public sealed class PolicyFlowSource(DropCopies copies) : IFlowSource, IRefusalS
     /// <summary>The pods whose listening ports are known. For any other pod, a connection that conntrack has lost is stalled.</summary>
     public ImmutableDictionary<AttachmentId, PodServers> Servers { get; set; } = ImmutableDictionary<AttachmentId, PodServers>.Empty;
 
-    /// <summary>The flows that drop packets until the pod is in <see cref="Servers"/>, each with the pod's attachment.</summary>
+    /// <summary>The flows that drop mid-stream packets until the pod is in <see cref="Servers"/>, each with the pod's attachment.</summary>
     public IEnumerable<(FlowKey Flow, AttachmentId Attachment)> Waiting => _plan?.Waiting ?? [];
 
     /// <summary>The conntrack label clause of each rule with a domain name. A clause for an address needs the same table, priority and action.</summary>

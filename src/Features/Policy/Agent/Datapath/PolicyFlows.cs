@@ -15,7 +15,7 @@ namespace Fabric.Policy.Agent;
 /// </remarks>
 internal static class PolicyFlows
 {
-    // Rule ids never get this high.
+    // Conjunction ids above all rule ids. A closed pod is one whose policies are not known yet.
     private const uint ClosedToNode = uint.MaxValue;
     private const uint IsolatedToNode = uint.MaxValue - 1;
     private const uint FirstServiceVerdict = 1u << 31;

@@ -15,6 +15,7 @@ internal sealed class PolicyPlan(BridgeEvent.BridgeConfigured bridge, DropCopies
     private readonly PolicyPart[] _ofNode = [.. PolicyFlows.OfNode(bridge), .. MidStreamFlows.OfAll()];
     private readonly ServicePlan _services = new(bridge);
     private readonly PolicyPart[] _toNode = [.. PolicyFlows.OfNodeAddresses(bridge, isClosed: false)];
+    // A closed pod is one whose policies are not known yet.
     private readonly PolicyPart[] _toNodeOfClosed = [.. PolicyFlows.OfNodeAddresses(bridge, isClosed: true)];
     private readonly bool _isUserspace = !DatapathTypes.IsKernel(bridge.DatapathType);
     private readonly RuleRounds _rounds = new();

@@ -33,7 +33,7 @@ internal sealed record DryRunConnection(
     /// <summary>Whether the source's DNS answers are known to have been recorded, so that a target without a name had none.</summary>
     public required bool WereAnswersRead { get; init; }
 
-    /// <summary>The namespace that the caller is limited to; null if the result may show both ends.</summary>
+    /// <summary>The namespace of a team (a namespace-scoped user); null if the result may show both ends.</summary>
     public DryRunTeam? Team { get; init; }
 
     /// <returns>Null if the change makes no difference.</returns>
@@ -52,7 +52,7 @@ internal sealed record DryRunConnection(
         && denial.Direction == PolicyDirection.Egress
         && Requested(evaluator).Any(connection => evaluator.MayAcceptBefore(denial.Rule, denial.Pod, connection));
 
-    /// <summary>The forms of the connection whose target the source may have resolved.</summary>
+    /// <summary>The connection's tuples, before or after NAT, whose target the source may have got from DNS.</summary>
     private IEnumerable<ConnectionTuple> Requested(PolicyEvaluator evaluator) =>
         evaluator.LoadBalancers.OriginsOf(Connection).Concat(HostServices).Concat(Target is null ? [Connection] : []);
 
@@ -113,6 +113,7 @@ internal sealed record DryRunResult(DryRunEffect Effect, TestedConnection Connec
 
 internal enum DryRunEffect
 {
+    /// <summary>The connection is allowed now, and would be denied.</summary>
     Cut,
     Allowed,
     Undecided,

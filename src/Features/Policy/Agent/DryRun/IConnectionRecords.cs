@@ -13,7 +13,7 @@ public interface IConnectionRecords
 /// <summary>The connections of nodes whose agents don't answer, from a feature that keeps them elsewhere. Can be called on any thread.</summary>
 public interface IArchivedConnections
 {
-    /// <param name="answered">The nodes that are not needed.</param>
+    /// <param name="answered">The nodes to skip, because their agents have responded.</param>
     /// <param name="isWanted">Selects the pods whose connections are returned; null for all.</param>
     /// <returns>An answer for each other node that can be read.</returns>
     Task<List<ConnectionsAnswer>> ReadAsync(IReadOnlySet<NodeName> answered, Func<RecordedPod, bool>? isWanted, int limit, CancellationToken cancellationToken);

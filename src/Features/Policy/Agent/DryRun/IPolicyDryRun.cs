@@ -8,7 +8,7 @@ public interface IPolicyDryRun
     /// <param name="changed">New policies, or new versions of existing policies with the same names.</param>
     /// <param name="deleted">Names of policies that would be deleted (<see cref="PolicyRef.IsCalled"/>).</param>
     /// <param name="ns">The namespace for names that have none.</param>
-    /// <param name="team">The namespace that the caller is limited to; null if the answer may show the whole cluster.</param>
+    /// <param name="team">The namespace of a team (a namespace-scoped user); null if the result may show the whole cluster.</param>
     /// <exception cref="PolicyTrialException">There is no such policy, or the cluster's policies can't be read.</exception>
     Task<PolicyTestAnswer> TestAsync(
         ImmutableArray<PolicyDefinition> changed, ImmutableArray<string> deleted, string ns, DryRunTeam? team, CancellationToken cancellationToken);

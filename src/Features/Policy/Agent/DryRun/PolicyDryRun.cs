@@ -6,6 +6,7 @@ using Fabric.Messages;
 namespace Fabric.Policy.Agent;
 
 /// <summary>Compiles the cluster's policies with and without a change, and evaluates the recorded connections against both. Changes nothing.</summary>
+/// <remarks>A team (a namespace-scoped user) can test only the policies of its namespace.</remarks>
 /// <param name="followed">The cluster's current policies; null if they have not been read.</param>
 /// <param name="connections">Reads the connections of the pods in the given scopes.</param>
 internal sealed class PolicyDryRun(
@@ -37,7 +38,7 @@ internal sealed class PolicyDryRun(
         var known = await followed() ?? throw new PolicyTrialException("the cluster's policies have not been read yet; fabric status says why");
         var visible = team is null ? known.Policies : known.Policies.RemoveAll(policy => policy.Ref.Namespace != team.Namespace);
         var gone = deleted.Select(name => Find(visible, name, ns)).ToHashSet();
-        // As with kubectl apply, the last policy with a name wins. In audit mode it would cut nothing, so it is tested as enforced.
+        // As with kubectl apply, the last policy with a name wins. In audit mode it would deny nothing, so it is tested as enforced.
         var @new = changed.GroupBy(p => p.Ref).ToDictionary(p => p.Key, p => p.Last() with { IsAudited = false });
         var old = known.Policies.Where(p => gone.Contains(p.Ref) || @new.ContainsKey(p.Ref)).ToArray();
         ImmutableArray<PodScope> scopes = [.. old.Concat(@new.Values).Select(p => p.Subject).OfType<PodScope>().Distinct()];
