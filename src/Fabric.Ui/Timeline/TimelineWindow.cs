@@ -26,7 +26,7 @@ internal sealed class TimelineWindow
 
     public static string SpanOf(ViewState state) => Spans.Any(s => s.Name == state[SpanParameter]) ? state[SpanParameter]! : Spans[0].Name;
 
-    /// <summary>Moves the window only if the moment is outside it, so that it stays fixed while the user drags.</summary>
+    /// <summary>Moves the window only if the selected time is outside it, so that it stays fixed while the user drags.</summary>
     public void Update(TimelineReader.Data data, ViewState state)
     {
         var length = Spans.Single(s => s.Name == SpanOf(state)).Length;

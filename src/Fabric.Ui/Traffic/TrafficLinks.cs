@@ -5,6 +5,7 @@ using Fabric.Ui.State;
 
 namespace Fabric.Ui.Traffic;
 
+/// <summary>Builds the web UI's links to flow records and to their explanations.</summary>
 internal static class TrafficLinks
 {
     public const string FlowsPath = "/flows";

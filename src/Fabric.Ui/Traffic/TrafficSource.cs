@@ -16,7 +16,7 @@ internal sealed class TrafficSource(JournalSource journals)
     private readonly SemaphoreSlim _lock = new(1);
     private (DateTimeOffset? At, long Read, ClusterTraffic Traffic)? _hour;
 
-    /// <summary>How often views of the present read the records again.</summary>
+    /// <summary>How often live views reload the records.</summary>
     public static TimeSpan RefreshEvery { get; } = TimeSpan.FromSeconds(10);
 
     /// <param name="at">The end of the time range; null for the newest records.</param>
@@ -24,7 +24,7 @@ internal sealed class TrafficSource(JournalSource journals)
         new TrafficQuery((at ?? End()) - length, at, filter) { Limit = Math.Clamp(MaxRecords / journals.Nodes.Length, 1, TrafficQuery.DefaultLimit) },
         cancellationToken);
 
-    /// <summary>All traffic of the hour before a moment. Several views show it at once, so the last answer is cached.</summary>
+    /// <summary>All traffic of the hour before a moment. Several views show it at once, so the last result is cached.</summary>
     public async Task<ClusterTraffic> HourBeforeAsync(DateTimeOffset? at, CancellationToken cancellationToken)
     {
         await _lock.WaitAsync(cancellationToken);

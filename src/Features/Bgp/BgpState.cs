@@ -6,7 +6,7 @@ using Fabric.Messages;
 
 namespace Fabric.Bgp;
 
-/// <summary>This node's BGP sessions and advertised routes: the fold over its <see cref="BgpEvent"/>.</summary>
+/// <summary>This node's BGP sessions and advertised routes: the projection of its <see cref="BgpEvent"/>.</summary>
 /// <param name="Sessions">By their names.</param>
 /// <param name="Exports">Keyed by tag. Unused entries are removed only when another is added.</param>
 public sealed record BgpState(
@@ -17,7 +17,7 @@ public sealed record BgpState(
     public static BgpState Empty { get; } = new(
         ImmutableSortedDictionary<string, BgpSession>.Empty, ImmutableSortedDictionary<Cidr, BgpRoute>.Empty, ImmutableSortedDictionary<uint, BgpExport>.Empty);
 
-    // The order is ordinal after reading a snapshot too.
+    // Restore the ordinal comparer, which is lost when a snapshot is deserialized.
     public ImmutableSortedDictionary<string, BgpSession> Sessions { get; init; } = Sessions.WithComparers(StringComparer.Ordinal);
 
     [JsonIgnore]

@@ -5,7 +5,7 @@ using Fabric.Ovs.Ovsdb.OpenVSwitch;
 
 namespace Fabric.Compatibility;
 
-/// <summary>Pod ports on user-managed bridges, in <c>ports</c> and <c>verify</c>.</summary>
+/// <summary>Adds the pod ports on user-managed bridges to <c>fabric ports</c> and <c>fabric verify</c>.</summary>
 internal sealed class OvsCniHistory : IPortDetails
 {
     public PortEntry AddTo(PortEntry entry, PortState port, NodeState state) => port.Request?.UserBridge is { } user

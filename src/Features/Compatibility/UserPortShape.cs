@@ -4,7 +4,7 @@ using Fabric.Ovs.Ovsdb.OpenVSwitch;
 
 namespace Fabric.Compatibility;
 
-/// <summary>How a pod's port on a user-managed bridge is represented in Open vSwitch.</summary>
+/// <summary>Maps the VLAN settings of a pod's port on a user-managed bridge to OVSDB columns.</summary>
 public static class UserPortShape
 {
     /// <summary>The VLAN columns of its Port.</summary>

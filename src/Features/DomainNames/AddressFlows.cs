@@ -5,7 +5,7 @@ using Fabric.Policy;
 
 namespace Fabric.DomainNames;
 
-/// <summary>The flows by which one pod's resolved addresses match its <see cref="DomainClauses"/>.</summary>
+/// <summary>Builds the conjunctive flows that add the addresses from a pod's DNS answers to its domain rules (<see cref="DomainClauses"/>).</summary>
 /// <remarks>An expired answer still matches existing connections. So they survive a change to another rule with their name, and a loss of conntrack.</remarks>
 /// <param name="sources">The pod's addresses.</param>
 /// <param name="clausesOf">The clauses of the pod's answers with this address and status.</param>

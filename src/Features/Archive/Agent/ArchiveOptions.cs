@@ -4,6 +4,7 @@ using Fabric.Kubernetes;
 
 namespace Fabric.Archive.Agent;
 
+/// <summary>The agent's options for the history server, which archives the nodes' journals and flow records.</summary>
 /// <param name="Url">Null if <paramref name="Service"/> names the server, or if there is none.</param>
 public sealed record ArchiveOptions(Uri? Url, ObjectKey? Service, string TlsFolder, TimeSpan Interval)
 {
@@ -31,7 +32,7 @@ public sealed record ArchiveOptions(Uri? Url, ObjectKey? Service, string TlsFold
             QueryAddress = values.ListenAddress("history-query-address"),
         };
         if (options.QueryAddress is not null)
-            values.FailWithoutKubernetes(node, "history-query-address", "Kubernetes decides which users may ask");
+            values.FailWithoutKubernetes(node, "history-query-address", "Kubernetes decides which users may run queries");
         if (text.StartsWith(ServicePrefix, StringComparison.Ordinal) && text[ServicePrefix.Length..].Split('/') is [{ Length: > 0 } ns, { Length: > 0 } name])
         {
             values.FailWithoutKubernetes(node, Server, "a Service address needs the Kubernetes API");

@@ -3,7 +3,7 @@ using Fabric.Messages;
 
 namespace Fabric.Archive;
 
-/// <summary>The history server in <c>fabric check</c>.</summary>
+/// <summary>Reports in <c>fabric check</c> whether a node's history is being archived.</summary>
 internal sealed class ArchiveCheck : IConditionCheck
 {
     private const string Name = "history server";

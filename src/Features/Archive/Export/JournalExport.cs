@@ -5,7 +5,7 @@ using Fabric.Messages;
 
 namespace Fabric.Archive;
 
-/// <summary>Writes one journal's records into a segment.</summary>
+/// <summary>Writes one journal's events, state and shared texts into a segment, the unit of upload to the history server.</summary>
 /// <param name="feature">Null for the node's own journal.</param>
 internal sealed class JournalExport(NodeHistory history, FeatureJournal? feature, SegmentWriter writer, CancellationToken cancellationToken)
 {

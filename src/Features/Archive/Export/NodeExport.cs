@@ -5,7 +5,7 @@ using Fabric.Messages;
 
 namespace Fabric.Archive;
 
-/// <summary>Cuts a node's files into consecutive segments, while its agent writes them. One thread at a time.</summary>
+/// <summary>Splits a node's journals and flow records into consecutive segments for upload, while its agent writes them. Not thread-safe.</summary>
 /// <remarks>It assumes that each segment reaches the archive. After a failure, create a new instance from the archive's position.</remarks>
 /// <param name="journal">The path of the node's journal. The other files are beside it.</param>
 public sealed class NodeExport(NodeName node, string journal, UploadPosition start)

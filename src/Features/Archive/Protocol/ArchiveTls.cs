@@ -40,7 +40,7 @@ public static class ArchiveTls
         }
     }
 
-    /// <summary>Why a request over such a connection has failed.</summary>
+    /// <summary>Describes why a request over mutual TLS failed, for error messages.</summary>
     public static string ReasonOf(Exception failure) => failure switch
     {
         OperationCanceledException or { InnerException: OperationCanceledException } => "it does not answer",

@@ -9,7 +9,7 @@ namespace Fabric.Archive;
 /// <remarks>
 /// A journal can't be replayed across a gap, so each unbroken period gets a folder of its own. Flow records have no such limit, and are all in one file.
 /// </remarks>
-/// <param name="files">The names of the files to make.</param>
+/// <param name="files">The names of the files to restore.</param>
 internal sealed class NodeRestore(string folder, IReadOnlySet<string> files) : IDisposable
 {
     private readonly List<RestoredPeriod> _periods = [];

@@ -25,7 +25,7 @@ public sealed class RangeRestore(ISegmentSource source, HistoryRange range)
     public Task<SegmentList> ListAsync(NodeName node, CancellationToken cancellationToken) =>
         source.ListAsync(node, range.Since - s_lookBack ?? range.Until - s_causeLookBack, range.Until + TrafficChangeReader.MaxDelay, cancellationToken);
 
-    /// <param name="folder">It is created.</param>
+    /// <param name="folder">The destination folder, which is created if missing.</param>
     /// <exception cref="HistoryException">The archive has no usable data for that node and time.</exception>
     public async Task<RestoredNode> RestoreAsync(NodeName node, string folder, CancellationToken cancellationToken)
     {

@@ -27,7 +27,7 @@ public sealed class Segment
 
     public SegmentId Id => Header.Id;
 
-    /// <summary>Its last character is the format's version.</summary>
+    /// <summary>The file signature. Its last character is the format version.</summary>
     internal static ReadOnlySpan<byte> Magic => "FABRSEG1"u8;
 
     /// <exception cref="InvalidDataException">It is damaged, or has a newer format.</exception>

@@ -33,7 +33,7 @@ internal sealed class HistoryGateway : IAgentGateway
                 return await AskAsync(proxy, command, ns, interrupt.Token);
         }
 
-        await Console.Error.WriteLineAsync($"fabric: you have no right to ask about namespace {candidates[0]}. Name yours with -n, or ask an administrator "
+        await Console.Error.WriteLineAsync($"fabric: you are not allowed to query namespace {candidates[0]}. Select yours with -n, or ask an administrator "
             + "for the role fabric-namespace-viewer, which comes with the history server.");
         // Fall back to kubectl exec if the user may list the agent pods. Exec itself is not checked: a role may allow it for single pods only.
         var toListAgents = new ResourceAccess("list", "", "pods", "", Namespace: AgentPods.Namespace);
@@ -75,7 +75,7 @@ internal sealed class HistoryGateway : IAgentGateway
         }
         catch (CommandException e)
         {
-            throw new CommandException(ExitCode.Unreachable, "the history server, which answers your questions, is down or can't be reached by the API server. "
+            throw new CommandException(ExitCode.Unreachable, "the history server, which runs your queries, is down or can't be reached by the API server. "
                 + $"Try again, or tell the cluster's administrators: {e.Message}", e);
         }
     }

@@ -5,7 +5,7 @@ using System.Text;
 namespace Fabric.Bgp.Agent;
 
 /// <summary>Works out which peers get a route with which attributes, once for each combination of advertisements.</summary>
-/// <param name="peers">Null if the host's own daemon has the sessions.</param>
+/// <param name="peers">Null if the host's routing daemon manages the sessions.</param>
 internal sealed class BgpExports(IReadOnlyList<BgpPeer>? peers, KubeRouterSettings kubeRouter)
 {
     /// <summary>The AS path prepends that take a last-resort route out of ECMP on routers that ignore the graceful shutdown community.</summary>
@@ -44,8 +44,8 @@ internal sealed class BgpExports(IReadOnlyList<BgpPeer>? peers, KubeRouterSettin
             .Concat(route.IsLastResort ? [BgpFields.GracefulShutdown] : []);
         var repeats = (int)selecting.Select(a => a.Prepend).DefaultIfEmpty().Max() + (route.IsLastResort ? LastResortPrepend : 0);
         // Only iBGP carries a local preference, and an iBGP peer drops a path that has its own AS.
-        return new BgpTarget(neighbor.Name, [.. communities.Distinct().Order(StringComparer.Ordinal)],
-            !neighbor.IsInternal ? null : route.IsLastResort ? 0 : selecting.Max(a => a.LocalPreference),
+        uint? preference = route.IsLastResort ? 0 : selecting.Max(a => a.LocalPreference);
+        return new BgpTarget(neighbor.Name, [.. communities.Distinct().Order(StringComparer.Ordinal)], neighbor.IsInternal ? preference : null,
             neighbor.IsInternal ? [] : [.. kubeRouter.Prepend, .. Enumerable.Repeat(neighbor.LocalAsn, repeats)]);
     }
 }

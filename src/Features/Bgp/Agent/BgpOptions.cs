@@ -2,6 +2,7 @@ using Fabric.Agent.Options;
 
 namespace Fabric.Bgp.Agent;
 
+/// <summary>The agent's BGP options.</summary>
 /// <param name="FrrDirectory">Where FRR has its sockets and configuration.</param>
 /// <param name="KernelTable">The routing table that the host's own daemon reads.</param>
 public sealed record BgpOptions(BgpSpeakerKind Speaker, string FrrDirectory, int KernelTable)

@@ -2,7 +2,7 @@ using Fabric.Agent.Endpoints;
 
 namespace Fabric.Bgp.Agent;
 
-/// <summary>BGP in <c>fabric status</c>, in the node's NodeNetwork and in the metrics.</summary>
+/// <summary>Reports the BGP state in <c>fabric status</c>, in the node's NodeNetwork and in the metrics.</summary>
 internal sealed class BgpStatus(BgpReconciler reconciler, IBgpSpeaker speaker) : IStatusSource, IMetricSource
 {
     private const string Condition = BgpFeature.Condition;

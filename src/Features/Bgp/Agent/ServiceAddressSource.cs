@@ -57,7 +57,7 @@ internal sealed class ServiceAddressSource
     private readonly Informer<EndpointSliceObject, SliceSummary?> _slices;
     private readonly AsyncSignal _needed = new();
 
-    // Most changes of endpoints change no summary, and then this stays the same object.
+    // Most endpoint changes leave the summaries equal. This instance is then kept, so that no new BGP plan is computed.
     private ImmutableDictionary<ObjectKey, SliceSummary> _summaries = ServiceAddresses.None.Slices;
 
     public ServiceAddressSource(IKubernetesApi api, NodeOptions options, TimeProvider time, ILogger<ServiceAddressSource> log, Func<double> jitter)

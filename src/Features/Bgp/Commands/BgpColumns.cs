@@ -4,7 +4,7 @@ using Fabric.Messages;
 
 namespace Fabric.Bgp;
 
-/// <summary>BGP in the web UI.</summary>
+/// <summary>Adds BGP columns to the web UI's tables of nodes and addresses.</summary>
 internal sealed class BgpColumns : INodeColumn, IAddressColumn
 {
     string INodeColumn.Header => "BGP sessions";

@@ -4,7 +4,7 @@ using Fabric.Messages;
 
 namespace Fabric.Bgp;
 
-/// <summary><c>fabric bgp</c>, and BGP in <c>fabric check</c> and in support bundles.</summary>
+/// <summary>Registers <c>fabric bgp</c>, the BGP check of <c>fabric check</c>, and the BGP objects that support bundles collect.</summary>
 internal sealed class BgpCommands : ICommandSource, IConditionCheck, IClusterObjects
 {
     public string ConditionType => BgpFeature.Condition;

@@ -3,7 +3,7 @@ using Fabric.VirtualIps;
 
 namespace Fabric.Bgp;
 
-/// <summary>BGP in <c>fabric convert metallb</c>.</summary>
+/// <summary>Converts MetalLB's BGP objects for <c>fabric convert metallb</c>.</summary>
 internal sealed class MetalLbBgpConverter : IMetalLbConverter
 {
     public IEnumerable<string> Resources => ["bgpadvertisements.metallb.io", "bgppeers.metallb.io", "bfdprofiles.metallb.io", "communities.metallb.io"];

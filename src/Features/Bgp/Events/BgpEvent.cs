@@ -60,6 +60,7 @@ public sealed record BgpRoute(Cidr Prefix, BgpRouteKind Kind, [property: Redact(
     public override string ToString() => $"{Prefix} of {Because}";
 }
 
+/// <summary>A withdrawn prefix, and the reason for its withdrawal.</summary>
 public sealed record BgpWithdrawal(Cidr Prefix, [property: Redact(Sensitive.Description)] string Because)
 {
     public override string ToString() => $"{Prefix} ({Because})";

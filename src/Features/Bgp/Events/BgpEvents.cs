@@ -2,6 +2,7 @@ using Fabric.Messages;
 
 namespace Fabric.Bgp;
 
+/// <summary>Registers the BGP event types with the node's journal.</summary>
 internal sealed class BgpEvents : FeatureEvents
 {
     public override string StreamKind => BgpEvent.StreamKind;

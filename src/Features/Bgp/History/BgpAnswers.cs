@@ -3,6 +3,7 @@ using Fabric.History;
 
 namespace Fabric.Bgp;
 
+/// <summary>Builds the result of <c>fabric bgp</c> from a node's current or past state.</summary>
 public static class BgpAnswers
 {
     public static BgpAnswer Of(StateAt at, ImmutableArray<string> conditions)

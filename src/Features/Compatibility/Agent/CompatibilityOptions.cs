@@ -4,6 +4,7 @@ using Fabric.Messages;
 
 namespace Fabric.Compatibility.Agent;
 
+/// <summary>The agent's options for migrating from other network plugins.</summary>
 /// <param name="BridgeResources">The Node resources that represent bridges; null if none are published.</param>
 /// <param name="HasVSwitchPeers">Whether to reach the nodes that run k-vswitch.</param>
 /// <param name="HasFlannelPeers">Whether to reach the nodes that run flannel.</param>
@@ -28,7 +29,7 @@ public sealed record CompatibilityOptions(BridgeResources? BridgeResources, bool
     internal void Check(NodeOptions options, OptionValues values)
     {
         if (BridgeResources is not null)
-            values.FailWithoutKubernetes(options, "bridge-marker", "resources are on Node objects");
+            values.FailWithoutKubernetes(options, "bridge-marker", "publishing Node resources needs the Kubernetes API");
         if (HasVSwitchPeers)
             values.FailWithoutKubernetes(options, "k-vswitch-peers", "VSwitchConfigs need the Kubernetes API");
         if (HasFlannelPeers && options.PodCidrSource != PodCidr.SourceKubernetes)

@@ -7,7 +7,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Fabric.Diagnosis.Agent;
 
-/// <summary>Writes observations to the journal of evidence in batches. Lives on the event loop.</summary>
+/// <summary>Journals the evidence for <c>fabric why</c> (faults, object changes, port scans and Services) in batches. Lives on the event loop.</summary>
 internal sealed class EvidenceRecorder(Func<CancellationToken, Task<FeatureJournalWriter>> open, StateDirectory directory, TimeProvider time,
     ILogger<EvidenceRecorder> log)
     : IAgentPart, IStatusSource, IFaultLog

@@ -21,7 +21,7 @@ internal sealed record Finding(Cause Cause, string Reason, Period Period, Leg? L
     /// <summary>The failed attempts that it explains.</summary>
     public ImmutableList<Attempt> Failures { get; set; } = [];
 
-    /// <summary>Whether some packets pass despite it.</summary>
+    /// <summary>Whether the cause drops only some packets.</summary>
     public bool IsPartial => Cause is Cause.Mtu or Cause.ConntrackFull;
 
     /// <summary>Whether it ended before a client's first retransmission, like the intermediate states of an update.</summary>

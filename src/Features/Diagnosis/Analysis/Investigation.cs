@@ -4,6 +4,7 @@ using Fabric.Messages;
 namespace Fabric.Diagnosis;
 
 /// <summary>Correlates the replayed flow rules with the recorded traffic and faults for a set of routes. Each node on these routes is read once.</summary>
+/// <remarks>A route is one client's connections to the destination. It has a leg for each target pod or endpoint.</remarks>
 internal static class Investigation
 {
     /// <returns>A warning for each gap in a node's evidence.</returns>
@@ -31,6 +32,7 @@ internal static class Investigation
             outcomes.AddTo(route);
             await HostPortFindings.RefineAsync(source, route);
         }
+        // A team (a namespace-scoped user) may see only its own routes.
         if (source is { Team: { } team, Contacts: { } contacts })
             plans.ForEach(new TeamRoutes(source, team, contacts).Limit);
         return [.. evidence.SelectMany(node => node.Value.Gaps, (node, gap) => $"Node {node.Key}: {gap}."),

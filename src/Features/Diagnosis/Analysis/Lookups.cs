@@ -31,7 +31,7 @@ internal static class Lookups
         return plans;
     }
 
-    /// <summary>The resolvers' errors.</summary>
+    /// <summary>Groups the resolvers' error responses, such as NXDOMAIN, into incidents.</summary>
     /// <param name="successes">Connections to the name, which end an incident.</param>
     public static IEnumerable<Incident> Errors(IEnumerable<Attempt> attempts, IEnumerable<Attempt> successes, DateTimeOffset end) =>
         from same in attempts.Where(attempt => attempt.Flow.Lookup is not null).GroupBy(attempt => attempt.Flow.Lookup!)

@@ -5,6 +5,7 @@ using Fabric.Messages;
 namespace Fabric.Diagnosis;
 
 /// <summary>Finds the faults of the nodes and paths that a route crossed, and checks them against its attempts.</summary>
+/// <remarks>A route is one client's connections to the destination. It has a leg for each target pod or endpoint.</remarks>
 internal sealed class NodeFindings(EvidenceSource source, IReadOnlyDictionary<NodeName, NodeEvidence> evidence)
 {
     /// <summary>How long after the first failed attempt a probe may find the fault.</summary>

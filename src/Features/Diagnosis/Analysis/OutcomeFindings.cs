@@ -9,6 +9,7 @@ namespace Fabric.Diagnosis;
 /// Assigns each failed attempt to a finding. Failures that no rule or node fault explains are classified by where their packets were last seen.
 /// </summary>
 /// <param name="recording">The nodes whose flow records were read.</param>
+/// <remarks>A route is one client's connections to the destination. It has a leg for each target pod or endpoint.</remarks>
 internal sealed class OutcomeFindings(EvidenceSource source, IReadOnlyDictionary<NodeName, NodeEvidence> evidence, IReadOnlySet<NodeName> recording)
 {
     /// <summary>The maximum gap between the failures of one incident. After this time without a failure, the incident has ended.</summary>
@@ -200,7 +201,7 @@ internal sealed class OutcomeFindings(EvidenceSource source, IReadOnlyDictionary
                     $"tcpdump -ni any host {leg.Address}"),
             };
         }
-        // A namespace-scoped user can't see masqueraded attempts at another namespace's pod: they are indistinguishable from other clients'.
+        // A team (a namespace-scoped user) can't see masqueraded attempts at another namespace's pod: they look like other clients'.
         var isHidden = source.Team?.Owns(pod) == false && leg.Packet.Source.Address != route.Source;
         if (leg.Target.Node is not { } node || isHidden || !recording.Contains(node) || source.EndOf(node) < failures[^1].Time)
             return silent with { Evidence = [$"The packets left {first}. Whether they arrived is not known."] };

@@ -8,7 +8,8 @@ using Fabric.Policy;
 namespace Fabric.Diagnosis;
 
 /// <summary>Describes a denial by the change that led to it, and by the rules that nearly allow the connection.</summary>
-/// <param name="team">Null if the labels of all pods may be shown.</param>
+/// <param name="team">The scope of a team (a namespace-scoped user); null if the labels of all pods may be shown.</param>
+/// <remarks>A route is one client's connections to the destination. It has a leg for each target pod or endpoint.</remarks>
 internal sealed class PolicyFindings(IReadOnlyDictionary<NodeName, NodeEvidence> evidence, TeamScope? team)
 {
     /// <param name="chain">The events that led to the dropping flow.</param>

@@ -7,6 +7,7 @@ namespace Fabric.Diagnosis;
 
 /// <summary>Writes the NetworkPolicies that allow one denied connection and nothing else, as a command that can be pasted.</summary>
 /// <param name="labelsOf">A pod's labels, by its node and NAMESPACE/NAME; null if they are not known.</param>
+/// <remarks>A route is one client's connections to the destination. It has a leg for each target pod or endpoint.</remarks>
 internal sealed class PolicyRemedies(Func<NodeName?, string?, PodInfo?> labelsOf)
 {
     private const int MaxNameLength = 200;

@@ -13,6 +13,7 @@ internal sealed record RoutePlan(Connection Connection, List<Route> Routes, List
 
 /// <summary>Finds which clients would reach which targets, and when.</summary>
 /// <param name="maxLegs">The maximum number of client-target pairs. Pairs with failed attempts are preferred, then pairs that still exist.</param>
+/// <remarks>A route is one client's connections to the destination. It has a leg for each target pod or endpoint.</remarks>
 internal sealed class RoutePlanner(EvidenceSource source, int maxLegs)
 {
     /// <summary>If a node has more clients, its attempts are read without an address filter, to keep the request short.</summary>
@@ -105,6 +106,7 @@ internal sealed class RoutePlanner(EvidenceSource source, int maxLegs)
         return possible.FindAll(own => used.Exists(attempt => attempt.Flow.Source.Address.IsV6 == own.IsV6)) is [_, ..] seen ? seen : possible.Take(1);
     }
 
+    /// <summary>Plans a route to pods or addresses that are not behind a Service.</summary>
     private Route Direct(Connection connection, ConnectionEnd client, IpAddress from, PacketProtocol protocol, ushort port)
     {
         var (route, target) = (new Route(client, from, protocol, port), connection.Target);

@@ -7,7 +7,8 @@ using Fabric.Services;
 
 namespace Fabric.Diagnosis;
 
-/// <summary>Turns the replayed rules into a route's paths and into findings.</summary>
+/// <summary>Derives a route's node paths and failure causes from tracing its packets through the historical flow tables.</summary>
+/// <remarks>A route is one client's connections to the destination. It has a leg for each target pod or endpoint.</remarks>
 internal sealed class RuleFindings(EvidenceSource source, IReadOnlyDictionary<PacketQuery, List<RuleResult>> results,
     ReplayedJournals journals, IReadOnlyDictionary<NodeName, NodeEvidence> evidence)
 {
@@ -105,7 +106,7 @@ internal sealed class RuleFindings(EvidenceSource source, IReadOnlyDictionary<Pa
             leg.Paths.Add((period, nodes));
     }
 
-    /// <summary>Where the packet is handed to the host. Details may name any namespace, so a namespace-scoped user sees only the node.</summary>
+    /// <summary>Where the packet is handed to the host. Details may name any namespace, so a team (a namespace-scoped user) sees only the node.</summary>
     private PacketOutcome.ToHost? ExitOf(Exchange exchange) => exchange.Packet?.End switch
     {
         PacketOutcome.ToHost exit => source.Team is null ? exit : new PacketOutcome.ToHost(exit.Node),

@@ -10,6 +10,7 @@ internal sealed class ServiceFindings(ServiceTimeline timeline)
 {
     private string Key => timeline.Versions[^1].Service.Key;
 
+    /// <summary>Describes a period in which the Service, or the requested address of it, did not exist.</summary>
     public Finding Gone(Period gap, IpAddress? address) => timeline.Versions.Any(version => version.Period.Overlaps(gap))
         ? Make(Cause.NoService, $"Service {Key} no longer has the address {address}", gap,
             new Remedy("Let the client look up the Service's name again. Its addresses are:", $"kubectl get service {Wording.Object(Key)}"))

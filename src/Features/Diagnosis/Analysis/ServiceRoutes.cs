@@ -8,6 +8,7 @@ namespace Fabric.Diagnosis;
 
 /// <summary>Follows a client through a Service to its endpoints, by the rules that kube-proxy and Fabric's proxy have in common.</summary>
 /// <param name="entry">The node that gets the connections, if that is not each client's own.</param>
+/// <remarks>A route is one client's connections to the destination. It has a leg for each target pod or endpoint.</remarks>
 internal sealed class ServiceRoutes(EvidenceSource source, Connection connection, ServiceTimeline timeline, NodeName? entry)
 {
     public const int MaxPorts = 8;
@@ -71,6 +72,7 @@ internal sealed class ServiceRoutes(EvidenceSource source, Connection connection
     private KnownNode? OwnerOf(EndpointPeriod endpoint) => EvidenceSource.OwnerAt(
         _owners.GetValueOrDefault(endpoint.Address) ?? (_owners[endpoint.Address] = source.OwnersOf(endpoint.Address)), endpoint.Period.From);
 
+    /// <summary>Adds a leg for each serving endpoint of one version of the Service, and a finding for each period without one.</summary>
     private void Follow(Route route, ServiceRecord service, Period period, bool isByHost, IpAddress? masqueraded)
     {
         var isHeadless = service.Addresses.IsEmpty;

@@ -5,6 +5,7 @@ using Fabric.Policy;
 namespace Fabric.Diagnosis;
 
 /// <summary>Finds addresses that outlived their pods: in a client's cache, or in an EndpointSlice.</summary>
+/// <remarks>A route is one client's connections to the destination. It has a leg for each target pod or endpoint.</remarks>
 internal sealed class StaleAddressFindings(IReadOnlyDictionary<NodeName, NodeEvidence> evidence, DateTimeOffset end)
 {
     /// <summary>When a client stopped using an address: it either connected to a likely replacement pod, or stopped trying.</summary>

@@ -5,7 +5,8 @@ using Fabric.Messages;
 
 namespace Fabric.Diagnosis;
 
-/// <summary>Answers why one source does or does not reach one destination.</summary>
+/// <summary>Diagnoses why one source does or does not reach one destination.</summary>
+/// <remarks>A route is one client's connections to the destination. It has a leg for each target pod or endpoint.</remarks>
 internal sealed class ConnectionDiagnosis(EvidenceSource source, RoutePlan plan, List<RoutePlan> lookups)
 {
     private const int MaxLegs = 64;
@@ -62,7 +63,7 @@ internal sealed class ConnectionDiagnosis(EvidenceSource source, RoutePlan plan,
     {
         var incidents = LookupIncidents().Concat(Incidents.Of([plan], source.Range.Since)).OrderByDescending(i => i.To ?? DateTimeOffset.MaxValue).ToList();
         var nodes = plan.Routes.SelectMany(route => route.Nodes).Distinct().ToImmutableArray();
-        // A namespace-scoped user sees a route only if it has recorded attempts, and those may be on a missing node.
+        // A team (a namespace-scoped user) sees a route only if it has recorded attempts, and those may be on a missing node.
         var needed = nodes.Union(lookups.SelectMany(lookup => lookup.Routes).SelectMany(route => route.Nodes))
             .Union(source.Team is null ? [] : plan.Connection.Source.Ends.Select(client => client.Node).OfType<NodeName>());
         ImmutableArray<UnresponsiveNode> missing =

@@ -5,11 +5,11 @@ using Fabric.Messages;
 
 namespace Fabric.Diagnosis;
 
-/// <summary>The answer of <c>fabric why</c> and of the web UI.</summary>
+/// <summary>The result of <c>fabric why</c>, which the web UI shows too.</summary>
 /// <param name="Status">At the end of the time range.</param>
-/// <param name="Summary">The answer in one line.</param>
+/// <param name="Summary">The result in one line.</param>
 /// <param name="Incidents">Ongoing incidents first. The rest are ordered newest first for a single connection, and largest first otherwise.</param>
-/// <param name="Notes">Caveats about the answer's completeness.</param>
+/// <param name="Notes">Caveats about the result's completeness.</param>
 /// <param name="Missing">The nodes whose evidence was needed but unavailable.</param>
 public sealed record DiagnosisAnswer(DiagnosisStatus Status, string Summary, DateTimeOffset Since, DateTimeOffset Until, ImmutableArray<Incident> Incidents,
     ImmutableArray<string> Notes, ImmutableArray<UnresponsiveNode> Missing)
@@ -60,6 +60,7 @@ public sealed record Incident(Cause Cause, string Reason, DateTimeOffset? From, 
     };
 }
 
+/// <summary>A suggested fix for an incident.</summary>
 /// <param name="Command">Can be pasted into a shell.</param>
 public sealed record Remedy(string Text, string? Command = null);
 

@@ -30,6 +30,7 @@ internal sealed class FailureSurvey(EvidenceSource source, string scope, Func<At
             pods.AddRange(await source.CurrentPodsAsync(ns));
         if (pods.Count == 0)
         {
+            // A team (a namespace-scoped user) may not use -A, so it is not suggested to one.
             var similar = UnknownNameException.Similar(ns, (await names.PodsInAsync()).Select(pod => pod.Namespace).OfType<string>());
             throw new UnknownNameException($"no pod of namespace {ns} is known since {Wording.Time(source.Range.Since)}. "
                 + (similar.Length > 0 ? $"Did you mean {Wording.List(similar, "or")}?" : $"Name another with -n{(source.Team is null ? ", or all with -A" : "")}."));

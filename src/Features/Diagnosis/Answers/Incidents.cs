@@ -3,6 +3,7 @@ using Fabric.FlowRecords;
 namespace Fabric.Diagnosis;
 
 /// <summary>Merges the findings of routes into incidents.</summary>
+/// <remarks>A route is one client's connections to the destination. It has a leg for each target pod or endpoint.</remarks>
 internal static class Incidents
 {
     public static List<Incident> Of(IEnumerable<RoutePlan> plans, DateTimeOffset since)

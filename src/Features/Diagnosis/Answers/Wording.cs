@@ -5,7 +5,7 @@ using Fabric.Messages;
 
 namespace Fabric.Diagnosis;
 
-/// <summary>Formats the parts of answers.</summary>
+/// <summary>Formats times, lists and shell commands for the output of <c>fabric why</c>.</summary>
 public static class Wording
 {
     private const int MaxListed = 5;

@@ -5,6 +5,7 @@ namespace Fabric.Diagnosis;
 /// <summary><c>fabric why</c>, also as a kubectl plugin.</summary>
 internal sealed class DiagnosisCommands : ICommandSource, IKubectlCommand
 {
+    /// <summary>The options that a team (a namespace-scoped user) may pass.</summary>
     private static readonly string[] s_teamOptions =
         ["--namespace", WhyCommand.ContextOption, "--since", "--until", "--port", "--proto", "--new", "--established", "--no-confirm"];
 
@@ -15,7 +16,7 @@ internal sealed class DiagnosisCommands : ICommandSource, IKubectlCommand
     public async Task<string[]> AddContextAsync(string[] arguments, Func<Task<string>> defaultNamespace)
     {
         var words = arguments.SkipWhile(word => word.StartsWith('-') || word is "json" or "table").ToArray();
-        // The agent of an earlier release does not know the option, and takes only sources that need no namespace.
+        // Omit --default-namespace for a fully qualified source: older agents accept such sources, but not the option.
         if (words is not [WhyCommand.Name, ..] || words is [_, var first, ..] && WhyCommand.IsComplete(first))
             return arguments;
         return await defaultNamespace() is not "default" and var ns ? [.. arguments, WhyCommand.ContextOption, ns] : arguments;

@@ -97,7 +97,7 @@ internal sealed class WhyCommand(CommonOptions common)
                 ? new DiagnosisAnswer(DiagnosisStatus.Fails, e.Message, source.Range.Since, source.End, [], [], [])
                 : throw new CommandException(ExitCode.Wrong, e.Message, e);
         }
-        // Journal events cover all namespaces, so namespace-scoped users can't see them.
+        // Journal events cover all namespaces, so a team (a namespace-scoped user) can't see them.
         var events = to is not null && common.Team is null && (common.IsJson(parsed) || parsed.GetValue(common.Verbose))
             ? await EventsAsync(session, parsed, answer, since ?? new EventBound(null, source.Range.Since), until)
             : null;
@@ -112,7 +112,7 @@ internal sealed class WhyCommand(CommonOptions common)
             EndName.Parse(name, "");
         var hasName = parsed.GetValue(_source) is not null;
         var problem = parsed.GetValue(_new) && parsed.GetValue(_established) ? "--new and --established exclude each other"
-            : parsed.GetValue(_all) && (hasName || parsed.GetValue(_namespace) is not null) ? "-A asks about the whole cluster: leave out the names and -n"
+            : parsed.GetValue(_all) && (hasName || parsed.GetValue(_namespace) is not null) ? "-A queries the whole cluster: omit the names and -n"
             : !hasName && (parsed.GetValue(_port) is not null || parsed.GetValue(_protocol) is not null) ? "--port and --proto need a name, such as deploy/web"
             : FetchedJournals.AreIn(parsed) && parsed.GetValue(_history.Journals) is [_, ..]
                 ? "--journal names the journals to read: leave out --node and --all-nodes"

@@ -38,7 +38,7 @@ internal sealed class WhyQuestion
     public bool Reaches(IpAddress address) => _verdicts.Flips.Select(flip => flip.After).Append(_verdicts.First).Append(_verdicts.Last)
         .Any(exchange => exchange.Ends?.Target is not null || exchange.Ends?.Connection.Target == address || !exchange.Destination.Findings.IsEmpty);
 
-    /// <summary>Answers from the journals alone.</summary>
+    /// <summary>Builds the result from the journals, without confirming it in Open vSwitch.</summary>
     public Task<WhyAnswer> AnswerAsync(CancellationToken cancellationToken) =>
         WhyReport.OfAsync(_verdicts, _since, ImmutableDictionary<VerdictFlip, bool>.Empty, cancellationToken);
 

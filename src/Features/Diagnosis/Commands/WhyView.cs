@@ -3,7 +3,7 @@ using Fabric.History;
 
 namespace Fabric.Diagnosis;
 
-/// <summary>The chain of events of <c>fabric why --verbose</c>: how the rules for one packet have changed.</summary>
+/// <summary>Prints, for <c>fabric why --verbose</c>, each change (flip) of one packet's verdict, with the events that caused it.</summary>
 internal static class WhyView
 {
     public static void Write(WhyAnswer a, TextWriter output)

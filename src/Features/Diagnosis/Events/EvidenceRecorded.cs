@@ -4,7 +4,7 @@ using Fabric.Messages;
 
 namespace Fabric.Diagnosis;
 
-/// <summary>What a node has observed since its last such event.</summary>
+/// <summary>A batch of a node's new observations for <c>fabric why</c>.</summary>
 /// <param name="Services">New and changed Services.</param>
 /// <param name="Faults">The faults that began or ended.</param>
 /// <param name="HasServices">Whether the node records Services from now on, and has all of them; null if that is unchanged.</param>

@@ -3,7 +3,7 @@ using Fabric.Messages;
 
 namespace Fabric.Diagnosis;
 
-/// <summary>A change of a Kubernetes object, as its author would recognize it.</summary>
+/// <summary>The creation, edit or deletion of a Kubernetes object, with the changed fields.</summary>
 /// <param name="Object">As in <c>NetworkPolicy shop/db</c>.</param>
 /// <param name="Action">created, changed or deleted.</param>
 /// <param name="Manager">The field manager, which names a program and not a user; null if it is not known, as for every deletion.</param>

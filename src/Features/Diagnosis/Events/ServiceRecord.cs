@@ -5,7 +5,7 @@ using Fabric.Services;
 
 namespace Fabric.Diagnosis;
 
-/// <summary>A Service as the API had it, whichever proxy serves it.</summary>
+/// <summary>The recorded fields of a Kubernetes Service, regardless of which proxy serves it.</summary>
 /// <param name="Addresses">The ClusterIPs first. Empty for a headless Service and an ExternalName.</param>
 /// <param name="Selector">As <c>KEY=VALUE,…</c>; null if it has none.</param>
 /// <param name="SourceRanges">The clients of its LoadBalancer IPs; null for all.</param>

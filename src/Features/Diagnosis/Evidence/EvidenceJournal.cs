@@ -9,7 +9,7 @@ using Fabric.Messages;
 
 namespace Fabric.Diagnosis;
 
-/// <summary>A node's journal of evidence (docs/journal-format.md, "The journal of evidence").</summary>
+/// <summary>Stores the faults, object changes and Services that <c>fabric why</c> reads (docs/journal-format.md, "The journal of evidence").</summary>
 public sealed class EvidenceJournal : FeatureJournal
 {
     private const int ObjectsPerChunk = 200;

@@ -5,8 +5,8 @@ using Fabric.Messages;
 
 namespace Fabric.Diagnosis;
 
-/// <summary>Selects a part of one node's evidence.</summary>
-/// <param name="Until">Null for everything since.</param>
+/// <summary>A time range and filters for one node's recorded pods, connection attempts, faults or Services.</summary>
+/// <param name="Until">Null for an open-ended range.</param>
 public sealed record EvidenceQuery(DateTimeOffset Since, DateTimeOffset? Until)
 {
     public static ImmutableArray<string> Parameters { get; } = ["since", "until", "namespace", "name", "address", "port", "failed"];

@@ -7,6 +7,7 @@ namespace Fabric.Diagnosis;
 /// <param name="ReadAsync">Takes the path of the node's journal, and also reads the files beside it.</param>
 public sealed record EvidenceRoute<T>(string Path, JsonTypeInfo<T> Json, Func<string, EvidenceQuery, CancellationToken, Task<T>> ReadAsync);
 
+/// <summary>The admin routes from which <c>fabric why</c> reads a node's recorded pods, connection attempts, faults and Services.</summary>
 public static class EvidenceRoutes
 {
     /// <summary>The pods of a namespace as the Kubernetes API has them now, also those of nodes that don't answer.</summary>

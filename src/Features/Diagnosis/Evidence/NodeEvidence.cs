@@ -34,10 +34,11 @@ public sealed record NodeEvidence(ImmutableArray<ConnectionEnd> Pods, ImmutableA
     public RecordedPod? FindPod(string? key) => Labels.Where(pod => $"{pod.Namespace}/{pod.Name}" == key).MaxBy(pod => pod.Last);
 }
 
+/// <summary>The connection attempts in one node's flow records.</summary>
 /// <param name="Gaps">A warning for each missing part.</param>
 public sealed record NodeAttempts(bool HasRecords, ImmutableArray<FlowAttempts> Flows, ImmutableArray<string> Gaps)
 {
-    /// <summary>In an answer about failures, whether the node has also recorded a fault of its own or of a path.</summary>
+    /// <summary>In a query for failures only, whether the node has also recorded a fault of its own or of a path.</summary>
     public bool HasFaults { get; init; }
 }
 

@@ -5,6 +5,7 @@ using Fabric.Messages;
 
 namespace Fabric.Diagnosis;
 
+/// <summary>The kind of object that a source or destination argument names.</summary>
 internal enum EndKind
 {
     /// <summary>A pod, or else a Service, or else a workload.</summary>

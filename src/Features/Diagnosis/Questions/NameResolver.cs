@@ -69,7 +69,7 @@ internal sealed class NameResolver(EvidenceSource source)
         ? await WorkloadAsync(name) ?? await PodsAsync(name, asksApi: true)
         : await PodsAsync(name, asksApi: true) ?? await WorkloadAsync(name);
 
-    /// <summary>A pod, or else a Service, or else a workload.</summary>
+    /// <summary>Resolves a name to a pod, a Service or a workload, in that order of preference.</summary>
     private async Task<Party> ObjectAsync(EndName name)
     {
         if (await IsNoCurrentPodAsync(name) && (await ServiceAsync(name) ?? await WorkloadAsync(name)) is { } other)
@@ -93,7 +93,7 @@ internal sealed class NameResolver(EvidenceSource source)
         ImmutableArray<ConnectionEnd> pods = [.. (await CandidatesAsync(name, isPod && asksApi, IsNamed)).Where(IsNamed)];
         return pods.IsEmpty ? null : new Party(pods[0].Pod!, pods) { DefaultsToPing = name.Kind != EndKind.Pod && !isHidden };
 
-        // A namespace-scoped user sees another namespace's pods only under their workload's name.
+        // A team (a namespace-scoped user) sees another namespace's pods only under their workload's name.
         bool IsNamed(ConnectionEnd pod) => pod.Pod == key || isHidden && pod.Pod == Workloads.OfPodName(key);
     }
 

@@ -8,7 +8,7 @@ using Fabric.Messages;
 
 namespace Fabric.Diagnosis;
 
-/// <summary>Evidence from the running agents and the archive, through one admin socket.</summary>
+/// <summary>Reads the evidence for <c>fabric why</c> from the running agents and the history server, through one admin socket.</summary>
 /// <param name="known">Journals that need not be fetched.</param>
 internal sealed class AgentEvidence(AgentClient agent, ClusterHistory history, IEnumerable<KnownNode> departed,
     IReadOnlyDictionary<NodeName, string> known, EvidenceQuery range, CancellationToken cancellationToken)
@@ -49,7 +49,7 @@ internal sealed class AgentEvidence(AgentClient agent, ClusterHistory history, I
 
     public override async Task<IpAddress[]> LookUpAsync(string name)
     {
-        // A namespace-scoped user's query runs in a pod, whose resolver and search list would find other namespaces' Services.
+        // The query of a team (a namespace-scoped user) runs in a pod, whose resolver and search list would find other namespaces' Services.
         if (Team is not null && name.Split('.').Contains("svc"))
             return [];
         name = Team is null ? name : $"{name}.";

@@ -10,6 +10,7 @@ using Fabric.Messages;
 
 namespace Fabric.Diagnosis;
 
+/// <summary>A current or former node of the cluster, with its addresses.</summary>
 internal sealed record KnownNode(NodeName Name, ImmutableArray<IpAddress> Addresses, ImmutableArray<Cidr> PodCidrs)
 {
     /// <summary>Set for a deleted node, whose addresses another one may have now.</summary>
@@ -99,7 +100,7 @@ internal abstract class EvidenceSource(ImmutableArray<KnownNode> nodes, Evidence
     /// <summary>When a dead node's evidence ends; null for other nodes.</summary>
     public DateTimeOffset? EndOf(NodeName node) => _ends.TryGetValue(node, out var end) ? end : null;
 
-    /// <summary>The nodes that have had pods whose names begin with a prefix; null if only asking all of them can tell.</summary>
+    /// <summary>The nodes that have had pods whose names begin with a prefix; null if there is no index, so that all nodes must be queried.</summary>
     public async Task<ImmutableArray<NodeName>?> FindPodsAsync(string ns, string prefix) =>
         IsHidden(ns) ? [.. _team!.Contacts.Nodes] : await SearchIndexAsync(ns, prefix);
 

@@ -6,7 +6,7 @@ using Fabric.Messages;
 
 namespace Fabric.Diagnosis;
 
-/// <summary>Evidence from journals and the files beside them, as a support bundle has them.</summary>
+/// <summary>Reads the evidence for <c>fabric why</c> offline, from journals and the files beside them, such as those in a support bundle.</summary>
 internal sealed class FileEvidence(Dictionary<NodeName, string> journals, ImmutableArray<KnownNode> nodes, EvidenceQuery range, DateTimeOffset now,
     CancellationToken cancellationToken) : EvidenceSource(nodes, range, now, cancellationToken)
 {

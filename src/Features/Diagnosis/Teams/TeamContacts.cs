@@ -5,6 +5,7 @@ using Fabric.Policy;
 namespace Fabric.Diagnosis;
 
 /// <summary>The pods and Services that a namespace had connections with in the time range. Its users (the team) can see no others.</summary>
+/// <remarks>A route is one client's connections to the destination. It has a leg for each target pod or endpoint.</remarks>
 internal sealed class TeamContacts(IReadOnlyCollection<TrafficRecord> records)
 {
     private readonly ILookup<IpAddress, (TrafficEnd End, TrafficRecord Record)> _pods = records

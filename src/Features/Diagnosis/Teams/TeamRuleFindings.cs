@@ -9,6 +9,7 @@ namespace Fabric.Diagnosis;
 /// <summary>
 /// Describes a drop to a namespace-scoped user (a team). Journals cover all namespaces, so only verdicts at the team's pods are shown in detail.
 /// </summary>
+/// <remarks>A route is one client's connections to the destination. It has a leg for each target pod or endpoint.</remarks>
 internal sealed class TeamRuleFindings(
     TeamScope team, PolicyFindings policies, IReadOnlyDictionary<NodeName, NodeHistory> histories, CancellationToken cancellationToken)
 {

@@ -2,11 +2,11 @@ using Fabric.Messages;
 
 namespace Fabric.DomainNames.Agent;
 
-/// <summary>Reports each open connection of the node by its original addresses, on any one thread.</summary>
+/// <summary>Reports each open connection of the node by its original addresses, from a single, unspecified thread.</summary>
 /// <returns>False if conntrack can't be read now.</returns>
 internal delegate Task<bool> ConnectionLister(Action<IpAddress, IpAddress> listed, CancellationToken cancellationToken);
 
-/// <summary>Finds out which expired answers still have connections, so that only those keep their flows. Lives on the event loop.</summary>
+/// <summary>Finds out which expired DNS answers still have connections, so that only those keep their flows. Lives on the event loop.</summary>
 internal sealed class ConnectionScanner(AnswerLearner learner, ConnectionLister list, TimeProvider time)
 {
     /// <summary>Listing conntrack is costly, so the short interval applies only while expired answers pile up.</summary>

@@ -3,7 +3,7 @@ using Prometheus;
 
 namespace Fabric.DomainNames.Agent;
 
-/// <summary>The metrics of domain names.</summary>
+/// <summary>The Prometheus metrics of DNS interception.</summary>
 internal sealed class DnsMetrics(NodeReader reader, AnswerLearner learner) : IMetricSource
 {
     public static Action<TimeSpan> HoldObserver(NodeMetrics metrics)

@@ -5,6 +5,7 @@ using Fabric.Messages;
 
 namespace Fabric.DomainNames.Agent;
 
+/// <summary>The agent's options for DNS interception, which policies with domain names need.</summary>
 /// <param name="RecordsAll">Whether the answers of pods without domain rules are recorded too.</param>
 /// <param name="Resolvers">The trusted resolvers that are given by address.</param>
 /// <param name="DetectsResolvers">Whether the cluster's DNS Service and NodeLocal DNSCache are trusted too.</param>

@@ -4,7 +4,7 @@ using Fabric.Agent.Base;
 
 namespace Fabric.Bgp.Agent;
 
-/// <summary>Drives the FRR that <c>fabric-frr</c> runs: by commands while it runs, and by the files that it starts with.</summary>
+/// <summary>Configures the FRR daemons of <c>fabric-frr</c> through their vty sockets, and writes their startup configuration files.</summary>
 internal sealed class FrrSpeaker(string directory, TimeProvider time) : IBgpSpeaker
 {
     /// <summary>World-readable, because FRR does not run as root. The directory keeps other users out.</summary>

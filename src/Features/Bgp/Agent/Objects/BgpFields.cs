@@ -6,7 +6,7 @@ using Fabric.Messages;
 
 namespace Fabric.Bgp.Agent;
 
-/// <summary>Turns users' values into typed ones. Only these reach FRR's configuration, so no text can become a command there.</summary>
+/// <summary>Validates and parses the fields of BGP objects. Only parsed values reach FRR's configuration, which prevents command injection.</summary>
 /// <remarks>Each method throws a <see cref="FormatException"/> that names the field.</remarks>
 internal static partial class BgpFields
 {

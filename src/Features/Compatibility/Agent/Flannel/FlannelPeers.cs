@@ -19,7 +19,7 @@ internal sealed class FlannelPeers(IKubernetesApi api, NodeParameters node, Node
     : IAgentPart
 {
     /// <summary>Refuses leftover flannel devices: they would occupy the overlay port, and their routes are more specific than Fabric's.</summary>
-    /// <exception cref="AgentException">The devices still exist on this machine.</exception>
+    /// <exception cref="AgentException">The devices still exist on this host.</exception>
     public static void RefuseLeftovers()
     {
         using var netlink = RouteNetlink.Open();
@@ -44,9 +44,10 @@ internal sealed class FlannelPeers(IKubernetesApi api, NodeParameters node, Node
             var tunnel = FlannelNode.TunnelTo(peer, node.Options.ClusterCidrs);
             if (peer.Metadata.Name != node.Options.NodeName.Value)
                 return new ForeignPeer(tunnel);
-            return new ForeignPeer(null, tunnel is null
-                ? "this Node has no annotations of flannel, so nodes that still run flannel can't reach its pods"
-                : tunnel.Vteps.All(node.Vteps.Contains) ? null
+            if (tunnel is null)
+                return new ForeignPeer(null, "this Node has no annotations of flannel, so nodes that still run flannel can't reach its pods");
+            return new ForeignPeer(null, tunnel.Vteps.All(node.Vteps.Contains)
+                ? null
                 : $"nodes that still run flannel send this node's packets to {string.Join(',', tunnel.Vteps)}, but its underlay address is "
                     + $"{string.Join(',', node.Vteps)}: set the kubelet's --node-ip or the agent's --underlay-address to the former");
         }

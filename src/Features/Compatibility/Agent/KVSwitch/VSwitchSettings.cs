@@ -37,7 +37,7 @@ public sealed record VSwitchSettings(string Source, bool IsOfOneNode, ImmutableS
                 else if (!Fits(option, raw.Text(option)!, value))
                 {
                     errors.Add($"{raw.Source(option)} is '{raw.Text(option)}', but {key} in {source} is '{value}': "
-                        + $"nodes with k-vswitch and nodes with Fabric need the same; correct the one that is wrong, or leave {option} out");
+                        + $"nodes with k-vswitch and nodes with Fabric need the same value; correct the one that is wrong, or omit {option}");
                 }
             }
         }

@@ -39,7 +39,7 @@ public sealed record LinenRequirement(NetworkName Network, InterfaceName LinuxBr
 /// <param name="database">Null while Open vSwitch does not answer.</param>
 public sealed class LinenBridges(Func<OpenVSwitchDatabase?> database, string datapathType)
 {
-    /// <summary>CONTAINER/IFNAME follows; the value is a <see cref="LinenRequirement"/>.</summary>
+    /// <summary>The prefix of an external_ids key that ends in CONTAINER/IFNAME. The value is a <see cref="LinenRequirement"/>.</summary>
     private const string RequirementKey = "fabric.cni.dev/linen/";
 
     /// <summary>Marks the bridges and ports that this class created.</summary>

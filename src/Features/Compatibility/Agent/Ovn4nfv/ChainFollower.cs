@@ -8,7 +8,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Fabric.Compatibility.Agent;
 
-/// <summary>Watches NetworkChaining objects and the pods in their chains. Used on one loop.</summary>
+/// <summary>Watches ovn4nfv's NetworkChaining objects (service function chains) and their pods. Not thread-safe.</summary>
 /// <remarks>
 /// A cluster without such objects needs one watch. The first chain adds two, and each label selector of a chain adds one. Errors are not reported: a
 /// cluster that never had the plugin lacks the CRDs, and other watchers report an unreachable API server.

@@ -12,7 +12,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Fabric.Compatibility.Agent;
 
-/// <summary>Deletes the neighbor entries in this node's pods that a chain change has made stale.</summary>
+/// <summary>Deletes the neighbor entries in this node's pods that are stale after a change to a service function chain.</summary>
 /// <remarks>
 /// A pod's address resolves to its own MAC while the pod is in a chain, and to the virtual router's MAC otherwise. The kernel uses a stale entry for up to
 /// a minute. Entries are deleted only after the flows return the new MAC, because a pod resolves the address again immediately. Lives on the event loop.
@@ -78,7 +78,7 @@ internal sealed class ChainNeighbors(NodeFold fold, Reconciler reconciler, ILogg
 
     private void Compare()
     {
-        // Another pass follows.
+        // The flows lag behind the journal, so the reconciler will call this again.
         if (reconciler.ReconciledOrdering < fold.State.Ordering)
             return;
         var now = fold.State.Networks.Values.Where(n => n.Transits is { IsDefaultOrEmpty: false }).ToDictionary(n => n.Network, n => n.Transits!.Value);

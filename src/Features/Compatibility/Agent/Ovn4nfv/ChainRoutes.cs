@@ -8,7 +8,7 @@ using Fabric.Messages;
 
 namespace Fabric.Compatibility.Agent;
 
-/// <summary>Configures IPv4 routes and forwarding for chains in running pods. Its few netlink calls block for well under a millisecond.</summary>
+/// <summary>Configures IPv4 routes and forwarding for service chains in running pods. Its few netlink calls block for well under a millisecond.</summary>
 /// <remarks>Fabric's routes have their own protocol number, so they can be identified later and other routes are left alone.</remarks>
 /// <param name="sysctl">Must be writable, at least under <c>net/</c>.</param>
 public sealed class ChainRoutes(Sysctl sysctl)

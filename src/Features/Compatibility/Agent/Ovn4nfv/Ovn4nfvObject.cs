@@ -58,7 +58,7 @@ public sealed record Ovn4nfvKind(
     [
         new(Of(Group, "v1alpha1", "Network", "networks"), "nfnCleanUpNetwork", IsRouted: true),
         new(Of(Group, "v1alpha1", "ProviderNetwork", "providernetworks"), "nfnCleanUpProviderNetwork", Caveat:
-            "its pods reach each other, but no interface of the nodes is joined, because spec.providerNetType is missing: set VLAN or DIRECT"),
+            "its pods reach each other, but no node interface is attached, because spec.providerNetType is missing: set VLAN or DIRECT"),
         new(Of(Group, "v1alpha1", "NetworkChaining", "networkchainings"), "nfnCleanUpNetworkChain", IsNetwork: false),
         new(Of("kubernetes.onap.io", "v1", "onapNetwork", "onapnetworks"), NetworkObject.Finalizer, IsRouted: true),
     ];

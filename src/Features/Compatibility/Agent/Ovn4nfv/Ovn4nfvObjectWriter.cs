@@ -9,7 +9,7 @@ using Microsoft.Extensions.Logging;
 namespace Fabric.Compatibility.Agent;
 
 /// <summary>Reports a network's state on its ovn4nfv object: in <c>status.state</c>, which users read, and in Events with the reason.</summary>
-/// <remarks>Each write patches only the changed fields, so the object's other fields are preserved. Used on one loop.</remarks>
+/// <remarks>Each write patches only the changed fields, so the object's other fields are preserved. Not thread-safe.</remarks>
 internal sealed class Ovn4nfvObjectWriter(IKubernetesApi api, Ovn4nfvKind kind, NodeName node, TimeProvider time, ILogger log)
 {
     /// <summary>The annotation that identifies the object's network. The status of these kinds has no field for it.</summary>
@@ -68,7 +68,8 @@ internal sealed class Ovn4nfvObjectWriter(IKubernetesApi api, Ovn4nfvKind kind, 
         await api.PatchAsync(kind.Resource, ns, name, ApiPatch.Merge.Of(metadata), null, cancellationToken);
     }
 
-    /// <returns>Null while nothing is decided.</returns>
+    /// <summary>The value of <c>status.state</c>.</summary>
+    /// <returns>Null while the network is pending or being deleted.</returns>
     private static string? StateOf(NetworkReport report, bool isDeleted) => report switch
     {
         { IsReady: true } => "Created",

@@ -5,7 +5,7 @@ using Fabric.Messages;
 
 namespace Fabric.Compatibility.Agent;
 
-/// <summary>Warnings to the users of ovn4nfv's objects, as Events on the object. Used on one loop.</summary>
+/// <summary>Records Warning Events on ovn4nfv's objects. Not thread-safe.</summary>
 /// <param name="node">The node that the Events name as their source.</param>
 public sealed class Ovn4nfvWarnings(IKubernetesApi api, Ovn4nfvKind kind, NodeName node, TimeProvider time)
 {

@@ -127,7 +127,7 @@ public sealed class ProviderNetworks : IAgentPart
                 (name, vlan) = (wanted.LogicalName.Value, null);
             }
             fault ??= uplinks.Values.Any(u => u.Interface == name && u.VlanId == vlan)
-                ? $"{name}{(vlan is null ? "" : $" with VLAN {vlan}")} is joined with another network already"
+                ? $"{name}{(vlan is null ? "" : $" with VLAN {vlan}")} is already attached to another network"
                 : await AddAsync(name, cancellationToken);
             if (fault is null)
             {

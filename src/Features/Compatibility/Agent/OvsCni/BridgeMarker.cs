@@ -38,7 +38,7 @@ public sealed class BridgeMarker(
     /// <summary>To be called on the loop when the Node or the bridges have changed.</summary>
     public void Wake() => _wake.Set();
 
-    /// <summary>Removes all bridges from a Node's resources, when Fabric is removed from a machine.</summary>
+    /// <summary>Removes all bridges from a Node's resources, when Fabric is removed from a host.</summary>
     /// <exception cref="KubernetesException">The resources may still be there.</exception>
     public static async Task RemoveAllAsync(IKubernetesApi api, NodeName node, BridgeResources resources, CancellationToken cancellationToken)
     {

@@ -9,9 +9,10 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Fabric.Compatibility.Agent;
 
+/// <summary>Registers the services that replace ovs-cni.</summary>
 internal static class OvsCniParts
 {
-    /// <summary>ovs-cni's plugins and its marker, with this machine's Open vSwitch and ovs-cni's cache files.</summary>
+    /// <summary>Adds ovs-cni's plugins and its bridge marker, backed by this host's Open vSwitch and ovs-cni's cache files.</summary>
     public static IServiceCollection AddOvsCni(this IServiceCollection services, NodeOptions options)
     {
         services.AddOvsCniPlugins().AddSingleton(new WatchedPath(OvsCache.Folder))
@@ -21,7 +22,7 @@ internal static class OvsCniParts
             ? services.AddPart(s => s.Make<BridgeMarking>(resources)) : services;
     }
 
-    /// <summary>Pods' ports and mirrors on the registered <see cref="IUserBridges"/>.</summary>
+    /// <summary>Adds the plugins that manage pods' ports and mirrors through the registered <see cref="IUserBridges"/>.</summary>
     public static IServiceCollection AddOvsCniPlugins(this IServiceCollection services) => services
         .AddSingleton<ConfigurationReader, OvsConfigurationReader>()
         .AddSingleton<IInterfacePlugin, OvsPlugin>()
@@ -31,7 +32,7 @@ internal static class OvsCniParts
         .AddPart<UserBridgeReconciler>()
         .AddPart<UserPortPolicies>();
 
-    /// <summary>The cache files and the marker's resources. The kubelet creates the cache's folder for the DaemonSet, even if ovs-cni never ran.</summary>
+    /// <summary>On uninstall, removes the cache and the marker's Node resources. The kubelet creates the cache folder even if ovs-cni never ran.</summary>
     public static HostCleanup Cleanup(RawOptions raw) => new()
     {
         PortRemovedAsync = new OvsCache(OvsCache.Folder, NullLogger<OvsCache>.Instance).DeleteAsync,

@@ -96,7 +96,7 @@ internal static class OvsNetworkReader
         }
         catch (FormatException) when (endpoint.StartsWith("ssl:", StringComparison.Ordinal))
         {
-            throw CniJson.Wrong(Key, member, "unix:/PATH or tcp:HOST:PORT: Fabric has no certificate to show to a server with TLS");
+            throw CniJson.Wrong(Key, member, "unix:/PATH or tcp:HOST:PORT: Fabric has no certificate for TLS client authentication");
         }
         catch (FormatException)
         {

@@ -41,7 +41,7 @@ internal sealed class OvsPortLocator(NodeFold fold, IUserBridges bridges, IKerne
             var others = string.Join(", ", bridgesByName.Keys.Where(b => b != own));
             return (null, CniErrors.InvalidConfiguration("bridge", $"\"{name}\"",
                 name == own
-                    ? "a bridge of your own: Fabric's flows alone forward on this one. A configuration of type fabric-cni attaches to it"
+                    ? "a bridge of your own: this one is managed by Fabric. To attach to it, use a configuration of type fabric-cni"
                     : "a bridge that exists, because Fabric does not create it: "
                         + (others.Length > 0 ? $"Open vSwitch has {others}" : "Open vSwitch has none; ovs-vsctl add-br creates one"),
                 request.Correlation));

@@ -6,7 +6,7 @@ using Fabric.Messages;
 
 namespace Fabric.Compatibility.Agent;
 
-/// <summary>Carries out <see cref="DriverCall.JoinBridge"/> and <see cref="DriverCall.LeaveBridge"/>.</summary>
+/// <summary>Attaches pods to user-managed Open vSwitch bridges, and detaches them.</summary>
 /// <remarks>Lives on the event loop. Every call may be repeated, and may find its work partly done after a crash.</remarks>
 public sealed class UserBridgePlumber(
     IKernel kernel, Plumbing plumbing, PodLinkQueue links, IUserBridges bridges, UserPortPolicies policies, NodeFold fold, Sandboxes sandboxes,

@@ -14,7 +14,7 @@ namespace Fabric.Compatibility.Agent;
 /// <remarks>Lives on the event loop.</remarks>
 public sealed class UserPortPolicies : IAgentPart
 {
-    /// <summary>A program in the pod may have changed its rules.</summary>
+    /// <summary>How often the rules are reapplied, because a program in the pod may have changed them.</summary>
     private static readonly TimeSpan RenewAfter = TimeSpan.FromMinutes(1);
 
     private readonly IKernel _kernel;

@@ -69,7 +69,7 @@ internal sealed class DnsFlowSource(bool recordsAll) : IFlowSource
 
     private ImmutableArray<WatchedPod> PodsIn(NodeState state)
     {
-        // Without rules, a change of the ports concerns no pod.
+        // Without domain rules no pod is watched, so port changes need no recomputation.
         var isIdle = !recordsAll && ReferenceEquals(state.Policies.Rules, _watched.State.Policies.Rules) && !_hasDomains;
         if (!isIdle && !WatchedPod.AreSameIn(state, _watched.State))
             (_watched, _hasDomains) = ((state, [.. WatchedPod.In(state, recordsAll)]), state.Policies.HasDomains);

@@ -4,7 +4,7 @@ using Fabric.Policy;
 
 namespace Fabric.DomainNames.Agent;
 
-/// <summary>The flow priorities of domain names, by table.</summary>
+/// <summary>The priorities of the flows that intercept DNS answers, by table.</summary>
 internal static class DnsPriority
 {
     public static class EgressDenied

@@ -10,7 +10,7 @@ namespace Fabric.DomainNames.Agent;
 /// <param name="IsHeld">Whether it has rules with domain names, so that each answer waits for its flows.</param>
 internal sealed record WatchedPod(AttachmentId Attachment, string Pod, uint Port, int MtuBytes, ImmutableArray<IpAddress> Addresses, bool IsHeld)
 {
-    /// <param name="recordsAll">Whether pods without such rules are watched too.</param>
+    /// <param name="recordsAll">Whether pods without domain rules are watched too.</param>
     public static IEnumerable<WatchedPod> In(NodeState state, bool recordsAll)
     {
         var rules = state.Policies.Rules.Values.Where(rule => rule.Domain is not null).Select(rule => rule.Id).ToHashSet();
@@ -33,7 +33,7 @@ internal sealed record WatchedPod(AttachmentId Attachment, string Pod, uint Port
         }
     }
 
-    /// <summary>Whether <see cref="In"/> gives the same for two states. It compares only references.</summary>
+    /// <summary>Whether <see cref="In"/> returns the same pods for two states. It compares only references.</summary>
     public static bool AreSameIn(NodeState one, NodeState other) => ReferenceEquals(one.Ports, other.Ports) && ReferenceEquals(one.Bridge, other.Bridge)
         && ReferenceEquals(one.Policies.Rules, other.Policies.Rules) && ReferenceEquals(one.Policies.Pods, other.Policies.Pods);
 }
