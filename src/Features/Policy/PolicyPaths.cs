@@ -7,14 +7,14 @@ public static class PolicyPaths
     public const string Policies = "/v1/policies";
 
     /// <summary>
-    /// For other agents. Takes <c>set</c> once for each set, as NAME or NAME@DIGEST, and <c>for=all</c>. Returns an endless stream of
+    /// For other agents. Takes <c>set</c> once for each set, as NAME or NAME@DIGEST, and <c>for=all</c> if only the leader may respond. Streams
     /// <see cref="PolicyPeersLine"/>s (NDJSON).
     /// </summary>
     public const string PolicyPeers = "/v1/policy-peers";
 
     /// <summary>
     /// Takes <c>of</c> once for each selector whose pods' connections are wanted (<c>pods app=db in namespace shop</c>; none: all pods), and
-    /// <c>most</c>.
+    /// <c>most</c>, the maximum number of connections.
     /// </summary>
     public const string Connections = "/v1/connections";
 

@@ -6,9 +6,9 @@ using Fabric.Messages;
 
 namespace Fabric.Policy;
 
-/// <summary>The policies that apply to this node's pods: the fold over the node's <see cref="PoliciesChanged"/> events.</summary>
+/// <summary>The policies that apply to this node's pods: the projection of the node's <see cref="PoliciesChanged"/> events.</summary>
 /// <param name="SequenceNr">
-/// The last included event. If the node has observed later ones, a release without policy support folded them, and this state is out of date.
+/// The last included event. If the node has observed later ones, a release without policy support skipped them, and this state is out of date.
 /// </param>
 /// <param name="Sets">The addresses that rules name, by the sets' names.</param>
 /// <param name="Pods">By <see cref="PodPolicies.Key"/>.</param>

@@ -26,11 +26,11 @@ public sealed record TrafficEnd(IpAddress Address, TrafficEndKind Kind, NodeName
     [Redact(Sensitive.Domain)]
     public string? Domain { get; init; }
 
-    /// <summary>Further such names, with commas between. A packet does not tell which of them it is for.</summary>
+    /// <summary>Other names that resolved to the same address, comma-separated. A packet does not show which name was used.</summary>
     [Redact(Sensitive.Domain)]
     public string? OtherDomains { get; init; }
 
-    /// <summary>The other names of these answers' CNAME chains, with commas between.</summary>
+    /// <summary>The other names in the CNAME chains of these DNS responses, comma-separated.</summary>
     [Redact(Sensitive.Domain)]
     public string? Aliases { get; init; }
 

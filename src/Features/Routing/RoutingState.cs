@@ -6,7 +6,7 @@ using Fabric.Messages;
 
 namespace Fabric.Routing;
 
-/// <summary>Which peers this node reaches without encapsulation: the fold over its <see cref="RoutingChanged"/>.</summary>
+/// <summary>Which peers this node reaches without encapsulation: the projection of its <see cref="RoutingChanged"/> events.</summary>
 /// <param name="Paths">By the peers' pod CIDRs. A CIDR that is missing has not been probed yet, and is tunneled.</param>
 public sealed record RoutingState(RoutingMode Mode, ImmutableSortedDictionary<Cidr, PeerRoute> Paths) : IPeerPathSource
 {

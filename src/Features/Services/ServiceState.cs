@@ -9,7 +9,7 @@ using Fabric.Messages;
 
 namespace Fabric.Services;
 
-/// <summary>A node's Service state: the fold over the node's <see cref="ServicesChanged"/>.</summary>
+/// <summary>A node's Service state: the projection of the node's <see cref="ServicesChanged"/> events.</summary>
 /// <remarks>
 /// Immutable, and shares most of its memory with later states. So <see cref="ChangesSince"/> takes microseconds for one changed endpoint among 100,000.
 /// </remarks>
@@ -74,7 +74,7 @@ public sealed class ServiceState : IServiceProxyState
         }
     }
 
-    /// <summary>Applies an event; total, and never validates.</summary>
+    /// <summary>Applies an event. It accepts every event without validation.</summary>
     public ServiceState Apply(long sequenceNr, ServicesChanged e)
     {
         var changed = e.Endpoints.Select(change => (Change: change, Old: Find(change.Id))).Where(c => c.Old is not null)
@@ -158,7 +158,7 @@ public sealed class ServiceState : IServiceProxyState
 /// <param name="New">Null: it is gone.</param>
 public readonly record struct FrontendChange(ServiceFrontend? Old, ServiceFrontend? New);
 
-/// <summary>Stores the state of a Services journal as snapshots in that journal. Their sequence numbers are orderings.</summary>
+/// <summary>Stores the state of a Services journal as snapshots in that journal. A snapshot's sequence number is its journal position.</summary>
 public static class ServiceStateSnapshot
 {
     public const string Manifest = "service-state/1";

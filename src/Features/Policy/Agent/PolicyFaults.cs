@@ -62,14 +62,14 @@ internal sealed class PolicyFaults(IKubernetesApi api, NodeName node, Func<bool>
             }
             catch (KubernetesException e)
             {
-                _writes.Failed($"the errors of {policy} could not be written to it, and are tried again", e);
+                _writes.Failed($"the errors of {policy} could not be reported to the Kubernetes API; retrying", e);
                 return false;
             }
         }
         return true;
     }
 
-    /// <summary>A changed annotation leaves the generation as it is.</summary>
+    /// <summary>Also compares the errors, because a changed annotation does not increment the generation.</summary>
     private bool IsReported(PolicyRef policy, PolicySummary current) => _reported.GetValueOrDefault(policy) is { } last
         && (last.Uid, last.Generation) == (current.Uid, current.Generation) && last.Definition.Problems.SequenceEqual(current.Definition.Problems);
 

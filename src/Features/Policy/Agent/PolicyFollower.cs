@@ -23,7 +23,7 @@ namespace Fabric.Policy.Agent;
 /// </remarks>
 public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
 {
-    /// <summary>The reason of the Event on a pod that is closed because its policies are unknown.</summary>
+    /// <summary>The reason of the Event on a pod that is closed (only its own node can reach it) because its policies are unknown.</summary>
     public const string PodClosed = "FabricPoliciesUnknown";
 
     private static readonly TimeSpan RetryAfter = TimeSpan.FromSeconds(1);
@@ -210,7 +210,7 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
         var (stream, stored) = (PoliciesChanged.Stream(node), fold.State.Policies);
         return new(host, fold, stream, (e, source, number) => e with { Source = source, SequenceNr = number })
         {
-            // If the node has observed later changes than the fold contains, a release without policy support ran in between and discarded them.
+            // If the node has observed later changes than the projection has, a release without policy support ran in between and discarded them.
             State = stored with { AreRead = stored.AreRead && stored.SequenceNr >= fold.State.Observed.GetValueOrDefault(stream) },
         };
     }

@@ -78,7 +78,7 @@ public sealed class PolicyRoutes(EventLoop loop, NodeReader reader, IPolicyDryRu
         if (request["format"] is { } format and not PodIndexLine.Format)
             throw new AdminException(400, $"this agent has the pod index in format {PodIndexLine.Format} only", "format", format, PodIndexLine.Format);
         var pods = await loop.RunAsync(() => Task.FromResult(Follower?.Peers.PodSnapshot))
-            ?? throw new AdminException(503, "this agent does not have the cluster's present pods; ask the leader");
+            ?? throw new AdminException(503, "this agent has no up-to-date list of the cluster's pods; ask the leader");
         foreach (var line in PodIndexLine.Of(pods))
             await request.WriteAsync(line, PodIndexJson.Default.PodIndexLine);
     }
@@ -118,6 +118,7 @@ public sealed class PolicyRoutes(EventLoop loop, NodeReader reader, IPolicyDryRu
             var changed = await PoliciesInAsync(request.Context, ns, request.Aborted);
             if (changed.IsEmpty && deleted.IsEmpty)
                 throw new PolicyTrialException("there is no policy to test: send NetworkPolicies, ClusterNetworkPolicies or MultiNetworkPolicies, or delete", "delete", "");
+            // A team (a namespace-scoped user) may see only its own namespace.
             var team = request.TimeOf("teamSince", DateTimeOffset.MaxValue) is { } since ? new DryRunTeam(ns, since) : null;
             await request.WriteAsync(await trials.TestAsync(changed, deleted, ns, team, request.Aborted), PolicyAnswerJson.Default.PolicyTestAnswer);
         }

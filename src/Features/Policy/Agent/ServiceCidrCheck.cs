@@ -44,7 +44,8 @@ internal sealed class ServiceCidrCheck(IKubernetesApi api, ImmutableArray<Cidr> 
         var before = Fault;
         ImmutableArray<Cidr> outside = [.. real.Where(r => !given.Any(g => g.Contains(r)))];
         Fault = outside.IsEmpty ? null
-            : $"--service-cidr is {string.Join(',', given)}, and Services have addresses of {string.Join(", ", outside)}: pods that policies isolate do not reach them";
+            : $"--service-cidr is {string.Join(',', given)}, but the cluster's Services use {string.Join(", ", outside)}, "
+                + "which pods that policies isolate can't reach: correct --service-cidr";
         if (Fault is not null && Fault != before)
             log.LogWarning("{Problem}", Fault);
     }

@@ -39,7 +39,7 @@ internal sealed class PoliciesCommand
         return command;
     }
 
-    /// <summary>An unqualified name belongs to the query's namespace, unless it matches a cluster-wide policy.</summary>
+    /// <summary>For a team (a namespace-scoped user), prefixes an unqualified name with its namespace, unless it names a cluster-wide policy.</summary>
     private string Qualify(string name, PoliciesAnswer answer, ParseResult parsed) =>
         _state.TeamIn(parsed) is { } team && !name.Contains('/', StringComparison.Ordinal) && !answer.Rules.Any(rule => rule.Policy.IsCalled(name))
             ? $"{team.Namespace}/{name}"

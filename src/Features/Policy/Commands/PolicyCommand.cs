@@ -73,6 +73,7 @@ internal sealed class PolicyCommand(CommonOptions common)
     private async Task<int> RunAsync(ParseResult parsed, CancellationToken cancellationToken)
     {
         var (names, deleted, ns) = (parsed.GetValue(_files) ?? [], parsed.GetValue(_deleted) ?? [], common.Team?.Namespace ?? parsed.GetValue(_namespace)!);
+        // A team (a namespace-scoped user) may not read files on the node.
         if (common.Team is not null && names is not ([] or ["-"]))
             throw new CommandException(ExitCode.Usage, "the files were not sent: write all options after kubectl fabric policy test");
         if (names.Length == 0 && deleted.Length == 0)

@@ -13,6 +13,7 @@ internal sealed class PolicyCommands : ICommandSource, IKubectlCommand, ITraceVi
 
     public void AddTo(CommandTree tree)
     {
+        // Teams (namespace-scoped users) may run these commands with the listed options.
         var policies = tree.AllowTeams(PoliciesCommand.Make(tree.Common), "--namespace", "--at", "--node", "--all-nodes");
         tree.Add(CommandGroup.State, policies, "fabric policies", "fabric policies default/db-0", "fabric policies NetworkPolicy/default/db --verbose",
             "fabric policies --at 02:55", "fabric policies -n shop");

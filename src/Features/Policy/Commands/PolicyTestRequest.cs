@@ -13,6 +13,7 @@ internal static class PolicyTestRequest
 
     /// <param name="deleted">Names of policies that would be deleted.</param>
     /// <param name="ns">The namespace of policies that specify none.</param>
+    /// <param name="team">Restricts the result to what a team (a namespace-scoped user) may see; null for no restriction.</param>
     /// <returns>The agent's response, both raw and decoded.</returns>
     /// <exception cref="CommandException">No agent responded, or the response is an error.</exception>
     public static async Task<(byte[] Body, PolicyTestAnswer Answer)> AskAsync(

@@ -16,7 +16,7 @@ internal static class PolicyTestView
     public static void Write(PolicyTestAnswer a, ImmutableArray<string> others, TextWriter output)
     {
         if (!others.IsEmpty)
-            output.Write($"left out, because they are not policies: {string.Join(", ", others)}\n");
+            output.Write($"skipped, because they are not policies: {string.Join(", ", others)}\n");
         foreach (var p in a.Policies)
         {
             output.Write(p.Pods == 0

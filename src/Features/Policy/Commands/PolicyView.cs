@@ -9,7 +9,7 @@ internal static class PolicyView
 {
     private const int FewPods = 3;
 
-    /// <param name="asked">The pod or policy that the answer is about; null: all.</param>
+    /// <param name="asked">The pod or policy that the result is about; null: all.</param>
     /// <param name="verbose">Show every pod, and the addresses behind the rules' peers.</param>
     public static void Write(PoliciesAnswer a, string? asked, bool verbose, TextWriter output)
     {

@@ -3,7 +3,7 @@ using Fabric.CommandLine;
 
 namespace Fabric.Policy;
 
-/// <summary>Builds what a namespace-scoped user sees of a node's policies: its own pods, and the rules that apply to them.</summary>
+/// <summary>Builds what a team (a namespace-scoped user) sees of a node's policies: its own pods, and the rules that apply to them.</summary>
 internal static class TeamPolicies
 {
     public static PoliciesAnswer Of(PoliciesAnswer node, TeamScope team)

@@ -4,7 +4,7 @@ using Fabric.Messages;
 namespace Fabric.Policy;
 
 /// <summary>The cluster's LoadBalancer IPs and their endpoints, as a node's policies know them.</summary>
-/// <remarks>Rules see a connection after its translation. So a domain name with such an address also stands for the endpoints' target ports.</remarks>
+/// <remarks>Rules are evaluated after DNAT, so a domain name that resolves to a LoadBalancer IP must also match that Service's endpoints.</remarks>
 public sealed class LoadBalancerIndex
 {
     private const int MaxFormer = 32;

@@ -87,9 +87,13 @@ public sealed class PolicyEvaluator(PolicyState state)
     ];
 
     /// <summary>The order in which the flows evaluate the rules of a tier: the first match decides, and counts the packet.</summary>
-    private static (int Order, int Within, uint Id) SortKeyOf(PolicyRule rule, AppliedRule applied) => rule.Tier == PolicyTier.NetworkPolicy
-        ? (0, rule.Domain is not null ? 2 : !rule.IsForAll ? 3 : applied.Port is null ? 1 : 0, rule.Id)
-        : (rule.Order, rule.IsForAll || rule.HasPortsOfPods ? 1 : 0, rule.Id);
+    private static (int Order, int Rank, uint Id) SortKeyOf(PolicyRule rule, AppliedRule applied) => rule switch
+    {
+        { Tier: not PolicyTier.NetworkPolicy } => (rule.Order, rule.IsForAll || rule.HasPortsOfPods ? 1 : 0, rule.Id),
+        { Domain: not null } => (0, 2, rule.Id),
+        { IsForAll: false } => (0, 3, rule.Id),
+        _ => (0, applied.Port is null ? 1 : 0, rule.Id),
+    };
 
     private PolicyRule? First(ImmutableArray<(PolicyRule Rule, AppliedRule Applied)> rules, PolicyTier tier, ConnectionTuple connection) =>
         rules.FirstOrDefault(r => r.Rule.Tier == tier && (Matches(r.Rule, r.Applied, connection)

@@ -4,7 +4,7 @@ using Fabric.Messages;
 namespace Fabric.Policy;
 
 /// <summary>Says how to allow a denied connection and nothing else.</summary>
-/// <remarks>It never advises extending a rule: a further port would be open to all the rule's peers, and a further peer would get all its ports.</remarks>
+/// <remarks>It never advises extending a rule: an added port would be open to all the rule's peers, and an added peer would get all its ports.</remarks>
 public static class PolicyRemedy
 {
     /// <summary>A placeholder for a peer whose labels the user may not see. A rule for it selects its whole namespace.</summary>
@@ -52,7 +52,7 @@ public static class PolicyRemedy
                 + $"{peer.Namespace}. It will apply to all pods that the policy selects"
             : null;
 
-    /// <summary>The <c>spec</c> of a further NetworkPolicy that allows the connection, as lines of YAML.</summary>
+    /// <summary>The <c>spec</c> of an additional NetworkPolicy that allows the connection, as lines of YAML.</summary>
     /// <param name="pod">The pod whose policies deny it.</param>
     /// <param name="peer">Null if the peer is not a pod.</param>
     /// <returns>Null if no such policy can allow it, or if a pod has no stable label.</returns>

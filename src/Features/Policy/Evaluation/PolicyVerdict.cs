@@ -60,7 +60,7 @@ public enum PolicyOutcome
     /// <summary>NetworkPolicies isolate the pod, and none of their rules allows it.</summary>
     NoRule,
 
-    /// <summary>The policies that select the pod are not known yet.</summary>
+    /// <summary>The policies that select the pod are not known yet, so only its own node can reach it.</summary>
     Closed,
 }
 

@@ -39,7 +39,7 @@ public sealed record PoliciesChanged(
     public bool IsEmpty => AreRead is null && AnyExist is null
         && Rules.IsEmpty && RemovedRules.IsEmpty && Sets.IsEmpty && RemovedSets.IsEmpty && Pods.IsEmpty && FreedPods.IsEmpty;
 
-    /// <summary>Policy flows derive directly from these events, so the events carry the text of the flows' cause.</summary>
+    /// <summary>The cause id that the cookies of policy flows carry, with its text. It is recorded here because the flows derive from these events.</summary>
     [JsonIgnore]
     public ImmutableArray<(long Id, string Text)> Texts => CauseSet.Of(Source) is var cause ? [(cause.Id, cause.Text)] : [];
 

@@ -3,7 +3,7 @@ using Fabric.History;
 
 namespace Fabric.Policy;
 
-/// <summary>Builds the answer that lists the policies of a node's pods.</summary>
+/// <summary>Builds the result that lists the policies of a node's pods.</summary>
 public static class PolicyAnswers
 {
     /// <param name="counted">Null if no counters are available.</param>

@@ -4,7 +4,7 @@ using Fabric.Messages;
 
 namespace Fabric.Policy;
 
-/// <summary>Network policies in <c>why</c> and <c>diff</c>. All their flows derive from one stream.</summary>
+/// <summary>Network policies in <c>fabric why</c> and <c>fabric diff</c>. All their flows derive from one stream.</summary>
 internal sealed class PolicyHistory : IFlowOwner, IDiffSource
 {
     public FlowKind Kind => PolicyFeature.FlowKind;

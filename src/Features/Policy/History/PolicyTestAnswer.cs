@@ -8,7 +8,7 @@ namespace Fabric.Policy;
 /// <param name="Nodes">The nodes whose connections were evaluated.</param>
 /// <param name="Silent">The nodes whose connections are partly or completely missing.</param>
 /// <param name="Connections">How many connections of the policies' pods were evaluated.</param>
-/// <param name="LeftOut">How many older ones were not, because there are too many.</param>
+/// <param name="LeftOut">How many older connections were skipped because there are too many.</param>
 /// <param name="Since">The time since which all nodes have recorded connections; null if a node has not seen any yet.</param>
 /// <param name="Cut">The connections that are allowed now and would not be, the newest first.</param>
 /// <param name="Allowed">The recorded connections that are not allowed now but would be.</param>
@@ -26,7 +26,7 @@ public sealed record PolicyTestAnswer(
     ImmutableArray<TestedConnection> Allowed,
     ImmutableArray<OpenedPod> Opened)
 {
-    /// <summary>The connections whose verdict depends on a domain name that the records don't tell; null if there are none.</summary>
+    /// <summary>The connections whose verdict depends on a domain name that was not recorded; null if there are none.</summary>
     public ImmutableArray<TestedConnection>? Undecided { get; init; }
 
     /// <summary>The nodes that left the cluster in the last day, and whose connections are missing.</summary>

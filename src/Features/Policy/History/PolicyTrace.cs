@@ -7,7 +7,7 @@ using Fabric.Ovs.Tracing;
 
 namespace Fabric.Policy;
 
-/// <summary>Network policies in <c>trace</c> and <c>why</c>.</summary>
+/// <summary>Adds policy verdicts to <c>fabric trace</c> and <c>fabric why</c>.</summary>
 internal sealed class PolicyTrace : ITraceStep
 {
     public PacketOutcome Explain(PacketOutcome end, Packet packet, TracedEnds ends) =>

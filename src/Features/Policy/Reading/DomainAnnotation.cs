@@ -2,7 +2,7 @@ using System.Text.RegularExpressions;
 
 namespace Fabric.Policy;
 
-/// <summary>Splits the annotation <see cref="PolicyReader.EgressDomains"/> into entries, so that no comment or mistyped port allows more than meant.</summary>
+/// <summary>Splits the annotation <see cref="PolicyReader.EgressDomains"/> into entries, so that no comment or mistyped port allows extra traffic.</summary>
 internal static partial class DomainAnnotation
 {
     private const string NotAComment = "is not a comment: begin one with # after a space, or at the start of a line";

@@ -35,7 +35,7 @@ public static partial class PolicyManifest
     /// <param name="ns">Null if the kind is cluster-scoped.</param>
     private static ObjectMeta Metadata(ObjectField metadata, string? ns)
     {
-        var name = Name(metadata["name"], "a lower-case name of letters, digits, '-' and '.', which is the policy's own");
+        var name = Name(metadata["name"], "a lower-case name of letters, digits, '-' and '.'");
         if (ns is not null && !metadata["namespace"].IsMissing)
             ns = Name(metadata["namespace"], "a namespace's name");
         var annotations = ImmutableSortedDictionary.CreateBuilder<string, string>(StringComparer.Ordinal);

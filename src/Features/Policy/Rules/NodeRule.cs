@@ -5,7 +5,7 @@ using Fabric.Messages;
 namespace Fabric.Policy;
 
 /// <summary>A rule that a node can apply. It is in use while it applies to a pod, and only rules in use are journalled.</summary>
-/// <param name="content">With the id 0.</param>
+/// <param name="content">The rule as it will be journalled, with its id still 0.</param>
 /// <param name="place">Its index among its object's rules of this direction.</param>
 /// <param name="portNames">For an ingress rule: the named ports of the selected pod that it matches.</param>
 internal sealed class NodeRule(

@@ -67,7 +67,7 @@ internal sealed class PodRules(string ns, string name, NetworkName? network)
             HasAuditedDomains = Rules.Any(rule => rule.Content.Domain is not null && !IsEnforced(rule.Content)),
         };
 
-        // An audited policy still allows, or audit mode would cut the connections that only this policy permits.
+        // The allow rules of an audited policy still apply, or audit mode would cut the connections that only this policy permits.
         bool IsEnforced(PolicyRule rule) => !audited.Contains(rule.Policy) || (rule.Tier == PolicyTier.NetworkPolicy
             ? rule.Direction == PolicyDirection.Ingress ? isIngressIsolated : isEgressIsolated
             : rule.Action == PolicyAction.Accept);

@@ -72,7 +72,7 @@ internal sealed class UsedRules
             if (!isEqual)
                 changed.Add(content);
         }
-        // Rules of an earlier release have an id as their label, which their connections carry.
+        // Reuse journalled labels: an earlier release used a rule id as the conntrack label, and open connections still carry it.
         var labels = added.Any(rule => rule.Key.Domain is not null)
             ? journalled.Values.Where(rule => rule.Domain is not null).DistinctBy(rule => rule.Domain).ToDictionary(r => r.Domain!, r => r.DomainLabel) : [];
         foreach (var rule in added.OrderBy(r => r.Key))

@@ -33,6 +33,7 @@ internal sealed class RoutingStatus(NodeOptions options, RoutingController contr
     }
 
     private string? Explain(PeerRoute[] failed) => failed is not [var first, .. var others] ? null
-        : $"{first}{(others.Length > 0 ? $"; so are {others.Length} more (fabric mesh)" : "")}. Check that the peer is up and has the same routing-mode, and "
+        : $"{first}{(others.Length > 0 ? $"; {others.Length} more pod CIDRs are tunneled (see fabric mesh)" : "")}. "
+            + "Check that the peer is up and has the same routing-mode, and "
             + $"that the underlay {(options.RoutingMode == RoutingMode.Native ? "routes the pod CIDRs and " : "")}lets packets with pod addresses pass";
 }

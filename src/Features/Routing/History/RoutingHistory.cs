@@ -4,7 +4,7 @@ using Fabric.Messages;
 
 namespace Fabric.Routing;
 
-/// <summary>Direct routing in <c>why</c> and <c>diff</c>.</summary>
+/// <summary>Direct routing in <c>fabric why</c> and <c>fabric diff</c>.</summary>
 internal sealed class RoutingHistory : IFlowOwner, IDiffSource
 {
     public FlowKind Kind => RoutingFeature.FlowKind;

@@ -4,7 +4,7 @@ using Fabric.Messages;
 
 namespace Fabric.Routing;
 
-/// <summary>The property <c>paths</c> of each peer in <c>mesh</c>: its pod CIDRs that have been probed. It is null in the routing mode tunnel.</summary>
+/// <summary>Adds <c>paths</c> to each peer in <c>fabric mesh</c>: the probe results for its pod CIDRs, or null in tunnel mode.</summary>
 public sealed class RoutingInMesh : IMeshDetails
 {
     internal static AnswerProperty<PeerRoute[]> Paths => new("paths", RoutingJson.Default.PeerRouteArray);

@@ -11,7 +11,7 @@ using Fabric.Messages;
 namespace Fabric.Services.Agent;
 
 /// <summary>The API server's endpoints as recorded in the node's Services journal.</summary>
-/// <remarks>This agent may be the only proxy for the Service by which pods reach the API server. Any thread.</remarks>
+/// <remarks>This agent may be the only proxy for the Service by which pods reach the API server. Callable from any thread.</remarks>
 /// <param name="nodeJournal">The path of the node's journal, which need not exist.</param>
 internal sealed class KnownApiServers(string nodeJournal, TimeProvider time)
 {

@@ -91,7 +91,7 @@ internal sealed class KubeProxyRules(Func<string?> find, TimeProvider time, ILog
     private void Report(string? commands)
     {
         var now = commands is null ? null
-            : "rules of kube-proxy are on this node, and translate its own connections to ClusterIPs, also when kube-proxy does not run any more and their "
+            : "rules of kube-proxy are on this node, and keep translating the node's connections to ClusterIPs even after kube-proxy has stopped and the "
                 + $"endpoints are gone; without kube-proxy, remove them: {commands}";
         if (now is not null && now != Fault)
             log.LogWarning("{Problem}", now);

@@ -9,7 +9,7 @@ internal static class ServiceView
 {
     private const int FewEndpoints = 3;
 
-    /// <summary>The part of the answer that is about one Service.</summary>
+    /// <summary>The part of the result that is about one Service.</summary>
     /// <param name="name">NAMESPACE/NAME, or one of its addresses.</param>
     public static ServicesAnswer Select(ServicesAnswer answer, string name)
     {
@@ -22,7 +22,7 @@ internal static class ServiceView
         };
     }
 
-    /// <param name="asked">The Service that the answer is about; null: all.</param>
+    /// <param name="asked">The Service that the result is about; null: all.</param>
     /// <param name="verbose">Show every endpoint.</param>
     public static void Write(ServicesAnswer a, string? asked, bool verbose, TextWriter output)
     {

@@ -31,7 +31,7 @@ public sealed record ServiceFrontend(
     /// <summary>If there are more endpoints, the node's own are used first, then those with the lowest addresses.</summary>
     public const int MaxEndpoints = 10_000;
 
-    /// <summary>20 bits, so that a register or a group's number has room for more.</summary>
+    /// <summary>20 bits, which leaves room for other fields in a 32-bit register or group id.</summary>
     public const uint MaxId = (1 << 20) - 1;
 
     /// <summary>
@@ -76,7 +76,7 @@ public sealed record ServiceFrontend(
     /// <summary>Whether connections that get no endpoint are dropped instead of refused, so that the client's retry can reach another node.</summary>
     public bool DropsUnder(TrafficPolicy policy) => policy == TrafficPolicy.Local && (HasOnlyRemoteEndpoints || !Endpoints.IsEmpty);
 
-    // An ImmutableArray compares by reference, and this is a value.
+    // ImmutableArray compares by reference, but this record needs value equality.
     public bool Equals(ServiceFrontend? other) => ReferenceEquals(this, other) || IsSameButEndpoints(other) && Endpoints.SequenceEqual(other!.Endpoints);
 
     /// <summary>Whether the two differ in nothing but <see cref="Endpoints"/>.</summary>
@@ -92,6 +92,8 @@ public sealed record ServiceFrontend(
     /// <summary><c>shop/web:http</c>, as kube-proxy names it.</summary>
     public override string ToString() => PortName.Length == 0 ? $"{Namespace}/{Name}" : $"{Namespace}/{Name}:{PortName}";
 
+    /// <summary>The internal address and port to which the host translates this frontend's connections, so that they enter the bridge.</summary>
+    /// <param name="isRestricted">Whether the connections must match <see cref="SourceRanges"/>.</param>
     public ServicePortal Portal(bool isRestricted = false) => ServicePortal.Of(Id, IsV6, isRestricted);
 }
 

@@ -4,7 +4,7 @@ using Fabric.Messages;
 
 namespace Fabric.Services;
 
-/// <summary>Builds the answer that lists a node's Services.</summary>
+/// <summary>Builds the result that lists a node's Services.</summary>
 public static class ServiceAnswers
 {
     public static ServicesAnswer Services(StateAt at, ImmutableArray<ServiceFaultEntry> faults, ImmutableArray<string> conditions)

@@ -57,7 +57,7 @@ internal sealed class ServiceDifference : IJournalDiffSource
         }
     }
 
-    /// <summary>Scans the events between two orderings once, newest first, until every difference has a cause.</summary>
+    /// <summary>Scans the events between two journal positions once, newest first, until every difference has a cause.</summary>
     private static async Task<Dictionary<string, CauseEntry>> CausesAsync(
         NodeHistory services, long after, long through, IEnumerable<string> subjects, CancellationToken cancellationToken)
     {
@@ -76,7 +76,7 @@ internal sealed class ServiceDifference : IJournalDiffSource
         return causes;
     }
 
-    /// <summary>Removes the differences that the event explains from the open ones. A frontend that was replaced may have new endpoints too.</summary>
+    /// <summary>Removes the differences that the event explains from the pending set. A frontend that was replaced may have new endpoints too.</summary>
     private static List<string> TakeExplained(Dictionary<string, HashSet<string>> open, ServicesChanged e)
     {
         var explained = new List<string>();

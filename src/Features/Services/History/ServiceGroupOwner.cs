@@ -5,7 +5,7 @@ using Fabric.Ovs.OpenFlow;
 
 namespace Fabric.Services;
 
-/// <summary>The groups that choose Services' endpoints, for <c>trace</c> and <c>verify</c>.</summary>
+/// <summary>The groups that choose Services' endpoints, for <c>fabric trace</c> and <c>fabric verify</c>.</summary>
 internal sealed class ServiceGroupOwner : IGroupOwner
 {
     public IEnumerable<OwnedGroup> GroupsOf(NodeState state) =>

@@ -55,7 +55,7 @@ public sealed class ServiceHistory : FeatureJournal
         var moment = await history.MomentAsync(time is null ? null : new EventBound(null, time), cancellationToken);
         var past = await ReadThroughAsync(history.Journal, moment.Ordering, cancellationToken);
         return past.Ordering >= history.Horizon.DroppedThrough ? past : throw new HistoryException(
-            $"what was served at {Rfc3339TimeConverter.Text(moment.Time)} can't be rebuilt: the journal at {path} has dropped events before it");
+            $"the Service state at {Rfc3339TimeConverter.Text(moment.Time)} can't be rebuilt: the journal at {path} has dropped events before it");
     }
 
     public override IStateSlice Read(Snapshot snapshot) => ServiceStateSnapshot.Read(snapshot.Payload.Span);

@@ -5,7 +5,7 @@ using Fabric.Messages;
 
 namespace Fabric.Services;
 
-/// <summary>Services in <c>trace</c>, <c>why</c> and dry runs.</summary>
+/// <summary>Resolves Services to their endpoints for <c>fabric trace</c>, <c>fabric why</c> and dry runs.</summary>
 internal sealed class ServiceTrace : ITraceStep, IDryRunSource
 {
     public Destination Resolve(Destination destination, ImmutableArray<PastNode> nodes, PacketQuery question) =>

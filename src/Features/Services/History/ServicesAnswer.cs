@@ -8,7 +8,7 @@ namespace Fabric.Services;
 /// <param name="Scope">The clients that its flows serve; <c>off</c>: kube-proxy serves all of them, and <paramref name="Frontends"/> is empty.</param>
 /// <param name="Frontends">One for each port of a Service and each family of its addresses.</param>
 /// <param name="Faults">The current problems that keep parts of Services from being served; empty for a past moment.</param>
-/// <param name="Conditions">Why the answer may be behind the cluster's Services, one sentence each; empty for a past moment.</param>
+/// <param name="Conditions">Why the result may be behind the cluster's Services, one sentence each; empty for a past moment.</param>
 public sealed record ServicesAnswer(
     DateTimeOffset At,
     NodeName Node,

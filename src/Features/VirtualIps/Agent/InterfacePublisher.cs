@@ -25,7 +25,7 @@ internal sealed class InterfacePublisher(
     /// <summary>Called when links or addresses may have changed.</summary>
     public void Wake() => _woken.Set();
 
-    /// <summary>Publishes without delay. Called before the node takes its lease, which would otherwise look like that of an earlier release.</summary>
+    /// <summary>Publishes at once. Called before the node acquires its lease, because a lease without interfaces indicates an earlier release.</summary>
     public void PublishNow()
     {
         if (Changed() is { } now)

@@ -33,15 +33,21 @@ internal static class AddressAllocator
             : Decision.AcceptAndReply(new Reply.Given(chosen), given);
     }
 
-    private static Rejection? Refusal(State state, Command.Give give, IpAddress requested) => PoolOf(state, give, requested) is null
-        ? new Rejection(RejectionCode.AddressOutside, $"{requested} is in no matching address pool ({Pools(state, give)})")
-        : PublisherOf(state, give, requested) is { } publisher ? new Rejection(RejectionCode.AddressHeld, $"{requested} is in use by {publisher}")
-        : IsAvailable(state, requested, give) ? null
-        : new Rejection(RejectionCode.AddressHeld, $"{requested} is in use by {Names(state, requested, give.Holder.Uid)}"
-            + (give.Sharing is null ? ""
-                : OthersAt(state, requested, give.Holder.Uid).All(u => CanShare(u, give))
-                ? ": with externalTrafficPolicy Local, only Services with the same namespace and selector share an address"
-                : ", which does not share it by the same key, or has one of its ports"));
+    private static Rejection? Refusal(State state, Command.Give give, IpAddress requested)
+    {
+        if (PoolOf(state, give, requested) is null)
+            return new Rejection(RejectionCode.AddressOutside, $"{requested} is in no matching address pool ({Pools(state, give)})");
+        if (PublisherOf(state, give, requested) is { } publisher)
+            return new Rejection(RejectionCode.AddressHeld, $"{requested} is in use by {publisher}");
+        if (IsAvailable(state, requested, give))
+            return null;
+        var inUse = $"{requested} is in use by {Names(state, requested, give.Holder.Uid)}";
+        if (give.Sharing is null)
+            return new Rejection(RejectionCode.AddressHeld, inUse);
+        return new Rejection(RejectionCode.AddressHeld, OthersAt(state, requested, give.Holder.Uid).All(u => CanShare(u, give))
+            ? $"{inUse}: with externalTrafficPolicy Local, only Services with the same namespace and selector share an address"
+            : $"{inUse}, which does not share it by the same key, or has one of its ports");
+    }
 
     private static IpAddress? Choose(State state, Command.Give give)
     {

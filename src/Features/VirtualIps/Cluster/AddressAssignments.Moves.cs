@@ -63,12 +63,16 @@ public sealed partial class AddressAssignments
     private static int ListBytes(AssignedAddress placed) =>
         (placed.Among ?? []).Select(n => n.Value).Concat(placed.Binding?.Interfaces ?? []).Concat(placed.Binding?.Ports ?? []).Sum(name => name.Length + 3);
 
-    private static string WhyHere(State state, Command.Sync? sync, Assignment? before, ImmutableArray<NodeName>? among, string? whyNot) =>
-        before?.Node is not { } node ? before is null ? "it is new" : "a node may announce it again"
-        : state.Failed.TryGetValue(node, out var failure) ? $"node {node} can't: {failure.Reason}"
-        : among?.Contains(node) == false && state.Nodes.Contains(node)
-            ? whyNot is null ? $"node {node} has no endpoint of its Service any more" : $"node {node} is no longer eligible: {whyNot}"
-        : $"node {node} is no longer eligible: {sync?.Nodes.GetValueOrDefault(node) ?? "it is no member"}";
+    private static string WhyHere(State state, Command.Sync? sync, Assignment? before, ImmutableArray<NodeName>? among, string? whyNot)
+    {
+        if (before?.Node is not { } node)
+            return before is null ? "it is new" : "a node may announce it again";
+        if (state.Failed.TryGetValue(node, out var failure))
+            return $"node {node} can't: {failure.Reason}";
+        if (among?.Contains(node) == false && state.Nodes.Contains(node))
+            return whyNot is null ? $"node {node} has no endpoint of its Service any more" : $"node {node} is no longer eligible: {whyNot}";
+        return $"node {node} is no longer eligible: {sync?.Nodes.GetValueOrDefault(node) ?? "it is no member"}";
+    }
 
     private static string WhyNowhere(State state, ImmutableArray<NodeName>? among)
     {

@@ -66,6 +66,7 @@ public sealed partial class AddressAssignments : IReplicatedEntity<AddressAssign
     /// <param name="WhyNowhere">Why no node is eligible, if the Service's endpoints are not the reason.</param>
     public sealed record Details(AddressBinding? Binding, string? WhyNotHere = null, string? WhyNowhere = null);
 
+    /// <param name="Among">The candidate nodes; null for all eligible nodes.</param>
     /// <param name="Reason">Why the address is assigned to this node, or to none.</param>
     /// <param name="Since">When that began; a change of <paramref name="Among"/> alone does not count.</param>
     public sealed record Assignment(NodeName? Node, ImmutableArray<NodeName>? Among, string Reason, DateTimeOffset Since, AddressBinding? Binding = null)
@@ -76,8 +77,9 @@ public sealed partial class AddressAssignments : IReplicatedEntity<AddressAssign
     public sealed record Failure(string Reason, DateTimeOffset Since);
 
     /// <param name="Nodes">The nodes that may announce addresses.</param>
-    /// <param name="Barred">The other members, and why they may not.</param>
+    /// <param name="Barred">The ineligible members, each with the reason.</param>
     /// <param name="Failed">Those of <paramref name="Nodes"/> that have failed.</param>
+    /// <param name="Places">The assignment of each address.</param>
     public sealed record State(ImmutableSortedSet<NodeName> Nodes, ImmutableSortedDictionary<NodeName, string> Barred,
         ImmutableSortedDictionary<NodeName, Failure> Failed, ImmutableSortedDictionary<IpAddress, Assignment> Places)
     {

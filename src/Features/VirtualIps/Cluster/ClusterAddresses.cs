@@ -9,6 +9,7 @@ using Fabric.Messages;
 namespace Fabric.VirtualIps;
 
 /// <summary>
+/// Allocates virtual IPs from the cluster's address pools.
 /// An address has one owner, or several that have the same sharing key and no port in common. An owner has at most one address of each family.
 /// </summary>
 /// <remarks>
@@ -19,7 +20,7 @@ public sealed class ClusterAddresses : IReplicatedEntity<ClusterAddresses.State>
 {
     public const string PersistenceKind = "addresses";
 
-    /// <summary>The event level of the release that added the stream. Earlier releases don't read it, so its events need no finalized upgrade.</summary>
+    /// <summary>The event level (format version) that added this stream. Older agents don't read the stream, so it may be written mid-upgrade.</summary>
     public const int FirstEventLevel = 2;
 
     public static ClusterStream<State> Stream { get; } = new(new ClusterAddresses(), IsShared: false, FirstEventLevel);
@@ -80,7 +81,7 @@ public sealed class ClusterAddresses : IReplicatedEntity<ClusterAddresses.State>
     public sealed record AddressQuarantine(string Pool, AddressOwner Holder, DateTimeOffset Since);
 
     /// <param name="Pools">The active pools, by name.</param>
-    /// <param name="Held">The allocated addresses, each with at least one use.</param>
+    /// <param name="Held">The allocated addresses, each with one allocation per owner.</param>
     public sealed record State(
         ImmutableSortedDictionary<string, ImmutableArray<AddressRange>> Pools,
         ImmutableSortedDictionary<IpAddress, ImmutableArray<Use>> Held,

@@ -5,9 +5,9 @@ using Fabric.Messages;
 namespace Fabric.VirtualIps;
 
 /// <summary><c>/v1/addresses</c>: the cluster's virtual IPs and the nodes that announce them, as known to this node.</summary>
-/// <param name="Node">The node whose agent or journal provides the answer.</param>
+/// <param name="Node">The node whose agent or journal provides the result.</param>
 /// <param name="Cluster">
-/// The connection to the cluster store, which shows how current the answer is. Null without a cluster store, and for the past.
+/// The connection to the cluster store, which shows how current the result is. Null without a cluster store, and for the past.
 /// </param>
 /// <param name="Pools">The active pools, by name.</param>
 /// <param name="Addresses">The allocated and quarantined addresses, sorted.</param>

@@ -5,7 +5,7 @@ using Fabric.Messages;
 
 namespace Fabric.VirtualIps;
 
-/// <summary>Virtual IPs in <c>trace</c> and <c>why</c>.</summary>
+/// <summary>Explains virtual IPs in <c>fabric trace</c> and <c>fabric why</c>.</summary>
 internal sealed class VirtualIpHistory : ITraceStep, IAddressSource, IStateLoader
 {
     public async Task<IStateSlice> LoadAsync(NodeHistory history, Moment moment, CancellationToken cancellationToken) =>

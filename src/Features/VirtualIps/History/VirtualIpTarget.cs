@@ -21,7 +21,7 @@ public sealed record VirtualIpTarget(IpAddress Address, AddressAssignments.Assig
         { Place.Node: null } => ToString(),
         { Node: null } => $"{this}; give that node's --journal too to follow it there",
         { Node.State.ProxyScope: ServiceScope.Off } => $"{this}; kube-proxy on that node forwards it, and the journal does not record its rules",
-        _ when question.Port is null => $"{this}, and its machine answers the ping itself",
+        _ when question.Port is null => $"{this}, and its host answers the ping itself",
         _ => $"{this}, and refuses it: no Service has that port there",
     };
 

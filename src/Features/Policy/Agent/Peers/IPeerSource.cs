@@ -24,6 +24,6 @@ internal interface IPeerSource
     /// <summary>Reads the pods that the leader watches.</summary>
     /// <param name="take">Receives each line.</param>
     /// <returns>False if the leader's release does not have this <see cref="PodIndexLine.Format"/>.</returns>
-    /// <exception cref="IOException">The leader does not respond, or does not have the present pods yet.</exception>
+    /// <exception cref="IOException">The leader does not respond, or does not have an up-to-date pod list yet.</exception>
     Task<bool> CopyPodsAsync(Action<PodIndexLine> take, CancellationToken cancellationToken) => Task.FromResult(false);
 }

@@ -3,7 +3,7 @@ using Fabric.Actors;
 
 namespace Fabric.Policy.Agent;
 
-/// <summary>Streams the members of sets to other agents.</summary>
+/// <summary>Streams peer sets (the addresses that policy selectors match) to other agents.</summary>
 /// <remarks>A change touches only the subscribers of its set, and a subscription only its own sets. Lives on the event loop.</remarks>
 /// <param name="membersOf">Null while a set's members are unknown.</param>
 /// <param name="needed">Receives the sets that got their first subscriber, and those that lost their last one.</param>

@@ -4,12 +4,12 @@ using Fabric.Messages;
 
 namespace Fabric.Policy.Agent;
 
-/// <summary>Receives the members of sets from another agent.</summary>
+/// <summary>Receives peer sets (the addresses that policy selectors match) from another agent.</summary>
 /// <remarks>
 /// A running request can't be changed. A cluster member needs thousands of sets for its cluster clients, and a new one every few seconds. So the newest
 /// sets have a small request of their own, which is merged into the main one when it has grown. Lives on the event loop.
 /// </remarks>
-/// <param name="source">Null if no other agent can be queried. The remembered members then stay.</param>
+/// <param name="source">Null if no other agent can be queried. The cached members then stay in effect.</param>
 /// <param name="known">Members from this agent's own watch, which are newer than received ones; null without a watch.</param>
 /// <param name="received">Called for each line about a wanted set, with its reason.</param>
 internal sealed class PeerSubscription(

@@ -3,7 +3,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Fabric.Policy.Agent;
 
-/// <summary>Lets the leader's successor copy the leader's pods, so that a rolling update of a large cluster makes no agent list them.</summary>
+/// <summary>Copies the leader's pod cache to the next leader, so that no agent must list all pods during a large cluster's rolling update.</summary>
 /// <remarks>Lives on the event loop.</remarks>
 /// <param name="isSuccessor">Whether this agent is still the leader's standby. Otherwise it needs the pods at once.</param>
 internal sealed class PodIndexHandover(IPeerSource leader, Func<bool> isSuccessor, TimeProvider time, ILogger log)

@@ -6,7 +6,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Fabric.Policy.Agent;
 
-/// <summary>Lets the leader watch all pods, and follows the sets that the leader computes.</summary>
+/// <summary>Provides peer sets (the addresses that policy selectors match). The leader watches all pods and computes them; other agents subscribe.</summary>
 /// <remarks>
 /// <para>
 /// The last received members stay in effect while no agent sends updates. An agent that has never received a set watches the pods itself after a few
@@ -23,7 +23,7 @@ internal sealed class SharedPeers : IPeerSets
     /// <summary>During a lease handover, the successor is briefly neither standby nor leader.</summary>
     private static readonly TimeSpan PodRetention = TimeSpan.FromMinutes(1);
 
-    /// <summary>The average interval between two agents listing the pods if no agent is served.</summary>
+    /// <summary>The average interval between two agents listing the pods if none receives updates.</summary>
     private static readonly TimeSpan ListSpacing = TimeSpan.FromMilliseconds(40);
 
     /// <summary>The delay per node before the first agent lists the pods, up to <see cref="MaxGrace"/>. A failover or a restart takes less.</summary>

@@ -30,7 +30,7 @@ internal sealed partial class WatchedPeers(IKubernetesApi api, NodeName node, Ti
     /// <summary>Whether to watch the pods even if no followed selector needs them.</summary>
     public bool KeepsPods { get; set => Set(ref field, value); }
 
-    /// <summary>Tried before the pods are listed.</summary>
+    /// <summary>A source of the initial pod list, which is tried before the API server.</summary>
     public SnapshotSource<WatchedPod>? CopyPods { get; set; }
 
     /// <summary>All pods of the cluster; null unless they are being watched and are up to date.</summary>
@@ -202,7 +202,7 @@ internal sealed partial class WatchedPeers(IKubernetesApi api, NodeName node, Ti
     private WatchedPod Take(WatchedPod seen)
     {
         var key = new ObjectKey(seen.Info.Namespace, seen.Info.Name);
-        // The index keeps the object that it has if a new list brings an equal one.
+        // Reuse the cached object if a relist returns an equal one.
         var pod = _pods?.Objects.GetValueOrDefault(key) is { } known && known == seen ? known : new WatchedPod(Shared(seen.Info, _last), Shared(seen.Node));
         _last = pod.Info;
         if (pod.Node == node.Value)

@@ -8,7 +8,7 @@ namespace Fabric.Routing.Agent;
 
 /// <summary>The flows for packets between nodes that travel without encapsulation.</summary>
 /// <remarks>
-/// They cross the gateway port with the source <see cref="RoutingMacs.Direct"/>, and the host only routes them. They have the source class of the tunnel, so
+/// They cross the gateway port with the source <see cref="RoutingMacs.Direct"/>, and the host only routes them. They are classified as tunnel traffic, so
 /// policies, Services and conntrack can't tell the two paths apart, and a connection can change its path at any packet.
 /// </remarks>
 public static class DirectFlows

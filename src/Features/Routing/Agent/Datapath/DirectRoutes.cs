@@ -68,7 +68,7 @@ public static class DirectRoutes
 
     private static List<MarkRule> OwnRules(RouteNetlink host) => [.. host.ListRules().Where(rule => s_tables.Contains(rule.Table))];
 
-    /// <summary>The host can't know the endpoint that the bridge will choose for a Service, so these routes have the tunnel's limit too.</summary>
+    /// <summary>The host can't know the endpoint that the bridge will choose for a Service, so these routes have the tunnel's MTU too.</summary>
     private static IEnumerable<Route> ToBridge(RoutingHostSetup setup, Cidr own, int gateway)
     {
         var bridge = setup.Bridge!;

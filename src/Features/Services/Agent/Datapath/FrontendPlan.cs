@@ -8,9 +8,9 @@ using Fabric.Ovs.OpenFlow;
 
 namespace Fabric.Services.Agent;
 
-/// <summary>The flows of Service frontends. Only the flows of changed frontends are rebuilt.</summary>
+/// <summary>The flows of Service frontends (one port of a Service in one IP family). Only the flows of changed frontends are rebuilt.</summary>
 /// <remarks>Not thread-safe; lives on the event loop.</remarks>
-/// <param name="causeSet">The cause set of the Services journal.</param>
+/// <param name="causeSet">The id in the flows' cookies that links them to the Services journal.</param>
 /// <param name="nodePorts">The node addresses on which node ports are open; empty: all.</param>
 internal sealed class FrontendPlan(
     BridgeEvent.BridgeConfigured bridge, NetworkParameters network, ulong causeSet, ServiceScope scope, ImmutableArray<Cidr> nodePorts)

@@ -49,6 +49,7 @@ internal sealed class HostMappings
 
     private static IEnumerable<ServiceMapping> Of(ServiceFrontend frontend, HashSet<IpAddress> own)
     {
+        // A portal is the internal address and port to which the host translates a frontend's connections, so that they enter the bridge.
         var portal = frontend.Portal();
         var here = frontend.ExternalPolicy == TrafficPolicy.Local ? frontend.EndpointsBy(TrafficPolicy.Local).ToArray() : [];
         // The policy Local is for external clients. The node's own connections get all endpoints, which the bridge chooses from.

@@ -22,7 +22,7 @@ internal static class ServiceConnections
             Reply = new CtTuple { Source = gone.Address.ToNet(), SourcePort = gone.Port },
         }).Concat(scope == ServiceScope.All && FrontendGroups.IsExternal(old) ? ForPortals(old, change.New) : []);
 
-    /// <summary>The same for connections to a node port or, through the host, to an address other than the ClusterIP.</summary>
+    /// <summary>The same for connections to a node port or, through the host, to a portal (the DNAT target for addresses other than the ClusterIP).</summary>
     private static IEnumerable<CtFlush> ForPortals(ServiceFrontend old, ServiceFrontend? @new)
     {
         (IpAddress? Address, ushort Port)[] destinations =

@@ -42,5 +42,6 @@ internal static class ServiceDatagrams
 
     private static bool IsUdp(ServiceMapping mapping) => mapping.Protocol == PortRange.Udp;
 
+    /// <summary>Whether it is a portal: an internal address to which the host translates Service connections, so that they enter the bridge.</summary>
     private static bool IsPortal(IPAddress address) => IpAddress.From(address) is var ip && ServicePortal.Link(ip.IsV6).Contains(ip);
 }

@@ -15,7 +15,7 @@ public sealed class ServiceFlowSource(ImmutableArray<Cidr> nodePorts) : IFlowSou
     private FrontendPlan? _frontends;
     private ServiceScope _scope;
 
-    /// <summary>Services have a journal of their own.</summary>
+    /// <summary>No event in the node's journal causes Service flows, because Services have a separate journal.</summary>
     public static CauseRule Causes { get; } = new(null, [FrontendPlan.Kind], (_, _) => []);
 
     public IEnumerable<int> ConntrackZones => _frontends is null ? [] : [ServiceLayout.ServiceZone, ServiceLayout.MasqueradeZone];

@@ -10,7 +10,7 @@ namespace Fabric.Services.Agent;
 /// Separates two connections of a pod, or of the node, that have the same source port and reach the same endpoint, one through a Service and one directly.
 /// After DNAT their tuples are equal, so the later one gets another source port.
 /// </summary>
-/// <remarks>The clash shows in the network's zone, so other connections need no further lookup and no further entry.</remarks>
+/// <remarks>The clash is detected in the network's conntrack zone, so other connections need no extra lookup or entry.</remarks>
 internal static class SourcePortFlows
 {
     // Above Linux's ephemeral ports, so that the new port does not clash in turn.

@@ -59,7 +59,7 @@ public sealed class EndpointSliceReader(string node, string? zone)
                 found.Add(new EndpointDefinition(address, traits));
             else
                 problems.Add(new ServiceProblem($"EndpointSlice {slice.Metadata.Name}, endpoints[{index}].addresses[0]", ServiceObjectReader.Short(text),
-                    $"{problem}, so this endpoint does not serve"));
+                    $"{problem}, so this endpoint is skipped"));
         }
         return found.DrainToImmutable();
     }

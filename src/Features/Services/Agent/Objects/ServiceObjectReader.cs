@@ -73,7 +73,7 @@ public static class ServiceObjectReader
                 else if (SpecialAddress.NameOf(address) is { } special)
                     problems.Add(new ServiceProblem($"{field}[{index}]", Short(text), $"{special}, so the Service is not served there"));
                 else if (kind == ServiceAddressKind.Cluster && found.Exists(a => a.Address.IsV6 == address.IsV6))
-                    problems.Add(new ServiceProblem($"{field}[{index}]", Short(text), "an earlier one is of the same family, and the Service is served there"));
+                    problems.Add(new ServiceProblem($"{field}[{index}]", Short(text), "only the first ClusterIP of each IP family is served"));
                 else
                     found.Add(new ServiceAddress(address, kind));
             }
@@ -116,7 +116,7 @@ public static class ServiceObjectReader
         if ((seconds ?? DefaultAffinitySeconds) is >= 1 and <= MaxAffinitySeconds and var valid)
             return valid;
         problems.Add(new ServiceProblem("spec.sessionAffinityConfig.clientIP.timeoutSeconds", Text(seconds),
-            $"write 1 to {MaxAffinitySeconds}; {DefaultAffinitySeconds} holds meanwhile"));
+            $"write 1 to {MaxAffinitySeconds}; until then the default of {DefaultAffinitySeconds} applies"));
         return DefaultAffinitySeconds;
     }
 

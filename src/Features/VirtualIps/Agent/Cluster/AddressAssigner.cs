@@ -57,7 +57,7 @@ internal sealed class AddressAssigner(SingletonTerm term, bool ignoresExcludeLab
     private ImmutableSortedDictionary<NodeName, string?> EligibleNodes(ImmutableHashSet<NodeName> away)
     {
         var (objects, excludedReason) = (term.Nodes?.Snapshot(), AddressCandidates.Excluded);
-        // The label concerns LoadBalancer IPs only, so it bars a node altogether only while there are no other addresses.
+        // The label concerns LoadBalancer IPs only, so it excludes a node altogether only while there are no other addresses.
         var doesLabelBar = !ignoresExcludeLabel && _addresses.State.Held.Values.All(AddressCandidates.IsLoadBalancerIp);
         return term.Members.Members.Values.ToImmutableSortedDictionary(m => m.Node, m =>
             m.IsDrained ? "it is drained"

@@ -21,8 +21,8 @@ internal sealed class AddressCandidates(AddressObservation seen, AddressAssignme
     private readonly Dictionary<string, AddressClaim> _claims = seen.Claims.ToDictionary(c => c.Ref.Uid, StringComparer.Ordinal);
     private readonly Dictionary<(string? Pool, Cidr? Subnet, bool IsForService), Eligible> _eligible = [];
 
-    /// <param name="Nodes">In the order of their names.</param>
-    /// <param name="Refused">The other members, and why they may not.</param>
+    /// <param name="Nodes">The eligible nodes, sorted by name.</param>
+    /// <param name="Refused">The other members, each with the reason why it is ineligible.</param>
     /// <param name="IsAll">Whether every member that may announce addresses at all is eligible.</param>
     private sealed record Eligible(ImmutableSortedSet<NodeName> Nodes, ImmutableSortedDictionary<NodeName, string> Refused, bool IsAll);
 

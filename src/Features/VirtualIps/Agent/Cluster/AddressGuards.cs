@@ -4,10 +4,10 @@ using Fabric.Messages;
 namespace Fabric.VirtualIps.Agent;
 
 /// <summary>
-/// Decides which nodes probe each other. Each node is watched by two guards, the next two nodes by name, so that the work per node does not grow with the
+/// Decides which nodes probe each other. Each node is probed by the next two nodes in name order, so that the work per node does not grow with the
 /// cluster.
 /// </summary>
-/// <remarks>Nodes without addresses are watched too. Otherwise a dead one would count as a guard, and be assigned addresses.</remarks>
+/// <remarks>Nodes without addresses are probed too. Otherwise a dead one would count as a prober, and be assigned addresses.</remarks>
 public static class AddressGuards
 {
     private const int Count = 2;
@@ -22,7 +22,7 @@ public static class AddressGuards
         return [.. Enumerable.Range(0, Math.Min(Count, others.Count)).Select(i => others[(next + i) % others.Count])];
     }
 
-    /// <summary>The nodes that a node watches; none if it can't announce addresses itself.</summary>
+    /// <summary>The nodes that a node probes; none if it can't announce addresses itself.</summary>
     /// <param name="nodes">The nodes that can announce addresses.</param>
     public static ImmutableArray<NodeName> WatchedBy(NodeName node, ImmutableSortedSet<NodeName> nodes)
     {

@@ -18,12 +18,17 @@ internal sealed class ClaimVerdict(AddressClaim seen, ClusterAddresses.State sta
     /// <remarks>
     /// If a Service no longer requests an address, the address is removed from its status first. Otherwise there would be no record that Fabric had written it.
     /// </remarks>
-    public string? ReleaseReason(IpAddress address) => seen.Families.IsEmpty
-        ? seen.Shown.Contains(address) ? null : "it no longer requests an address from Fabric"
+    public string? ReleaseReason(IpAddress address)
+    {
+        if (seen.Families.IsEmpty)
+            return seen.Shown.Contains(address) ? null : "it no longer requests an address from Fabric";
         // An invalid spec does not show what was requested before, so nothing changes.
-        : seen.Fault is not null && !seen.IsService ? null
-        : HasOtherLoadBalancer ? "another load balancer has given it an address"
-        : seen.Families.Contains(address.IsV6) ? null : $"it asks for no {address.Family} address any more";
+        if (seen.Fault is not null && !seen.IsService)
+            return null;
+        if (HasOtherLoadBalancer)
+            return "another load balancer has given it an address";
+        return seen.Families.Contains(address.IsV6) ? null : $"it asks for no {address.Family} address any more";
+    }
 
     /// <summary>The commands that request an address of each family; none if Fabric does not serve the Service.</summary>
     /// <remarks>A Service keeps the address in its status in spite of a faulty annotation, or one that names a pool of its former load balancer.</remarks>

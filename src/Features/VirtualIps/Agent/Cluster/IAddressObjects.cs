@@ -57,7 +57,7 @@ public record AddressClaim(ObjectRef Ref, ImmutableArray<bool> Families, Immutab
     /// <summary>Whether its status has a hostname, which Fabric never writes.</summary>
     public bool ShowsHost { get; init; }
 
-    /// <summary>At most one of each family; empty: any will do.</summary>
+    /// <summary>The specific addresses that it requests, at most one of each family; empty for any address.</summary>
     public ImmutableArray<IpAddress> Wished { get; init; } = [];
 
     /// <summary>Null: it does not share its addresses.</summary>

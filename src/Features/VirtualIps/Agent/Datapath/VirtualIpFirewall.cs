@@ -107,7 +107,7 @@ internal sealed class VirtualIpFirewall : IDisposable
                     jump other_ports
                 }
                 chain refuse {
-                    ct direction reply accept comment "the machine itself hears that it was refused"
+                    ct direction reply accept comment "let rejections reach clients on this host"
                     icmp type echo-request accept
                     icmpv6 type { echo-request, nd-neighbor-solicit, nd-neighbor-advert } accept
                     meta l4proto tcp reject with tcp reset

@@ -30,7 +30,7 @@ internal sealed class VirtualIpInterfaces(IEnumerable<Link> links, IEnumerable<I
         if (interfaces is { } names)
         {
             var named = _links.Values.Where(l => names.Contains(l.Name)).OrderBy(l => !l.IsLowerUp).ThenBy(l => names.IndexOf(l.Name)).FirstOrDefault();
-            fault = named is null ? $"the machine has no interface {string.Join(" or ", names)}: correct spec.interfaces of the pool" : "";
+            fault = named is null ? $"the host has no interface {string.Join(" or ", names)}: correct spec.interfaces of the pool" : "";
             return named;
         }
         var nearest = _own.SelectMany(a => a).Where(a => a.PrefixLength < address.Width && IsNotLoopback(a) && SubnetOf(a).Contains(address))
@@ -39,7 +39,7 @@ internal sealed class VirtualIpInterfaces(IEnumerable<Link> links, IEnumerable<I
         if (chosen is null)
         {
             fault = "it is in no interface's subnet, and the node's underlay interface does not use ARP: "
-                + "give the pool addresses of a subnet that this machine is in";
+                + "give the pool addresses of a subnet that this host is in";
         }
         return chosen is null ? null : LinkOf(chosen);
     }

@@ -48,7 +48,7 @@ public sealed class MetalLbConversion(IReadOnlyCollection<JsonElement> input)
             }
             catch (FormatException e)
             {
-                Errors.Add($"{noun} {o.Metadata?.Name} is left out: {e.Message}");
+                Errors.Add($"{noun} {o.Metadata?.Name} is skipped: {e.Message}");
             }
         }
         return made;
@@ -98,7 +98,7 @@ public sealed class MetalLbConversion(IReadOnlyCollection<JsonElement> input)
         : allocation.Priority <= 0 ? 1
         : 1 + Objects["IPAddressPool"].Select(p => p.Spec?.ServiceAllocation?.Priority ?? 0).Where(other => other >= allocation.Priority).Distinct().Count();
 
-    /// <summary>MetalLB's lists match if any selector does. One selector can say that only for values of the same label.</summary>
+    /// <summary>MetalLB's lists match if any selector does. A single selector can express that only for values of the same label.</summary>
     public static ObjectSelector? AnyOf(ImmutableArray<ObjectSelector> selectors, string field)
     {
         if (selectors.IsEmpty || selectors.Any(s => s is null or { IsEmpty: true }))

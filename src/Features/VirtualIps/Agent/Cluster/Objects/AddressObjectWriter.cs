@@ -33,7 +33,7 @@ internal sealed class AddressObjectWriter(IKubernetesApi api, NodeName node, Tim
     /// <param name="Since">A clock timestamp.</param>
     private sealed record Trouble(string Text, long Since, bool IsSaid);
 
-    /// <returns>The time until the next write is due; null if only a new answer triggers one.</returns>
+    /// <returns>The time until the next write is due; null if only a new desired status triggers one.</returns>
     public async Task<TimeSpan?> WriteAsync(
         IEnumerable<AddressPoolObject> pools, ImmutableArray<ClaimObject> claims, AddressAnswers answers, CancellationToken cancellationToken)
     {

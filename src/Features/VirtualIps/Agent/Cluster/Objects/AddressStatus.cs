@@ -8,7 +8,7 @@ namespace Fabric.VirtualIps.Agent;
 /// <summary>The statuses of AddressPools and Services as merge patches, each for the version that was read.</summary>
 public static class AddressStatus
 {
-    /// <returns>Null if the status matches already, or if the spec has changed since and needs a new answer first.</returns>
+    /// <returns>Null if the status matches already, or if the spec has changed since and must be evaluated again.</returns>
     public static string? Of(AddressPoolObject pool, PoolReport report, DateTimeOffset now)
     {
         if (report.Generation != pool.Metadata.Generation)

@@ -24,6 +24,6 @@ public interface IAddressClaimSource
         Task.FromResult<TimeSpan?>(null);
 }
 
-/// <param name="StatusFor">Gives the merge patch that makes the object's status match an answer; null if none is needed.</param>
+/// <param name="StatusFor">Returns the merge patch that gives the object its desired status; null if none is needed.</param>
 public sealed record ClaimObject(
     AddressClaim Claim, string ApiVersion, Func<ClaimAnswer, AddressAnswers, string?> StatusFor, Func<ApiPatch, CancellationToken, Task> PatchAsync);
