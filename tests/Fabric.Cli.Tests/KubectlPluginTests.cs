@@ -26,7 +26,7 @@ public sealed class KubectlPluginTests : IDisposable
     {
         var run = await RunAsync("fabric-node-x7 node-b False\nfabric-node-a1 node-a True\n", "members");
 
-        Assert.Equal("fabric: node-a answers; kubectl fabric --node NAME … asks another node\n", run.Stderr);
+        Assert.Equal("fabric: querying node node-a; choose another with kubectl fabric --node NAME\n", run.Stderr);
         Assert.EndsWith("fabric-node-a1 -c fabric-node -- fabric members\n", run.Asked, StringComparison.Ordinal);
     }
 
@@ -38,7 +38,7 @@ public sealed class KubectlPluginTests : IDisposable
     {
         var run = await RunAsync($"{first}\n{(first.EndsWith("False", StringComparison.Ordinal) ? "" : "failing node-aa True\n")}x7 node-b True\n", "members");
 
-        Assert.StartsWith("fabric: node-b answers", run.Stderr, StringComparison.Ordinal);
+        Assert.StartsWith("fabric: querying node node-b", run.Stderr, StringComparison.Ordinal);
         Assert.Contains("x7 -c fabric-node -- fabric members\n", run.Asked, StringComparison.Ordinal);
     }
 

@@ -61,7 +61,7 @@ public sealed class PacketTests : IAsyncLifetime
         // Nothing can be installed in the agent's container.
         Assert.DoesNotContain("package", drop.Stderr, StringComparison.Ordinal);
         Assert.Equal(1, replay.ExitCode);
-        Assert.Contains("Take the journal to a machine that has it: fabric journal export", replay.Stderr, StringComparison.Ordinal);
+        Assert.Contains("Copy the journal to a host that has Open vSwitch: fabric journal export", replay.Stderr, StringComparison.Ordinal);
     }
 
     [Fact]

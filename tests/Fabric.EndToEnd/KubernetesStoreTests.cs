@@ -54,7 +54,7 @@ public sealed class KubernetesStoreTests(KubernetesStoreLab lab) : IClassFixture
     [SkippableFact]
     public Task Kinds_of_another_version_are_named_by_every_node() => lab.TestAsync(async () =>
     {
-        const string Cause = "do the installed kinds belong to this version of Fabric?";
+        const string Cause = "the installed CRDs may be from another Fabric version:";
         var kind = File.ReadAllText(Path.Combine(AppContext.BaseDirectory, "crds", "journals.yaml"));
         using var late = lab.NewNode();
         lab.Server.Apply(kind.Replace("required: [format,", "required: [epoch, format,", StringComparison.Ordinal));

@@ -34,7 +34,7 @@ public sealed class MovingUnderlayTests(MovingLab lab) : IClassFixture<MovingLab
         MovingLab.AddDefaultRoute(node);
 
         await node.WaitForEventAsync<NodeEvent.AgentStopped>(
-            e => e.Reason == $"{node.Lab.Address} is no longer an address of this machine, 10.90.0.77 is", "the journal says why", s_soon);
+            e => e.Reason == $"{node.Lab.Address} is no longer an address of this machine; the new address is 10.90.0.77", "the journal says why", s_soon);
         LabWait.Until(() => here.Pings(there.Address), "the other node's pod answers again", s_soon);
         await node.WaitUntilReadyAsync();
         using var later = await node.AddPodAsync();

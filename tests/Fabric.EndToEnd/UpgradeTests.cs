@@ -94,7 +94,7 @@ public sealed class FinalUpgradeTests(FinalUpgradeLab lab) : IClassFixture<Final
         earlier.Launch();
         await LabWait.UntilAsync(() => Task.FromResult(earlier.Log.Contains("which this version does not know", StringComparison.Ordinal)),
             "the earlier release says what it can't read", TimeSpan.FromSeconds(60));
-        await LabWait.UntilAsync(() => HolderSaysAsync($"node {earlier.Lab.Name} is left out"), "the others name it");
+        await LabWait.UntilAsync(() => HolderSaysAsync($"node {earlier.Lab.Name} is rejected"), "the others name it");
 
         await RollingRestart.MustLoseNothingAsync(lab);
         using var added = lab.NewNode();
@@ -105,7 +105,7 @@ public sealed class FinalUpgradeTests(FinalUpgradeLab lab) : IClassFixture<Final
         await LabWait.UntilAsync(() => Task.FromResult(pod.Pings(other.Address)), "a node that joins now is reached");
         Assert.Null(await NodeAdmin.MemberAsync(lab.First, earlier));
         Assert.False(earlier.Agent!.HasExited);
-        await LabWait.UntilAsync(() => HolderSaysAsync($"node {earlier.Lab.Name} is left out"), "the next holder of the singletons names it too");
+        await LabWait.UntilAsync(() => HolderSaysAsync($"node {earlier.Lab.Name} is rejected"), "the next holder of the singletons names it too");
     }
 
     private async Task<bool> HolderSaysAsync(string text)

@@ -85,7 +85,7 @@ public sealed class NodeHistoryTests
         var first = await history.StateAsync(new EventBound(null, await history.FirstStateTimeAsync(s_none)), s_none);
         var now = await history.StateAsync((EventBound?)null, s_none);
 
-        Assert.Contains($"It knows all states from #{last} on", lost.Message, StringComparison.Ordinal);
+        Assert.Contains($"The earliest available state is at #{last}", lost.Message, StringComparison.Ordinal);
         Assert.Equal(last, first.State.Ordering);
         Assert.Equal(2, now.State.Ports.Count);
     }

@@ -147,7 +147,7 @@ public sealed class UpgradeTests
         // An agent of the last release is told apart, with what to do.
         var old = new NodeLeaseRecord(new NodeName("node-old"), "uid-old", 1, [], [], "0.9.1", Last, NodeLeaseState.Up);
         await store.PutLeaseAsync(NodeLeaseRecord.LeaseName(old.Node), old.Encode(), TimeSpan.FromMinutes(1), 0, default);
-        await UntilAsync(() => holder.Status!.Faults.Any(f => f.Contains("node node-old is left out", StringComparison.Ordinal)));
+        await UntilAsync(() => holder.Status!.Faults.Any(f => f.Contains("node node-old is rejected", StringComparison.Ordinal)));
         Assert.DoesNotContain(old.Node, holder.Members.Members.Keys);
         foreach (var node in nodes.Where((_, i) => i != dead))
             await node.StopAsync();

@@ -32,7 +32,7 @@ public sealed class NodePartTests
                     Task.FromResult(false), null, null, contact, time, api.Loggers);
             work.Add(part.RunAsync(ending.Token));
         }
-        while (!contacts.All(c => c.Fault?.Contains("do the installed kinds belong to this version of Fabric?", StringComparison.Ordinal) == true))
+        while (!contacts.All(c => c.Fault?.Contains("the installed CRDs may be from another Fabric version:", StringComparison.Ordinal) == true))
             await Task.Delay(TimeSpan.FromSeconds(1), time);
         Assert.Equal(2, contacts.Count(c => c.Fault!.StartsWith("the leader, node node-", StringComparison.Ordinal)));
         api.Api.State.LoadText(Definition);

@@ -45,7 +45,7 @@ public sealed class PciFunctionsTests : IDisposable
         AddPort("rep", "pf0vf3");
         File.CreateSymbolicLink(Path.Combine(_folder, Function, "driver"), "../../drivers/" + driver);
 
-        Assert.Equal(isProgram, new PciFunctions(_folder).Find(Function).Place!.HasUserspaceDriver);
+        Assert.Equal(isProgram, new PciFunctions(_folder).Find(Function).Topology!.HasUserspaceDriver);
     }
 
     [Fact]
@@ -53,7 +53,7 @@ public sealed class PciFunctionsTests : IDisposable
     {
         AddPort("uplink", "p0", switchId: "");
 
-        Assert.Contains($"devlink dev eswitch set pci/{Card} mode switchdev", new PciFunctions(_folder).Find(Function).Rule, StringComparison.Ordinal);
+        Assert.Contains($"devlink dev eswitch set pci/{Card} mode switchdev", new PciFunctions(_folder).Find(Function).Requirement, StringComparison.Ordinal);
     }
 
     [Fact]

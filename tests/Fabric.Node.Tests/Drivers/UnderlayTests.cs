@@ -126,7 +126,7 @@ public sealed class UnderlayTests
     [SkippableTheory]
     [InlineData("10.1.0.1", "10.2.0.1", "the Node object names 10.2.0.1 as this node's address, and not 10.1.0.1")]
     [InlineData("10.1.0.1", "10.1.0.1 2001:db8::1", "the Node object names 10.1.0.1, 2001:db8::1 as this node's address, and not 10.1.0.1")]
-    [InlineData("10.9.0.9", "10.2.0.1", "10.9.0.9 is no longer an address of this machine, 10.2.0.1 is")]
+    [InlineData("10.9.0.9", "10.2.0.1", "10.9.0.9 is no longer an address of this machine; the new address is 10.2.0.1")]
     // It names none yet, or also the present one, or another machine's.
     [InlineData("10.1.0.1", "", null)]
     [InlineData("10.1.0.1", "10.2.0.1 10.1.0.1", null)]

@@ -167,7 +167,7 @@ public sealed class CniInstallerTests : IDisposable
         await installer.StepAsync(isReady: true);
         await installer.StepAsync(isReady: true);
         Assert.Equal("fabric-cni", Assert.Single(Written()["plugins"]!.AsArray())!["type"]!.ToString());
-        Assert.Contains(cause, Assert.Single(warnings, w => w.Contains("portmap is left out", StringComparison.Ordinal)), StringComparison.Ordinal);
+        Assert.Contains(cause, Assert.Single(warnings, w => w.Contains("portmap is omitted", StringComparison.Ordinal)), StringComparison.Ordinal);
     }
 
     [Fact]

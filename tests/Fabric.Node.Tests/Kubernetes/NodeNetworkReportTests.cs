@@ -77,8 +77,8 @@ public sealed class NodeNetworkReportTests
     [Fact]
     public void A_command_in_a_condition_runs_where_kubectl_does()
     {
-        var status = Report(Facts() with { Readiness = new Readiness(50, "this node is drained; fabric node undrain node-a ends that") });
-        Assert.Equal("this node is drained; kubectl fabric --node node-a node undrain node-a ends that", status.Conditions[0].Message);
+        var status = Report(Facts() with { Readiness = new Readiness(50, "this node is drained; fabric node undrain node-a lets it accept pods again") });
+        Assert.Equal("this node is drained; kubectl fabric --node node-a node undrain node-a lets it accept pods again", status.Conditions[0].Message);
     }
 
     [Fact]

@@ -79,7 +79,7 @@ public sealed class FlowParseTests
     [InlineData("ip actions=learn(table=1,output:1)", "the action 'learn(table=1,output:1)' is not supported")]
     [InlineData("ip actions=learn(table=1,nw_src=10.0.0.0/8)", "learn takes no mask, and nw_src=10.0.0.0/8 has one")]
     [InlineData("actions=conjunction(1)", "'conjunction(1)' is not conjunction(ID,CLAUSE/CLAUSES)")]
-    [InlineData("actions=conjunction(1,3/2)", "'conjunction(1,3/2)' has not 2 to 64 clauses, or its clause is not one of them")]
+    [InlineData("actions=conjunction(1,3/2)", "'conjunction(1,3/2)' must have 2 to 64 clauses, and a clause number from 1 to that count")]
     [InlineData("ipx actions=drop", "'ipx' is neither a protocol nor a field with a value")]
     [InlineData("nosuch=1 actions=drop", "the field 'nosuch' is not known")]
     [InlineData("tp_dst=1 actions=drop", "tp_dst needs tcp, udp or sctp in the match")]

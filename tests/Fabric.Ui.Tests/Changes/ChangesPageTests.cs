@@ -34,7 +34,7 @@ public sealed class ChangesPageTests : BunitContext, IAsyncLifetime
             var first = page.Find(".flips li");
             Assert.Contains("NetworkPolicy default/db changed", first.TextContent, StringComparison.Ordinal);
             Assert.Contains("ports tcp/5432 → tcp/5433", first.TextContent, StringComparison.Ordinal);
-            Assert.Equal(["The cluster and its policies", "Pods that came, went or changed"], page.FindAll("h2").Select(h => h.TextContent));
+            Assert.Equal(["The cluster and its policies", "Added, removed or changed pods"], page.FindAll("h2").Select(h => h.TextContent));
         });
     }
 

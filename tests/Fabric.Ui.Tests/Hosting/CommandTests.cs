@@ -79,7 +79,7 @@ public sealed class CommandTests : IDisposable
         var output = await LinkAsync(command);
         command.Kill();
 
-        Assert.Equal("fabric: port 80 can't be opened (Permission denied): name another with --port, or leave it out\n", output);
+        Assert.Equal("fabric: port 80 can't be opened (Permission denied): choose another with --port, or omit the option\n", output);
     }
 
     private Process Start(string program, params string[] arguments)

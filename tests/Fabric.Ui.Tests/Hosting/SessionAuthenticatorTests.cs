@@ -103,7 +103,7 @@ public sealed class SessionAuthenticatorTests : IAsyncLifetime
             () => UiServer.StartAsync(port, new ClusterIndex(_fixture.Source), new SessionAuthenticator(), CancellationToken.None));
         await using var other = await UiServer.StartAsync(null, new ClusterIndex(_fixture.Source), new SessionAuthenticator(), CancellationToken.None);
 
-        Assert.Equal($"port {port} is taken on this machine: name another with --port, or leave it out", refused.Message);
+        Assert.Equal($"port {port} is taken on this host: choose another with --port, or omit the option", refused.Message);
         Assert.NotEqual(port, new Uri(other.Urls.Single()).Port);
     }
 

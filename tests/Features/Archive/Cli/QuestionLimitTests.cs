@@ -20,7 +20,7 @@ public sealed class QuestionLimitTests
         using var quotas = new UserQuotas(s_limits);
         var end = new TaskCompletionSource();
         List<Task> running = [Ask("a", "shop"), Ask("a", "shop"), Ask("a", "shop")];
-        await MustRefuseAsync("a", "shop", "3 questions at a time");
+        await MustRefuseAsync("a", "shop", "3 queries at a time");
         running.Add(Ask("b", "shop"));
         await MustRefuseAsync("c", "shop", "about this namespace");
         running.AddRange(Enumerable.Range(0, 4).Select(number => Ask($"user{number}", $"team{number}")));
@@ -29,7 +29,7 @@ public sealed class QuestionLimitTests
         end.SetResult();
         await Task.WhenAll(running);
         await Ask("a", "shop");
-        await MustRefuseAsync("a", "shop", "5 questions a minute");
+        await MustRefuseAsync("a", "shop", "5 queries a minute");
         await Ask("d", "last");
 
         Task Ask(string user, string ns) => quotas.RunAsync(user, ns, () => end.Task, default);
@@ -42,7 +42,7 @@ public sealed class QuestionLimitTests
     public async Task An_endless_answer_is_cut()
     {
         var refusal = await Assert.ThrowsAsync<ArchiveException>(() => RunAsync("exec yes", _ => { }));
-        Assert.Contains("cut at 32 MiB", refusal.Message, StringComparison.Ordinal);
+        Assert.Contains("exceeds 32 MiB", refusal.Message, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -37,7 +37,7 @@ public sealed class TeamAccessTests(TeamLab lab, ITestOutputHelper output) : ICl
         lab.Cluster.Kubectl("create", "namespace", "revoked");
         var user = lab.AddUser("alice", "revoked");
         await MustSayAsync(user, "observe --since 1h -n revoked", 0, "no flow record");
-        await MustSayAsync(user, "observe --since 1h -n kube-system", 3, "no right to ask about namespace kube-system");
+        await MustSayAsync(user, "observe --since 1h -n kube-system", 3, "not allowed to query namespace kube-system");
         await MustSayAsync(user, "observe --since 8d -n revoked", 2, "at most 168 hours");
         var raw = Assert.Throws<LabException>(() => lab.Cluster.Kubectl("--kubeconfig", user, "get", "--raw", $"{HistoryApi.AgentPath("-")}/v1/ports"));
         Assert.Contains("Forbidden", raw.Message, StringComparison.Ordinal);
@@ -54,7 +54,7 @@ public sealed class TeamAccessTests(TeamLab lab, ITestOutputHelper output) : ICl
             live.Kill(entireProcessTree: true);
         }
 
-        await MustSayAsync(user, "observe --since 1h -n revoked", 3, "no right to ask");
+        await MustSayAsync(user, "observe --since 1h -n revoked", 3, "not allowed to query");
     });
 
     [SkippableFact]
@@ -97,7 +97,7 @@ public sealed class TeamAccessTests(TeamLab lab, ITestOutputHelper output) : ICl
         // As the namespace controller would.
         lab.Cluster.Kubectl("delete", "networkpolicies,endpointslices,rolebindings", "--all", "-n", scene.Ns);
         lab.Cluster.Kubectl("delete", "namespace", scene.Ns, "--wait=false");
-        await MustSayAsync(user, $"why -n {scene.Ns}", 3, "no right");
+        await MustSayAsync(user, $"why -n {scene.Ns}", 3, "not allowed to query");
         var finalized = Path.Combine(lab.Cluster.Folder, "finalized.json");
         await File.WriteAllTextAsync(finalized, $$"""{"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "{{scene.Ns}}"}, "spec": {} }""");
         lab.Cluster.Kubectl("replace", "--raw", $"/api/v1/namespaces/{scene.Ns}/finalize", "-f", finalized);
@@ -122,7 +122,7 @@ public sealed class TeamAccessTests(TeamLab lab, ITestOutputHelper output) : ICl
         try
         {
             await LabWait.UntilAsync(async () => await ApiServiceObject.FindAsync(lab.Api, default) is null, "the APIService is deleted", s_deadline);
-            await MustSayAsync(user, $"why -n {scene.Ns}", 3, "the history server, which answers your questions, is down");
+            await MustSayAsync(user, $"why -n {scene.Ns}", 3, "the history server, which runs your queries, is down");
         }
         finally
         {

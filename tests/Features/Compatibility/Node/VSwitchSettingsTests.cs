@@ -38,7 +38,7 @@ public sealed class VSwitchSettingsTests
     [InlineData("overlay", "vxlan", "overlayType", "gre")]
     public void A_contradiction_is_refused_with_both_places(string option, string value, string key, string theirs) => Assert.Equal(
         [$"{option} in /etc/fabric.yaml is '{value}', but {key} in ConfigMap kube-system/k-vswitch is '{theirs}': nodes with k-vswitch and nodes with "
-            + $"Fabric need the same; correct the one that is wrong, or leave {option} out"],
+            + $"Fabric need the same value; correct the one that is wrong, or omit {option}"],
         Check([Map], (option, value)).Errors);
 
     [Theory]

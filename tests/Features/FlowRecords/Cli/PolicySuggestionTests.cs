@@ -98,7 +98,7 @@ public sealed class PolicySuggestionTests
     public void What_a_policy_cannot_say_is_named() => Assert.Collection(
         Suggest(Direct with { Protocol = 1, Port = 0, Source = Web with { Labels = null } }, Direct with { Source = Web with { Labels = null } },
             Direct with { Source = Db, Network = new NetworkName("blue") }).Notes,
-        note => Assert.StartsWith("db-observed: icmp with shop/web is left out", note, StringComparison.Ordinal),
+        note => Assert.StartsWith("db-observed: icmp with shop/web is omitted", note, StringComparison.Ordinal),
         note => Assert.Equal("db-observed: shop/web has no stable label, so it is not allowed: give it one", note),
         note => Assert.StartsWith("shop/web has no policy", note, StringComparison.Ordinal),
         note => Assert.Contains("virtual network blue", note, StringComparison.Ordinal));

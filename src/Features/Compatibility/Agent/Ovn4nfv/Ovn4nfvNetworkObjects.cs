@@ -17,7 +17,7 @@ public sealed class Ovn4nfvNetworkObjects(IKubernetesApi api, Ovn4nfvKind kind, 
 
     private readonly Ovn4nfvObjectWriter _writer = new(api, kind, node, time, log);
 
-    protected override async Task<(TimeSpan? Next, bool IsInTrouble)> WriteAsync(
+    protected override async Task<(TimeSpan? Next, bool HasFailed)> WriteAsync(
         IEnumerable<Ovn4nfvObject> objects, ImmutableSortedDictionary<string, NetworkResult> results, CancellationToken cancellationToken)
     {
         var isDone = true;
