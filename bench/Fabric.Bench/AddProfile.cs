@@ -25,7 +25,7 @@ internal sealed class AddProfile
     public async Task ReportAsync(Results results, FabricNode node, int pods)
     {
         await using var history = await NodeHistory.OpenAsync(Path.Combine(node.StateFolder, StateDirectory.JournalName), default);
-        var streams = await history.EventsAsync(1, long.MaxValue, default).Where(e => e.Event is PortEvent).ToLookupAsync(e => e.Envelope.Stream);
+        var streams = await history.ReadEventsAsync(1, long.MaxValue, default).Where(e => e.Event is PortEvent).ToLookupAsync(e => e.Envelope.Stream);
         var samples = s_steps.Select(_ => new Samples()).ToArray();
         foreach (var (container, ended, took) in _adds)
         {

@@ -39,14 +39,14 @@ internal static class AddressesBenchmark
         var (entity, first) = (new ClusterAddresses(), IpAddress.Parse("198.18.0.0"));
         var empty = After(entity.Initial, [new ClusterAddresses.Command.SetPool("public", [new AddressRange(first, first.Plus((UInt128)(services - 1)))])]);
         var full = After(empty, Asking("web"));
-        var resting = After(full, full.Held.Select(h => new ClusterAddresses.Command.Return(h.Value[0].Holder, h.Key, "it is gone")));
+        var resting = After(full, full.Held.Select(h => new ClusterAddresses.Command.ReleaseIp(h.Value[0].Holder, h.Key, "it is gone")));
         Measure("are made anew", resting, Asking("web").Reverse());
         Measure("take addresses that rest", resting, Asking("api"));
         Measure("share in pairs", empty, Asking("dns").Select((give, i) => give with { Sharing = new AddressSharing($"key-{i / 2}", [$"TCP/{i}"]) }));
         Measure("find the pool full", full, Asking("api"));
 
-        IEnumerable<ClusterAddresses.Command.Give> Asking(string name) => Enumerable.Range(0, services)
-            .Select(i => new ClusterAddresses.Command.Give(new AddressOwner("Service", "shop", $"{name}-{i}", $"uid-{name}-{i}"), false, ["public"]));
+        IEnumerable<ClusterAddresses.Command.AllocateIp> Asking(string name) => Enumerable.Range(0, services)
+            .Select(i => new ClusterAddresses.Command.AllocateIp(new AddressOwner("Service", "shop", $"{name}-{i}", $"uid-{name}-{i}"), false, ["public"]));
 
         ClusterAddresses.State After(ClusterAddresses.State from, IEnumerable<ICommand> commands) => commands.Aggregate(from, (state, command) =>
             entity.Decide(state, command, DateTimeOffset.UnixEpoch) is Decision.Accepted accepted ? accepted.Events.Aggregate(state, entity.Evolve) : state);
@@ -90,11 +90,11 @@ internal static class AddressesBenchmark
         var (run, objects) = (new SimulationRun(1), new MadeUpAddresses(addresses));
         var shape = ClusterShape.Draw(run, Nodes) with
         {
-            RemovalAfter = null, LeaseDuration = TimeSpan.FromSeconds(10), NewStreams = StreamRules.Default,
+            RemovalAfter = null, LeaseDuration = TimeSpan.FromSeconds(10), NewStreams = ClusterStreamSettings.Default,
             SnapshotEvery = HostOptions.DefaultSnapshotEvery,
         };
         var cluster = new SimulatedCluster(run, Nodes, 0, shape, overrides: services =>
-            services.AddSingleton<IKubernetesPart>(objects).AddSingleton<Func<SingletonTerm, IAddressObjects?>>(_ => objects));
+            services.AddSingleton<IKubernetesLink>(objects).AddSingleton<Func<LeaderTerm, IAddressObjects?>>(_ => objects));
         new AgentContacts(run, cluster).Begin();
         // Giving the addresses is measured above, and hurries here.
         cluster.Store.Faults = new StoreFaults { SlowestWay = TimeSpan.FromMilliseconds(0.2) };

@@ -82,7 +82,7 @@ internal static class DatapathBenchmark
         var bridge = PolicyNode.Configuration().Bridge;
         ovs.AddBridge(bridge);
         await using var connection = await OpenFlowConnection.ConnectAsync("unix:" + ovs.ManagementSocket(bridge), TimeProvider.System);
-        FlowMod[] flows = [.. AgentTestOptions.NewFlowPlan().For(state).SelectMany(owned => owned.Value).Select(planned => FlowMod.Add(planned.Flow))];
+        FlowMod[] flows = [.. AgentTestOptions.NewFlowPlan().Compute(state).SelectMany(owned => owned.Value).Select(planned => FlowMod.Add(planned.Flow))];
         await connection.ApplyBundleAsync(flows);
         return flows.Length;
     }

@@ -43,14 +43,14 @@ internal static class FlowChangeBenchmark
     {
         using var stop = new CancellationTokenSource();
         var clock = new HlcClock(TimeProvider.System, default);
-        var reports = new AgentReports(NullLoggerFactory.Instance, new JournalHealth(), metrics: null);
+        var reports = new AgentTelemetry(NullLoggerFactory.Instance, new JournalHealth(), metrics: null);
         await using var bridge = new OvsSwitch(ovs.Endpoint, ovs.RunFolder, TimeProvider.System, new CallbackLogger(Results.Progress));
         using var host = new EntityHost(
             new HostOptions { Writer = "bench", Incarnation = 1 }, NodeEvents.Catalog, clock, TimeProvider.System, reports);
         host.Register(new Fabric.Entities.Bridge(), journal);
         host.Register(new Tunnel(), journal);
         host.Register(new FlowRecorder(), journal);
-        var fold = new NodeFold(journal, NodeEvents.Catalog, clock);
+        var fold = new NodeProjection(journal, NodeEvents.Catalog, clock);
         var reconciler = new Reconciler(bridge, fold, AgentTestOptions.NewFlowPlan(), host, TimeProvider.System, reports);
         var (flows, recorded) = (0, new TaskCompletionSource());
         fold.Changed += () =>

@@ -129,7 +129,7 @@ internal sealed class IpPoolBenchmark(Results results, KubernetesCluster cluster
             ImmutableArray<EventEnvelope> envelopes = [.. events.Select((e, i) => (next with
             {
                 SequenceNr = next.SequenceNr + i + 1, Manifest = ClusterEvents.Catalog.ManifestOf(e), Payload = ClusterEvents.Catalog.Encode(e),
-            }).Sealed())];
+            }).WithChecksum())];
             if (await store.AppendAsync(new Append(stream, last.SequenceNr, envelopes, Durability.Synced, []), default)
                 is not AppendOutcome.Appended and var outcome)
                 throw new InvalidOperationException($"the claims could not be written: {outcome}");

@@ -42,7 +42,7 @@ internal static class JournalBenchmark
         Correlation = new CorrelationId("5f0c2c1e-7a7e-4b0e-9a51-0d6c3f1b2a44"),
         Crc32C = 0,
         Payload = Encoding.UTF8.GetBytes(payload),
-    }.Sealed();
+    }.WithChecksum();
 
     private static Append One(long expected, Durability durability = Durability.Process, PersistenceId? stream = null)
     {
@@ -134,7 +134,7 @@ internal static class JournalBenchmark
     {
         var path = await NewFile(root, "replay");
         await using var journal = SqliteNodeJournal.Open(path);
-        var empty = (await journal.ReadHorizonAsync(default)).SizeBytes;
+        var empty = (await journal.ReadExtentAsync(default)).SizeBytes;
         for (var next = 1L; next < Replayed;)
         {
             var waiting = new List<Task<AppendOutcome>>();
@@ -144,7 +144,7 @@ internal static class JournalBenchmark
                 Expect(await append);
         }
         var events = journal.LastOrdering;
-        var bytes = (await journal.ReadHorizonAsync(default)).SizeBytes - empty;
+        var bytes = (await journal.ReadExtentAsync(default)).SizeBytes - empty;
         var payload = One(0).Events[0].Payload.Length;
         Results.Progress($"size: {(double)bytes / events:n0} bytes per event ({payload} of payload, 36 of correlation)");
         List<double> stream = [], all = [];

@@ -9,7 +9,7 @@ using Fabric.VirtualIps.Agent;
 namespace Fabric.Bench;
 
 /// <summary>Services of type LoadBalancer and a pool with an address for each, as the Kubernetes API would have them. Answers take effect at once.</summary>
-internal sealed class MadeUpAddresses(int services) : IKubernetesPart, IAddressObjects
+internal sealed class MadeUpAddresses(int services) : IKubernetesLink, IAddressObjects
 {
     private static readonly AddressRange Pool = AddressRange.Parse("198.18.0.0-198.19.255.255");
 
@@ -34,24 +34,24 @@ internal sealed class MadeUpAddresses(int services) : IKubernetesPart, IAddressO
         Changed.Raise();
     }
 
-    AddressObservation? IAddressObjects.Look() => new(
+    AddressObservation? IAddressObjects.Snapshot() => new(
         [new PoolObservation(new ObjectRef("AddressPool", "", "public", "pool", "1"), 1, default, [Pool])], [.. _services.Values]);
 
-    public void Answer(AddressAnswers answers)
+    public void SetDesiredStatus(AddressStatuses statuses)
     {
         Answers++;
-        foreach (var (uid, answer) in answers.Claims)
+        foreach (var (uid, answer) in statuses.Claims)
         {
-            if (answer.Addresses is not { IsEmpty: false } addresses || !_services[uid].Shown.IsEmpty)
+            if (answer.Addresses is not { IsEmpty: false } addresses || !_services[uid].StatusAddresses.IsEmpty)
                 continue;
-            _services[uid] = _services[uid] with { Shown = addresses };
+            _services[uid] = _services[uid] with { StatusAddresses = addresses };
             Served++;
         }
     }
 
     public Task RunAsync(CancellationToken cancellationToken) => Unchanging.RunAsync(Changed, cancellationToken);
 
-    public Task<string?> ObjectUidAsync(CancellationToken cancellationToken) => Task.FromResult<string?>($"object-{++_nodes}");
+    public Task<string?> WaitForNodeUidAsync(CancellationToken cancellationToken) => Task.FromResult<string?>($"object-{++_nodes}");
 
     public Task<string?> ReadClusterUidAsync(CancellationToken cancellationToken) => Task.FromResult<string?>(null);
 

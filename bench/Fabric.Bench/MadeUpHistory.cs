@@ -28,7 +28,7 @@ internal sealed class MadeUpHistory : IAsyncDisposable
     private readonly EventLoop _loop = new("history", e => Results.Progress($"{e}"));
     private readonly MadeUpTime _time = new();
     private readonly HlcClock _clock;
-    private readonly NodeFold _fold;
+    private readonly NodeProjection _fold;
     private readonly FlowPlan _plan = AgentTestOptions.NewFlowPlan();
     private readonly Dictionary<PersistenceId, long> _heads = [];
     private readonly List<(long Ready, Pod[] Pods)> _batches = [];
@@ -41,7 +41,7 @@ internal sealed class MadeUpHistory : IAsyncDisposable
         Path = path;
         _journal = SqliteNodeJournal.Open(path);
         _clock = new HlcClock(_time, default);
-        _fold = new NodeFold(_journal, NodeEvents.Catalog, new HlcClock(_time, default));
+        _fold = new NodeProjection(_journal, NodeEvents.Catalog, new HlcClock(_time, default));
         _folding = _loop.RunAsync(() => _fold.RunAsync(_end.Token));
     }
 
@@ -68,7 +68,7 @@ internal sealed class MadeUpHistory : IAsyncDisposable
             if (_pods % 10_000 == 0)
                 Results.Progress($"{LastOrdering:n0} events");
         }
-        await _fold.WhenFoldedAsync(LastOrdering, default);
+        await _fold.WhenAppliedAsync(LastOrdering, default);
     });
 
     /// <summary>Two pods that were there after an event.</summary>
@@ -97,7 +97,7 @@ internal sealed class MadeUpHistory : IAsyncDisposable
     private async Task BeginAsync()
     {
         var node = new NodeName("node-a");
-        await AppendAsync(NodeLife.Id(node), [
+        await AppendAsync(AgentLifecycle.Id(node), [
             (new NodeEvent.AgentStarted(node, "uid-a", 1, "0.1.0", "boot-1", true), null), (new NodeEvent.PodCidrsAdopted([Block]), null),
         ]);
         await AppendAsync(BridgeId, [(new BridgeEvent.BridgeConfigured("br-fabric", "system", 1, new InterfaceName("fabric-gw"),
@@ -133,7 +133,7 @@ internal sealed class MadeUpHistory : IAsyncDisposable
         await AppendAsync(Pool, pods.Select(p => Of(p, new PoolEvent.AddressReleased(p.Attachment, p.Address, _time.Now))));
         await AppendAsync(BridgeId, pods.Select(p => Of(p, new BridgeEvent.OfPortFreed(p.Attachment, p.OfPort, _time.Now))));
         await EachAsync(pods, _ => [
-            new PortEvent.PortUnplumbed(2), new PortEvent.HoldingReleased(BridgeId), new PortEvent.HoldingReleased(Pool), new PortEvent.Detached(2),
+            new PortEvent.PortUnplumbed(2), new PortEvent.AllocationReleased(BridgeId), new PortEvent.AllocationReleased(Pool), new PortEvent.Detached(2),
         ]);
         foreach (var pod in pods)
         {
@@ -145,8 +145,8 @@ internal sealed class MadeUpHistory : IAsyncDisposable
     /// <summary>The agent's own flows for what has happened so far.</summary>
     private async Task<IReadOnlyDictionary<PersistenceId, ImmutableArray<PlannedFlow>>> PlanAsync()
     {
-        await _fold.WhenFoldedAsync(LastOrdering, default);
-        return _plan.For(_fold.State);
+        await _fold.WhenAppliedAsync(LastOrdering, default);
+        return _plan.Compute(_fold.State);
     }
 
     private IEvent Changed(PersistenceId owner, ImmutableArray<PlannedFlow> removed, ImmutableArray<PlannedFlow> added) =>
@@ -176,7 +176,7 @@ internal sealed class MadeUpHistory : IAsyncDisposable
                 WallTime = reading.Wall, Manifest = NodeEvents.Catalog.ManifestOf(e.Event), Correlation = e.Pod?.Request ?? CorrelationId.None,
                 ObjectRef = (e.Event as PortEvent.AttachmentRequested)?.Pod?.ToObjectRef(), Crc32C = 0,
                 Payload = NodeEvents.Catalog.Encode(e.Event), Event = e.Event,
-            }.Sealed();
+            }.WithChecksum();
         });
         var texts = all.Select(e => e.Event).OfType<IInterningEvent>().SelectMany(e => e.Texts).Select(t => new InternedText(t.Id, t.Text));
         // Appends that are to be synced are committed in groups: many times as fast as each one alone.

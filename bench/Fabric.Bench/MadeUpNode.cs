@@ -44,7 +44,7 @@ internal sealed class MadeUpNode : IAsyncDisposable
 
     public long Events { get; private set; }
 
-    private PersistenceId Life => NodeLife.Id(Name);
+    private PersistenceId Life => AgentLifecycle.Id(Name);
 
     public async Task LiveAsync()
     {
@@ -155,8 +155,8 @@ internal sealed class MadeUpNode : IAsyncDisposable
         var removed = await HappenAsync(port, new PortEvent.PortUnplumbed(2), asked, pod);
         await HappenAsync(s_bridge, new BridgeEvent.OfPortFreed(pod.Attachment, pod.OfPort, _now), removed, pod);
         await HappenAsync(s_pool, new PoolEvent.AddressReleased(pod.Attachment, pod.Address, _now), removed, pod);
-        await HappenAsync(port, new PortEvent.HoldingReleased(s_bridge), removed, pod);
-        await HappenAsync(port, new PortEvent.HoldingReleased(s_pool), removed, pod);
+        await HappenAsync(port, new PortEvent.AllocationReleased(s_bridge), removed, pod);
+        await HappenAsync(port, new PortEvent.AllocationReleased(s_pool), removed, pod);
         await HappenAsync(port, new PortEvent.Detached(2), removed, pod);
         _policies.RemovePod(pod.Ref.Namespace, pod.Ref.Name);
         await SettlePoliciesAsync($"Pod {pod.Ref} was deleted");

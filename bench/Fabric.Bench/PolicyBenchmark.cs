@@ -69,7 +69,7 @@ internal static class PolicyBenchmark
             node.Policies.Set(PolicyReader.Read(changed));
             var change = node.Settle();
             node.State = node.State.With(node.State.Policies.Apply(node.State.Policies.SequenceNr + 1, change));
-            plan.For(node.State);
+            plan.Compute(node.State);
             if (round >= 0)
                 samples.Add(began);
         }
@@ -77,7 +77,7 @@ internal static class PolicyBenchmark
             samples.Median.TotalMilliseconds, samples.P99.TotalMilliseconds, null, "", null));
     }
 
-    private static int FlowsOf(FlowPlan plan, NodeState state) => plan.For(state).Sum(owned => owned.Value.Length);
+    private static int FlowsOf(FlowPlan plan, NodeState state) => plan.Compute(state).Sum(owned => owned.Value.Length);
 
     private static long Live() => GC.GetTotalMemory(forceFullCollection: true);
 }

@@ -44,7 +44,7 @@ internal static class PolicyChangeBenchmark
     {
         using var stop = new CancellationTokenSource();
         var clock = new HlcClock(TimeProvider.System, default);
-        var reports = new AgentReports(NullLoggerFactory.Instance, new JournalHealth(), metrics: null);
+        var reports = new AgentTelemetry(NullLoggerFactory.Instance, new JournalHealth(), metrics: null);
         await using var bridge = new OvsSwitch(ovs.Endpoint, ovs.RunFolder, TimeProvider.System, new CallbackLogger(Results.Progress));
         using var host = new EntityHost(
             new HostOptions { Writer = "bench", Incarnation = 1 }, NodeEvents.Catalog, clock, TimeProvider.System, reports);
@@ -54,7 +54,7 @@ internal static class PolicyChangeBenchmark
         await host.AskAsync(Fabric.Entities.Bridge.Id("br-fabric"), new Fabric.Entities.Bridge.Command.Configure(PolicyNode.Configuration()), Context());
         // The pods are in a snapshot, as after a restart: their interfaces don't exist, but their flows do.
         await journal.SaveSnapshotAsync(NodeStateSnapshot.Of(node.State with { Ordering = journal.LastOrdering, Hlc = clock.Next().Hlc }), default);
-        var fold = new NodeFold(journal, NodeEvents.Catalog, clock, AgentFeature.AllCauses);
+        var fold = new NodeProjection(journal, NodeEvents.Catalog, clock, AgentFeature.AllCauses);
         await fold.LoadAsync(default);
         var reconciler = new Reconciler(bridge, fold, AgentTestOptions.NewFlowPlan(), host, TimeProvider.System, reports);
         var (flows, recorded) = (fold.State.Flows, new TaskCompletionSource());
@@ -66,7 +66,7 @@ internal static class PolicyChangeBenchmark
         };
         var running = Task.WhenAll(fold.RunAsync(stop.Token), reconciler.RunAsync(stop.Token));
         await reconciler.AuditAsync(default);
-        await fold.WhenFoldedAsync(journal.LastOrdering, default);
+        await fold.WhenAppliedAsync(journal.LastOrdering, default);
         for (var round = -20; round < rounds; round++)
         {
             var (began, before) = (TimeProvider.System.GetUtcNow(), journal.LastOrdering);

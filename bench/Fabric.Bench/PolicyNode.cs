@@ -46,7 +46,7 @@ internal sealed class PolicyNode
     /// <summary>The change that the last objects have led to.</summary>
     public PoliciesChanged Settle()
     {
-        var followed = Policies.Followed;
+        var followed = Policies.FollowedSelectors;
         var @new = followed.Except(_followed);
         foreach (var selector in @new)
             Peers.Follow(selector);

@@ -70,7 +70,7 @@ internal static class RecoveryBenchmark
     private static async Task<(double Bytes, long Ordering)> SizeAsync(FabricNode fabric)
     {
         await using var journal = SqliteNodeJournal.OpenReadOnly(Path.Combine(fabric.StateFolder, "journal.db"));
-        var horizon = await journal.ReadHorizonAsync(default);
+        var horizon = await journal.ReadExtentAsync(default);
         return (horizon.SizeBytes, horizon.LastOrdering);
     }
 
@@ -79,16 +79,16 @@ internal static class RecoveryBenchmark
     {
         await using var journal = SqliteNodeJournal.Open(Path.Combine(fabric.StateFolder, "journal.db"));
         var clock = new HlcClock(TimeProvider.System, default);
-        var fold = new NodeFold(journal, NodeEvents.Catalog, clock);
+        var fold = new NodeProjection(journal, NodeEvents.Catalog, clock);
         await fold.LoadAsync(default);
         // Of many streams, as history is: an entity's own stream has a snapshot of its own.
         for (var i = 0; i < EventsBefore; i += 1000)
         {
-            var stream = NodeLife.Id(new NodeName($"history{i / 1000}"));
+            var stream = AgentLifecycle.Id(new NodeName($"history{i / 1000}"));
             await AppendAsync(journal, clock, stream, 1000, _ => new NodeEvent.ClockStepped(TimeSpan.FromSeconds(1)));
         }
         Results.Progress($"{EventsBefore:n0} events before the snapshot");
-        fold = new NodeFold(journal, NodeEvents.Catalog, clock);
+        fold = new NodeProjection(journal, NodeEvents.Catalog, clock);
         await fold.LoadAsync(default);
         await fold.SaveSnapshotAsync(default);
         var (pool, address) = fold.State.Pools.Select(p => (p.Key, p.Value.Cidr!.Value.At(900))).First();
@@ -118,7 +118,7 @@ internal static class RecoveryBenchmark
                     Stream = stream, SequenceNr = last + j + 1, CommitId = new CommitId("history", 1, last + 1), Hlc = reading.Hlc,
                     WallTime = reading.Wall, Manifest = NodeEvents.Catalog.ManifestOf(e), Correlation = CorrelationId.None, Crc32C = 0,
                     Payload = NodeEvents.Catalog.Encode(e), Event = e,
-                }.Sealed());
+                }.WithChecksum());
             }
             if (await journal.AppendAsync(new Append(stream, last, events.MoveToImmutable(), Durability.Process, []), default)
                 is not AppendOutcome.Appended)

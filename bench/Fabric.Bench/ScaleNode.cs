@@ -72,12 +72,12 @@ internal sealed class ScaleNode<TStore>(Func<Func<Task>, Task> run, TStore store
     private async Task FollowAsync<TState>(IEntity<TState> entity, PersistenceId id, Action<TState> take)
         where TState : class
     {
-        var fold = new ClusterFold<TState>(entity, id, store, ClusterEvents.Catalog, time);
+        var fold = new ClusterProjection<TState>(entity, id, store, ClusterEvents.Catalog, time);
         await foreach (var step in fold.FollowAsync(CancellationToken.None))
         {
-            if (step is FoldStep<TState>.Folded folded)
+            if (step is ProjectionStep<TState>.EventApplied folded)
                 take(folded.State);
-            else if (step is FoldStep<TState>.SnapshotLoaded jumped)
+            else if (step is ProjectionStep<TState>.SnapshotLoaded jumped)
                 take(jumped.State);
         }
     }

@@ -78,7 +78,7 @@ internal static class TrafficBenchmark
             for (var round = 0; round < 5; round++)
             {
                 var began = Stopwatch.GetTimestamp();
-                TrafficMerge.Of(TrafficReader.Read(path, node, new TrafficQuery(end.AddDays(-1), end, TrafficFilter.All), default).Records);
+                TrafficMerge.Merge(TrafficReader.Read(path, node, new TrafficQuery(end.AddDays(-1), end, TrafficFilter.All), default).Records);
                 queries.Add(began);
             }
             results.Add(new ResultRow($"a query over a day, {FlowsOfDay:n0} flows in each minute; the slowest", "ms", queries.P99.TotalMilliseconds, null, null, "", 1000));

@@ -15,18 +15,18 @@ internal static class KubectlPlugin
     private const string Namespace = AgentPods.Namespace;
 
     /// <summary>Whether this process was started under the plugin's name.</summary>
-    public static bool IsCalled()
+    public static bool IsInvokedAsPlugin()
     {
         // The runtime resolves symbolic links; the kernel keeps the name that the caller used.
         var name = File.ReadAllText("/proc/self/cmdline").Split('\0')[0];
         return Path.GetFileName(name) == Name;
     }
 
-    /// <param name="page">Serves the web UI; null to delegate to a separate program (<see cref="UiCommand"/>).</param>
+    /// <param name="serveUi">Serves the web UI; null to delegate to a separate program (<see cref="UiCommand"/>).</param>
     /// <exception cref="CommandException">There is no kubectl, or no agent runs on the node.</exception>
-    public static async Task<int> RunAsync(string[] args, Func<UiRequest, CancellationToken, Task<int>>? page)
+    public static async Task<int> RunAsync(string[] args, Func<UiRequest, CancellationToken, Task<int>>? serveUi)
     {
-        (var kubectl, args) = Kubectl.From(args);
+        (var kubectl, args) = Kubectl.FromArgs(args);
         args = WithNamespaceLast(args);
         string? node = null;
         // Accept --node only before the command: some commands have an option of the same name.
@@ -36,12 +36,12 @@ internal static class KubectlPlugin
             (node, args) = (joined["--node=".Length..], args[1..]);
         args = WithNamespaceLast(args);
         var isWebUi = args is [UiCommand.Name, ..];
-        if (isWebUi && page is null)
+        if (isWebUi && serveUi is null)
             throw UiCommand.ExecUiProgram();
         // Files are on this machine, and --help needs no cluster.
         if (isWebUi && NeedsNoCluster(args))
-            return await FabricCommand.InvokeAsync(args, page);
-        var (pods, call) = (new AgentPods(kubectl), new PluginCommand(kubectl, node, args, local => FabricCommand.InvokeAsync(local, page)));
+            return await FabricCommand.InvokeAsync(args, serveUi);
+        var (pods, call) = (new AgentPods(kubectl), new PluginCommand(kubectl, node, args, local => FabricCommand.InvokeAsync(local, serveUi)));
         if (await pods.IsExecForbiddenAsync() && await RunWithoutExecAsync(call) is { } exitCode)
             return exitCode;
         if (await pods.ChooseAsync(node) is not { } pod)
@@ -50,15 +50,15 @@ internal static class KubectlPlugin
         {
             // The web UI runs locally for the browser, and reaches the agent through a relay.
             await using var relay = new AdminRelay(() =>
-                kubectl.Start(["exec", "-n", Namespace, "-i", pod, "-c", "fabric-node", "--", "fabric", RelayCommand.Name], redirected: true, hasInput: true));
-            return await FabricCommand.InvokeAsync(["--admin-socket", relay.Path, .. args], page);
+                kubectl.Start(["exec", "-n", Namespace, "-i", pod, "-c", "fabric-node", "--", "fabric", RelayCommand.Name], captureStdout: true, hasInput: true));
+            return await FabricCommand.InvokeAsync(["--admin-socket", relay.Path, .. args], serveUi);
         }
-        (args, var input) = await call.PackAsync();
+        (args, var input) = await call.PrepareRemoteCallAsync();
         string[] terminal = input is not null ? ["-i"] : Console.IsInputRedirected || Console.IsOutputRedirected ? [] : ["-it"];
         using var command = kubectl.Start(
-            ["exec", "-n", Namespace, .. terminal, pod, "-c", "fabric-node", "--", "fabric", .. args], redirected: false, hasInput: input is not null);
+            ["exec", "-n", Namespace, .. terminal, pod, "-c", "fabric-node", "--", "fabric", .. args], captureStdout: false, hasInput: input is not null);
         if (input is not null)
-            await Kubectl.WriteAsync(command, input);
+            await Kubectl.WriteStdinAsync(command, input);
         await command.WaitForExitAsync();
         return command.ExitCode;
     }

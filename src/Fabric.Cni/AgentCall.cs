@@ -10,7 +10,7 @@ internal static unsafe class AgentCall
     private const int DefaultWaitMs = 5_000;
     private const int DefaultDeadlineMs = 120_000;
 
-    public static int Run(Call call)
+    public static int Run(PluginInvocation call)
     {
         var netNs = CniNetNs.NotGiven;
         var netNsDescriptor = -1;
@@ -21,28 +21,28 @@ internal static unsafe class AgentCall
             // DEL continues without the namespace: it is often gone already, with everything in it.
             if (netNsDescriptor < 0 && call.Command != "DEL")
                 return call.Fail(CniErrorCode.InvalidEnvironment,
-                    "CNI_NETNS '" + call.NetNs + "' can't be opened: " + Libc.Describe(Libc.Error));
+                    "CNI_NETNS '" + call.NetNs + "' can't be opened: " + Libc.Describe(Libc.Errno));
         }
         var stdin = call.Stdin;
-        stdin = HostFiles.Include(stdin);
+        stdin = HostFiles.EmbedInConfig(stdin);
         var request = new CniRequestFrame(call.Command, call.ContainerId, call.NetNs, call.IfName, call.Args, call.Path, netNs, stdin).Encode();
         if (request.IsEmpty)
             return call.Fail(CniErrorCode.InvalidEnvironment, "CNI_ARGS and CNI_PATH are together longer than 64 KiB");
 
-        if (SocketPath(call, out var socketPath) is { } fault)
+        if (ResolveSocketPath(call, out var socketPath) is { } fault)
             return fault;
         // A running agent says what is wrong with invalid input, and where. Do not wait for one to start.
         var isObject = TopLevelJson.IsObject(call.Stdin);
-        var waitMs = isObject ? Call.Milliseconds("FABRIC_CNI_WAIT_MS"u8, DefaultWaitMs) : 0;
+        var waitMs = isObject ? PluginInvocation.GetEnvMilliseconds("FABRIC_CNI_WAIT_MS"u8, DefaultWaitMs) : 0;
         using var agent = AgentConnection.Open(socketPath, new Deadline(waitMs), out var errno);
         if (agent is null && !isObject)
             return call.Fail(CniErrorCode.Undecodable,
-                "the network configuration on stdin is not a JSON object: error at " + TopLevelJson.FaultPosition(call.Stdin));
+                "the network configuration on stdin is not a JSON object: error at " + TopLevelJson.ErrorPosition(call.Stdin));
         if (agent is null)
             return FailWithoutAgent(call,
                 "the fabric agent can't be reached at " + socketPath + ": " + Libc.Describe(errno) + "; try again later",
                 "waited " + Number(waitMs) + " ms; is the fabric-node pod of this node running?");
-        var deadlineMs = Call.Milliseconds("FABRIC_CNI_DEADLINE_MS"u8, DefaultDeadlineMs);
+        var deadlineMs = PluginInvocation.GetEnvMilliseconds("FABRIC_CNI_DEADLINE_MS"u8, DefaultDeadlineMs);
         var deadline = new Deadline(deadlineMs);
         var outcome = agent.Send(request.Span, netNsDescriptor, deadline);
         // An agent of another version may answer and close before it has read the whole request. Its answer still counts.
@@ -51,7 +51,7 @@ internal static unsafe class AgentCall
         return FailExchange(call, agent, outcome, deadlineMs);
     }
 
-    private static int ExchangeFrames(Call call, AgentConnection agent, Deadline deadline, int deadlineMs)
+    private static int ExchangeFrames(PluginInvocation call, AgentConnection agent, Deadline deadline, int deadlineMs)
     {
         while (true)
         {
@@ -64,11 +64,11 @@ internal static unsafe class AgentCall
                     var errno = Descriptors.WriteAll(1, result!.Stdout.Span);
                     return errno == 0 ? result.ExitCode : 1;
                 case CniFrameKind.Exec when CniExecFrame.Decode(agent.Payload, out var exec) == CniFrameFault.None:
-                    var ended = DelegatedPlugin.Run(exec!, call.Path, deadline);
+                    var execResult = DelegatedPlugin.Run(exec!, call.Path, deadline);
                     // Runtimes read a plugin's log from stderr, so pass on what the delegated plugin wrote.
-                    if (ended.Outcome is not (CniExecOutcome.NotFound or CniExecOutcome.NotStarted))
-                        _ = Descriptors.WriteAll(2, ended.Stderr.Span);
-                    outcome = agent.Send(ended.Encode().Span, -1, deadline);
+                    if (execResult.Outcome is not (CniExecOutcome.NotFound or CniExecOutcome.NotStarted))
+                        _ = Descriptors.WriteAll(2, execResult.Stderr.Span);
+                    outcome = agent.Send(execResult.Encode().Span, -1, deadline);
                     if (outcome != AgentOutcome.Done)
                         return FailExchange(call, agent, outcome, deadlineMs);
                     break;
@@ -78,7 +78,7 @@ internal static unsafe class AgentCall
         }
     }
 
-    private static int FailExchange(Call call, AgentConnection agent, AgentOutcome outcome, int deadlineMs) => outcome switch
+    private static int FailExchange(PluginInvocation call, AgentConnection agent, AgentOutcome outcome, int deadlineMs) => outcome switch
     {
         AgentOutcome.OtherVersion => call.Fail(
             CniErrorCode.ProtocolMismatch,
@@ -96,21 +96,21 @@ internal static unsafe class AgentCall
     };
 
     /// <summary>Fails a call that the agent did not handle. A DEL first releases its IPAM lease, which needs no agent.</summary>
-    private static int FailWithoutAgent(Call call, string message, string details)
+    private static int FailWithoutAgent(PluginInvocation call, string message, string details)
     {
-        var lease = IpamRelease.Try(call);
+        var lease = IpamRelease.TryRelease(call);
         return call.FailTransient(message, details.Length > 0 && lease.Length > 0 ? details + "; " + lease : details + lease);
     }
 
     /// <summary>Finds the agent's socket. Returns an exit code if the configured path is unusable.</summary>
-    private static int? SocketPath(Call call, out string path)
+    private static int? ResolveSocketPath(PluginInvocation call, out string path)
     {
         var source = "agentSocket";
         path = TopLevelJson.String(call.Stdin, source) ?? "";
         if (path.Length == 0)
         {
             source = CniProtocol.SocketVariable;
-            path = Call.Variable("FABRIC_CNI_SOCKET"u8);
+            path = PluginInvocation.GetEnv("FABRIC_CNI_SOCKET"u8);
         }
         if (path.Length == 0)
             path = CniProtocol.DefaultSocketPath;
@@ -128,7 +128,7 @@ internal static unsafe class AgentCall
             int descriptor;
             do
                 descriptor = Libc.Open(start, Libc.ReadOnly | Libc.CloseOnExec | Libc.NonBlocking);
-            while (descriptor < 0 && Libc.Error == Libc.EINTR);
+            while (descriptor < 0 && Libc.Errno == Libc.EINTR);
             return descriptor;
         }
     }

@@ -43,19 +43,19 @@ internal sealed unsafe class AgentConnection : IDisposable
             var socket = Libc.Socket(Libc.Unix, Libc.Stream | Libc.CloseOnExec | Libc.NonBlocking, 0);
             if (socket < 0)
             {
-                errno = Libc.Error;
+                errno = Libc.Errno;
                 return null;
             }
             int result;
             fixed (byte* start = address)
                 result = Libc.Connect(socket, start, (uint)(2 + length + 1));
-            errno = result == 0 ? 0 : Libc.Error;
+            errno = result == 0 ? 0 : Libc.Errno;
             if (result == 0)
                 return new AgentConnection(path, socket);
             _ = Libc.Close(socket);
-            if (deadline.Passed)
+            if (deadline.HasExpired)
                 return null;
-            Descriptors.Sleep(Math.Min((int)backoff.Next().TotalMilliseconds, Math.Max(1, deadline.Milliseconds)));
+            Descriptors.Sleep(Math.Min((int)backoff.Next().TotalMilliseconds, Math.Max(1, deadline.RemainingMs)));
         }
     }
 
@@ -71,11 +71,11 @@ internal sealed unsafe class AgentConnection : IDisposable
                 descriptor = -1;
                 continue;
             }
-            if (Libc.Error == Libc.EINTR)
+            if (Libc.Errno == Libc.EINTR)
                 continue;
-            if (Libc.Error != Libc.EAGAIN)
+            if (Libc.Errno != Libc.EAGAIN)
                 return AgentOutcome.Closed;
-            if (!Descriptors.Await(_socket, Libc.PollOut, deadline))
+            if (!Descriptors.WaitUntilReady(_socket, Libc.PollOut, deadline))
                 return AgentOutcome.TimedOut;
         }
         return AgentOutcome.Done;
@@ -85,7 +85,7 @@ internal sealed unsafe class AgentConnection : IDisposable
     public AgentOutcome Receive(Deadline deadline)
     {
         var head = new byte[CniProtocol.HeaderLength];
-        var outcome = Fill(head, deadline);
+        var outcome = ReadExactly(head, deadline);
         if (outcome != AgentOutcome.Done)
             return outcome;
         var fault = CniFrameHeader.Read(head, out var header);
@@ -95,12 +95,12 @@ internal sealed unsafe class AgentConnection : IDisposable
         if (fault != CniFrameFault.None)
             return AgentOutcome.Garbled;
         _payload = new byte[header.PayloadLength];
-        return Fill(_payload, deadline);
+        return ReadExactly(_payload, deadline);
     }
 
     public void Dispose() => _ = Libc.Close(_socket);
 
-    private AgentOutcome Fill(Span<byte> bytes, Deadline deadline)
+    private AgentOutcome ReadExactly(Span<byte> bytes, Deadline deadline)
     {
         while (bytes.Length > 0)
         {
@@ -114,11 +114,11 @@ internal sealed unsafe class AgentConnection : IDisposable
             }
             if (count == 0)
                 return AgentOutcome.Closed;
-            if (Libc.Error == Libc.EINTR)
+            if (Libc.Errno == Libc.EINTR)
                 continue;
-            if (Libc.Error != Libc.EAGAIN)
+            if (Libc.Errno != Libc.EAGAIN)
                 return AgentOutcome.Closed;
-            if (!Descriptors.Await(_socket, Libc.PollIn, deadline))
+            if (!Descriptors.WaitUntilReady(_socket, Libc.PollIn, deadline))
                 return AgentOutcome.TimedOut;
         }
         return AgentOutcome.Done;

@@ -5,8 +5,8 @@ internal readonly struct Deadline(int milliseconds)
 {
     private readonly long _end = Environment.TickCount64 + milliseconds;
 
-    public bool Passed => Environment.TickCount64 >= _end;
+    public bool HasExpired => Environment.TickCount64 >= _end;
 
     /// <summary>The milliseconds that are left, at least 0.</summary>
-    public int Milliseconds => (int)Math.Max(0, _end - Environment.TickCount64);
+    public int RemainingMs => (int)Math.Max(0, _end - Environment.TickCount64);
 }

@@ -15,22 +15,22 @@ internal static unsafe class DelegatedPlugin
     public static CniExecResultFrame Run(CniExecFrame exec, string cniPath, Deadline callDeadline)
     {
         // Leave the call a second to report how the plugin ended.
-        var deadline = new Deadline(Math.Min(DeadlineMs, Math.Max(0, callDeadline.Milliseconds - 1_000)));
+        var deadline = new Deadline(Math.Min(DeadlineMs, Math.Max(0, callDeadline.RemainingMs - 1_000)));
         if (Find(exec.Plugin, cniPath) is not { } path)
             return Failed(exec, CniExecOutcome.NotFound, 0, "plugin '" + exec.Plugin + "' not found in CNI_PATH '" + cniPath + "'");
-        var inherited = Environment(out var errno);
+        var inherited = ReadEnvironment(out var errno);
         if (inherited is null)
             return Failed(exec, CniExecOutcome.NotStarted, errno, "/proc/self/environ can't be read: " + Libc.Describe(errno));
         var environment = Override(inherited, exec.Environment);
 
         int* output = stackalloc int[2];
         int* log = stackalloc int[2];
-        var stdin = MemoryFile(exec.Stdin.Span);
+        var stdin = CreateMemoryFile(exec.Stdin.Span);
         if (stdin < 0)
-            return Failed(exec, CniExecOutcome.NotStarted, Libc.Error, "a memory file for the plugin's stdin can't be created: " + Libc.Describe(Libc.Error));
+            return Failed(exec, CniExecOutcome.NotStarted, Libc.Errno, "a memory file for the plugin's stdin can't be created: " + Libc.Describe(Libc.Errno));
         // The failures below leak descriptors. The process then only reports the failure and exits, which closes them.
         if (Libc.Pipe(output, Libc.CloseOnExec) < 0 || Libc.Pipe(log, Libc.CloseOnExec) < 0)
-            return Failed(exec, CniExecOutcome.NotStarted, Libc.Error, "a pipe for the plugin's output can't be created: " + Libc.Describe(Libc.Error));
+            return Failed(exec, CniExecOutcome.NotStarted, Libc.Errno, "a pipe for the plugin's output can't be created: " + Libc.Describe(Libc.Errno));
         // With SIGCHLD ignored, as some parents leave it, the kernel would discard the exit status.
         _ = Libc.Signal(Libc.SigChild, 0);
         var status = Spawn(path, environment, stdin, output[1], log[1], out var pid);
@@ -78,12 +78,12 @@ internal static unsafe class DelegatedPlugin
 
     /// <summary>This process's environment block as the runtime gave it, byte for byte: NAME=VALUE, each ended by a
     /// NUL.</summary>
-    private static byte[]? Environment(out int errno)
+    private static byte[]? ReadEnvironment(out int errno)
     {
         int descriptor;
         fixed (byte* path = "/proc/self/environ"u8)
             descriptor = Libc.Open(path, Libc.ReadOnly | Libc.CloseOnExec);
-        errno = descriptor < 0 ? Libc.Error : 0;
+        errno = descriptor < 0 ? Libc.Errno : 0;
         if (descriptor < 0)
             return null;
         var bytes = Descriptors.ReadAll(descriptor, MaxEnvironment, out errno);
@@ -93,7 +93,7 @@ internal static unsafe class DelegatedPlugin
         return bytes;
     }
 
-    private static List<byte[]> Override(byte[] block, IReadOnlyList<CniOverride> overrides)
+    private static List<byte[]> Override(byte[] block, IReadOnlyList<CniEnvOverride> overrides)
     {
         var result = new List<byte[]>();
         var rest = block.AsSpan();
@@ -103,14 +103,14 @@ internal static unsafe class DelegatedPlugin
             var entry = end < 0 ? rest : rest[..end];
             rest = end < 0 ? default : rest[(end + 1)..];
             if (entry.Length > 0 && !IsOverridden(entry, overrides))
-                result.Add(Terminated(entry));
+                result.Add(NulTerminated(entry));
         }
         foreach (var variable in overrides)
-            result.Add(Terminated(Encoding.UTF8.GetBytes(variable.Name + "=" + variable.Value)));
+            result.Add(NulTerminated(Encoding.UTF8.GetBytes(variable.Name + "=" + variable.Value)));
         return result;
     }
 
-    private static bool IsOverridden(ReadOnlySpan<byte> entry, IReadOnlyList<CniOverride> overrides)
+    private static bool IsOverridden(ReadOnlySpan<byte> entry, IReadOnlyList<CniEnvOverride> overrides)
     {
         var equals = entry.IndexOf((byte)'=');
         var name = equals < 0 ? entry : entry[..equals];
@@ -122,7 +122,7 @@ internal static unsafe class DelegatedPlugin
         return false;
     }
 
-    private static byte[] Terminated(ReadOnlySpan<byte> text)
+    private static byte[] NulTerminated(ReadOnlySpan<byte> text)
     {
         var bytes = new byte[text.Length + 1];
         text.CopyTo(bytes);
@@ -130,7 +130,7 @@ internal static unsafe class DelegatedPlugin
     }
 
     /// <summary>An unnamed file that holds stdin. Unlike a pipe, it can't fill up and block either side.</summary>
-    private static int MemoryFile(ReadOnlySpan<byte> bytes)
+    private static int CreateMemoryFile(ReadOnlySpan<byte> bytes)
     {
         int descriptor;
         fixed (byte* name = "stdin"u8)
@@ -196,25 +196,25 @@ internal static unsafe class DelegatedPlugin
         {
             var ended = Libc.WaitPid(pid, &status, Libc.NoHang);
             if (ended == pid)
-                return Ended(status, out code);
-            if (ended < 0 && Libc.Error != Libc.EINTR)
+                return DecodeWaitStatus(status, out code);
+            if (ended < 0 && Libc.Errno != Libc.EINTR)
             {
-                code = Libc.Error;
+                code = Libc.Errno;
                 return CniExecOutcome.NotStarted;
             }
-            if (deadline.Passed)
+            if (deadline.HasExpired)
                 outcome = CniExecOutcome.TimedOut;
             else
                 Descriptors.Sleep(1);
         }
         _ = Libc.Kill(pid, Libc.SigKill);
-        while (Libc.WaitPid(pid, &status, 0) < 0 && Libc.Error == Libc.EINTR)
+        while (Libc.WaitPid(pid, &status, 0) < 0 && Libc.Errno == Libc.EINTR)
             continue;
         return outcome;
     }
 
     // wait(2): the low seven bits are the signal, the byte above them the exit code.
-    private static CniExecOutcome Ended(int status, out int code)
+    private static CniExecOutcome DecodeWaitStatus(int status, out int code)
     {
         var signal = status & 0x7F;
         code = signal == 0 ? status >> 8 & 0xFF : signal;

@@ -19,9 +19,9 @@ internal static unsafe class Descriptors
                 count = Libc.Read(descriptor, start + length, (nuint)(bytes.Length - length));
             if (count < 0)
             {
-                if (Libc.Error == Libc.EINTR)
+                if (Libc.Errno == Libc.EINTR)
                     continue;
-                errno = Libc.Error;
+                errno = Libc.Errno;
                 return null;
             }
             if (count == 0)
@@ -45,9 +45,9 @@ internal static unsafe class Descriptors
                 count = Libc.Write(descriptor, start, (nuint)bytes.Length);
             if (count < 0)
             {
-                if (Libc.Error == Libc.EINTR)
+                if (Libc.Errno == Libc.EINTR)
                     continue;
-                return Libc.Error;
+                return Libc.Errno;
             }
             bytes = bytes[(int)count..];
         }
@@ -55,15 +55,15 @@ internal static unsafe class Descriptors
     }
 
     /// <summary>Waits until the descriptor is ready; false once the deadline has passed.</summary>
-    public static bool Await(int descriptor, short events, Deadline deadline)
+    public static bool WaitUntilReady(int descriptor, short events, Deadline deadline)
     {
         while (true)
         {
             var poll = new Libc.PollDescriptor { Descriptor = descriptor, Events = events };
-            var ready = Libc.Poll(&poll, 1, deadline.Milliseconds);
+            var ready = Libc.Poll(&poll, 1, deadline.RemainingMs);
             if (ready > 0)
                 return true;
-            if (ready == 0 && deadline.Passed)
+            if (ready == 0 && deadline.HasExpired)
                 return false;
         }
     }

@@ -47,7 +47,7 @@ internal static unsafe partial class Libc
     {
         public int Descriptor;
         public short Events;
-        public short Returned;
+        public short ReturnedEvents;
     }
 
     [StructLayout(LayoutKind.Sequential)]
@@ -201,7 +201,7 @@ internal static unsafe partial class Libc
     public static partial int Kill(int pid, int signal);
 
     /// <summary>The errno of the last call on this thread that sets it.</summary>
-    public static int Error => Marshal.GetLastPInvokeError();
+    public static int Errno => Marshal.GetLastPInvokeError();
 
     /// <summary>The text of an errno as in errno(3), for those that are to be expected here.</summary>
     public static string Describe(int errno) => errno switch

@@ -24,18 +24,18 @@ internal sealed unsafe class PluginCapture(int stdout, int stderr)
         // poll(2) skips negative descriptors, so a closed pipe is marked by -1.
         while (outcome == CniExecOutcome.Exited && (pair[0].Descriptor >= 0 || pair[1].Descriptor >= 0))
         {
-            var ready = Libc.Poll(pair, 2, deadline.Milliseconds);
+            var ready = Libc.Poll(pair, 2, deadline.RemainingMs);
             if (ready <= 0)
             {
-                if (deadline.Passed)
+                if (deadline.HasExpired)
                     outcome = CniExecOutcome.TimedOut;
                 continue;
             }
-            if (pair[0].Descriptor >= 0 && pair[0].Returned != 0
-                && !Take(&pair[0], ref _stdout, ref _stdoutLength, CniExecResultFrame.MaxStdout))
+            if (pair[0].Descriptor >= 0 && pair[0].ReturnedEvents != 0
+                && !ReadChunk(&pair[0], ref _stdout, ref _stdoutLength, CniExecResultFrame.MaxStdout))
                 outcome = CniExecOutcome.OutputTooLong;
-            if (pair[1].Descriptor >= 0 && pair[1].Returned != 0)
-                Take(&pair[1], ref _stderr, ref _stderrLength, CniExecResultFrame.MaxStderr);
+            if (pair[1].Descriptor >= 0 && pair[1].ReturnedEvents != 0)
+                ReadChunk(&pair[1], ref _stderr, ref _stderrLength, CniExecResultFrame.MaxStderr);
         }
         Close(&pair[0]);
         Close(&pair[1]);
@@ -43,13 +43,13 @@ internal sealed unsafe class PluginCapture(int stdout, int stderr)
     }
 
     /// <summary>Reads once. Drops what exceeds the limit, and returns false then.</summary>
-    private static bool Take(Libc.PollDescriptor* pipe, ref byte[] bytes, ref int length, int limit)
+    private static bool ReadChunk(Libc.PollDescriptor* pipe, ref byte[] bytes, ref int length, int limit)
     {
         var chunk = stackalloc byte[4096];
         var count = (int)Libc.Read(pipe->Descriptor, chunk, 4096);
         if (count <= 0)
         {
-            if (count == 0 || Libc.Error != Libc.EINTR)
+            if (count == 0 || Libc.Errno != Libc.EINTR)
                 Close(pipe);
             return true;
         }

@@ -14,9 +14,9 @@ internal static class Program
     {
         // Ignore SIGPIPE: if a peer closes early, the write fails and the error can be reported.
         _ = Libc.Signal(Libc.SigPipe, 1);
-        var call = Call.FromEnvironment();
+        var call = PluginInvocation.FromEnvironment();
         if (call.Command.Length == 0 && Libc.IsTerminal(0) == 1)
-            return Usage();
+            return PrintUsage();
 
         // The request's other fields and headers must fit beside the configuration.
         const int stdinLimit = CniProtocol.MaxPayloadLength - 64 * 1024;
@@ -29,17 +29,17 @@ internal static class Program
         call.CniVersion = TopLevelJson.String(stdin, "cniVersion");
 
         if (call.Command == "VERSION")
-            return Version(call);
-        if (CniEnvironment.Fault(call.Command, call.ContainerId, call.NetNs, call.IfName, call.Path) is { } fault)
+            return PrintVersion(call);
+        if (CniEnvironment.Validate(call.Command, call.ContainerId, call.NetNs, call.IfName, call.Path) is { } fault)
             return call.Fail(CniErrorCode.InvalidEnvironment, "invalid environment: " + fault);
         return TopLevelJson.String(stdin, "type") == "loopback" ? LoopbackPlugin.Run(call) : AgentCall.Run(call);
     }
 
     /// <summary>Handles VERSION locally, so that a runtime can probe the binary while no agent is running.</summary>
-    private static int Version(Call call)
+    private static int PrintVersion(PluginInvocation call)
     {
         if (call.Stdin.Length > 0 && !TopLevelJson.IsObject(call.Stdin))
-            return call.Fail(CniErrorCode.Undecodable, "VERSION: stdin is not a JSON object: error at " + TopLevelJson.FaultPosition(call.Stdin));
+            return call.Fail(CniErrorCode.Undecodable, "VERSION: stdin is not a JSON object: error at " + TopLevelJson.ErrorPosition(call.Stdin));
         var supported = CniProtocol.SupportedVersions;
         var json = new StringBuilder(128)
             .Append("{\"cniVersion\":\"")
@@ -50,10 +50,10 @@ internal static class Program
         return Descriptors.WriteAll(1, Encoding.UTF8.GetBytes(json.Append("]}\n").ToString())) == 0 ? 0 : 1;
     }
 
-    private static int Usage()
+    private static int PrintUsage()
     {
         var text = new StringBuilder(512)
-            .Append("CNI fabric plugin v").Append(ThisVersion.Text)
+            .Append("CNI fabric plugin v").Append(BuildVersion.Text)
             .Append("\nCNI protocol versions supported:");
         var supported = CniProtocol.SupportedVersions;
         for (var i = 0; i < supported.Length; i++)

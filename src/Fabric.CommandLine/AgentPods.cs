@@ -18,13 +18,13 @@ public sealed class AgentPods(Kubectl kubectl)
     private static readonly TimeSpan NextProbeAfter = TimeSpan.FromSeconds(2);
 
     /// <summary>The notice that names the chosen node, if the user did not specify one.</summary>
-    public static string Chosen(string node) => $"fabric: querying node {node}; choose another with kubectl fabric --node NAME";
+    public static string ChosenNodeNotice(string node) => $"fabric: querying node {node}; choose another with kubectl fabric --node NAME";
 
     /// <summary>Whether the API server says that the user may not exec. If it does not answer, the next call of kubectl reports that.</summary>
     public async Task<bool> IsExecForbiddenAsync()
     {
         // A credential plugin may need the terminal for a login.
-        using var check = kubectl.Start(["auth", "can-i", "create", "pods", "--subresource=exec", "-n", Namespace], redirected: true);
+        using var check = kubectl.Start(["auth", "can-i", "create", "pods", "--subresource=exec", "-n", Namespace], captureStdout: true);
         var answer = await check.StandardOutput.ReadToEndAsync();
         await check.WaitForExitAsync();
         return answer.StartsWith("no", StringComparison.Ordinal);
@@ -39,7 +39,7 @@ public sealed class AgentPods(Kubectl kubectl)
         [
             "get", "pods", "-n", Namespace, "-l", Selector, "--field-selector", $"status.phase=Running{(node is null ? "" : $",spec.nodeName={node}")}",
             "-o", $"jsonpath={Columns}",
-        ], redirected: true);
+        ], captureStdout: true);
         var lines = (await get.StandardOutput.ReadToEndAsync()).Split('\n', StringSplitOptions.RemoveEmptyEntries);
         await get.WaitForExitAsync();
         if (get.ExitCode != 0)
@@ -61,19 +61,19 @@ public sealed class AgentPods(Kubectl kubectl)
                 await Console.Error.WriteLineAsync($"fabric: the agent of {pods[0].Node} is not ready; if the node is down, kubectl gives up after 30 s");
             return pods[0].Name;
         }
-        var chosen = await FirstToAnswerAsync(new Queue<Pod>(pods.Take(MaxProbes)));
-        await Console.Error.WriteLineAsync(Chosen(chosen.Node));
+        var chosen = await FindResponsivePodAsync(new Queue<Pod>(pods.Take(MaxProbes)));
+        await Console.Error.WriteLineAsync(ChosenNodeNotice(chosen.Node));
         return chosen.Name;
     }
 
-    private static async Task<string?> FaultOfAsync(Process probe)
+    private static async Task<string?> ReadErrorAsync(Process probe)
     {
         var (output, error) = (probe.StandardOutput.ReadToEndAsync(), probe.StandardError.ReadToEndAsync());
         await Task.WhenAll(output, error, probe.WaitForExitAsync());
         return probe.ExitCode == 0 ? null : (await error).Trim();
     }
 
-    private async Task<Pod> FirstToAnswerAsync(Queue<Pod> untried)
+    private async Task<Pod> FindResponsivePodAsync(Queue<Pod> untried)
     {
         var (processes, running, faults) = (new List<Process>(), new Dictionary<Task<string?>, Pod>(), new List<string>());
         try
@@ -82,8 +82,8 @@ public sealed class AgentPods(Kubectl kubectl)
             {
                 if (untried.TryDequeue(out var next))
                 {
-                    processes.Add(kubectl.Start(["exec", "-n", Namespace, next.Name, "-c", "fabric-node", "--", "fabric", "--version"], true, isQuiet: true));
-                    running[FaultOfAsync(processes[^1])] = next;
+                    processes.Add(kubectl.Start(["exec", "-n", Namespace, next.Name, "-c", "fabric-node", "--", "fabric", "--version"], true, captureStderr: true));
+                    running[ReadErrorAsync(processes[^1])] = next;
                 }
                 await Task.WhenAny([.. running.Keys, Task.Delay(untried.Count > 0 ? NextProbeAfter : Timeout.InfiniteTimeSpan)]);
                 foreach (var (probe, pod) in running.Where(r => r.Key.IsCompleted).ToArray())

@@ -6,7 +6,7 @@ public static class ExitCode
     public const int Ok = 0;
 
     /// <summary>The command completed and found a problem.</summary>
-    public const int Wrong = 1;
+    public const int Failure = 1;
 
     public const int Usage = 2;
 

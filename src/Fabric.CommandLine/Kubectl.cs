@@ -9,7 +9,7 @@ namespace Fabric.CommandLine;
 public sealed class Kubectl(ImmutableArray<string> options)
 {
     /// <summary>kubectl's global connection options that take a value. No Fabric command uses any of these names.</summary>
-    private static readonly string[] s_names =
+    private static readonly string[] s_optionNames =
     [
         "--kubeconfig", "--context", "--cluster", "--user", "--server", "--token", "--as", "--as-group", "--as-uid", "--certificate-authority",
         "--client-certificate", "--client-key", "--tls-server-name", "--request-timeout",
@@ -19,33 +19,33 @@ public sealed class Kubectl(ImmutableArray<string> options)
 
     /// <summary>Extracts kubectl's options from any position in the arguments.</summary>
     /// <exception cref="CommandException">An option has no value.</exception>
-    public static (Kubectl Kubectl, string[] Others) From(string[] args)
+    public static (Kubectl Kubectl, string[] Others) FromArgs(string[] args)
     {
-        var (own, others) = (new List<string>(), new List<string>());
+        var (kubectlArgs, others) = (new List<string>(), new List<string>());
         for (var i = 0; i < args.Length; i++)
         {
             var name = args[i].Split('=')[0];
-            if (!s_names.Contains(name) && name != "--insecure-skip-tls-verify")
+            if (!s_optionNames.Contains(name) && name != "--insecure-skip-tls-verify")
                 others.Add(args[i]);
-            else if (args[i] != name || !s_names.Contains(name))
-                own.Add(args[i]);
+            else if (args[i] != name || !s_optionNames.Contains(name))
+                kubectlArgs.Add(args[i]);
             else if (++i < args.Length)
-                own.Add($"{name}={args[i]}");
+                kubectlArgs.Add($"{name}={args[i]}");
             else
                 throw new CommandException(ExitCode.Usage, $"{name} needs a value, as for kubectl");
         }
-        return (new Kubectl([.. own]), [.. others]);
+        return (new Kubectl([.. kubectlArgs]), [.. others]);
     }
 
-    /// <param name="isQuiet">Whether standard error is redirected too.</param>
+    /// <param name="captureStderr">Whether standard error is redirected too.</param>
     /// <exception cref="CommandException">kubectl can't be started.</exception>
-    public Process Start(IEnumerable<string> arguments, bool redirected, bool hasInput = false, bool isQuiet = false)
+    public Process Start(IEnumerable<string> arguments, bool captureStdout, bool hasInput = false, bool captureStderr = false)
     {
         try
         {
             return Process.Start(new ProcessStartInfo("kubectl", [.. options, .. arguments])
             {
-                RedirectStandardOutput = redirected, RedirectStandardInput = hasInput, RedirectStandardError = isQuiet,
+                RedirectStandardOutput = captureStdout, RedirectStandardInput = hasInput, RedirectStandardError = captureStderr,
             })!;
         }
         catch (Win32Exception e)
@@ -59,12 +59,12 @@ public sealed class Kubectl(ImmutableArray<string> options)
     /// <exception cref="CommandException">It failed or timed out; the message is kubectl's.</exception>
     public async Task<string> ReadAsync(IReadOnlyList<string> arguments, CancellationToken cancellationToken, string? input = null)
     {
-        var (exitCode, output, error) = await TryAsync(arguments, cancellationToken, input);
+        var (exitCode, output, error) = await TryRunAsync(arguments, cancellationToken, input);
         return exitCode == 0 ? output : throw new CommandException(ExitCode.Unreachable, error);
     }
 
     /// <summary>Like <see cref="ReadAsync"/>, for a command whose output is needed even if it fails.</summary>
-    public async Task<(int ExitCode, string Output, string Error)> TryAsync(
+    public async Task<(int ExitCode, string Output, string Error)> TryRunAsync(
         IReadOnlyList<string> arguments, CancellationToken cancellationToken, string? input = null)
     {
         using var output = new MemoryStream();
@@ -88,11 +88,11 @@ public sealed class Kubectl(ImmutableArray<string> options)
     {
         using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         deadline.CancelAfter(s_timeout);
-        using var process = Start(arguments, redirected: true, hasInput: true, isQuiet: true);
+        using var process = Start(arguments, captureStdout: true, hasInput: true, captureStderr: true);
         try
         {
             var error = process.StandardError.ReadToEndAsync(deadline.Token);
-            await Task.WhenAll(WriteAsync(process, Encoding.UTF8.GetBytes(input ?? "")),
+            await Task.WhenAll(WriteStdinAsync(process, Encoding.UTF8.GetBytes(input ?? "")),
                 process.StandardOutput.BaseStream.CopyToAsync(output, deadline.Token), error);
             await process.WaitForExitAsync(deadline.Token);
             // Ctrl-C also reaches kubectl, which may exit before this process has handled the signal.
@@ -110,7 +110,7 @@ public sealed class Kubectl(ImmutableArray<string> options)
     }
 
     /// <summary>Writes all of a process's standard input, and closes it.</summary>
-    public static async Task WriteAsync(Process process, byte[] input)
+    public static async Task WriteStdinAsync(Process process, byte[] input)
     {
         try
         {

@@ -36,12 +36,12 @@ public sealed record TeamScope(string Namespace, DateTimeOffset Since, TimeSpan 
     public bool Owns(string? key) => key?.StartsWith($"{Namespace}/", StringComparison.Ordinal) == true;
 
     /// <summary>Redacts an answer's "as of" details: the name of an unreadable event is hidden.</summary>
-    public static AsOfAnswer? MomentOf(AsOfAnswer? asOf) => asOf is null ? null
-        : new AsOfAnswer(asOf.Time, asOf.Ordering, asOf.Journal, asOf.Gap, asOf.StoppedAt is null ? null : "an event of a newer version");
+    public static AsOfInfo? RedactAsOf(AsOfInfo? asOf) => asOf is null ? null
+        : new AsOfInfo(asOf.Time, asOf.Ordering, asOf.Journal, asOf.Gap, asOf.StoppedAt is null ? null : "an event of a newer version");
 
     /// <summary>The start of the part of a time range that the team may see.</summary>
     /// <exception cref="CommandException">The range is too long, or ends before the namespace was created.</exception>
-    public DateTimeOffset StartOf(DateTimeOffset since, DateTimeOffset until)
+    public DateTimeOffset ClampStart(DateTimeOffset since, DateTimeOffset until)
     {
         if (until - since > MaxRange + s_tolerance)
             throw new CommandException(ExitCode.Usage, $"a query may cover at most {MaxRange.TotalHours:0} hours: choose a later --since, or add --until");

@@ -62,19 +62,19 @@ public sealed class AddressPool : IEntity<AddressPool.State>
     /// <param name="Subnet">Null in the default network, where each block reserves a gateway and the host's source address towards pods.</param>
     public sealed record State(Cidr? Cidr, [property: JsonPropertyName("lending")] Allocator<IpAddress> Allocator, NetworkSubnet? Subnet = null)
     {
-        /// <summary>The stored form of <see cref="Added"/>.</summary>
+        /// <summary>The stored form of <see cref="ExtraBlocks"/>.</summary>
         public ImmutableArray<PoolBlock>? AddedBlocks { get; init; }
 
         [JsonIgnore]
-        public ImmutableArray<PoolBlock> Added => AddedBlocks ?? [];
+        public ImmutableArray<PoolBlock> ExtraBlocks => AddedBlocks ?? [];
 
         /// <summary>Oldest first.</summary>
         [JsonIgnore]
-        public ImmutableArray<PoolBlock> Blocks => Cidr is { } first ? [new PoolBlock(first, Subnet), .. Added] : Added;
+        public ImmutableArray<PoolBlock> Blocks => Cidr is { } first ? [new PoolBlock(first, Subnet), .. ExtraBlocks] : ExtraBlocks;
 
         public PoolBlock? BlockOf(IpAddress address) => Blocks.FirstOrDefault(block => block.Cidr.Contains(address));
 
-        public IEnumerable<AttachmentId> HoldersIn(Cidr block) => Allocator.Holders.Where(held => block.Contains(held.Key)).Select(held => held.Value);
+        public IEnumerable<AttachmentId> OwnersIn(Cidr block) => Allocator.Holders.Where(held => block.Contains(held.Key)).Select(held => held.Value);
 
         public UInt128 CountUsable() => Blocks.Aggregate(UInt128.Zero, (sum, block) => sum + block.CountUsable());
 
@@ -91,7 +91,7 @@ public sealed class AddressPool : IEntity<AddressPool.State>
 
         public string ListBlocks() => string.Join(", ", Blocks.Select(block => block.Cidr));
 
-        internal State Without(Cidr cidr) => this with { AddedBlocks = Added.RemoveAll(block => block.Cidr == cidr) is [_, ..] left ? left : null };
+        internal State WithoutBlock(Cidr cidr) => this with { AddedBlocks = ExtraBlocks.RemoveAll(block => block.Cidr == cidr) is [_, ..] remaining ? remaining : null };
     }
 
     public string Kind => PersistenceKind;
@@ -113,7 +113,7 @@ public sealed class AddressPool : IEntity<AddressPool.State>
         Command.AddBlock add => Decision.AcceptAndReply(new Reply.Opened(), new PoolEvent.BlockAdded(add.Block)),
         Command.RemoveBlock remove => RemoveBlock(state, remove),
         Command.Close when state.Cidr is null => Decision.AcceptAndReply(new Reply.Closed()),
-        Command.Close when state.Allocator.Held.Count > 0 => Decision.Reject(RejectionCode.AddressesHeld,
+        Command.Close when state.Allocator.Held.Count > 0 => Decision.Reject(RejectionCode.AddressesStillInUse,
             $"{state.Allocator.Held.Count} addresses of {state.Cidr} are held, the first by {state.Allocator.Held.Keys.First()}"),
         Command.Close close => Decision.AcceptAndReply(new Reply.Closed(), new PoolEvent.PoolClosed(state.Cidr.Value, close.Reason)),
         Command.Allocate allocate => Allocate(state, allocate, at),
@@ -125,10 +125,10 @@ public sealed class AddressPool : IEntity<AddressPool.State>
 
     public State Evolve(State state, IEvent e) => e switch
     {
-        PoolEvent.PoolOpened opened => state.Without(opened.Cidr) with { Cidr = opened.Cidr, Subnet = opened.Subnet },
+        PoolEvent.PoolOpened opened => state.WithoutBlock(opened.Cidr) with { Cidr = opened.Cidr, Subnet = opened.Subnet },
         PoolEvent.PoolClosed => state with { Cidr = null, AddedBlocks = null },
-        PoolEvent.BlockAdded added => state with { AddedBlocks = state.Without(added.Block.Cidr).Added.Add(added.Block) },
-        PoolEvent.BlockRemoved removed => state.Without(removed.Cidr),
+        PoolEvent.BlockAdded added => state with { AddedBlocks = state.WithoutBlock(added.Block.Cidr).ExtraBlocks.Add(added.Block) },
+        PoolEvent.BlockRemoved removed => state.WithoutBlock(removed.Cidr),
         PoolEvent.AddressAllocated taken => state with { Allocator = state.Allocator.Assign(taken.Attachment, taken.Address) },
         PoolEvent.AddressReleased released => state with { Allocator = state.Allocator.Release(released.Attachment, released.Address, released.At) },
         _ => throw new UnreachableException(e.ToString()),
@@ -140,10 +140,10 @@ public sealed class AddressPool : IEntity<AddressPool.State>
 
     private static Decision RemoveBlock(State state, Command.RemoveBlock remove)
     {
-        if (!state.Added.Any(block => block.Cidr == remove.Cidr))
+        if (!state.ExtraBlocks.Any(block => block.Cidr == remove.Cidr))
             return Decision.AcceptAndReply(new Reply.Closed());
-        return !remove.IsLost && state.HoldersIn(remove.Cidr).Any()
-            ? Decision.Reject(RejectionCode.AddressesHeld, $"an address of {remove.Cidr} is held by {state.HoldersIn(remove.Cidr).First()}")
+        return !remove.IsLost && state.OwnersIn(remove.Cidr).Any()
+            ? Decision.Reject(RejectionCode.AddressesStillInUse, $"an address of {remove.Cidr} is held by {state.OwnersIn(remove.Cidr).First()}")
             : Decision.AcceptAndReply(new Reply.Closed(), new PoolEvent.BlockRemoved(remove.Cidr, remove.Reason));
     }
 
@@ -155,7 +155,7 @@ public sealed class AddressPool : IEntity<AddressPool.State>
         if (allocator.Held.TryGetValue(command.Attachment, out var held))
         {
             return command.Requested is { } other && other != held
-                ? Decision.Reject(RejectionCode.AddressDiffers, $"{command.Attachment} already holds {held}, not {other}")
+                ? Decision.Reject(RejectionCode.AddressMismatch, $"{command.Attachment} already holds {held}, not {other}")
                 : Decision.AcceptAndReply(ReplyFor(state, held));
         }
         if (command.Requested is { } requested)
@@ -163,7 +163,7 @@ public sealed class AddressPool : IEntity<AddressPool.State>
         // Older blocks are filled first, so that the newer ones become empty and can be returned.
         foreach (var block in blocks)
         {
-            if (block.NextFit(allocator.Last, address => allocator.IsHeld(address) || allocator.IsQuarantined(address, at)) is { } next)
+            if (block.NextFit(allocator.Last, address => allocator.IsAllocated(address) || allocator.IsQuarantined(address, at)) is { } next)
                 return Assign(state, command.Attachment, next, wasQuarantined: false);
         }
         // Assign a quarantined address rather than refuse the pod. The event records that.
@@ -176,11 +176,11 @@ public sealed class AddressPool : IEntity<AddressPool.State>
     {
         var isClaimed = command.IsClaimed && state.Subnet?.Cidr.Contains(address) == true;
         if ((isClaimed ? state.Blocks[0] : state.BlockOf(address)) is not { } block)
-            return Decision.Reject(RejectionCode.AddressOutside, $"{address} is not in this node's pod CIDR {state.ListBlocks()}");
+            return Decision.Reject(RejectionCode.AddressOutOfRange, $"{address} is not in this node's pod CIDR {state.ListBlocks()}");
         if (block.IsReserved(address))
             return Decision.Reject(RejectionCode.AddressReserved, $"{address} is reserved in {block.Cidr}");
         return state.Allocator.Holders.TryGetValue(address, out var holder)
-            ? Decision.Reject(RejectionCode.AddressHeld, $"{address} is held by {holder}")
+            ? Decision.Reject(RejectionCode.AddressInUse, $"{address} is held by {holder}")
             : Assign(state, command.Attachment, address, wasQuarantined: block.Claim is null && state.Allocator.IsQuarantined(address, at));
     }
 

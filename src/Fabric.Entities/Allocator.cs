@@ -39,7 +39,7 @@ public sealed record Allocator<T>(
         Quarantined = Quarantined.RemoveRange(Quarantined.Where(r => at - r.Value >= Quarantine).Select(r => r.Key)).SetItem(number, at),
     };
 
-    public bool IsHeld(T number) => Holders.ContainsKey(number);
+    public bool IsAllocated(T number) => Holders.ContainsKey(number);
 
     /// <summary>Whether the number was released less than <see cref="Quarantine"/> ago. Setting the clock back does not end a quarantine.</summary>
     public bool IsQuarantined(T number, DateTimeOffset at) => Quarantined.TryGetValue(number, out var since) && at - since < Quarantine;

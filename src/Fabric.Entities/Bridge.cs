@@ -27,7 +27,7 @@ public sealed class Bridge : IEntity<Bridge.State>
         }
 
         /// <remarks>The node's own addresses, the routed CIDRs, the direct MTU and the reserved bytes stay as they are.</remarks>
-        public sealed record Configure(BridgeEvent.BridgeConfigured Wanted) : Command;
+        public sealed record Configure(BridgeEvent.BridgeConfigured Desired) : Command;
 
         /// <param name="Addresses">As <see cref="BridgeEvent.BridgeConfigured.NodeAddresses"/>.</param>
         public sealed record SetNodeAddresses(ImmutableArray<IpAddress> Addresses) : Command;
@@ -39,12 +39,12 @@ public sealed class Bridge : IEntity<Bridge.State>
         public sealed record SetDirectMtu(int? MtuBytes) : Command;
 
         /// <param name="Bytes">As <see cref="BridgeEvent.BridgeConfigured.ReservedBytes"/>.</param>
-        public sealed record ReserveBytes(int Bytes) : Command;
+        public sealed record ReserveMtuBytes(int Bytes) : Command;
 
         /// <param name="Number">The number that the port has already; null for any.</param>
-        public sealed record TakeOfPort(AttachmentId Attachment, OfPort? Number = null) : Command;
+        public sealed record AllocateOfPort(AttachmentId Attachment, OfPort? Number = null) : Command;
 
-        public sealed record FreeOfPort(AttachmentId Attachment) : Command;
+        public sealed record ReleaseOfPort(AttachmentId Attachment) : Command;
     }
 
     public abstract record Reply : IReply
@@ -55,9 +55,9 @@ public sealed class Bridge : IEntity<Bridge.State>
 
         public sealed record Configured : Reply;
 
-        public sealed record Taken(OfPort OfPort) : Reply;
+        public sealed record OfPortGranted(OfPort OfPort) : Reply;
 
-        public sealed record Freed : Reply;
+        public sealed record OfPortReturned : Reply;
     }
 
     public sealed record State(BridgeEvent.BridgeConfigured? Configured, [property: JsonPropertyName("lending")] Allocator<OfPort> Allocator);
@@ -74,27 +74,27 @@ public sealed class Bridge : IEntity<Bridge.State>
 
     public Decision Decide(State state, ICommand command, DateTimeOffset at) => command switch
     {
-        Command.Configure configure => Configure(state, WithReserve(
-            WithRouted(configure.Wanted, state.Configured?.RoutedCidrs ?? []) with
+        Command.Configure configure => Configure(state, WithReservedBytes(
+            WithRoutedCidrs(configure.Desired, state.Configured?.RoutedCidrs ?? []) with
             {
                 NodeAddresses = state.Configured?.NodeAddresses, DirectMtuBytes = state.Configured?.DirectMtuBytes,
             },
             state.Configured?.ReservedBytes ?? 0)),
-        Command.SetRoutedCidrs set => Configure(state, state.Configured is { } bridge ? WithRouted(bridge, set.Cidrs) : null),
-        Command.ReserveBytes set => Configure(state, state.Configured is { } bridge ? WithReserve(bridge, set.Bytes) : null),
+        Command.SetRoutedCidrs set => Configure(state, state.Configured is { } bridge ? WithRoutedCidrs(bridge, set.Cidrs) : null),
+        Command.ReserveMtuBytes set => Configure(state, state.Configured is { } bridge ? WithReservedBytes(bridge, set.Bytes) : null),
         Command.SetDirectMtu set => Configure(state, state.Configured is { } bridge ? bridge with { DirectMtuBytes = set.MtuBytes } : null),
         Command.SetNodeAddresses set => Configure(state, state.Configured is { } configured
             ? configured with { NodeAddresses = set.Addresses.IsEmpty ? null : set.Addresses }
             : null),
-        Command.TakeOfPort take when state.Allocator.Held.TryGetValue(take.Attachment, out var held) =>
-            Decision.AcceptAndReply(new Reply.Taken(held)),
-        Command.TakeOfPort { Number: { } number } take => state.Allocator.IsHeld(number)
-            ? Decision.Reject(RejectionCode.OfPortHeld, $"ofport {number} is held by {state.Allocator.Holders[number]}")
-            : Assign(take.Attachment, number, wasQuarantined: state.Allocator.IsQuarantined(number, at)),
-        Command.TakeOfPort take => AssignNext(state.Allocator, take.Attachment, at),
-        Command.FreeOfPort free when state.Allocator.Held.TryGetValue(free.Attachment, out var ofPort) =>
-            Decision.AcceptAndReply(new Reply.Freed(), new BridgeEvent.OfPortFreed(free.Attachment, ofPort, at)),
-        Command.FreeOfPort => Decision.AcceptAndReply(new Reply.Freed()),
+        Command.AllocateOfPort allocate when state.Allocator.Held.TryGetValue(allocate.Attachment, out var held) =>
+            Decision.AcceptAndReply(new Reply.OfPortGranted(held)),
+        Command.AllocateOfPort { Number: { } number } allocate => state.Allocator.IsAllocated(number)
+            ? Decision.Reject(RejectionCode.OfPortInUse, $"ofport {number} is held by {state.Allocator.Holders[number]}")
+            : Assign(allocate.Attachment, number, wasQuarantined: state.Allocator.IsQuarantined(number, at)),
+        Command.AllocateOfPort allocate => AssignNext(state.Allocator, allocate.Attachment, at),
+        Command.ReleaseOfPort release when state.Allocator.Held.TryGetValue(release.Attachment, out var ofPort) =>
+            Decision.AcceptAndReply(new Reply.OfPortReturned(), new BridgeEvent.OfPortFreed(release.Attachment, ofPort, at)),
+        Command.ReleaseOfPort => Decision.AcceptAndReply(new Reply.OfPortReturned()),
         _ => throw new UnreachableException(command.ToString()),
     };
 
@@ -110,14 +110,14 @@ public sealed class Bridge : IEntity<Bridge.State>
 
     public IEnumerable<Effect> Resume(State state) => [];
 
-    private static Decision Configure(State state, BridgeEvent.BridgeConfigured? wanted) => wanted is null || wanted == state.Configured
+    private static Decision Configure(State state, BridgeEvent.BridgeConfigured? desired) => desired is null || desired == state.Configured
         ? Decision.AcceptAndReply(new Reply.Configured())
-        : Decision.AcceptAndReply(new Reply.Configured(), wanted);
+        : Decision.AcceptAndReply(new Reply.Configured(), desired);
 
-    private static BridgeEvent.BridgeConfigured WithReserve(BridgeEvent.BridgeConfigured bridge, int bytes) =>
+    private static BridgeEvent.BridgeConfigured WithReservedBytes(BridgeEvent.BridgeConfigured bridge, int bytes) =>
         bridge with { MtuBytes = bridge.MtuBytes + bridge.ReservedBytes - bytes, ReservedBytes = bytes };
 
-    private static BridgeEvent.BridgeConfigured WithRouted(BridgeEvent.BridgeConfigured bridge, ImmutableArray<Cidr> cidrs) =>
+    private static BridgeEvent.BridgeConfigured WithRoutedCidrs(BridgeEvent.BridgeConfigured bridge, ImmutableArray<Cidr> cidrs) =>
         bridge with { ClusterCidrs = bridge.PodCidrRanges.AddRange(cidrs), RoutedCidrs = cidrs.IsEmpty ? null : cidrs };
 
     private static Decision AssignNext(Allocator<OfPort> allocator, AttachmentId attachment, DateTimeOffset at)
@@ -127,7 +127,7 @@ public sealed class Bridge : IEntity<Bridge.State>
         for (var i = 0; i < Usable; i++)
         {
             var candidate = new OfPort((ushort)(FirstPodOfPort + (start + i) % Usable));
-            if (!allocator.IsHeld(candidate) && !allocator.IsQuarantined(candidate, at))
+            if (!allocator.IsAllocated(candidate) && !allocator.IsQuarantined(candidate, at))
                 return Assign(attachment, candidate, wasQuarantined: false);
         }
         return allocator.OldestQuarantined(static _ => true) is { } quarantined
@@ -136,5 +136,5 @@ public sealed class Bridge : IEntity<Bridge.State>
     }
 
     private static Decision Assign(AttachmentId attachment, OfPort ofPort, bool wasQuarantined) =>
-        Decision.AcceptAndReply(new Reply.Taken(ofPort), new BridgeEvent.OfPortTaken(attachment, ofPort, wasQuarantined));
+        Decision.AcceptAndReply(new Reply.OfPortGranted(ofPort), new BridgeEvent.OfPortTaken(attachment, ofPort, wasQuarantined));
 }

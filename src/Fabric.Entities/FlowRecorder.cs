@@ -55,7 +55,7 @@ public sealed class FlowRecorder : IRecordEntity<FlowRecorder.State>
 
     public IEnumerable<Effect> Resume(State state) => [];
 
-    public IEvent Gap(State state, DateTimeOffset from, DateTimeOffset to, string reason) =>
+    public IEvent CreateGapEvent(State state, DateTimeOffset from, DateTimeOffset to, string reason) =>
         new FlowEvent.HistoryGap(from, to, reason, [.. state.Programmed])
         {
             Texts = [.. state.Texts.Where(t => state.Programmed.Contains(t.Key)).Select(t => (t.Key, t.Value))],

@@ -17,7 +17,7 @@ public static class GatewayLayout
     public static IpAddress NextHop(bool isV6) => isV6 ? s_nextHopV6 : s_nextHopV4;
 
     /// <summary>In each pod CIDR, address 1 is the gateway. Address 2 is the host's source address towards pods.</summary>
-    public sealed record Address(IpAddress Value, bool IsIdentity);
+    public sealed record Address(IpAddress Value, bool IsHostSource);
 
     /// <summary>The gateway device's addresses, in the order in which to add them.</summary>
     /// <remarks>
@@ -25,13 +25,13 @@ public static class GatewayLayout
     /// </remarks>
     public static IEnumerable<Address> Addresses(ImmutableArray<Cidr> podCidrs) => podCidrs.SelectMany(cidr =>
     {
-        var (gateway, identity) = (new Address(cidr.At(1), false), new Address(cidr.At(2), true));
-        return cidr.IsV6 ? (Address[])[identity, gateway] : [gateway, identity];
+        var (gateway, hostSource) = (new Address(cidr.At(1), false), new Address(cidr.At(2), true));
+        return cidr.IsV6 ? (Address[])[hostSource, gateway] : [gateway, hostSource];
     });
 
     /// <summary>The additional CIDRs that the host routes to the bridge with <c>--services all</c>.</summary>
     public static ImmutableArray<Cidr> ServiceDestinations(ImmutableArray<Cidr> serviceCidrs) =>
-        [.. serviceCidrs, ServicePortal.Link(false), ServicePortal.Link(true)];
+        [.. serviceCidrs, ServicePortal.Subnet(false), ServicePortal.Subnet(true)];
 
     /// <summary>The routes to all pods, with address 2 of the pod CIDR as source.</summary>
     public static IEnumerable<(Cidr Destination, IpAddress NextHop, IpAddress Source)> Routes(

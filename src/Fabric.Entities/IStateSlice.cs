@@ -8,7 +8,7 @@ namespace Fabric.Entities;
 public interface IStateSlice : IContribution
 {
     /// <summary>Its property in the state's snapshot, which is a storage format. Null if the feature stores it elsewhere.</summary>
-    (string Name, JsonTypeInfo Type)? Stored { get; }
+    (string Name, JsonTypeInfo Type)? SnapshotProperty { get; }
 
     /// <summary>Applies an event of the node's journal without validating it. Returns the same instance for an event of another feature.</summary>
     IStateSlice Apply(IEvent e);

@@ -39,16 +39,16 @@ public sealed class NodeNetworks : IEntity<NodeNetworks.State>
         {
         }
 
-        /// <param name="Zone">The zone that the network had before the journal was lost; null for any.</param>
+        /// <param name="AllocateZone">The zone that the network had before the journal was lost; null for any.</param>
         /// <param name="IsConfirmed">The cluster store has just confirmed that this node still owns the blocks.</param>
         /// <param name="Uplink">Used only when the node first joins the network. Afterwards, <see cref="SetUplink"/> changes it.</param>
         public sealed record Join(NetworkName Network, Vni Vni, ImmutableArray<NetworkSubnet> Subnets, ImmutableArray<Cidr> Blocks,
-            int? Zone = null, bool IsConfirmed = false, NetworkUplink? Uplink = null, bool IsRouted = false) : Command;
+            int? AllocateZone = null, bool IsConfirmed = false, NetworkUplink? Uplink = null, bool IsRouted = false) : Command;
 
         public sealed record SetUplink(NetworkName Network, NetworkUplink? Uplink) : Command;
 
         /// <param name="Transits">The pods that forward a service chain's traffic on the network, in a fixed order.</param>
-        public sealed record SetTransits(NetworkName Network, ImmutableArray<NetworkTransit> Transits) : Command;
+        public sealed record SetTransits(NetworkName Network, ImmutableArray<TransitPod> Transits) : Command;
 
         public sealed record Leave(NetworkName Network, string Reason) : Command;
     }
@@ -80,10 +80,10 @@ public sealed class NodeNetworks : IEntity<NodeNetworks.State>
     public Decision Decide(State state, ICommand command, DateTimeOffset at) => command switch
     {
         Command.Join join => Join(state, join),
-        Command.SetUplink set when state.Networks.TryGetValue(set.Network, out var known) && known.Uplink != set.Uplink =>
-            Decision.AcceptAndReply(new Reply.Joined(), known with { Uplink = set.Uplink }),
-        Command.SetTransits set when state.Networks.TryGetValue(set.Network, out var known) && !(known.Transits ?? []).SequenceEqual(set.Transits) =>
-            Decision.AcceptAndReply(new Reply.Joined(), known with { Transits = set.Transits.IsEmpty ? null : set.Transits }),
+        Command.SetUplink set when state.Networks.TryGetValue(set.Network, out var existing) && existing.Uplink != set.Uplink =>
+            Decision.AcceptAndReply(new Reply.Joined(), existing with { Uplink = set.Uplink }),
+        Command.SetTransits set when state.Networks.TryGetValue(set.Network, out var existing) && !(existing.Transits ?? []).SequenceEqual(set.Transits) =>
+            Decision.AcceptAndReply(new Reply.Joined(), existing with { Transits = set.Transits.IsEmpty ? null : set.Transits }),
         Command.SetTransits => Decision.AcceptAndReply(new Reply.Joined()),
         Command.SetUplink => Decision.AcceptAndReply(new Reply.Joined()),
         Command.Leave leave when state.Networks.ContainsKey(leave.Network) =>
@@ -105,30 +105,30 @@ public sealed class NodeNetworks : IEntity<NodeNetworks.State>
 
     private static Decision Join(State state, Command.Join join)
     {
-        var known = state.Networks.GetValueOrDefault(join.Network);
+        var existing = state.Networks.GetValueOrDefault(join.Network);
         // The old network's pods keep its VNI, so they stay apart from the new network of the same name.
-        if (known is not null && known.Vni != join.Vni)
+        if (existing is not null && existing.Vni != join.Vni)
         {
-            return Decision.Reject(RejectionCode.NetworkMadeAnew, $"network {join.Network} was recreated with VNI {join.Vni}, and "
-                + $"pods of the old one (VNI {known.Vni}) are still here: delete them first");
+            return Decision.Reject(RejectionCode.NetworkRecreated, $"network {join.Network} was recreated with VNI {join.Vni}, and "
+                + $"pods of the old one (VNI {existing.Vni}) are still here: delete them first");
         }
-        if (known is not null && !join.IsConfirmed && known.IsRouted == join.IsRouted
-            && known.Subnets.SequenceEqual(join.Subnets) && known.Blocks.SequenceEqual(join.Blocks))
+        if (existing is not null && !join.IsConfirmed && existing.IsRouted == join.IsRouted
+            && existing.Subnets.SequenceEqual(join.Subnets) && existing.Blocks.SequenceEqual(join.Blocks))
             return Decision.AcceptAndReply(new Reply.Joined());
         var others = state.Networks.Remove(join.Network).Values;
         var shared = join.IsRouted ? others.FirstOrDefault(n => n.IsRouted)?.ConntrackZone : null;
-        var own = known?.ConntrackZone is { } before && others.All(n => n.ConntrackZone != before) ? known.ConntrackZone : Zone(state, join.Zone);
-        if ((shared ?? own) is not { } zone)
+        var dedicated = existing?.ConntrackZone is { } before && others.All(n => n.ConntrackZone != before) ? existing.ConntrackZone : AllocateZone(state, join.AllocateZone);
+        if ((shared ?? dedicated) is not { } zone)
             return Decision.Reject(RejectionCode.ZonesExhausted, "every conntrack zone of this node belongs to a network");
-        var uplink = known is null ? join.Uplink : known.Uplink;
+        var uplink = existing is null ? join.Uplink : existing.Uplink;
         return Decision.AcceptAndReply(new Reply.Joined(),
-            new NetworkEvent.NetworkJoined(join.Network, join.Vni, zone, join.Subnets, join.Blocks, uplink, join.IsRouted, known?.Transits));
+            new NetworkEvent.NetworkJoined(join.Network, join.Vni, zone, join.Subnets, join.Blocks, uplink, join.IsRouted, existing?.Transits));
     }
 
-    private static int? Zone(State state, int? wanted)
+    private static int? AllocateZone(State state, int? preferred)
     {
         var taken = state.Networks.Values.Select(n => n.ConntrackZone).Concat([DefaultZone, ServiceZone, MasqueradeZone]).ToHashSet();
-        if (wanted is { } former && !taken.Contains(former))
+        if (preferred is { } former && !taken.Contains(former))
             return former;
         const int Zones = LastZone - FirstZone + 1;
         var start = state.LastGiven < FirstZone ? 0 : state.LastGiven - FirstZone + 1;

@@ -63,14 +63,14 @@ public sealed record NodeState(
 
     /// <inheritdoc cref="ServiceProxy"/>
     [JsonIgnore]
-    public IOutboundAddresses? Outbound => Slices.OfType<IOutboundAddresses>().FirstOrDefault();
+    public IEgressIpState? EgressIps => Slices.OfType<IEgressIpState>().FirstOrDefault();
 
     [JsonIgnore]
     public RoutedPrefixes Prefixes => s_prefixSlice < 0 ? RoutedPrefixes.Empty : ((IRoutedPrefixSource)Slices[s_prefixSlice]).Prefixes;
 
     /// <summary>The prefixes that are routed to this node.</summary>
     [JsonIgnore]
-    public ImmutableSortedSet<Cidr> OwnPrefixes => Agent is { } agent ? Prefixes.Of(agent.Node) : [];
+    public ImmutableSortedSet<Cidr> LocalPrefixes => Agent is { } agent ? Prefixes.ForNode(agent.Node) : [];
 
     // Looked up once, because several planners read the prefixes after each event.
     private static readonly int s_prefixSlice = InstalledFeatures.Of<IStateSlice>().ToList().FindIndex(slice => slice is IRoutedPrefixSource);
@@ -98,10 +98,10 @@ public sealed record NodeState(
 
     /// <summary>This state with one feature's part replaced.</summary>
     public NodeState With(IStateSlice slice) =>
-        IndexOf(slice.GetType()) is var at && ReferenceEquals(Slices[at], slice) ? this : this with { Slices = Slices.SetItem(at, slice) };
+        IndexOf(slice.GetType()) is var index && ReferenceEquals(Slices[index], slice) ? this : this with { Slices = Slices.SetItem(index, slice) };
 
     /// <summary>Whether an address of the default network is in this node's pod CIDRs or routed prefixes.</summary>
-    public bool IsRoutedHere(IpAddress address) =>
+    public bool IsRoutedLocally(IpAddress address) =>
         PodCidrs.Any(cidr => cidr.Contains(address)) || Prefixes.Find(address) is { } route && route.Node == Agent?.Node;
 
     /// <summary>Whether an address is in a routed CIDR, but in no node's prefix.</summary>
@@ -119,18 +119,18 @@ public sealed record NodeState(
 
     /// <summary>Attachments that other nodes can't reach, because this node no longer owns the block of their address.</summary>
     [JsonIgnore]
-    public ImmutableArray<StrandedAttachment> Stranded => StrandedBy(PodCidrs);
+    public ImmutableArray<StrandedAttachment> StrandedAttachments => FindStranded(PodCidrs);
 
     /// <summary>
     /// The attachments that would be stranded if <paramref name="cidrs"/> were this node's blocks on the default network. While it has no blocks
     /// there, none is stranded: the blocks are not known yet.
     /// </summary>
-    public ImmutableArray<StrandedAttachment> StrandedBy(ImmutableArray<Cidr> cidrs) =>
+    public ImmutableArray<StrandedAttachment> FindStranded(ImmutableArray<Cidr> cidrs) =>
         [.. Ports.Where(p => IsStranded(p.Value, cidrs)).Select(p => new StrandedAttachment(p.Key, p.Value.Request?.Pod))];
 
     /// <summary>The block that an address came from; null if that is its pool's first.</summary>
     internal PoolBlock? AddedBlockOf(PortEvent.AddressAssigned assigned) =>
-        PoolAt(assigned.Pool).Added.FirstOrDefault(block => block.Cidr.Contains(assigned.Address.Address));
+        PoolAt(assigned.Pool).ExtraBlocks.FirstOrDefault(block => block.Cidr.Contains(assigned.Address.Address));
 
     private bool IsStranded(PortState port, ImmutableArray<Cidr> cidrs)
     {
@@ -176,7 +176,7 @@ public sealed record NodeState(
                 Drift = found.Repaired || found.FoundCount + found.MissingCount == 0 ? null : new FlowDrift(envelope.WallTime, found),
             },
             FlowEvent => this with { Flows = FlowEntity.Evolve(Flows, e) },
-            IObservedEvent seen => this with { Observed = Observed.SetItem(seen.Source, seen.SequenceNr) },
+            IObservedEvent observed => this with { Observed = Observed.SetItem(observed.Source, observed.SequenceNr) },
             NodeEvent.PodCidrsAdopted adopted => this with { PodCidrs = adopted.Cidrs },
             NodeEvent.PodCidrsWithdrawn => this with { PodCidrs = [] },
             NodeEvent.RemovedFromCluster removed => this with { Removal = removed, DoubtfulNetworks = [.. Networks.Keys] },
@@ -192,10 +192,10 @@ public sealed record NodeState(
 
     private int IndexOf(Type slice)
     {
-        for (var at = 0; at < Slices.Length; at++)
+        for (var index = 0; index < Slices.Length; index++)
         {
-            if (Slices[at].GetType() == slice)
-                return at;
+            if (Slices[index].GetType() == slice)
+                return index;
         }
         throw new InvalidOperationException($"{slice.Name} is not installed: add its feature to the program's list");
     }

@@ -24,7 +24,7 @@ public static class NodeStateSnapshot
         json.Position--;
         foreach (var slice in state.Slices)
         {
-            if (slice.Stored is not var (name, type))
+            if (slice.SnapshotProperty is not var (name, type))
                 continue;
             json.Write(Encoding.UTF8.GetBytes($",\"{name}\":"));
             JsonSerializer.Serialize(json, slice, type);
@@ -58,7 +58,7 @@ public static class NodeStateSnapshot
         while (reader.Read() && reader.TokenType == JsonTokenType.PropertyName)
         {
             var name = reader.GetString();
-            if (state.Slices.FirstOrDefault(s => s.Stored?.Name == name)?.Stored is not var (_, type))
+            if (state.Slices.FirstOrDefault(s => s.SnapshotProperty?.Name == name)?.SnapshotProperty is not var (_, type))
                 reader.Skip();
             else if (JsonSerializer.Deserialize(ref reader, type) is IStateSlice slice)
                 state = state.With(slice);
@@ -76,7 +76,7 @@ public static class NodeStateSnapshot
 [JsonSerializable(typeof(Tunnel.State), TypeInfoPropertyName = "TunnelState")]
 [JsonSerializable(typeof(NodeNetworks.State), TypeInfoPropertyName = "NodeNetworksState")]
 [JsonSerializable(typeof(FlowRecorder.State), TypeInfoPropertyName = "FlowRecorderState")]
-[JsonSerializable(typeof(NodeLife.State), TypeInfoPropertyName = "NodeLifeState")]
+[JsonSerializable(typeof(AgentLifecycle.State), TypeInfoPropertyName = "NodeLifeState")]
 [JsonSerializable(typeof(ClusterObserver.State), TypeInfoPropertyName = "ClusterObserverState")]
 [JsonSerializable(typeof(PortState), TypeInfoPropertyName = "PortState")]
 [JsonSerializable(typeof(NodeState), TypeInfoPropertyName = "NodeState")]

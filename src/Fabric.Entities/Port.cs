@@ -37,22 +37,22 @@ public sealed class Port : IEntity<PortState>
         {
         }
 
-        /// <param name="Wanted">The request; its attempt number is filled in by the entity.</param>
-        public sealed record Attach(PortEvent.AttachmentRequested Wanted) : Command;
+        /// <param name="Request">The request; its attempt number is filled in by the entity.</param>
+        public sealed record Attach(PortEvent.AttachmentRequested Request) : Command;
 
         public sealed record Detach(AttachmentId Attachment, string Reason) : Command;
 
         /// <summary>Records a working attachment again after the journal was lost.</summary>
-        public sealed record Adopt(PortRecord Found, int HostIfIndex) : Command;
+        public sealed record Adopt(PortRecord Record, int HostIfIndex) : Command;
 
         /// <summary>The pod's interface has disappeared without a DEL.</summary>
-        public sealed record Orphan(string Finding) : Command;
+        public sealed record Orphan(string Reason) : Command;
 
         /// <summary>The host's end of the link was wrong and has been repaired.</summary>
         public sealed record LinkRepaired(ImmutableArray<string> Findings) : Command;
 
         /// <summary>The driver has created the veth pair, port and flows.</summary>
-        public sealed record Plumbed(PortEvent.AttachmentReady Facts) : Command;
+        public sealed record Plumbed(PortEvent.AttachmentReady Ready) : Command;
 
         /// <summary>Records a new MAC of the pod's interface. The flows accept the pod's packets only from the recorded MAC.</summary>
         public sealed record LearnMac(int Attempt, MacAddress Mac) : Command;
@@ -65,7 +65,7 @@ public sealed class Port : IEntity<PortState>
         }
 
         /// <summary>Sets the configuration that service chains require of the pod's interface.</summary>
-        public sealed record UseInChains(int Attempt, ChainUse Use) : Command;
+        public sealed record SetChainConfig(int Attempt, ServiceChainConfig Use) : Command;
 
         public sealed record PlumbFailed(int Attempt, string Stage, RejectionCode Code, string Message) : Command;
 
@@ -107,28 +107,28 @@ public sealed class Port : IEntity<PortState>
 
     public Decision Decide(PortState state, ICommand command, DateTimeOffset at) => command switch
     {
-        Command.Attach attach => Attach(state, attach.Wanted),
+        Command.Attach attach => Attach(state, attach.Request),
         Command.Detach detach => Detach(state, detach.Reason),
         Command.Adopt adopt => state.Stage == PortStage.Absent ? Adopt(state, adopt) : Decision.AcceptAndReply(new Reply.Attached(state)),
         Command.Orphan orphan => state.Stage == PortStage.Ready && !state.IsOrphaned
-            ? Decision.Accept(new PortEvent.AttachmentOrphaned(orphan.Finding))
+            ? Decision.Accept(new PortEvent.AttachmentOrphaned(orphan.Reason))
             : Decision.Nothing,
         Command.LinkRepaired repaired => state.Stage == PortStage.Ready
             ? Decision.Accept(new PortEvent.LinkRepaired(repaired.Findings) { Ready = state.Ready })
             : Decision.Nothing,
-        Command.Plumbed plumbed => state.Stage == PortStage.Plumbing && plumbed.Facts.Attempt == state.Attempt
-            ? Decision.Accept(plumbed.Facts)
+        Command.Plumbed plumbed => state.Stage == PortStage.Plumbing && plumbed.Ready.Attempt == state.Attempt
+            ? Decision.Accept(plumbed.Ready)
             : Decision.Nothing,
         Command.LearnMac learn => state.Stage == PortStage.Ready && learn.Attempt == state.Attempt && learn.Mac != state.Request!.Mac
             ? Decision.AcceptAndReply(new Reply.Attached(state), new PortEvent.MacChanged(learn.Mac) { Ready = state.Ready })
             : Decision.AcceptAndReply(new Reply.Attached(state)),
         Command.Amend amend when state.Stage == PortStage.Ready && amend.Attempt == state.Attempt =>
             amend.EventFor(state) is { } change ? AcceptChange(state, change) : Decision.AcceptAndReply(new Reply.Attached(state)),
-        Command.UseInChains use when state.Stage == PortStage.Ready && use.Attempt == state.Attempt =>
-            (state.Request!.Chains ?? ChainUse.None) == use.Use
+        Command.SetChainConfig use when state.Stage == PortStage.Ready && use.Attempt == state.Attempt =>
+            (state.Request!.Chains ?? ServiceChainConfig.None) == use.Use
                 ? Decision.AcceptAndReply(new Reply.Attached(state))
                 : AcceptChange(state, new PortEvent.ChainsChanged(use.Use) { Ready = state.Ready }),
-        Command.Amend or Command.UseInChains => Decision.Reject(RejectionCode.DetachedMeanwhile, "it was detached meanwhile"),
+        Command.Amend or Command.SetChainConfig => Decision.Reject(RejectionCode.DetachedConcurrently, "it was detached meanwhile"),
         Command.PlumbFailed failed => IsAttaching(state) && failed.Attempt == state.Attempt
             ? Fail(state, failed.Stage, failed.Code, failed.Message)
             : Decision.Nothing,
@@ -163,36 +163,36 @@ public sealed class Port : IEntity<PortState>
             case PortEvent.AttachmentRequested requested:
                 foreach (var pool in requested.Pools)
                 {
-                    var wanted = requested.RequestedAddresses.Where(a => IsPoolOf(pool, a)).Cast<IpAddress?>().FirstOrDefault();
-                    yield return new Effect.Ask(pool, new AddressPool.Command.Allocate(requested.Attachment, wanted,
-                        IsClaimed: wanted is { } address && requested.Virtual?.Claimed.Contains(address) == true), state.Attempt);
+                    var desired = requested.RequestedAddresses.Where(a => IsPoolOf(pool, a)).Cast<IpAddress?>().FirstOrDefault();
+                    yield return new Effect.Ask(pool, new AddressPool.Command.Allocate(requested.Attachment, desired,
+                        IsClaimed: desired is { } address && requested.Virtual?.Claimed.Contains(address) == true), state.Attempt);
                 }
                 // Open vSwitch numbers the ports of a bridge that is not Fabric's, and its addresses are in no pool.
                 yield return requested.UserBridge is null
-                    ? new Effect.Ask(requested.Bridge, new Bridge.Command.TakeOfPort(requested.Attachment), state.Attempt)
-                    : new Effect.Drive(new DriverCall.JoinBridge(requested.Attachment, state.Attempt));
+                    ? new Effect.Ask(requested.Bridge, new Bridge.Command.AllocateOfPort(requested.Attachment), state.Attempt)
+                    : new Effect.CallDriver(new DriverCall.JoinBridge(requested.Attachment, state.Attempt));
                 yield return new Effect.StartTimer(AttachDeadline, AttachTimeout, new Command.Expire(state.Attempt));
                 break;
             case PortEvent.AddressAssigned or PortEvent.OfPortAssigned when state.Stage == PortStage.Plumbing:
-                yield return new Effect.Drive(new DriverCall.Plumb(state.Request!.Attachment, state.Attempt));
+                yield return new Effect.CallDriver(new DriverCall.Plumb(state.Request!.Attachment, state.Attempt));
                 break;
             case PortEvent.AttachmentReady:
                 yield return new Effect.CancelTimer(AttachDeadline);
-                yield return new Effect.Answer(AttachTopic, new Reply.Attached(state));
+                yield return new Effect.ReplyToWaiters(AttachTopic, new Reply.Attached(state));
                 break;
             case PortEvent.AttachmentOrphaned:
                 yield return DetachAfterGrace(state);
                 break;
             case PortEvent.AttachmentFailed failed:
                 yield return new Effect.CancelTimer(AttachDeadline);
-                yield return new Effect.Refuse(AttachTopic, new Rejection(RejectionCodes.Parse(failed.Code), $"{failed.Stage}: {failed.Message}"));
+                yield return new Effect.RejectWaiters(AttachTopic, new Rejection(RejectionCodes.Parse(failed.Code), $"{failed.Stage}: {failed.Message}"));
                 foreach (var effect in NextDetachStep(state))
                     yield return effect;
                 break;
             case PortEvent.DetachRequested:
                 yield return new Effect.CancelTimer(AttachDeadline);
                 yield return new Effect.CancelTimer(OrphanTimer);
-                yield return new Effect.Refuse(AttachTopic, new Rejection(RejectionCode.DetachedMeanwhile, "it was detached while being attached"));
+                yield return new Effect.RejectWaiters(AttachTopic, new Rejection(RejectionCode.DetachedConcurrently, "it was detached while being attached"));
                 foreach (var effect in NextDetachStep(state))
                     yield return effect;
                 break;
@@ -205,7 +205,7 @@ public sealed class Port : IEntity<PortState>
                 break;
             case PortEvent.Detached:
                 yield return new Effect.CancelTimer(RetryTimer);
-                yield return new Effect.Answer(DetachTopic, new Reply.Detached());
+                yield return new Effect.ReplyToWaiters(DetachTopic, new Reply.Detached());
                 break;
         }
     }
@@ -218,15 +218,15 @@ public sealed class Port : IEntity<PortState>
             yield return DetachAfterGrace(state);
     }
 
-    private static Decision Attach(PortState state, PortEvent.AttachmentRequested wanted) => state.Stage switch
+    private static Decision Attach(PortState state, PortEvent.AttachmentRequested desired) => state.Stage switch
     {
-        PortStage.Absent => Decision.WaitFor(AttachTopic, wanted with { Attempt = state.Attempt + 1 }),
-        PortStage.Requested or PortStage.Plumbing when IsSame(state, wanted) => Decision.WaitFor(AttachTopic),
+        PortStage.Absent => Decision.WaitFor(AttachTopic, desired with { Attempt = state.Attempt + 1 }),
+        PortStage.Requested or PortStage.Plumbing when IsSameRequest(state, desired) => Decision.WaitFor(AttachTopic),
         // The recorded attachment no longer exists: detach it and refuse; the runtime retries.
-        PortStage.Ready when state.IsOrphaned || state.Request!.BootId != wanted.BootId => Decision.WaitFor(
+        PortStage.Ready when state.IsOrphaned || state.Request!.BootId != desired.BootId => Decision.WaitFor(
             AttachTopic, new PortEvent.DetachRequested(state.Attempt + 1, "orphaned, and ADD came instead of DEL")),
-        PortStage.Ready when IsSame(state, wanted) => Decision.AcceptAndReply(new Reply.Attached(state)),
-        PortStage.Requested or PortStage.Plumbing or PortStage.Ready => Decision.Reject(RejectionCode.AttachedOtherwise, Difference(state, wanted)),
+        PortStage.Ready when IsSameRequest(state, desired) => Decision.AcceptAndReply(new Reply.Attached(state)),
+        PortStage.Requested or PortStage.Plumbing or PortStage.Ready => Decision.Reject(RejectionCode.AttachmentConflict, DescribeConflict(state, desired)),
         _ => Decision.Reject(RejectionCode.Detaching, "the attachment is still being detached"),
     };
 
@@ -234,7 +234,7 @@ public sealed class Port : IEntity<PortState>
     private static Decision Adopt(PortState state, Command.Adopt adopt)
     {
         var attempt = state.Attempt + 1;
-        var found = adopt.Found;
+        var found = adopt.Record;
         return Decision.AcceptAndReply(new Reply.Attached(state),
         [
             found.Request with { Attempt = attempt },
@@ -248,13 +248,13 @@ public sealed class Port : IEntity<PortState>
     private static Decision AcceptChange(PortState state, PortEvent.AttachmentChanged change) =>
         Decision.AcceptAndReply(new Reply.Attached(state.Apply(change)), change);
 
-    private static bool IsSame(PortState state, PortEvent.AttachmentRequested wanted) =>
-        state.Request!.ConfigurationDigest == wanted.ConfigurationDigest && state.Request.Sandbox.IsSameNamespace(wanted.Sandbox);
+    private static bool IsSameRequest(PortState state, PortEvent.AttachmentRequested desired) =>
+        state.Request!.ConfigurationDigest == desired.ConfigurationDigest && state.Request.Sandbox.IsSameNamespace(desired.Sandbox);
 
-    private static string Difference(PortState state, PortEvent.AttachmentRequested wanted) =>
-        state.Request!.Sandbox.IsSameNamespace(wanted.Sandbox)
+    private static string DescribeConflict(PortState state, PortEvent.AttachmentRequested desired) =>
+        state.Request!.Sandbox.IsSameNamespace(desired.Sandbox)
             ? "its configuration has changed"
-            : $"its network namespace has changed (inode {state.Request.Sandbox.Inode} before, {wanted.Sandbox.Inode} now)";
+            : $"its network namespace has changed (inode {state.Request.Sandbox.Inode} before, {desired.Sandbox.Inode} now)";
 
     private static Decision Detach(PortState state, string reason) => state.Stage switch
     {
@@ -268,11 +268,11 @@ public sealed class Port : IEntity<PortState>
 
     private static Decision OnAskOutcome(PortState state, AskOutcome outcome) => (state.Stage, outcome.Result) switch
     {
-        (PortStage.Requested, AskResult.Replied { Reply: AddressPool.Reply.Allocated given }) =>
+        (PortStage.Requested, AskResult.Replied { Reply: AddressPool.Reply.Allocated allocated }) =>
             state.Assigned.ContainsKey(outcome.From)
                 ? Decision.Nothing
-                : Decision.Accept(new PortEvent.AddressAssigned(outcome.From, given.Address, given.Gateway)),
-        (PortStage.Requested, AskResult.Replied { Reply: Bridge.Reply.Taken taken }) =>
+                : Decision.Accept(new PortEvent.AddressAssigned(outcome.From, allocated.Address, allocated.Gateway)),
+        (PortStage.Requested, AskResult.Replied { Reply: Bridge.Reply.OfPortGranted taken }) =>
             state.OfPort is not null ? Decision.Nothing : Decision.Accept(new PortEvent.OfPortAssigned(taken.OfPort)),
         (PortStage.Requested, AskResult.Rejected rejected) =>
             Fail(state, outcome.From.ToString(), rejected.Reason.Code, rejected.Reason.Message),
@@ -284,12 +284,12 @@ public sealed class Port : IEntity<PortState>
         _ => Decision.Nothing,
     };
 
-    private static Decision OnReleased(PortState state, PersistenceId holder)
+    private static Decision OnReleased(PortState state, PersistenceId allocator)
     {
-        var remaining = state.Holdings.Remove(holder);
+        var remaining = state.Holdings.Remove(allocator);
         return remaining.IsEmpty
-            ? Decision.Accept(new PortEvent.HoldingReleased(holder), new PortEvent.Detached(state.Attempt))
-            : Decision.Accept(new PortEvent.HoldingReleased(holder));
+            ? Decision.Accept(new PortEvent.AllocationReleased(allocator), new PortEvent.Detached(state.Attempt))
+            : Decision.Accept(new PortEvent.AllocationReleased(allocator));
     }
 
     /// <summary>Starts the next step of a detachment, and a timer that repeats the step if its outcome is lost.</summary>
@@ -299,17 +299,17 @@ public sealed class Port : IEntity<PortState>
         yield return new Effect.StartTimer(RetryTimer, RetryDelay, new Command.Retry(state.Attempt));
         if (state.Stage == PortStage.Unplumbing)
         {
-            yield return new Effect.Drive(state.Request.UserBridge is null
+            yield return new Effect.CallDriver(state.Request.UserBridge is null
                 ? new DriverCall.Unplumb(attachment, state.Attempt)
                 : new DriverCall.LeaveBridge(attachment, state.Attempt));
             yield break;
         }
-        foreach (var holder in state.Holdings)
+        foreach (var allocator in state.Holdings)
         {
-            ICommand release = holder == state.Request.Bridge
-                ? new Bridge.Command.FreeOfPort(attachment)
+            ICommand release = allocator == state.Request.Bridge
+                ? new Bridge.Command.ReleaseOfPort(attachment)
                 : new AddressPool.Command.Release(attachment);
-            yield return new Effect.Ask(holder, release, state.Attempt);
+            yield return new Effect.Ask(allocator, release, state.Attempt);
         }
     }
 

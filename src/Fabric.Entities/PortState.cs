@@ -66,11 +66,11 @@ public sealed record PortState(
 
     /// <summary>Whether the veth pair, port and flows should exist.</summary>
     [JsonIgnore]
-    public bool IsWanted => Stage is PortStage.Plumbing or PortStage.Ready;
+    public bool IsDesired => Stage is PortStage.Plumbing or PortStage.Ready;
 
     /// <summary>Whether all required addresses and the ofport have been allocated.</summary>
     [JsonIgnore]
-    public bool IsComplete => Request is not null && (OfPort is not null || Request.UserBridge is not null) && Assigned.Count == Request.Pools.Length;
+    public bool IsFullyAllocated => Request is not null && (OfPort is not null || Request.UserBridge is not null) && Assigned.Count == Request.Pools.Length;
 
     /// <summary>Applies an event of the port's stream; shared with <see cref="NodeState"/>, so that both see the same port.</summary>
     public PortState Apply(PortEvent e) => e switch
@@ -93,7 +93,7 @@ public sealed record PortState(
         PortEvent.LinkRepaired => this,
         PortEvent.AddressesLeased { Lease: var lease } =>
             WithRequest(r => r with { DelegatedAddresses = lease.Addresses, Routes = lease.Routes, Delegated = lease.Answer }),
-        PortEvent.PlaceChanged changed => WithRequest(r => r with { UserBridge = changed.Place }),
+        PortEvent.UserBridgePortChanged changed => WithRequest(r => r with { UserBridge = changed.Place }),
         PortEvent.ChainsChanged changed => WithRequest(r => r with { Chains = changed.Use }),
         PortEvent.AttachmentReady ready => this with { Stage = PortStage.Ready, Ready = ready },
         PortEvent.AttachmentFailed failed => this with { Stage = PortStage.Unplumbing, Attempt = failed.Attempt, Ready = null },
@@ -102,7 +102,7 @@ public sealed record PortState(
         PortEvent.PortUnplumbed => this with { Stage = PortStage.Releasing, Retries = 0 },
         PortEvent.DetachDelayed delayed => this with { Attempt = delayed.Attempt, Retries = Retries + 1 },
         PortEvent.DetachRetried retried => this with { Attempt = retried.Attempt },
-        PortEvent.HoldingReleased released => this with { Holdings = Holdings.Remove(released.Holder) },
+        PortEvent.AllocationReleased released => this with { Holdings = Holdings.Remove(released.Holder) },
         PortEvent.Detached => Absent with { Attempt = Attempt },
         _ => throw new System.Diagnostics.UnreachableException(e.ToString()),
     };
@@ -112,7 +112,7 @@ public sealed record PortState(
         Request is { } request ? this with { Request = change(request) } : this;
 
     private static PortState AdvanceIfComplete(PortState state) =>
-        state.Stage == PortStage.Requested && state.IsComplete ? state with { Stage = PortStage.Plumbing } : state;
+        state.Stage == PortStage.Requested && state.IsFullyAllocated ? state with { Stage = PortStage.Plumbing } : state;
 }
 
 /// <summary>

@@ -29,7 +29,7 @@ public sealed class RoutedPrefixes
     public IEnumerable<NodeName> Nodes => _byNode.Keys;
 
     /// <summary>Returns the same instance until that node's prefixes change.</summary>
-    public ImmutableSortedSet<Cidr> Of(NodeName node) => _byNode.GetValueOrDefault(node, ImmutableSortedSet<Cidr>.Empty);
+    public ImmutableSortedSet<Cidr> ForNode(NodeName node) => _byNode.GetValueOrDefault(node, ImmutableSortedSet<Cidr>.Empty);
 
     public RoutedPrefix? Find(IpAddress address)
     {
@@ -44,7 +44,7 @@ public sealed class RoutedPrefixes
     public RoutedPrefixes Add(RoutedPrefix route)
     {
         var others = Remove(route.Prefix);
-        return new(others.All.Add(route.Prefix, route), others._byNode.SetItem(route.Node, others.Of(route.Node).Add(route.Prefix)),
+        return new(others.All.Add(route.Prefix, route), others._byNode.SetItem(route.Node, others.ForNode(route.Node).Add(route.Prefix)),
             _lengths.Add(route.Prefix.PrefixLength));
     }
 
@@ -52,7 +52,7 @@ public sealed class RoutedPrefixes
     {
         if (!All.TryGetValue(prefix, out var route))
             return this;
-        var remaining = Of(route.Node).Remove(prefix);
+        var remaining = ForNode(route.Node).Remove(prefix);
         return new(All.Remove(prefix), remaining.IsEmpty ? _byNode.Remove(route.Node) : _byNode.SetItem(route.Node, remaining), _lengths);
     }
 }

@@ -14,18 +14,18 @@ public readonly record struct ServicePortal(IpAddress Address, ushort Port)
 
     private const uint First = 64, FirstRestricted = 96;
 
-    private static readonly (Cidr V4, Cidr V6) s_link = (Cidr.Parse("169.254.1.0/24"), Cidr.Parse("100::/120"));
+    private static readonly (Cidr V4, Cidr V6) s_subnets = (Cidr.Parse("169.254.1.0/24"), Cidr.Parse("100::/120"));
 
     /// <summary>The subnet used only between the host and the bridge. The host routes it to the bridge, and no other host can use it.</summary>
-    public static Cidr Link(bool isV6) => isV6 ? s_link.V6 : s_link.V4;
+    public static Cidr Subnet(bool isV6) => isV6 ? s_subnets.V6 : s_subnets.V4;
 
     /// <summary>The source address that hostNetwork endpoints see. Replies to it return through the bridge.</summary>
-    public static IpAddress Client(bool isV6) => Link(isV6).At(3);
+    public static IpAddress SnatAddress(bool isV6) => Subnet(isV6).At(3);
 
     /// <param name="isRestricted">True for LoadBalancer IPs that are limited by <c>loadBalancerSourceRanges</c>.</param>
     public static ServicePortal Of(uint frontend, bool isV6, bool isRestricted)
     {
         var first = isRestricted ? FirstRestricted : First;
-        return new ServicePortal(Link(isV6).At(first + (frontend >> PortBits)), (ushort)(1 << PortBits | frontend & (1 << PortBits) - 1));
+        return new ServicePortal(Subnet(isV6).At(first + (frontend >> PortBits)), (ushort)(1 << PortBits | frontend & (1 << PortBits) - 1));
     }
 }

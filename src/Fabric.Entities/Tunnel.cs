@@ -19,7 +19,7 @@ public sealed class Tunnel : IEntity<Tunnel.State>
         {
         }
 
-        public sealed record Open(TunnelEvent.TunnelOpened Wanted) : Command;
+        public sealed record Open(TunnelEvent.TunnelOpened Desired) : Command;
 
         public sealed record Close(NodeName Peer, string Reason, NetworkName? Network = null) : Command;
     }
@@ -41,8 +41,8 @@ public sealed class Tunnel : IEntity<Tunnel.State>
 
     public Decision Decide(State state, ICommand command, DateTimeOffset at) => command switch
     {
-        Command.Open open when Same(state.Open, open.Wanted) => Decision.Nothing,
-        Command.Open open => Decision.Accept(open.Wanted),
+        Command.Open open when AreEqual(state.Open, open.Desired) => Decision.Nothing,
+        Command.Open open => Decision.Accept(open.Desired),
         Command.Close when state.Open is null => Decision.Nothing,
         Command.Close close => Decision.Accept(new TunnelEvent.TunnelClosed(close.Peer, close.Reason, close.Network)),
         _ => throw new UnreachableException(command.ToString()),
@@ -60,7 +60,7 @@ public sealed class Tunnel : IEntity<Tunnel.State>
     public IEnumerable<Effect> Resume(State state) => [];
 
     /// <summary>Compares by value. The records themselves compare their arrays by reference.</summary>
-    public static bool Same(TunnelEvent.TunnelOpened? left, TunnelEvent.TunnelOpened right) =>
+    public static bool AreEqual(TunnelEvent.TunnelOpened? left, TunnelEvent.TunnelOpened right) =>
         left is not null && left.Peer == right.Peer && left.PeerUid == right.PeerUid && left.Key == right.Key && left.RoutedVni == right.RoutedVni
         && left.Vteps.SequenceEqual(right.Vteps) && left.PodCidrs.SequenceEqual(right.PodCidrs)
         && (left.Addresses ?? []).SequenceEqual(right.Addresses ?? []) && (left.VtepMacs ?? []).SequenceEqual(right.VtepMacs ?? []);

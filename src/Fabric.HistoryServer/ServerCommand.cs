@@ -23,21 +23,21 @@ internal sealed class ServerCommand
           AWS_ACCESS_KEY_ID=… AWS_SECRET_ACCESS_KEY=… fabric-history --storage s3://history/prod --s3-endpoint https://s3.example.org
         """;
 
-    private readonly Option<string> _storage = Text("--storage", "DIR|s3://BUCKET[/PREFIX]", "Where the history is kept", "/var/lib/fabric-history");
-    private readonly Option<string> _endpoint = Text("--s3-endpoint", "URL", "The URL of an S3-compatible server; empty for AWS", "");
-    private readonly Option<string> _region = Text("--s3-region", "NAME", "The region of the bucket", "us-east-1");
-    private readonly Option<string> _retention = Text("--retention", "TIME", "How long the history is kept", "30d");
-    private readonly Option<string> _size = Text("--size", "SIZE", "The size above which the oldest hours are deleted early", "16GiB");
-    private readonly Option<string> _tls = Text("--tls-dir", "DIR", "The folder with ca.crt, tls.crt and tls.key", "/etc/fabric-history-server");
-    private readonly Option<string> _address = Text("--address", "[IP]:PORT", "Where the agents connect", $":{ArchiveRoutes.DefaultPort}");
-    private readonly Option<string> _metrics = Text("--metrics-address", "[IP]:PORT", "Serves /metrics and /healthz", $":{ArchiveRoutes.DefaultPort + 1}");
-    private readonly Option<string> _kubernetes = Text("--kubernetes", "off|in-cluster|KUBECONFIG", "The cluster whose RBAC authorizes queries", "off");
-    private readonly Option<string> _api = Text("--api-address", "[IP]:PORT", "Where the API server sends users' requests", $":{HistoryApi.Port}");
-    private readonly Option<string> _agent = Text("--agent", "IP", "The node whose agent gets users' queries first", "127.0.0.1");
-    private readonly Option<string> _agentPort = Text("--agent-port", "PORT", "The port of the agents' --history-query-address", $"{HistoryApi.AgentPort}");
-    private readonly Option<string> _range = Text("--question-range", "TIME", "The longest time range of a namespace-scoped query", "7d");
-    private readonly Option<string> _rate = Text("--questions-per-minute", "N", "The rate limit for each user's namespace-scoped queries", "60");
-    private readonly Option<string> _parallel = Text("--parallel-questions", "N", "The maximum number of concurrent namespace-scoped queries", "8");
+    private readonly Option<string> _storage = StringOption("--storage", "DIR|s3://BUCKET[/PREFIX]", "Where the history is kept", "/var/lib/fabric-history");
+    private readonly Option<string> _endpoint = StringOption("--s3-endpoint", "URL", "The URL of an S3-compatible server; empty for AWS", "");
+    private readonly Option<string> _region = StringOption("--s3-region", "NAME", "The region of the bucket", "us-east-1");
+    private readonly Option<string> _retention = StringOption("--retention", "TIME", "How long the history is kept", "30d");
+    private readonly Option<string> _size = StringOption("--size", "SIZE", "The size above which the oldest hours are deleted early", "16GiB");
+    private readonly Option<string> _tls = StringOption("--tls-dir", "DIR", "The folder with ca.crt, tls.crt and tls.key", "/etc/fabric-history-server");
+    private readonly Option<string> _address = StringOption("--address", "[IP]:PORT", "Where the agents connect", $":{ArchiveRoutes.DefaultPort}");
+    private readonly Option<string> _metrics = StringOption("--metrics-address", "[IP]:PORT", "Serves /metrics and /healthz", $":{ArchiveRoutes.DefaultPort + 1}");
+    private readonly Option<string> _kubernetes = StringOption("--kubernetes", "off|in-cluster|KUBECONFIG", "The cluster whose RBAC authorizes queries", "off");
+    private readonly Option<string> _api = StringOption("--api-address", "[IP]:PORT", "Where the API server sends users' requests", $":{HistoryApi.Port}");
+    private readonly Option<string> _agent = StringOption("--agent", "IP", "The node whose agent gets users' queries first", "127.0.0.1");
+    private readonly Option<string> _agentPort = StringOption("--agent-port", "PORT", "The port of the agents' --history-query-address", $"{HistoryApi.AgentPort}");
+    private readonly Option<string> _range = StringOption("--question-range", "TIME", "The longest time range of a namespace-scoped query", "7d");
+    private readonly Option<string> _rate = StringOption("--questions-per-minute", "N", "The rate limit for each user's namespace-scoped queries", "60");
+    private readonly Option<string> _parallel = StringOption("--parallel-questions", "N", "The maximum number of concurrent namespace-scoped queries", "8");
 
     public async Task<int> RunAsync(string[] args)
     {
@@ -56,28 +56,28 @@ internal sealed class ServerCommand
         catch (Exception e) when (e is CommandException or ArchiveException or IOException or SocketException or KubernetesException)
         {
             await Console.Error.WriteLineAsync($"fabric-history: {e.Message}");
-            return (e as CommandException)?.ExitCode ?? ExitCode.Wrong;
+            return (e as CommandException)?.ExitCode ?? ExitCode.Failure;
         }
     }
 
-    private static Option<string> Text(string name, string value, string description, string fallback) =>
+    private static Option<string> StringOption(string name, string value, string description, string fallback) =>
         new(name) { HelpName = value, Description = description, DefaultValueFactory = _ => fallback };
 
-    private static CommandException Invalid(ParseResult parsed, Option<string> option, string expected) =>
+    private static CommandException InvalidOption(ParseResult parsed, Option<string> option, string expected) =>
         new(ExitCode.Usage, $"{option.Name} '{parsed.GetValue(option)}' must be {expected}");
 
-    private static IPEndPoint AddressIn(ParseResult parsed, Option<string> option)
+    private static IPEndPoint ParseAddress(ParseResult parsed, Option<string> option)
     {
-        var (text, any) = (parsed.GetRequiredValue(option), Socket.OSSupportsIPv6 ? "[::]" : "0.0.0.0");
-        return IPEndPoint.TryParse(text.StartsWith(':') ? any + text : text, out var address) && address.Port > 0
+        var (text, anyAddress) = (parsed.GetRequiredValue(option), Socket.OSSupportsIPv6 ? "[::]" : "0.0.0.0");
+        return IPEndPoint.TryParse(text.StartsWith(':') ? anyAddress + text : text, out var address) && address.Port > 0
             ? address
-            : throw Invalid(parsed, option, "IP:PORT, [IPv6]:PORT or :PORT");
+            : throw InvalidOption(parsed, option, "IP:PORT, [IPv6]:PORT or :PORT");
     }
 
-    private static int NumberIn(ParseResult parsed, Option<string> option) =>
+    private static int ParseNumber(ParseResult parsed, Option<string> option) =>
         ushort.TryParse(parsed.GetValue(option), CultureInfo.InvariantCulture, out var number) && number > 0
             ? number
-            : throw Invalid(parsed, option, $"a number from 1 to {ushort.MaxValue}");
+            : throw InvalidOption(parsed, option, $"a number from 1 to {ushort.MaxValue}");
 
     /// <summary>Reads only the environment. The SDK's default would fall back to the instance metadata service, and use the node's role.</summary>
     private static EnvironmentVariablesAWSCredentials ReadCredentials()
@@ -95,29 +95,29 @@ internal sealed class ServerCommand
     private async Task ServeAsync(ParseResult parsed, CancellationToken cancellationToken)
     {
         if (!Retention.TryParseAge(parsed.GetRequiredValue(_retention), out var age) || age < TimeSpan.FromHours(1) || age > TimeSpan.FromDays(3650))
-            throw Invalid(parsed, _retention, $"{Retention.AgeRule}, from an hour to ten years");
+            throw InvalidOption(parsed, _retention, $"{Retention.AgeRule}, from an hour to ten years");
         if (!Retention.TryParseSize(parsed.GetRequiredValue(_size), out var size) || size < 1 << 20)
-            throw Invalid(parsed, _size, $"{Retention.SizeRule}, and at least 1MiB");
+            throw InvalidOption(parsed, _size, $"{Retention.SizeRule}, and at least 1MiB");
         var options = new ServerOptions(
-            AddressIn(parsed, _address), AddressIn(parsed, _metrics), parsed.GetRequiredValue(_tls), new Retention(age, size), UsersIn(parsed));
+            ParseAddress(parsed, _address), ParseAddress(parsed, _metrics), parsed.GetRequiredValue(_tls), new Retention(age, size), ParseUserOptions(parsed));
         using var store = OpenStore(parsed);
         await using var server = ServerHost.Build(options, store, TimeProvider.System);
         await server.StartAsync(cancellationToken);
-        Console.WriteLine($"fabric-history {ThisVersion.Text} listens on {options.Address}, and keeps the history in {parsed.GetValue(_storage)}");
+        Console.WriteLine($"fabric-history {BuildVersion.Text} listens on {options.Address}, and keeps the history in {parsed.GetValue(_storage)}");
         await server.WaitForShutdownAsync(cancellationToken);
     }
 
-    private UserOptions? UsersIn(ParseResult parsed)
+    private UserApiOptions? ParseUserOptions(ParseResult parsed)
     {
         var cluster = parsed.GetRequiredValue(_kubernetes);
         if (cluster is "off" or "")
             return null;
         if (!Retention.TryParseAge(parsed.GetRequiredValue(_range), out var range) || range < TimeSpan.FromHours(1) || range > TimeSpan.FromDays(3650))
-            throw Invalid(parsed, _range, $"{Retention.AgeRule}, from an hour to ten years");
-        var agent = IPAddress.TryParse(parsed.GetValue(_agent), out var address) ? address : throw Invalid(parsed, _agent, "an IP address");
-        return new UserOptions(new KubernetesTarget(Kubeconfig: cluster == "in-cluster" ? null : Path.GetFullPath(cluster)), AddressIn(parsed, _api),
-            new IPEndPoint(agent, NumberIn(parsed, _agentPort)), Path.Combine(Path.GetDirectoryName(Environment.ProcessPath)!, "fabric"),
-            new QueryLimits(range, NumberIn(parsed, _rate), NumberIn(parsed, _parallel)));
+            throw InvalidOption(parsed, _range, $"{Retention.AgeRule}, from an hour to ten years");
+        var agent = IPAddress.TryParse(parsed.GetValue(_agent), out var address) ? address : throw InvalidOption(parsed, _agent, "an IP address");
+        return new UserApiOptions(new KubernetesTarget(Kubeconfig: cluster == "in-cluster" ? null : Path.GetFullPath(cluster)), ParseAddress(parsed, _api),
+            new IPEndPoint(agent, ParseNumber(parsed, _agentPort)), Path.Combine(Path.GetDirectoryName(Environment.ProcessPath)!, "fabric"),
+            new QueryLimits(range, ParseNumber(parsed, _rate), ParseNumber(parsed, _parallel)));
     }
 
     private async Task ReindexAsync(ParseResult parsed, CancellationToken cancellationToken)

@@ -7,7 +7,7 @@ namespace Fabric.Kubernetes;
 public abstract record ApiPatch(ReadOnlyMemory<byte> Body, string ContentType)
 {
     /// <summary>RFC 6902: operations in order, all or none.</summary>
-    public sealed record Operations(ReadOnlyMemory<byte> Body) : ApiPatch(Body, "application/json-patch+json");
+    public sealed record JsonPatchOperations(ReadOnlyMemory<byte> Body) : ApiPatch(Body, "application/json-patch+json");
 
     /// <summary>RFC 7396: the given fields are merged, and null removes a field. Lists are replaced.</summary>
     public sealed record Merge(ReadOnlyMemory<byte> Body) : ApiPatch(Body, "application/merge-patch+json")
@@ -21,7 +21,7 @@ public abstract record ApiPatch(ReadOnlyMemory<byte> Body, string ContentType)
     /// A strategic merge patch (built-in kinds only). Lists with a merge key, such as conditions and addresses, are merged. A Node's taints have no
     /// merge key, so they are replaced.
     /// </summary>
-    public sealed record Strategic(ReadOnlyMemory<byte> Body) : ApiPatch(Body, "application/strategic-merge-patch+json");
+    public sealed record StrategicMergePatch(ReadOnlyMemory<byte> Body) : ApiPatch(Body, "application/strategic-merge-patch+json");
 
     /// <summary>Server-side apply: creates the object, or sets the given fields, which then belong to the field manager.</summary>
     /// <param name="FieldManager">The owner's name.</param>

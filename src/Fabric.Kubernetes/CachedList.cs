@@ -5,7 +5,7 @@ internal sealed class CachedList<T>(IKubernetesReader api, ResourceKind<T> kind,
     where T : class, IApiObject
 {
     /// <summary>A kind with more objects than this is worth listing from the cache.</summary>
-    private const int ManyObjects = 1000;
+    private const int LargeListThreshold = 1000;
 
     /// <summary>Each attempt waits 3 s in the API server. With kubeadm's settings, etcd reports its version to an idle cache within 10 s.</summary>
     private const int MaxAttempts = 4;
@@ -26,7 +26,7 @@ internal sealed class CachedList<T>(IKubernetesReader api, ResourceKind<T> kind,
             var sample = await api.ListAsync(kind, unfiltered, limit: 1, continueFrom: null, resourceVersion: null, cancellationToken);
             if (sample.Continue is null && (query == unfiltered || sample.Items.IsEmpty))
                 return sample;
-            if (sample.Remaining is not >= ManyObjects)
+            if (sample.Remaining is not >= LargeListThreshold)
                 return null;
             (_hasManyObjects, _version) = (true, sample.ResourceVersion);
         }
@@ -45,7 +45,7 @@ internal sealed class CachedList<T>(IKubernetesReader api, ResourceKind<T> kind,
             {
                 return await api.ListAsync(kind, query, limit: 0, continueFrom: null, _version, cancellationToken);
             }
-            catch (KubernetesException e) when (e is { Fault: ApiFault.Timeout, RetryAfter: { } delay, IsHeldBack: false })
+            catch (KubernetesException e) when (e is { Fault: ApiFault.Timeout, RetryAfter: { } delay, IsSuppressed: false })
             {
                 await Task.Delay(delay, time, cancellationToken);
             }

@@ -40,11 +40,11 @@ public sealed class FieldManagersConverter : JsonConverter<FieldManagers>
 
     private static FieldManagers? ReadEntry(ref Utf8JsonReader reader)
     {
-        var (name, time, isOfStatus) = ((string?)null, default(DateTimeOffset), false);
+        var (name, time, isSubresource) = ((string?)null, default(DateTimeOffset), false);
         while (reader.Read() && reader.TokenType == JsonTokenType.PropertyName)
         {
             var (isName, isTime) = (reader.ValueTextEquals("manager"u8), reader.ValueTextEquals("time"u8));
-            isOfStatus |= reader.ValueTextEquals("subresource"u8);
+            isSubresource |= reader.ValueTextEquals("subresource"u8);
             reader.Read();
             if (reader.TokenType != JsonTokenType.String)
                 reader.TrySkip();
@@ -53,6 +53,6 @@ public sealed class FieldManagersConverter : JsonConverter<FieldManagers>
             else if (isTime)
                 reader.TryGetDateTimeOffset(out time);
         }
-        return name is null || isOfStatus ? null : new FieldManagers(time, name);
+        return name is null || isSubresource ? null : new FieldManagers(time, name);
     }
 }

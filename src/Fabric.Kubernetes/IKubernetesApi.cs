@@ -13,14 +13,14 @@ namespace Fabric.Kubernetes;
 /// </remarks>
 public interface IKubernetesApi : IKubernetesReader
 {
-    /// <param name="made">The new object. Its metadata has the name, and no resourceVersion.</param>
+    /// <param name="newObject">The new object. Its metadata has the name, and no resourceVersion.</param>
     /// <returns>The object as it is stored.</returns>
-    Task<T> CreateAsync<T>(ResourceKind<T> kind, T made, CancellationToken cancellationToken)
+    Task<T> CreateAsync<T>(ResourceKind<T> kind, T newObject, CancellationToken cancellationToken)
         where T : class, IApiObject;
 
     /// <summary>PUT: replaces the stored object, if that is still at the given object's resourceVersion.</summary>
     /// <param name="subresource">Null, or <c>status</c> to replace only the status.</param>
-    Task<T> ReplaceAsync<T>(ResourceKind<T> kind, T changed, string? subresource, CancellationToken cancellationToken)
+    Task<T> ReplaceAsync<T>(ResourceKind<T> kind, T updated, string? subresource, CancellationToken cancellationToken)
         where T : class, IApiObject;
 
     /// <inheritdoc cref="ReplaceAsync"/>
@@ -39,11 +39,11 @@ public interface IKubernetesApi : IKubernetesReader
     /// last version seen.
     /// </summary>
     /// <param name="resourceVersion">Of a list, an object or a bookmark.</param>
-    /// <param name="accepted">Called when the server has accepted the request. The first event may come minutes later, or never.</param>
+    /// <param name="onAccepted">Called when the server has accepted the request. The first event may come minutes later, or never.</param>
     /// <exception cref="KubernetesException">
     /// With <see cref="ApiFault.Expired"/>: list again. The version is too old, or etcd may have been restored, so the list may have lower versions.
     /// </exception>
-    IAsyncEnumerable<WatchEvent<T>> WatchAsync<T>(ResourceKind<T> kind, ObjectQuery query, string resourceVersion, Action? accepted,
+    IAsyncEnumerable<WatchEvent<T>> WatchAsync<T>(ResourceKind<T> kind, ObjectQuery query, string resourceVersion, Action? onAccepted,
         CancellationToken cancellationToken)
         where T : class, IApiObject;
 }

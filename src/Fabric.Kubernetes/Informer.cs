@@ -7,15 +7,15 @@ namespace Fabric.Kubernetes;
 
 /// <summary>A cache of the objects of one kind. One list and one watch keep it up to date for any number of subscribers.</summary>
 /// <remarks>
-/// The informer stores only the projection that <paramref name="keep"/> returns, to save memory. Notifications are level-triggered: subscribers
+/// The informer stores only the projection that <paramref name="transform"/> returns, to save memory. Notifications are level-triggered: subscribers
 /// read the current objects, so a slow one misses nothing. When a watch ends, the next one resumes from its last version. If that has expired, the
 /// informer relists. Every list is a consistent read, because subscribers treat a missing object as deleted. After a failure, the informer keeps its
 /// cache and backs off. Use it from one event loop only.
 /// </remarks>
-/// <param name="keep">Projects each received object to the value that is cached.</param>
+/// <param name="transform">Projects each received object to the value that is cached.</param>
 /// <param name="log">Gets a line when the API server stops responding, and when it recovers.</param>
 /// <param name="jitter">Returns a random number from 0 to 1 for each retry delay, so that a thousand informers don't reconnect at once.</param>
-public sealed class Informer<T, TKept>(IKubernetesApi api, ResourceKind<T> kind, ObjectQuery query, Func<T, TKept> keep, TimeProvider time,
+public sealed class Informer<T, TCached>(IKubernetesApi api, ResourceKind<T> kind, ObjectQuery query, Func<T, TCached> transform, TimeProvider time,
     ILogger log, Func<double>? jitter = null)
     where T : class, IApiObject
 {
@@ -30,12 +30,12 @@ public sealed class Informer<T, TKept>(IKubernetesApi api, ResourceKind<T> kind,
     /// <summary>The backoff for failures that an operator must fix, such as a missing permission. Jitter may double the delay.</summary>
     private static readonly Backoff PermanentFaultBackoff = new(MinRetryDelay, TimeSpan.FromSeconds(30));
 
-    private static readonly Backoff TransientFaults = new(MinRetryDelay, TimeSpan.FromSeconds(10));
+    private static readonly Backoff TransientFaultBackoff = new(MinRetryDelay, TimeSpan.FromSeconds(10));
 
     /// <summary>API servers send a bookmark about every minute.</summary>
     private static readonly TimeSpan MaxSnapshotAge = TimeSpan.FromMinutes(3);
 
-    private readonly CachedList<T> _cached = new(api, kind, query, time);
+    private readonly CachedList<T> _cachedList = new(api, kind, query, time);
     private string? _version;
     private long? _confirmedAt;
     private bool _isSnapshotUnconfirmed;
@@ -54,22 +54,22 @@ public sealed class Informer<T, TKept>(IKubernetesApi api, ResourceKind<T> kind,
     /// <summary>
     /// Called with the cached value of each added or updated object, and with the default value for a deleted one. A relist reports all objects again.
     /// </summary>
-    public Action<ObjectKey, TKept?>? OnChanged { get; init; }
+    public Action<ObjectKey, TCached?>? OnChanged { get; init; }
 
     /// <summary>
     /// Whether the kind is optional. While its CRD is missing, the informer is empty, reports no fault, and waits for the CRD. If the kind disappears
     /// while it has objects, they stay in effect, and a fault is reported.
     /// </summary>
-    public bool MayBeAbsent { get; init; }
+    public bool IsOptional { get; init; }
 
     /// <summary>Whether to log that the kind's definition is missing. It is a <see cref="Fault"/> either way.</summary>
     public bool LogsMissingKind { get; init; } = true;
 
     /// <summary>A snapshot source that is tried before each list. If the API server rejects the snapshot's version, the informer lists.</summary>
-    public SnapshotSource<TKept>? Copy { get; init; }
+    public SnapshotSource<TCached>? InitialSnapshot { get; init; }
 
     /// <summary>A starting point for another informer with the same query. Null unless the API server has recently confirmed its version.</summary>
-    public InformerSnapshot<TKept>? Snapshot =>
+    public InformerSnapshot<TCached>? Snapshot =>
         _confirmedAt is { } confirmed && time.GetElapsedTime(confirmed) < MaxSnapshotAge && _version is { } version ? new(Objects, version) : null;
 
     /// <summary>Raised after each change of <see cref="Objects"/>, <see cref="HasSynced"/> or <see cref="Fault"/>.</summary>
@@ -79,13 +79,13 @@ public sealed class Informer<T, TKept>(IKubernetesApi api, ResourceKind<T> kind,
     public bool HasSynced { get; private set; }
 
     /// <summary>The objects as last read.</summary>
-    public ImmutableSortedDictionary<ObjectKey, TKept> Objects { get; private set; } = ImmutableSortedDictionary<ObjectKey, TKept>.Empty;
+    public ImmutableSortedDictionary<ObjectKey, TCached> Objects { get; private set; } = ImmutableSortedDictionary<ObjectKey, TCached>.Empty;
 
     /// <summary>The current list or watch error, or null.</summary>
     public KubernetesException? Fault { get; private set; }
 
     /// <summary>The name in messages. It includes the selector, because an agent may watch one kind twice, such as its own Node and all Nodes.</summary>
-    private string Subject => (query.FieldSelector ?? query.LabelSelector) is { } selector ? $"{kind} ({selector})" : $"{kind}";
+    private string DisplayName => (query.FieldSelector ?? query.LabelSelector) is { } selector ? $"{kind} ({selector})" : $"{kind}";
 
     /// <summary>Lists and watches until cancelled.</summary>
     /// <exception cref="OperationCanceledException">Cancelled.</exception>
@@ -117,12 +117,12 @@ public sealed class Informer<T, TKept>(IKubernetesApi api, ResourceKind<T> kind,
                 // An expired version is a fault only if it comes from a list that was just read.
                 if (e.Fault == ApiFault.Expired && (!isFreshList || _isSnapshotUnconfirmed || _attempts == 0))
                     continue;
-                Failed(e);
+                RecordFault(e);
             }
-            if (failure is { IsHeldBack: true })
+            if (failure is { IsSuppressed: true })
                 _attempts = 0;
-            var pause = (failure is { IsTransient: false } ? PermanentFaultBackoff : TransientFaults).Delay(Math.Max(1, _attempts));
-            await Task.Delay(pause * (1 + (jitter?.Invoke() ?? 0)), time, cancellationToken);
+            var delay = (failure is { IsTransient: false } ? PermanentFaultBackoff : TransientFaultBackoff).Delay(Math.Max(1, _attempts));
+            await Task.Delay(delay * (1 + (jitter?.Invoke() ?? 0)), time, cancellationToken);
         }
     }
 
@@ -130,19 +130,19 @@ public sealed class Informer<T, TKept>(IKubernetesApi api, ResourceKind<T> kind,
     {
         var mayUseSnapshot = !_isSnapshotUnconfirmed;
         _isSnapshotUnconfirmed = false;
-        if (mayUseSnapshot && Copy is { } copy && await TryLoadAsync(copy, cancellationToken))
+        if (mayUseSnapshot && InitialSnapshot is { } snapshotSource && await TryLoadAsync(snapshotSource, cancellationToken))
             _isSnapshotUnconfirmed = true;
         else
             await TryLoadAsync(ListAsync, cancellationToken);
     }
 
-    private async Task<bool> TryLoadAsync(SnapshotSource<TKept> source, CancellationToken cancellationToken)
+    private async Task<bool> TryLoadAsync(SnapshotSource<TCached> source, CancellationToken cancellationToken)
     {
-        var all = ImmutableSortedDictionary.CreateBuilder<ObjectKey, TKept>();
+        var all = ImmutableSortedDictionary.CreateBuilder<ObjectKey, TCached>();
         string? version = null;
         try
         {
-            version = await source((key, kept) => all[key] = kept, cancellationToken);
+            version = await source((key, cached) => all[key] = cached, cancellationToken);
         }
         finally
         {
@@ -160,31 +160,31 @@ public sealed class Informer<T, TKept>(IKubernetesApi api, ResourceKind<T> kind,
         return true;
     }
 
-    private async Task<string?> ListAsync(Action<ObjectKey, TKept> add, CancellationToken cancellationToken)
+    private async Task<string?> ListAsync(Action<ObjectKey, TCached> add, CancellationToken cancellationToken)
     {
-        var page = ListsFromCache ? await _cached.TryReadAsync(cancellationToken) : null;
+        var page = ListsFromCache ? await _cachedList.TryReadAsync(cancellationToken) : null;
         page ??= await api.ListAsync(kind, query, PageSize, continueFrom: null, resourceVersion: null, cancellationToken);
         while (true)
         {
             foreach (var o in page.Items)
-                add(ObjectKey.Of(o), keep(o));
+                add(ObjectKey.Of(o), transform(o));
             if (page.Continue is null)
                 return page.ResourceVersion;
             page = await api.ListAsync(kind, query, PageSize, page.Continue, resourceVersion: null, cancellationToken);
         }
     }
 
-    private void ReplaceObjects(ImmutableSortedDictionary<ObjectKey, TKept> all)
+    private void ReplaceObjects(ImmutableSortedDictionary<ObjectKey, TCached> all)
     {
         var before = Objects;
         Objects = all;
         HasSynced = true;
         if (OnChanged is { } notify)
         {
-            foreach (var gone in before.Keys.Where(key => !all.ContainsKey(key)))
-                notify(gone, default);
-            foreach (var (key, kept) in all)
-                notify(key, kept);
+            foreach (var removed in before.Keys.Where(key => !all.ContainsKey(key)))
+                notify(removed, default);
+            foreach (var (key, cached) in all)
+                notify(key, cached);
         }
         Changed.Raise();
     }
@@ -222,10 +222,10 @@ public sealed class Informer<T, TKept>(IKubernetesApi api, ResourceKind<T> kind,
         switch (e)
         {
             case WatchEvent<T>.Put put:
-                var kept = keep(put.Object);
+                var cached = transform(put.Object);
                 // This returns the same dictionary if it has an equal value.
-                Objects = Objects.SetItem(ObjectKey.Of(put.Object), kept);
-                OnChanged?.Invoke(ObjectKey.Of(put.Object), kept);
+                Objects = Objects.SetItem(ObjectKey.Of(put.Object), cached);
+                OnChanged?.Invoke(ObjectKey.Of(put.Object), cached);
                 break;
             case WatchEvent<T>.Deleted deleted:
                 Objects = Objects.Remove(ObjectKey.Of(deleted.Object));
@@ -240,20 +240,20 @@ public sealed class Informer<T, TKept>(IKubernetesApi api, ResourceKind<T> kind,
     /// <returns>Why the definition can't be watched, or null.</returns>
     private async Task<KubernetesException?> WaitForKindAsync(KubernetesException notFound, CancellationToken cancellationToken)
     {
-        var (definitions, named) = (CustomResourceDefinitionObject.Resource, new ObjectQuery(FieldSelector: $"metadata.name={kind}"));
+        var (definitions, byName) = (CustomResourceDefinitionObject.Resource, new ObjectQuery(FieldSelector: $"metadata.name={kind}"));
         var isAbsent = false;
         try
         {
-            var known = await api.ListAsync(definitions, named, limit: 0, continueFrom: null, resourceVersion: null, cancellationToken);
-            if (known.Items.Any(definition => definition.Serves(kind.Version)))
+            var crds = await api.ListAsync(definitions, byName, limit: 0, continueFrom: null, resourceVersion: null, cancellationToken);
+            if (crds.Items.Any(definition => definition.Serves(kind.Version)))
             {
                 // This API server is starting or stale.
-                Failed(notFound);
+                RecordFault(notFound);
                 return null;
             }
             isAbsent = true;
             HandleMissingKind(notFound);
-            await foreach (var e in api.WatchAsync(definitions, named, known.ResourceVersion, accepted: null, cancellationToken))
+            await foreach (var e in api.WatchAsync(definitions, byName, crds.ResourceVersion, onAccepted: null, cancellationToken))
             {
                 _attempts = 0;
                 if (e is WatchEvent<CustomResourceDefinitionObject>.Put put && put.Object.Serves(kind.Version))
@@ -267,20 +267,20 @@ public sealed class Informer<T, TKept>(IKubernetesApi api, ResourceKind<T> kind,
             if (e.Fault == ApiFault.Forbidden)
                 HandleMissingKind(notFound);
             else if (!isAbsent)
-                Failed(e);
+                RecordFault(e);
             return e;
         }
     }
 
     private void HandleMissingKind(KubernetesException notFound)
     {
-        if (MayBeAbsent && Objects.IsEmpty)
+        if (IsOptional && Objects.IsEmpty)
         {
             ReplaceObjects(Objects);
             ClearFault();
             return;
         }
-        Failed(new KubernetesException(notFound.Request, ApiFault.NotFound, $"{notFound.Reason}; apply the CustomResourceDefinition {kind}", true));
+        RecordFault(new KubernetesException(notFound.Request, ApiFault.NotFound, $"{notFound.Reason}; apply the CustomResourceDefinition {kind}", true));
     }
 
     private void ConfirmVersion(string? version)
@@ -296,11 +296,11 @@ public sealed class Informer<T, TKept>(IKubernetesApi api, ResourceKind<T> kind,
         if (Fault is null)
             return;
         Fault = null;
-        log.LogWarning("{Resource}: the Kubernetes API answers again", Subject);
+        log.LogWarning("{Resource}: the Kubernetes API answers again", DisplayName);
         Changed.Raise();
     }
 
-    private void Failed(KubernetesException e)
+    private void RecordFault(KubernetesException e)
     {
         if (e.Fault == ApiFault.TooManyRequests && ++_throttles <= ToleratedThrottles)
             return;
@@ -311,10 +311,10 @@ public sealed class Informer<T, TKept>(IKubernetesApi api, ResourceKind<T> kind,
         if (e.Fault == ApiFault.Forbidden)
         {
             log.LogWarning("{Resource} can't be watched, so their last known state stays in effect: {Reason}; "
-                + "apply the ClusterRole of this release's manifests", Subject, e.Message);
+                + "apply the ClusterRole of this release's manifests", DisplayName, e.Message);
         }
         else if (LogsMissingKind || e.Fault != ApiFault.NotFound)
-            log.LogWarning("{Resource} can't be watched, so their last known state stays in effect: {Reason}", Subject, e.Message);
+            log.LogWarning("{Resource} can't be watched, so their last known state stays in effect: {Reason}", DisplayName, e.Message);
         Changed.Raise();
     }
 }

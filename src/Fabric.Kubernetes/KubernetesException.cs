@@ -20,7 +20,7 @@ public sealed class KubernetesException(
     public TimeSpan? RetryAfter { get; } = retryAfter;
 
     /// <summary>Whether the client did not send the request, because it is backing off. The caller then needs no backoff of its own.</summary>
-    public bool IsHeldBack { get; init; }
+    public bool IsSuppressed { get; init; }
 
     /// <summary>Whether a retry may succeed without operator action.</summary>
     public bool IsTransient => Fault is ApiFault.Unreachable or ApiFault.Timeout or ApiFault.TooManyRequests or ApiFault.Unavailable

@@ -7,7 +7,7 @@ namespace Fabric.Kubernetes;
     PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase,
     DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,
     RespectRequiredConstructorParameters = false,
-    Converters = [typeof(WholeSeconds)])]
+    Converters = [typeof(KubernetesTimeConverter)])]
 [JsonSerializable(typeof(NodeObject))]
 [JsonSerializable(typeof(PodObject))]
 [JsonSerializable(typeof(EventObject))]
@@ -20,7 +20,7 @@ namespace Fabric.Kubernetes;
 [JsonSerializable(typeof(CustomResourceDefinitionObject))]
 [JsonSerializable(typeof(ApiStatus))]
 [JsonSerializable(typeof(ExecCredential))]
-[JsonSerializable(typeof(Deletion))]
+[JsonSerializable(typeof(DeleteOptionsBody))]
 [JsonSerializable(typeof(WatchLine))]
 [JsonSerializable(typeof(MetadataPatch))]
 internal sealed partial class KubernetesJson : JsonSerializerContext;

@@ -17,12 +17,12 @@ public abstract record ResourceKind(string Group, string Version, string Kind, s
         if (IsNamespaced ? ns is null && name is not null : ns is not null)
             throw new ArgumentException($"{Plural} are {(IsNamespaced ? "namespaced" : "cluster-scoped")}: namespace '{ns}', name '{name}'", nameof(ns));
         var root = Group.Length == 0 ? $"/api/{Version}" : $"/apis/{Group}/{Version}";
-        var at = ns is null ? $"{root}/{Plural}" : $"{root}/namespaces/{Uri.EscapeDataString(ns)}/{Plural}";
+        var collection = ns is null ? $"{root}/{Plural}" : $"{root}/namespaces/{Uri.EscapeDataString(ns)}/{Plural}";
         return (name, subresource) switch
         {
-            (null, _) => at,
-            (_, null) => $"{at}/{Uri.EscapeDataString(name)}",
-            _ => $"{at}/{Uri.EscapeDataString(name)}/{subresource}",
+            (null, _) => collection,
+            (_, null) => $"{collection}/{Uri.EscapeDataString(name)}",
+            _ => $"{collection}/{Uri.EscapeDataString(name)}/{subresource}",
         };
     }
 

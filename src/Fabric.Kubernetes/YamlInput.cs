@@ -90,7 +90,7 @@ public static class YamlInput
                     _nodes++;
                     break;
                 case AnchorAlias alias:
-                    var (nodes, height) = _anchors.TryGetValue(alias.Value, out var known) ? known
+                    var (nodes, height) = _anchors.TryGetValue(alias.Value, out var anchorSize) ? anchorSize
                         : throw new YamlException(alias.Start, alias.End, $"the alias {alias.Value} must come after the end of its anchor");
                     (_nodes, _deepest) = (_nodes + nodes, Math.Max(_deepest, _open.Count + height));
                     break;

@@ -20,7 +20,7 @@ public static class YamlJson
     }
 
     /// <summary>An error with the node's line.</summary>
-    public static FormatException At(YamlNode node, string message) => new(string.Create(CultureInfo.InvariantCulture, $"line {node.Start.Line}: {message}"));
+    public static FormatException ErrorAt(YamlNode node, string message) => new(string.Create(CultureInfo.InvariantCulture, $"line {node.Start.Line}: {message}"));
 
     internal static bool IsNull(YamlNode node) => node is YamlScalarNode { Style: ScalarStyle.Plain, Value: null or "" or "~" or "null" or "Null" or "NULL" };
 
@@ -32,12 +32,12 @@ public static class YamlJson
         {
             if (key is not YamlScalarNode { Style: ScalarStyle.Plain, Value: "<<" })
             {
-                fields[(key as YamlScalarNode)?.Value ?? throw At(key, "a field's name must be text")] = value;
+                fields[(key as YamlScalarNode)?.Value ?? throw ErrorAt(key, "a field's name must be text")] = value;
                 continue;
             }
             foreach (var source in (value as YamlSequenceNode)?.Children ?? [value])
             {
-                foreach (var (name, merged) in Fields(source as YamlMappingNode ?? throw At(key, "<< must be followed by a mapping or a list of mappings")))
+                foreach (var (name, merged) in Fields(source as YamlMappingNode ?? throw ErrorAt(key, "<< must be followed by a mapping or a list of mappings")))
                     fields.TryAdd(name, merged);
             }
         }
@@ -48,7 +48,7 @@ public static class YamlJson
     private static void Write(Utf8JsonWriter writer, YamlNode node)
     {
         if (writer.BytesCommitted + writer.BytesPending > YamlInput.MaxLength)
-            throw At(node, "the document is too large when its aliases are expanded");
+            throw ErrorAt(node, "the document is too large when its aliases are expanded");
         switch (node)
         {
             case YamlMappingNode mapping:
@@ -84,8 +84,8 @@ public static class YamlJson
             writer.WriteBooleanValue(true);
         else if (text.ToLowerInvariant() is "false" or "no" or "off")
             writer.WriteBooleanValue(false);
-        else if (long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var whole))
-            writer.WriteNumberValue(whole);
+        else if (long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var integer))
+            writer.WriteNumberValue(integer);
         else if (double.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out var number) && double.IsFinite(number))
             writer.WriteNumberValue(number);
         else

@@ -50,15 +50,15 @@ public sealed class ChangeMonitor : IDisposable
     /// <exception cref="NetlinkException">A socket can't be read any more.</exception>
     public async Task RunAsync(Action changed, CancellationToken cancellationToken)
     {
-        using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        using var stopSource = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         Task[] readers =
         [
-            ReadAsync(_route, static (type, body) => !AddressMessage.IsRenewal(type, body), changed, ended.Token),
-            ReadAsync(_netfilter, static (type, _) => s_nftDeletions.Contains(type), changed, ended.Token),
+            ReadAsync(_route, static (type, body) => !AddressMessage.IsRenewal(type, body), changed, stopSource.Token),
+            ReadAsync(_netfilter, static (type, _) => s_nftDeletions.Contains(type), changed, stopSource.Token),
         ];
         // If one reader fails, end the other too: one socket alone would silently miss half of the changes.
         await Task.WhenAny(readers).ConfigureAwait(false);
-        await ended.CancelAsync().ConfigureAwait(false);
+        await stopSource.CancelAsync().ConfigureAwait(false);
         await Task.WhenAll(readers).ConfigureAwait(false);
     }
 
@@ -70,7 +70,7 @@ public sealed class ChangeMonitor : IDisposable
             try
             {
                 var length = await socket.ReceiveAsync(buffer, SocketFlags.None, cancellationToken).ConfigureAwait(false);
-                if (AnyIn(buffer.AsSpan(0, length), isRelevant))
+                if (HasRelevantMessage(buffer.AsSpan(0, length), isRelevant))
                     changed();
             }
             catch (SocketException exception) when (exception.SocketErrorCode == SocketError.NoBufferSpaceAvailable)
@@ -85,7 +85,7 @@ public sealed class ChangeMonitor : IDisposable
         }
     }
 
-    private static bool AnyIn(ReadOnlySpan<byte> datagram, Func<ushort, ReadOnlySpan<byte>, bool> isRelevant)
+    private static bool HasRelevantMessage(ReadOnlySpan<byte> datagram, Func<ushort, ReadOnlySpan<byte>, bool> isRelevant)
     {
         var messages = new NetlinkMessages(datagram);
         while (messages.Next())

@@ -35,7 +35,7 @@ public static class ListeningPorts
                     // The kernel lists these sockets first. There may be thousands of others.
                     if (port == 0)
                         break;
-                    ports.Add(new IPEndPoint(AddressIn(line), port));
+                    ports.Add(new IPEndPoint(ParseAddress(line), port));
                 }
             }
         }
@@ -43,7 +43,7 @@ public static class ListeningPorts
     }
 
     /// <summary>The kernel prints an address as words of 32 bits in the host's byte order.</summary>
-    private static IPAddress AddressIn(string line) => new(line.Split(':')[1].Trim().Chunk(8)
+    private static IPAddress ParseAddress(string line) => new(line.Split(':')[1].Trim().Chunk(8)
         .SelectMany(word => BitConverter.GetBytes(uint.Parse(word, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture))).ToArray());
 
     /// <summary>The port of a line like <c>0: 00000000:C383 00000000:0000 0A …</c>; 0 for a socket that does not listen; null for the heading.</summary>

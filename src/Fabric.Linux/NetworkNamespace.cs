@@ -38,7 +38,7 @@ public sealed class NetworkNamespace : IDisposable
     /// <exception cref="SystemCallException">The path can't be opened, or is not a network namespace (EINVAL).
     /// </exception>
     public static NetworkNamespace Open(string path) => FromDescriptor(
-        Libc.Owned(
+        Libc.ToSafeHandle(
             Libc.Open(path, Libc.OpenReadOnly | Libc.OpenCloexec, 0), $"open network namespace {path}"), path);
 
     /// <summary>Opens the namespace a path names, if it is still the given one. The path can be unmounted afterwards (<see cref="LeaveMount"/>).</summary>
@@ -47,10 +47,10 @@ public sealed class NetworkNamespace : IDisposable
     {
         ArgumentNullException.ThrowIfNull(path);
         // On a host /var/run is a link to /run. In a container one of the two may be missing.
-        var other = path.StartsWith("/run/", StringComparison.Ordinal) ? "/var" + path
+        var alternatePath = path.StartsWith("/run/", StringComparison.Ordinal) ? "/var" + path
             : path.StartsWith("/var/run/", StringComparison.Ordinal) ? path["/var".Length..]
             : null;
-        return TryOpenExactly(path, id) ?? (other is null ? null : TryOpenExactly(other, id));
+        return TryOpenExactly(path, id) ?? (alternatePath is null ? null : TryOpenExactly(alternatePath, id));
     }
 
     private static NetworkNamespace? TryOpenExactly(string path, NetworkNamespaceId id)
@@ -96,9 +96,9 @@ public sealed class NetworkNamespace : IDisposable
     {
         using (this)
         {
-            var again = Run(() => Libc.Owned(
+            var reopened = Run(() => Libc.ToSafeHandle(
                 Libc.Open("/proc/thread-self/ns/net", Libc.OpenReadOnly | Libc.OpenCloexec, 0), $"open network namespace {Name} again"));
-            return new NetworkNamespace(again, Id, Name);
+            return new NetworkNamespace(reopened, Id, Name);
         }
     }
 

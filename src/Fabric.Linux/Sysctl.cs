@@ -54,7 +54,7 @@ public sealed class Sysctl(string directory)
     private static unsafe string ReadPath(string name, string path)
     {
         var operation = $"read sysctl {name}";
-        using var file = Libc.Owned(Libc.Open(path, Libc.OpenReadOnly | Libc.OpenCloexec, 0), operation);
+        using var file = Libc.ToSafeHandle(Libc.Open(path, Libc.OpenReadOnly | Libc.OpenCloexec, 0), operation);
         var buffer = stackalloc byte[4096];
         var length = Libc.Read(file, buffer, 4096);
         return length >= 0
@@ -63,7 +63,7 @@ public sealed class Sysctl(string directory)
     }
 
     private static SafeFileHandle OpenToWrite(string path, string operation) =>
-        Libc.Owned(Libc.Open(path, Libc.OpenWriteOnly | Libc.OpenCloexec, 0), operation);
+        Libc.ToSafeHandle(Libc.Open(path, Libc.OpenWriteOnly | Libc.OpenCloexec, 0), operation);
 
     private static unsafe void WritePath(string name, string path, string value)
     {

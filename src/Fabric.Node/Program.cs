@@ -24,10 +24,10 @@ root.Options.Add(config);
 var flags = new Dictionary<string, Option<string?>>();
 foreach (var spec in NodeOptionSpecs.All)
 {
-    var byDefault = spec.DefaultText ?? (spec.Default is { Length: > 0 } text ? text : "none");
+    var defaultText = spec.DefaultText ?? (spec.Default is { Length: > 0 } text ? text : "none");
     flags[spec.Name] = new Option<string?>(spec.Flag)
     {
-        Description = $"{spec.Help} [default: {byDefault}]", HelpName = spec.Value,
+        Description = $"{spec.Help} [default: {defaultText}]", HelpName = spec.Value,
     };
     root.Options.Add(flags[spec.Name]);
 }
@@ -52,7 +52,7 @@ root.SetAction(async (parsed, cancellationToken) =>
     }
     return await AgentHost.RunAsync(options, TimeProvider.System, cancellationToken);
 });
-var checks = new CheckCommands(ThisVersion.Text, TimeProvider.System);
+var checks = new CheckCommands(BuildVersion.Text, TimeProvider.System);
 root.Subcommands.Add(checks.Check());
 root.Subcommands.Add(checks.DryRun());
 root.Subcommands.Add(FindRuntimeCommand.Create());

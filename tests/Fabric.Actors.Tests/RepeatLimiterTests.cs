@@ -19,7 +19,7 @@ public sealed class RepeatLimiterTests
         for (var number = 0; number < 2 * RepeatLimiter.MaxRepeats; number++)
         {
             time.Advance(limiter.WaitAsync(s_stream).IsCompleted ? TimeSpan.FromMilliseconds(intervalMs) : RepeatLimiter.Delay);
-            limiter.Written(s_stream, () => BitConverter.GetBytes(number % cycle));
+            limiter.RecordWrite(s_stream, () => BitConverter.GetBytes(number % cycle));
         }
 
         Assert.Equal((isSlowed, isSlowed), (!limiter.WaitAsync(s_stream).IsCompleted, limiter.Faults.Any()));
@@ -33,11 +33,11 @@ public sealed class RepeatLimiterTests
     {
         var limiter = new RepeatLimiter(new FakeTimeProvider());
         for (var number = 1; number < 2 * RepeatLimiter.MaxRepeats; number++)
-            limiter.Written(s_stream, () => BitConverter.GetBytes(number % 100 == 0 ? number : number % 2));
-        Assert.Equal([s_stream], limiter.Looping);
+            limiter.RecordWrite(s_stream, () => BitConverter.GetBytes(number % 100 == 0 ? number : number % 2));
+        Assert.Equal([s_stream], limiter.LoopingStreams);
 
         for (var number = 1; number <= 20; number++)
-            limiter.Written(s_stream, () => BitConverter.GetBytes(-number));
-        Assert.Empty(limiter.Looping);
+            limiter.RecordWrite(s_stream, () => BitConverter.GetBytes(-number));
+        Assert.Empty(limiter.LoopingStreams);
     }
 }

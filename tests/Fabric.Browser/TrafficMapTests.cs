@@ -61,7 +61,7 @@ public sealed class TrafficMapTests(MadeUpPage made)
     /// <summary>Four chains of ten workloads in one namespace, and one in another.</summary>
     private static void WriteRecords(WrittenNode node, DateTimeOffset at)
     {
-        using var writer = TrafficWriter.Open(TrafficFile.Beside(node.Path));
+        using var writer = TrafficWriter.Open(TrafficFile.PathForJournal(node.Path));
         var flows = Enumerable.Range(1, 49).Select(n => new TrafficFlow(Workload(n % 10 == 0 ? 0 : n - 1), Workload(n), PortRange.Tcp, 80))
             .Append(new TrafficFlow(Workload(60) with { Pod = "fabric-check-1a2b3c-open-0" }, Workload(0), PortRange.Tcp, 80));
         writer.Write(flows.Select(flow => new TrafficRecord(at, at, node.Name, 1, flow, new TrafficCounts(1))), [], at);

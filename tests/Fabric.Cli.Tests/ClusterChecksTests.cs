@@ -9,9 +9,9 @@ public sealed class ClusterChecksTests
     {
         string[] present = ["nodenetworks.fabric.cni.dev", "journals.fabric.cni.dev", "journalsegments.fabric.cni.dev"];
 
-        var result = Assert.Single(ClusterChecks.Definitions(new Dictionary<string, string> { ["cluster-store"] = "kubernetes:" }, present));
+        var result = Assert.Single(ClusterChecks.CheckDefinitions(new Dictionary<string, string> { ["cluster-store"] = "kubernetes:" }, present));
 
         Assert.Equal((CheckStatus.Failed, "CustomResourceDefinitions are missing: journalsnapshots.fabric.cni.dev"), (result.Status, result.Message));
-        Assert.Empty(ClusterChecks.Definitions(new Dictionary<string, string> { ["cluster-store"] = "etcd://127.0.0.1:2379" }, present));
+        Assert.Empty(ClusterChecks.CheckDefinitions(new Dictionary<string, string> { ["cluster-store"] = "etcd://127.0.0.1:2379" }, present));
     }
 }

@@ -49,7 +49,7 @@ internal sealed partial record DocumentedCommand(string Place, string Text, stri
             // Files other than the test's own do not exist here.
             isWhole &= !words.Contains("--journal") && !words.Contains("policies/");
             if (text.Contains("kubectl fabric", StringComparison.Ordinal))
-                arguments = Kubectl.From(arguments).Others;
+                arguments = Kubectl.FromArgs(arguments).Others;
             yield return new DocumentedCommand(place, text, arguments, isWhole);
         }
     }

@@ -40,9 +40,9 @@ public sealed class DocumentedCommandTests
     {
         // These would reach the cluster of whoever runs the tests.
         if (FabricCommand.UsesKubectl(command.Arguments))
-            return FabricCommand.Root().Parse(Kubectl.From([.. command.Arguments]).Others).UnmatchedTokens.Count == 0;
+            return FabricCommand.BuildRoot().Parse(Kubectl.FromArgs([.. command.Arguments]).Others).UnmatchedTokens.Count == 0;
         if (!command.IsWhole)
-            return FabricCommand.Root().Parse(command.Arguments).UnmatchedTokens.Count == 0;
+            return FabricCommand.BuildRoot().Parse(command.Arguments).UnmatchedTokens.Count == 0;
         return await FabricCommand.RunAsync([.. command.Arguments, "--admin-socket", "/nonexistent/admin.sock"]) != ExitCode.Usage;
     }
 }

@@ -34,7 +34,7 @@ public abstract class LargeCluster : IAsyncLifetime
         Directory.Delete(_folder, recursive: true);
     }
 
-    protected virtual (PersistenceId Stream, IEvent Event) SecondEvent(NodeName node) => (NodeLife.Id(node), new NodeEvent.DrainChanged(false));
+    protected virtual (PersistenceId Stream, IEvent Event) SecondEvent(NodeName node) => (AgentLifecycle.Id(node), new NodeEvent.DrainChanged(false));
 
     private async Task AnswerAsync(HttpContext context)
     {
@@ -42,7 +42,7 @@ public abstract class LargeCluster : IAsyncLifetime
         if (context.Request.Path == AdminPaths.Members)
         {
             var members = Nodes.Select(node => new MemberEntry(node, "uid", 1, "up", "", s_start, "1.0.0", [], [], false, false, false));
-            await JsonSerializer.SerializeAsync(context.Response.Body, new(s_start, Nodes[0], null, [.. members]), AdminJson.Default.MembersAnswer);
+            await JsonSerializer.SerializeAsync(context.Response.Body, new(s_start, Nodes[0], null, [.. members]), AdminJson.Default.MembersResult);
             return;
         }
         if (RemoteRequestHandler.Parse(context.Request.Path) is not var (name, path))
@@ -66,7 +66,7 @@ public abstract class LargeCluster : IAsyncLifetime
     private async Task<WrittenJournal> WriteJournalAsync(NodeName node)
     {
         var (journal, (stream, second), next) = (new WrittenJournal(node), SecondEvent(node), Nodes[(Array.IndexOf(Nodes, node) + 1) % NodeCount]);
-        await journal.HappenAsync(NodeLife.Id(node), s_start, new NodeEvent.AgentStarted(node, "uid", 1, "1.0.0", "boot", NewBoot: false));
+        await journal.HappenAsync(AgentLifecycle.Id(node), s_start, new NodeEvent.AgentStarted(node, "uid", 1, "1.0.0", "boot", NewBoot: false));
         await journal.HappenAsync(stream, s_start.AddSeconds(1), second);
         await journal.HappenAsync(Tunnel.Id(next), s_start.AddSeconds(2),
             new TunnelEvent.TunnelOpened(next, "uid", [IpAddress.Parse("192.0.2.1")], [Cidr.Parse("10.244.1.0/24")]));

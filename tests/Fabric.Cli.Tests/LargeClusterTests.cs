@@ -11,7 +11,7 @@ public sealed class LargeClusterTests : LargeCluster
         var run = await CliBinary.RunAsync(SocketPath, "events", "--all-nodes", "--limit", $"{NodeCount + 1}", "-o", "json");
 
         Assert.Equal((0, ""), (run.ExitCode, run.Stderr));
-        var events = run.Stdout.TrimEnd().Split('\n').Select(line => AgentClient.Read(line, AdminJson.Default.EventEntry));
+        var events = run.Stdout.TrimEnd().Split('\n').Select(line => AgentClient.Deserialize(line, AdminJson.Default.EventEntry));
         Assert.Equal([$"{Nodes[^1]} #2", .. Nodes.Select(node => $"{node} #3")], events.Select(e => $"{e.Node} #{e.Ordering}"));
     }
 }

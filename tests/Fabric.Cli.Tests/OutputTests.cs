@@ -125,7 +125,7 @@ public sealed partial class OutputTests
         {
             var past = await process.StandardOutput.ReadLineAsync(deadline.Token);
             await admin.Node.HappenAsync(
-                NodeLife.Id(new NodeName("node-a")), "-", 70_000, new NodeEvent.AgentStopped("shutdown was requested"));
+                AgentLifecycle.Id(new NodeName("node-a")), "-", 70_000, new NodeEvent.AgentStopped("shutdown was requested"));
             var now = await process.StandardOutput.ReadLineAsync(deadline.Token);
 
             Assert.Contains("detach requested: CNI DEL", past, StringComparison.Ordinal);
@@ -146,7 +146,7 @@ public sealed partial class OutputTests
         using var process = CliBinary.Start(admin.SocketPath, "events", "--follow", "--limit", "1");
         Assert.NotNull(await process.StandardOutput.ReadLineAsync(deadline.Token));
         process.StandardOutput.Close();
-        await admin.Node.HappenAsync(NodeLife.Id(new NodeName("node-a")), "-", 70_000, new NodeEvent.AgentStopped("shutdown was requested"));
+        await admin.Node.HappenAsync(AgentLifecycle.Id(new NodeName("node-a")), "-", 70_000, new NodeEvent.AgentStopped("shutdown was requested"));
 
         await process.WaitForExitAsync(deadline.Token);
 
@@ -185,7 +185,7 @@ public sealed partial class OutputTests
 
         Assert.Equal((0, "it is done\n", ""), (run.ExitCode, run.Stdout, run.Stderr));
         Assert.Equal([operation, operation], admin.Node.Operations);
-        Assert.Equal("it is done", JsonSerializer.Deserialize(json.Stdout, AdminJson.Default.OperationAnswer)!.Done);
+        Assert.Equal("it is done", JsonSerializer.Deserialize(json.Stdout, AdminJson.Default.AdminOperationResult)!.Done);
     }
 
     [Fact]

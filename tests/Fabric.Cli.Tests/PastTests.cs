@@ -53,7 +53,7 @@ public sealed class PastTests
 
         var run = await CliBinary.RunAsync("/nonexistent.sock", "ports", "--journal", admin.JournalPath, "--at", "#8", "-o", "json");
 
-        var answer = JsonSerializer.Deserialize(run.Stdout, AdminJson.Default.PortsAnswer)!;
+        var answer = JsonSerializer.Deserialize(run.Stdout, AdminJson.Default.PortsResult)!;
         Assert.Equal((8, 1, 18), (answer.AsOf!.Ordering, answer.AsOf.Journal.FirstOrdering, answer.AsOf.Journal.LastOrdering));
     }
 
@@ -120,7 +120,7 @@ public sealed class PastTests
     {
         await using var journal = SqliteNodeJournal.Open(path);
         var node = new NodeName("node-b");
-        await AppendAsync(NodeLife.Id(node), 1000, new NodeEvent.AgentStarted(node, "77aa", 3, "0.1.0", "boot-9", false), null);
+        await AppendAsync(AgentLifecycle.Id(node), 1000, new NodeEvent.AgentStarted(node, "77aa", 3, "0.1.0", "boot-9", false), null);
         await AppendAsync(Bridge.Id("fab0"), 90_000,
             new BridgeEvent.OfPortTaken(SampleNode.Nameless, new OfPort(70), false), new ObjectRef("Pod", "default", "web-1", "0c1d", "4711"));
 
@@ -134,7 +134,7 @@ public sealed class PastTests
                 WallTime = at.AddMilliseconds(-500), Manifest = NodeEvents.Catalog.ManifestOf(e), Correlation = CorrelationId.None,
                 ObjectRef = about, Crc32C = 0, Payload = NodeEvents.Catalog.Encode(e),
             };
-            await journal.AppendAsync(new Append(stream, 0, [envelope.Sealed()], Durability.Process, []), CancellationToken.None);
+            await journal.AppendAsync(new Append(stream, 0, [envelope.WithChecksum()], Durability.Process, []), CancellationToken.None);
         }
     }
 }

@@ -16,7 +16,7 @@ public sealed class SizingChecksTests
     [InlineData(5001, """{"requests": {"cpu": 1, "memory": "1Gi"}}""", "see docs/")]
     public void Resources_are_compared_with_the_size_of_the_cluster(int nodes, string resources, string? remedy)
     {
-        var results = Cluster(nodes).Resources(new AgentResources(0, 0, null).With(JsonNode.Parse(resources))).ToList();
+        var results = Cluster(nodes).CheckResources(new AgentResources(0, 0, null).WithOverrides(JsonNode.Parse(resources))).ToList();
 
         if (remedy is null)
             Assert.Empty(results);
@@ -31,7 +31,7 @@ public sealed class SizingChecksTests
     {
         var resources = new JsonObject { ["limits"] = new JsonObject { ["memory"] = value } };
 
-        Assert.Contains(value, Assert.Throws<FormatException>(() => new AgentResources(0, 0, null).With(resources)).Message, StringComparison.Ordinal);
+        Assert.Contains(value, Assert.Throws<FormatException>(() => new AgentResources(0, 0, null).WithOverrides(resources)).Message, StringComparison.Ordinal);
     }
 
     [Theory]
@@ -41,7 +41,7 @@ public sealed class SizingChecksTests
     [InlineData("10.0.0.0/24", 1024, null)]
     public void The_neighbor_table_must_hold_the_nodes_of_the_subnet(string subnet, int limit, string? remedy)
     {
-        var results = Cluster(1000).Neighbors(new NodeReport([], null) { NeighborTables = [new NeighborTable(limit, Cidr.Parse(subnet))] }).ToList();
+        var results = Cluster(1000).CheckNeighborTables(new NodeReport([], null) { NeighborTables = [new NeighborTable(limit, Cidr.Parse(subnet))] }).ToList();
 
         if (remedy is null)
             Assert.Empty(results);

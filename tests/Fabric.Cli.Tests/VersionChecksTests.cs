@@ -16,8 +16,8 @@ public sealed class VersionChecksTests
     [InlineData("v4.2.0", CheckStatus.Passed)]
     public void An_unsupported_version_is_named(string version, CheckStatus status)
     {
-        var result = version.StartsWith("v1.", StringComparison.Ordinal) ? VersionChecks.Kubernetes(version)
-            : version.StartsWith('v') ? VersionChecks.Helm(version) : VersionChecks.Runtime(version);
+        var result = version.StartsWith("v1.", StringComparison.Ordinal) ? VersionChecks.CheckKubernetes(version)
+            : version.StartsWith('v') ? VersionChecks.CheckHelm(version) : VersionChecks.CheckRuntime(version);
 
         Assert.Equal(status, result.Status);
         Assert.Contains(version.Split('/')[^1], result.Message, StringComparison.Ordinal);

@@ -45,7 +45,7 @@ public sealed class DelegationTests : IDisposable
         return results;
     }
 
-    private static CniExecFrame Frame(string plugin, params CniOverride[] environment) =>
+    private static CniExecFrame Frame(string plugin, params CniEnvOverride[] environment) =>
         new(9, plugin, environment, "input"u8.ToArray());
 
     private static string Text(ReadOnlyMemory<byte> bytes) => Encoding.UTF8.GetString(bytes.Span);
@@ -54,7 +54,7 @@ public sealed class DelegationTests : IDisposable
     public async Task A_plugin_gets_stdin_and_the_environment_with_overrides()
     {
         Plugin("ipam", "#!/bin/sh\nprintf '%s|%s|%s|%s|' \"$INHERITED\" \"$CNI_COMMAND\" \"$CNI_IFNAME\" \"$NEW\"\ncat\necho log >&2\nexit 3\n");
-        var results = await Exec(Frame("ipam", new CniOverride("CNI_COMMAND", "DEL"), new CniOverride("NEW", "a=b")));
+        var results = await Exec(Frame("ipam", new CniEnvOverride("CNI_COMMAND", "DEL"), new CniEnvOverride("NEW", "a=b")));
         var result = Assert.Single(results);
         Assert.Equal(9u, result.Id);
         Assert.Equal(CniExecOutcome.Exited, result.Outcome);

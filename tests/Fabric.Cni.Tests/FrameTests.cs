@@ -148,7 +148,7 @@ public sealed class FrameTests
     [InlineData("A", "v\0")]
     public void An_override_that_no_environment_can_hold_is_refused(string name, string value)
     {
-        var frame = new CniExecFrame(1, "p", [new CniOverride(name, value)], default).Encode();
+        var frame = new CniExecFrame(1, "p", [new CniEnvOverride(name, value)], default).Encode();
         Assert.Equal(CniFrameFault.BadValue, CniExecFrame.Decode(frame.Span[12..], out var decoded));
         Assert.Null(decoded);
     }

@@ -81,7 +81,7 @@ public abstract class ClusterStoreContract : JournalContract
         await Save(SampleAppends.Snapshot(A, 10));
         await Journal.PruneAsync(A, 6, default);
         var gap = await Assert.ThrowsAsync<StreamGapException>(() => First(5));
-        Assert.Equal((A, 5L, 7L), (gap.Stream, gap.WantedSequenceNr, gap.NextSequenceNr));
+        Assert.Equal((A, 5L, 7L), (gap.Stream, gap.RequestedSequenceNr, gap.NextSequenceNr));
         Assert.Equal(7, await First(7));
         await Journal.PruneAsync(A, 10, default);
         Assert.Equal(11, (await Assert.ThrowsAsync<StreamGapException>(() => First(9))).NextSequenceNr);
@@ -158,13 +158,13 @@ public abstract class ClusterStoreContract : JournalContract
         using var patience = new CancellationTokenSource(Patience);
         await using var watch = Store.WatchLeasesAsync("node/", patience.Token).GetAsyncEnumerator();
         Assert.True(await watch.MoveNextAsync());
-        Assert.True(watch.Current.IsComplete);
+        Assert.True(watch.Current.IsFullList);
         Assert.Equal("node/a", Assert.Single(watch.Current.Changes).Name);
         var next = watch.MoveNextAsync();
         Assert.IsType<LeaseOutcome.Done>(
             await other.PutLeaseAsync("node/b", Encoding.UTF8.GetBytes("2"), Duration, 0, default));
         Assert.True(await next);
-        Assert.False(watch.Current.IsComplete);
+        Assert.False(watch.Current.IsFullList);
         Assert.Equal("2", Text(Assert.Single(watch.Current.Changes).Lease!));
         await Store.DeleteLeaseAsync("node/a", a, default);
         Assert.True(await watch.MoveNextAsync());

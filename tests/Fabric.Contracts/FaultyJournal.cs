@@ -71,8 +71,8 @@ public sealed class FaultyJournal(
         $"read snapshot of {stream}", () => inner.ReadSnapshotAtAsync(stream, throughSequenceNr, cancellationToken),
         cancellationToken);
 
-    public ValueTask<JournalHorizon> ReadHorizonAsync(CancellationToken cancellationToken) =>
-        Reading("read horizon", () => inner.ReadHorizonAsync(cancellationToken), cancellationToken);
+    public ValueTask<JournalExtent> ReadExtentAsync(CancellationToken cancellationToken) =>
+        Reading("read horizon", () => inner.ReadExtentAsync(cancellationToken), cancellationToken);
 
     public ValueTask<ImmutableDictionary<long, string>> ReadTextsAsync(
         IReadOnlyCollection<long> ids, CancellationToken cancellationToken) =>
@@ -90,11 +90,11 @@ public sealed class FaultyJournal(
         await inner.PruneAsync(stream, throughSequenceNr, cancellationToken);
     }
 
-    public async ValueTask<CompactionReport> CompactAsync(Retention retention, long foldedOrdering,
+    public async ValueTask<CompactionReport> CompactAsync(Retention retention, long snapshotOrdering,
         IReadOnlySet<long>? liveTexts, DateTimeOffset now, CancellationToken cancellationToken)
     {
         await Writing("compact", cancellationToken);
-        return await inner.CompactAsync(retention, foldedOrdering, liveTexts, now, cancellationToken);
+        return await inner.CompactAsync(retention, snapshotOrdering, liveTexts, now, cancellationToken);
     }
 
     public ChannelReader<ImmutableArray<EventEnvelope>> Follow(CancellationToken cancellationToken = default) =>

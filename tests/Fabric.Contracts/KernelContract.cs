@@ -80,7 +80,7 @@ public abstract class KernelContract
 
         var made = await AttachAsync(bench, beside, pod);
 
-        Assert.Equal(beside.Routes.AsEnumerable(), made.RoutesLeftOut!.Value);
+        Assert.Equal(beside.Routes.AsEnumerable(), made.SkippedRoutes!.Value);
         var seen = await InspectAsync(bench, s_first, pod);
         Assert.All(s_first.Routes, route => Assert.Contains(route, seen!.Routes));
         Assert.DoesNotContain((await InspectAsync(bench, beside, pod))!.Routes, r => r.Destination.PrefixLength == 0);
@@ -241,7 +241,7 @@ public abstract class KernelContract
     public Task A_namespace_and_its_veth_pairs_exist_until_its_last_reference_is_closed() => RunAsync(async bench =>
     {
         var pod = bench.NewSandbox();
-        using (pod.Share())
+        using (pod.AddRef())
         {
             bench.RemovePath(pod);
             await AttachAsync(bench, s_first, pod);
@@ -296,5 +296,5 @@ public abstract class KernelContract
         bench.Kernel.InspectAsync(request.Attachment, pod, CancellationToken.None);
 
     private static async Task<IEnumerable<HostLink>> ListAsync(KernelBench bench) =>
-        (await bench.Kernel.ListAsync(CancellationToken.None)).OrderBy(l => l.Name.Value, StringComparer.Ordinal);
+        (await bench.Kernel.ListHostLinksAsync(CancellationToken.None)).OrderBy(l => l.Name.Value, StringComparer.Ordinal);
 }

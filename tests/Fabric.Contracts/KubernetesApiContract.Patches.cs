@@ -96,7 +96,7 @@ public abstract partial class KubernetesApiContract
         await Api.DeleteAsync(NodeObject.Resource, null, name, null, default);
 
         Task<NodeObject> Node(string json, string? subresource = null) =>
-            Api.PatchAsync(NodeObject.Resource, null, name, new ApiPatch.Strategic(Encoding.UTF8.GetBytes(json)), subresource, default);
+            Api.PatchAsync(NodeObject.Resource, null, name, new ApiPatch.StrategicMergePatch(Encoding.UTF8.GetBytes(json)), subresource, default);
     }
 
     [SkippableFact]
@@ -104,9 +104,9 @@ public abstract partial class KubernetesApiContract
     {
         await Widget("a");
         await Fails(ApiFault.BadRequest, () => Api.PatchAsync(
-            WidgetObject.Resource, Namespace, "a", new ApiPatch.Strategic("""{"spec":{"size":4}}"""u8.ToArray()), null, default));
+            WidgetObject.Resource, Namespace, "a", new ApiPatch.StrategicMergePatch("""{"spec":{"size":4}}"""u8.ToArray()), null, default));
     }
 
     private Task<WidgetObject> Operations(string name, string json, string? subresource = null) =>
-        Api.PatchAsync(WidgetObject.Resource, Namespace, name, new ApiPatch.Operations(Encoding.UTF8.GetBytes(json)), subresource, default);
+        Api.PatchAsync(WidgetObject.Resource, Namespace, name, new ApiPatch.JsonPatchOperations(Encoding.UTF8.GetBytes(json)), subresource, default);
 }

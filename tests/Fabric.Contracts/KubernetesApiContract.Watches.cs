@@ -123,7 +123,7 @@ public abstract partial class KubernetesApiContract
         var map = await ConfigMap("a", "1");
         // kube-apiserver sends a bookmark once a minute.
         using var patience = new CancellationTokenSource(TimeSpan.FromMinutes(1) + Patience);
-        await using var watch = Api.WatchAsync(WidgetObject.Resource, Here, from, accepted: null, patience.Token).GetAsyncEnumerator(patience.Token);
+        await using var watch = Api.WatchAsync(WidgetObject.Resource, Here, from, onAccepted: null, patience.Token).GetAsyncEnumerator(patience.Token);
         var next = watch.MoveNextAsync();
         await ProvokeBookmarksAsync();
         Assert.True(await next);
@@ -146,7 +146,7 @@ public abstract partial class KubernetesApiContract
 
     /// <summary>Without bookmarks, which come when the server likes.</summary>
     private IAsyncEnumerator<WatchEvent<WidgetObject>> Watch(ObjectQuery query, string from, CancellationToken cancellationToken) =>
-        Api.WatchAsync(WidgetObject.Resource, query, from, accepted: null, cancellationToken).Where(e => e is not WatchEvent<WidgetObject>.Bookmark)
+        Api.WatchAsync(WidgetObject.Resource, query, from, onAccepted: null, cancellationToken).Where(e => e is not WatchEvent<WidgetObject>.Bookmark)
             .GetAsyncEnumerator(cancellationToken);
 
     private static async Task<string> Next(IAsyncEnumerator<WatchEvent<WidgetObject>> watch) => (await watch.MoveNextAsync() ? watch.Current : null) switch

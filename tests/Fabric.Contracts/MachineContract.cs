@@ -40,7 +40,7 @@ public abstract class MachineContract
     public Task Addresses_expire_after_the_agent_dies() => RunAsync(async bench =>
     {
         await HoldAsync(bench.NewAddresses(), s_long, s_first, s_third);
-        await HoldAsync(bench.NewAddresses(), IVirtualIpDriver.Shortest, s_first, s_third);
+        await HoldAsync(bench.NewAddresses(), IVirtualIpDriver.MinLifetime, s_first, s_third);
 
         var next = bench.NewAddresses();
         await bench.EventuallyAsync(async () => (await ReadAsync(next)).Length == 0, "nobody renews, and the machine holds nothing");
@@ -94,7 +94,7 @@ public abstract class MachineContract
     });
 
     private static Task HoldAsync(IVirtualIpDriver at, TimeSpan atMost, params ImmutableArray<IpAddress> addresses) =>
-        at.HoldAsync([.. addresses.Select(a => new VirtualIp(a))], atMost, default);
+        at.ConfigureAsync([.. addresses.Select(a => new VirtualIp(a))], atMost, default);
 
     private static async Task<IpAddress[]> ReadAsync(IVirtualIpDriver at) => [.. await at.ReadAsync(default)];
 

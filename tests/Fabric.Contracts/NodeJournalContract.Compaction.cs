@@ -14,7 +14,7 @@ public abstract partial class NodeJournalContract
         await Settle(Appends.Next(A, 700, 20, at: Now.AddDays(-5)));
         await Save(SampleAppends.Snapshot(A, 720));
         var report = await Compact(new Retention(TimeSpan.FromDays(7), 1L << 40), folded: 720);
-        Assert.Equal((701L, 0L), (report.FirstOrdering, report.HeldEvents));
+        Assert.Equal((701L, 0L), (report.FirstOrdering, report.RetainedEvents));
         Assert.Equal(Enumerable.Range(701, 20).Select(n => (long)n), (await ReadAll()).Select(e => e.Ordering));
         var horizon = await Horizon();
         Assert.Equal((701L, 720L, 700L), (horizon.FirstOrdering, horizon.LastOrdering, horizon.DroppedThrough));
@@ -43,8 +43,8 @@ public abstract partial class NodeJournalContract
         await Settle(Appends.Next(A, 0, 10, at: Now.AddDays(-9)));
         await Save(SampleAppends.Snapshot(A, 10));
         var report = await Compact(Retention.Default, folded: 4);
-        Assert.Equal((5L, 6L), (report.FirstOrdering, report.HeldEvents));
-        Assert.Null(report.HeldBy);
+        Assert.Equal((5L, 6L), (report.FirstOrdering, report.RetainedEvents));
+        Assert.Null(report.BlockingStream);
         Assert.Equal(6, (await ReadAll()).Count);
     }
 
@@ -57,7 +57,7 @@ public abstract partial class NodeJournalContract
         await Save(SampleAppends.Snapshot(A, 15));
         await Save(SampleAppends.Snapshot(B, 3));
         var report = await Compact(Retention.Default, folded: 30);
-        Assert.Equal((12L, B), (report.HeldEvents, report.HeldBy));
+        Assert.Equal((12L, B), (report.RetainedEvents, report.BlockingStream));
         Assert.Equal([16L, 17, 18, 19, 20], (await Read(A)).Select(e => e.SequenceNr));
         Assert.Equal([4L, 5, 6, 7, 8, 9, 10], (await Read(B)).Select(e => e.SequenceNr));
         Assert.Equal(25, (await Horizon()).DroppedThrough);
@@ -118,7 +118,7 @@ public abstract partial class NodeJournalContract
         Assert.Equal((0L, 0L), (report.DroppedEvents, report.DroppedTexts));
     }
 
-    private Task<JournalHorizon> Horizon() => Retry(() => NodeJournal.ReadHorizonAsync(default));
+    private Task<JournalExtent> Horizon() => Retry(() => NodeJournal.ReadExtentAsync(default));
 
     private Task<CompactionReport> Compact(Retention retention, long folded, IReadOnlySet<long>? live = null) =>
         Retry(() => NodeJournal.CompactAsync(retention, folded, live, Now, default));

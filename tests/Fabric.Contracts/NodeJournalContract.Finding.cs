@@ -7,23 +7,23 @@ public abstract partial class NodeJournalContract
 {
     public static TheoryData<string, EventCriterion> Criteria { get; } = new()
     {
-        { "stream", new EventCriterion.Of(A) },
-        { "unknown stream", new EventCriterion.Of(new PersistenceId("port", "nobody")) },
+        { "stream", new EventCriterion.InStream(A) },
+        { "unknown stream", new EventCriterion.InStream(new PersistenceId("port", "nobody")) },
         { "kind", new EventCriterion.OfKind(B.Kind) },
         { "half a kind", new EventCriterion.OfKind(B.Kind[..^1]) },
-        { "prefix", new EventCriterion.OfStreams(A.Value[..^1]) },
-        { "name", new EventCriterion.Named("port-attached") },
-        { "half a name", new EventCriterion.Named("port") },
+        { "prefix", new EventCriterion.InStreamsWithPrefix(A.Value[..^1]) },
+        { "name", new EventCriterion.ManifestName("port-attached") },
+        { "half a name", new EventCriterion.ManifestName("port") },
         { "request", new EventCriterion.CausedBy(new CorrelationId("ask-3")) },
-        { "object", new EventCriterion.About("Pod", "default", "web-10") },
-        { "another object whose name begins so", new EventCriterion.About("Pod", "default", "web-1") },
+        { "object", new EventCriterion.AboutObject("Pod", "default", "web-10") },
+        { "another object whose name begins so", new EventCriterion.AboutObject("Pod", "default", "web-1") },
         { "payload", new EventCriterion.PayloadContains("\"text\":\"Grüße") },
         { "payload of one", new EventCriterion.PayloadContains("\"number\":7,") },
         { "all of nothing", new EventCriterion.All() },
         { "any of nothing", new EventCriterion.Any() },
         {
             "all and any", new EventCriterion.All(
-                new EventCriterion.Of(B),
+                new EventCriterion.InStream(B),
                     new EventCriterion.Any(new EventCriterion.CausedBy(new CorrelationId("ask-2")), new EventCriterion.PayloadContains("5,")))
         },
     };
@@ -56,11 +56,11 @@ public abstract partial class NodeJournalContract
         await Save(SampleAppends.Snapshot(A, 15));
         await Save(SampleAppends.Snapshot(B, 10));
         await Compact(Retention.Default, folded: 30);
-        var own = new EventCriterion.Of(A);
+        var own = new EventCriterion.InStream(A);
         Assert.Equal([21L, 22, 23], await FindAsync(new EventSearch(own, 5, 23)));
         Assert.Equal([30L, 29], await FindAsync(new EventSearch(own, 25, 40, Limit: 2, NewestFirst: true)));
         Assert.Empty(await FindAsync(new EventSearch(own, 1, 20)));
-        Assert.Empty(await FindAsync(new EventSearch(new EventCriterion.Of(B), 1, 30)));
+        Assert.Empty(await FindAsync(new EventSearch(new EventCriterion.InStream(B), 1, 30)));
     }
 
     private async Task<IEnumerable<long>> FindAsync(EventSearch search) =>

@@ -37,7 +37,7 @@ public sealed class SampleAppends(string writer = "node-a", long incarnation = 1
         ObjectRef = number % 5 == 0 ? new ObjectRef("Pod", "default", $"web-{number}", "3f1c-uid", "12") : null,
         Crc32C = 0,
         Payload = Encoding.UTF8.GetBytes($"{{\"number\":{number},\"text\":\"Grüße \\u0000 {commit.Counter}\"}}"),
-    }.Sealed();
+    }.WithChecksum();
 
     public static Snapshot Snapshot(PersistenceId stream, long number, string state = "{}") =>
         new(stream, number, "sample-state/1", new Hlc(Start.ToUnixTimeMilliseconds(), 7), Encoding.UTF8.GetBytes(state));

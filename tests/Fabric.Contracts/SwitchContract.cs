@@ -41,16 +41,16 @@ public abstract partial class SwitchContract
         var bridge = SwitchBench.Bridge;
         foreach (var (port, number) in new[] { (bridge.Gateway, bridge.GatewayOfPort), (bridge.TunnelPort, bridge.TunnelOfPort) })
         {
-            Assert.Null(ovs.BridgeFault);
+            Assert.Null(ovs.BridgeDrift);
 
             bench.DeletePort(port);
 
-            await bench.EventuallyAsync(() => ovs.BridgeFault is not null, "the fault is known");
-            Assert.StartsWith($"port {port} was removed", ovs.BridgeFault, StringComparison.Ordinal);
+            await bench.EventuallyAsync(() => ovs.BridgeDrift is not null, "the fault is known");
+            Assert.StartsWith($"port {port} was removed", ovs.BridgeDrift, StringComparison.Ordinal);
             await ConnectAsync(ovs);
             Assert.Equal(number, ovs.Ports[port].OfPort);
         }
-        Assert.Null(ovs.BridgeFault);
+        Assert.Null(ovs.BridgeDrift);
     });
 
     [SkippableFact]
@@ -268,19 +268,19 @@ public abstract partial class SwitchContract
 
         await WatchAsync(ovs, first, second);
         await WatchAsync(ovs, first, second);
-        Assert.Equal([first.Peer, second.Peer], ovs.Paths.Keys);
-        await bench.EventuallyAsync(() => ovs.Paths.Values.All(p => p.State == "down"), "nobody answers at the other end");
+        Assert.Equal([first.Peer, second.Peer], ovs.BfdSessions.Keys);
+        await bench.EventuallyAsync(() => ovs.BfdSessions.Values.All(p => p.State == "down"), "nobody answers at the other end");
 
         await WatchAsync(ovs, second with { Remote = Fabric.Messages.IpAddress.Parse("172.30.0.9") }, third);
-        Assert.Equal([second.Peer, third.Peer], ovs.Paths.Keys);
+        Assert.Equal([second.Peer, third.Peer], ovs.BfdSessions.Keys);
         Assert.Equal(foreign, ovs.ForeignPorts);
-        await bench.EventuallyAsync(() => ovs.Paths.Values.All(p => p.State == "down"), "the new ones are watched as well");
+        await bench.EventuallyAsync(() => ovs.BfdSessions.Values.All(p => p.State == "down"), "the new ones are watched as well");
 
         await WatchAsync(ovs, [.. Enumerable.Range(5, 9).Select(i => Path($"node-{i}", i))]);
         Assert.False(await ovs.SyncBfdPortsAsync([], CancellationToken.None), "so many are not taken away in one call");
-        Assert.NotEmpty(ovs.Paths);
+        Assert.NotEmpty(ovs.BfdSessions);
         await WatchAsync(ovs);
-        Assert.Empty(ovs.Paths);
+        Assert.Empty(ovs.BfdSessions);
     });
 
     private static async Task WatchAsync(ISwitch ovs, params BfdPath[] paths)

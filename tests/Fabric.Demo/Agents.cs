@@ -68,6 +68,6 @@ internal sealed class Agents(Report report, CancellationToken cancellationToken)
     {
         using var client = AdminClient.Connect(asked.AdminSocket);
         var answer = client.GetByteArrayAsync(AdminPaths.Members).GetAwaiter().GetResult();
-        return JsonSerializer.Deserialize(answer, AdminJson.Default.MembersAnswer)!.Members;
+        return JsonSerializer.Deserialize(answer, AdminJson.Default.MembersResult)!.Members;
     }
 }

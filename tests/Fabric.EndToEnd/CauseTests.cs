@@ -42,8 +42,8 @@ public sealed class CauseTests(CauseLab lab) : IClassFixture<CauseLab>
 
         await using var history = await NodeHistory.OpenAsync(lab.First.JournalPath, None);
         var timelines = new Timelines(history);
-        var attachment = Assert.Single(await timelines.OfRequestAsync(request, None));
-        var run = Assert.Single(await timelines.OfAsync(attachment, None), r => r.Correlation == request);
+        var attachment = Assert.Single(await timelines.FindAttachmentsAsync(request, None));
+        var run = Assert.Single(await timelines.ListAttemptsAsync(attachment, None), r => r.Correlation == request);
 
         Assert.Equal(pod.ContainerId, attachment.Container.Value);
         Assert.Contains("192.0.2.7", run.Failure, StringComparison.Ordinal);
@@ -55,7 +55,7 @@ public sealed class CauseTests(CauseLab lab) : IClassFixture<CauseLab>
         using var pod = await lab.First.AddPodAsync();
         await WhenRecordedAsync(lab.First, $"ip,nw_src={pod.Address}");
         await using var history = await NodeHistory.OpenAsync(lab.First.JournalPath, None);
-        var run = Assert.Single(await new Timelines(history).OfAsync(new AttachmentId(new ContainerId(pod.ContainerId), new InterfaceName("eth0")), None));
+        var run = Assert.Single(await new Timelines(history).ListAttemptsAsync(new AttachmentId(new ContainerId(pod.ContainerId), new InterfaceName("eth0")), None));
 
         Assert.Null(run.Failure);
         Assert.Equal(["requested", "interface", "port", "ready"],
@@ -71,6 +71,6 @@ public sealed class CauseTests(CauseLab lab) : IClassFixture<CauseLab>
     private static async Task<FlowFindings> FindAsync(EndToEndNode node, string query)
     {
         await using var history = await NodeHistory.OpenAsync(node.JournalPath, None);
-        return await new FlowFinder(history).FindAsync(FlowQuery.Parse(query), await history.StateAsync((EventBound?)null, None), None);
+        return await new FlowFinder(history).FindAsync(FlowQuery.Parse(query), await history.StateAtAsync((EventBound?)null, None), None);
     }
 }

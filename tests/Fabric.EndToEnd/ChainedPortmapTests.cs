@@ -33,11 +33,11 @@ public sealed class ChainedPortmapTests(PortmapLab lab) : IClassFixture<PortmapL
         using IDisposable service = LabTraffic.Serve(endpoint.Namespace, 80, "service"), hostPort = LabTraffic.Serve(pod.Namespace, 80, "host-port");
         using var node = NetworkNamespace.Open(lab.First.Namespace.NetnsPath);
         using var addresses = node.Run(() => new LinuxVirtualIpDriver([IpAddress.From(own)], TimeProvider.System, NullLogger.Instance));
-        await addresses.HoldAsync([new VirtualIp(IpAddress.Parse(address), null)], IVirtualIpDriver.Longest, default);
+        await addresses.ConfigureAsync([new VirtualIp(IpAddress.Parse(address), null)], IVirtualIpDriver.MaxLifetime, default);
         // One step later has the effect of being older.
         lab.First.Namespace.Run("nft",
             $"table {family} fab-t {{ chain proxy {{ type nat hook prerouting priority -99; {family} daddr {address} tcp dport 18081 dnat to {target}:80; }}; }}");
-        var entry = Conflist.Of("", ["1.0.0"], null, [], hasIptables: true)["plugins"]![1]!.DeepClone();
+        var entry = Conflist.Build("", ["1.0.0"], null, [], hasIptables: true)["plugins"]![1]!.DeepClone();
         entry["runtimeConfig"] = JsonNode.Parse("""{"portMappings":[{"hostPort":18081,"containerPort":80,"protocol":"tcp"}]}""");
         var portmap = new ReferencePlugin(pod, "portmap") { Extra = entry.ToJsonString() };
         var result = portmap.Add(pod.Added!.Json);
@@ -50,7 +50,7 @@ public sealed class ChainedPortmapTests(PortmapLab lab) : IClassFixture<PortmapL
         {
             portmap.Del(result);
             lab.First.Namespace.Run("nft", $"delete table {family} fab-t");
-            await addresses.HoldAsync([], IVirtualIpDriver.Longest, default);
+            await addresses.ConfigureAsync([], IVirtualIpDriver.MaxLifetime, default);
         }
 
         Task<string?> AskAsync(string at) => LabTraffic.AskAsync(lab.Underlay.Namespace, at, 18081, client);

@@ -8,7 +8,7 @@ using Fabric.Lab;
 namespace Fabric.EndToEnd;
 
 /// <summary>The chain of Nodus' demo (calico-nodus-secondary-sfc-setup) on two nodes, with its networks, labels and addresses.</summary>
-public sealed partial class FurtherInterfacesTests
+public sealed partial class SecondaryInterfacesTests
 {
     private const string Chain = "example-networkchaining";
 

@@ -96,14 +96,14 @@ public sealed class PastTests(PastLab lab, ITestOutputHelper output) : IClassFix
 
         await node.WaitForEventAsync<NodeEvent.HistoryMissing>(gap => gap.To >= killed, "the new agent says what nobody knows");
         await using var history = await NodeHistory.OpenAsync(node.JournalPath, s_none);
-        Assert.NotNull((await history.MomentAsync(new EventBound(null, detached), s_none)).Gap);
-        Assert.NotNull((await history.MomentAsync(new EventBound(null, killed), s_none)).Gap);
-        Assert.Null((await history.MomentAsync(null, s_none)).Gap);
+        Assert.NotNull((await history.FindMomentAsync(new EventBound(null, detached), s_none)).Gap);
+        Assert.NotNull((await history.FindMomentAsync(new EventBound(null, killed), s_none)).Gap);
+        Assert.Null((await history.FindMomentAsync(null, s_none)).Gap);
 
-        var gaps = (await history.GapsAsync(s_none)).Length;
+        var gaps = (await history.ListGapsAsync(s_none)).Length;
         await node.CrashAndRestartAsync();
         await using var later = await NodeHistory.OpenAsync(node.JournalPath, s_none);
-        Assert.Equal(gaps, (await later.GapsAsync(s_none)).Length);
+        Assert.Equal(gaps, (await later.ListGapsAsync(s_none)).Length);
     });
 
     /// <summary>A pod is detached while nothing can be written.</summary>
@@ -130,8 +130,8 @@ public sealed class PastTests(PastLab lab, ITestOutputHelper output) : IClassFix
         foreach (var look in looks.Chunk(looks.Count / 8).Select(c => c[0]).Append(looks.First(l => l.FlowsFrom >= unwritable.From)))
         {
             var text = (await FabricTool.RunAsync(lab.First, "flows", "--at", $"{look.FlowsFrom:O}", "-o", "json")).MustEndWith(0).Stdout;
-            var answer = JsonSerializer.Deserialize(text, AdminJson.Default.FlowsAnswer)!;
-            var past = await PastAnswers.AtAsync(history, new EventBound(null, look.FlowsFrom), s_none);
+            var answer = JsonSerializer.Deserialize(text, AdminJson.Default.FlowsResult)!;
+            var past = await HistoricalResults.CreateAsync(history, new EventBound(null, look.FlowsFrom), s_none);
             var expected = await past.FlowsAsync(s_none);
             Assert.Equal(PastCheck.LinesOf(expected), PastCheck.LinesOf(answer));
             Assert.Equal(expected.AsOf!.Gap is null, answer.AsOf!.Gap is null);

@@ -90,7 +90,7 @@ public sealed class TraceTests(TraceLab lab) : IClassFixture<TraceLab>
         {
             var question = questions.Next(_pods);
             var at = DateTimeOffset.UtcNow;
-            var answer = await new ExchangeSimulator(tracer).SendAsync(nodes, question, s_none);
+            var answer = await new ExchangeSimulator(tracer).SimulateAsync(nodes, question, s_none);
             _asked.Add(new PacketDescription(at, DateTimeOffset.UtcNow, question, answer));
         }
     }
@@ -100,7 +100,7 @@ public sealed class TraceTests(TraceLab lab) : IClassFixture<TraceLab>
         foreach (var asked in packets)
         {
             var nodes = await past.AtAsync(new EventBound(null, asked.At));
-            var then = await new ExchangeSimulator(tracer).SendAsync(nodes, asked.Question, s_none);
+            var then = await new ExchangeSimulator(tracer).SimulateAsync(nodes, asked.Question, s_none);
             var what = $"{asked.At:O} {asked.Question}\n";
             Assert.Equal(what + PacketDescription.WayOf(asked.Live), what + PacketDescription.WayOf(then));
         }
@@ -109,7 +109,7 @@ public sealed class TraceTests(TraceLab lab) : IClassFixture<TraceLab>
     /// <summary>The same by the command, for one packet of each fate.</summary>
     private async Task CommandMustAgreeAsync(IEnumerable<PacketDescription> packets)
     {
-        foreach (var asked in packets.DistinctBy(a => (a.Live.Missing is null, a.Live.HasArrived, a.Live.IsAnswered)))
+        foreach (var asked in packets.DistinctBy(a => (a.Live.NotSentReason is null, a.Live.HasArrived, a.Live.IsAnswered)))
         {
             var question = asked.Question;
             string[] port = question.Port is { } number ? ["--port", $"{number}"] : [];
@@ -135,7 +135,7 @@ public sealed class TraceTests(TraceLab lab) : IClassFixture<TraceLab>
             var nodes = ImmutableArray.CreateBuilder<PastNode>();
             foreach (var history in histories)
             {
-                var moment = await history.MomentAsync(at, s_none);
+                var moment = await history.FindMomentAsync(at, s_none);
                 if (!_known.TryGetValue((history, moment.Ordering), out var node))
                     _known[(history, moment.Ordering)] = node = await PastNode.ReadAsync(history, moment, new FlowTexts(history), s_none);
                 nodes.Add(node);
@@ -151,7 +151,7 @@ public sealed class TraceTests(TraceLab lab) : IClassFixture<TraceLab>
             var changes = new List<(DateTimeOffset, DateTimeOffset)>();
             foreach (var history in histories)
             {
-                await foreach (var e in history.EventsAsync(history.Horizon.FirstOrdering, history.Horizon.LastOrdering, s_none))
+                await foreach (var e in history.ReadEventsAsync(history.Extent.FirstOrdering, history.Extent.LastOrdering, s_none))
                 {
                     if (e.Event is FlowEvent.FlowsChanged change)
                         changes.Add((change.SentAt - tick, e.Envelope.Hlc.Time + tick));

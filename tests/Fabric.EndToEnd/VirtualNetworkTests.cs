@@ -197,7 +197,7 @@ public sealed class VirtualNetworkTests(VirtualNetworkTests.NetworkLab lab) : IC
     private async Task<ImmutableArray<string>> NodesOfAsync(string network)
     {
         using var client = AdminClient.Connect(lab.First.Options["admin-socket"]);
-        var answer = JsonSerializer.Deserialize(await client.GetStringAsync(AdminPaths.Networks), AdminJson.Default.NetworksAnswer)!;
+        var answer = JsonSerializer.Deserialize(await client.GetStringAsync(AdminPaths.Networks), AdminJson.Default.NetworksResult)!;
         return [.. answer.Networks.Where(n => n.Network.Value == network).SelectMany(n => n.Nodes).Select(n => n.Value)];
     }
 

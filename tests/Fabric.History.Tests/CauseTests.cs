@@ -63,7 +63,7 @@ public sealed class CauseTests
     {
         await using var story = await Story.TellAsync();
         await using var history = await NodeHistory.OpenAsync(story.Path, s_none);
-        var past = await history.StateAsync((EventBound?)null, s_none);
+        var past = await history.StateAtAsync((EventBound?)null, s_none);
 
         var byName = Assert.Single(await new PortFinder(history).FindAsync(name, past, s_none));
         var onHost = Entities.HostInterfaceName.Of(Story.Db).Value;
@@ -79,7 +79,7 @@ public sealed class CauseTests
     {
         await using var story = await Story.TellAsync();
         await using var history = await NodeHistory.OpenAsync(story.Path, s_none);
-        var past = await history.StateAsync((EventBound?)null, s_none);
+        var past = await history.StateAtAsync((EventBound?)null, s_none);
 
         var gone = Assert.Single(await new PortFinder(history).FindAsync("default/web-0", past, s_none));
 
@@ -119,7 +119,7 @@ public sealed class CauseTests
     {
         await using var story = await Story.TellAsync();
         await using var history = await NodeHistory.OpenAsync(story.Path, s_none);
-        var past = await history.StateAsync(at is null ? null : new EventBound(null, at), s_none);
+        var past = await history.StateAtAsync(at is null ? null : new EventBound(null, at), s_none);
         return await new AddressCauses(history).ExplainAsync(IpAddress.Parse(address), past, s_none);
     }
 
@@ -127,7 +127,7 @@ public sealed class CauseTests
     {
         await using var story = await Story.TellAsync();
         await using var history = await NodeHistory.OpenAsync(story.Path, s_none);
-        var past = await history.StateAsync(at is null ? null : new EventBound(null, at), s_none);
+        var past = await history.StateAtAsync(at is null ? null : new EventBound(null, at), s_none);
         return await new FlowFinder(history).FindAsync(FlowQuery.Parse(query), past, s_none);
     }
 }

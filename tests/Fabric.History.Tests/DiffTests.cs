@@ -17,7 +17,7 @@ public sealed class DiffTests
         await sample.Node.ProgramAsync(61_000);
         await using var history = await NodeHistory.OpenAsync(sample.Path, s_none);
 
-        var diff = await NodeDifference.BetweenAsync(history, new EventBound(4, null), null, s_all, s_none);
+        var diff = await NodeDifference.ComputeAsync(history, new EventBound(4, null), null, s_all, s_none);
 
         Assert.Equal(
             [
@@ -34,8 +34,8 @@ public sealed class DiffTests
         await using var sample = await SampleJournal.MakeAsync();
         await using var history = await NodeHistory.OpenAsync(sample.Path, s_none);
 
-        var back = await NodeDifference.BetweenAsync(history, new EventBound(17, null), new EventBound(16, null), s_all, s_none);
-        var none = await NodeDifference.BetweenAsync(history, new EventBound(17, null), new EventBound(17, null), s_all, s_none);
+        var back = await NodeDifference.ComputeAsync(history, new EventBound(17, null), new EventBound(16, null), s_all, s_none);
+        var none = await NodeDifference.ComputeAsync(history, new EventBound(17, null), new EventBound(17, null), s_all, s_none);
 
         Assert.Equal(("added", "peer", "node-b"), Assert.Single(back.Groups).Changes.Select(c => (c.Change, c.Kind, c.Name)).Single());
         Assert.Empty(none.Groups);
@@ -54,7 +54,7 @@ public sealed class DiffTests
         }
         await using var history = await NodeHistory.OpenAsync(sample.Path, s_none);
 
-        var diff = await NodeDifference.BetweenAsync(history, new EventBound(before, null), null, s_all, s_none);
+        var diff = await NodeDifference.ComputeAsync(history, new EventBound(before, null), null, s_all, s_none);
 
         Assert.Empty(diff.Groups);
         Assert.Equal(2, diff.PodsBetween);
@@ -72,7 +72,7 @@ public sealed class DiffTests
         Assert.Equal(["flow", "flow"], await KindsAsync(new DiffScope(null, null, true)));
 
         async Task<string[]> KindsAsync(DiffScope scope) =>
-            [.. (await NodeDifference.BetweenAsync(history, new EventBound(4, null), null, scope, s_none)).Groups
+            [.. (await NodeDifference.ComputeAsync(history, new EventBound(4, null), null, scope, s_none)).Groups
                 .SelectMany(g => g.Changes).Select(c => c.Kind)];
     }
 }

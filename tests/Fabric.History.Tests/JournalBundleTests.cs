@@ -24,7 +24,7 @@ public sealed class JournalBundleTests
 
         await using var imported = await RoundTripAsync(sample, original, null, null, null);
 
-        Assert.Equal(original.Horizon with { SizeBytes = 0 }, imported.Horizon with { SizeBytes = 0 });
+        Assert.Equal(original.Extent with { SizeBytes = 0 }, imported.Extent with { SizeBytes = 0 });
         await AssertSameStatesAsync(original, imported, 1);
     }
 
@@ -39,12 +39,12 @@ public sealed class JournalBundleTests
 
         await using var imported = await RoundTripAsync(sample, original, since, until, null);
 
-        Assert.Equal((since ?? 1, until ?? original.Horizon.LastOrdering), (imported.Horizon.FirstOrdering, imported.Horizon.LastOrdering));
+        Assert.Equal((since ?? 1, until ?? original.Extent.LastOrdering), (imported.Extent.FirstOrdering, imported.Extent.LastOrdering));
         await AssertSameStatesAsync(original, imported, since ?? 1);
-        await foreach (var e in original.EventsAsync(1, until ?? long.MaxValue, s_none))
+        await foreach (var e in original.ReadEventsAsync(1, until ?? long.MaxValue, s_none))
         {
             var numbers = new List<long>();
-            await foreach (var other in imported.StreamAsync(e.Envelope.Stream, 1, s_none))
+            await foreach (var other in imported.ReadStreamAsync(e.Envelope.Stream, 1, s_none))
                 numbers.Add(other.Envelope.SequenceNr);
             Assert.Equal(e.Ordering >= (since ?? 1), numbers.Contains(e.Envelope.SequenceNr));
         }
@@ -55,7 +55,7 @@ public sealed class JournalBundleTests
     {
         await using var sample = await SampleJournal.MakeAsync();
         await using var original = await NodeHistory.OpenAsync(sample.Path, s_none);
-        var (first, last) = (original.Horizon.FirstTime!.Value, original.Horizon.LastTime!.Value);
+        var (first, last) = (original.Extent.FirstTime!.Value, original.Extent.LastTime!.Value);
         Assert.Null(await JournalBundle.FindStartAsync(original, first, s_none));
 
         foreach (var time in (DateTimeOffset[])[first + (last - first) / 2, last.AddHours(1)])
@@ -63,10 +63,10 @@ public sealed class JournalBundleTests
             var beginning = await JournalBundle.FindStartAsync(original, time, s_none);
             await using var imported = await RoundTripAsync(sample, original, beginning!.Ordering, null, null);
 
-            Assert.True(imported.Horizon.FirstOrdering > 1);
+            Assert.True(imported.Extent.FirstOrdering > 1);
             Assert.True(await imported.FirstStateTimeAsync(s_none) <= time);
             var at = new EventBound(null, time);
-            Assert.Equal((await original.StateAsync(at, s_none)).State.Ordering, (await imported.StateAsync(at, s_none)).State.Ordering);
+            Assert.Equal((await original.StateAtAsync(at, s_none)).State.Ordering, (await imported.StateAtAsync(at, s_none)).State.Ordering);
         }
     }
 
@@ -74,7 +74,7 @@ public sealed class JournalBundleTests
     public async Task A_redacted_bundle_has_no_original_names_or_addresses_and_still_replays()
     {
         await using var sample = await SampleJournal.MakeAsync();
-        var cause = CauseSet.Of(Port.Id(SampleNode.Web));
+        var cause = CookieCause.Of(Port.Id(SampleNode.Web));
         var flow = InternedText.Of($"cookie={new Cookie(FlowKind.Pod, (ulong)cause.Id)}, table=10, priority=200,ip,in_port=64,"
             + "dl_src=02:00:00:00:00:40,nw_src=10.244.1.3 actions=goto_table:20");
         await AppendFlowsAsync(sample, flow, cause);
@@ -88,7 +88,7 @@ public sealed class JournalBundleTests
         foreach (var name in (string[])["web-0", "default", "node-a", "node-b", "c0ffee", "4f1d3f3b0c5e", "10.244.1.", "10.244.2.", "192.0.2.",
                      "02:00:00:00:00:40", $"{cause.Id:x}"])
             Assert.True(bytes.AsSpan().IndexOf(Encoding.UTF8.GetBytes(name)) < 0, $"{name} was not redacted");
-        var (was, now) = ((await original.StateAsync((EventBound?)null, s_none)).State, (await imported.StateAsync((EventBound?)null, s_none)).State);
+        var (was, now) = ((await original.StateAtAsync((EventBound?)null, s_none)).State, (await imported.StateAtAsync((EventBound?)null, s_none)).State);
         Assert.Equal(was.Ports.Values.Select(p => p.Stage).Order(), now.Ports.Values.Select(p => p.Stage).Order());
         var block = Assert.Single(now.PodCidrs);
         Assert.All(now.Ports.Values.SelectMany(p => p.Addresses), a => Assert.True(block.Contains(a.Address)));
@@ -97,7 +97,7 @@ public sealed class JournalBundleTests
         // The cookie refers to the port's pseudonym, and the flow matches the port's redacted address.
         var web = now.Ports.Single(p => p.Value.Request!.Pod is not null);
         var text = Assert.Single(await imported.Journal.ReadTextsAsync([.. now.Flows.Programmed], s_none)).Value;
-        Assert.Contains($"cookie={new Cookie(FlowKind.Pod, (ulong)CauseSet.Of(Port.Id(web.Key)).Id)},", text, StringComparison.Ordinal);
+        Assert.Contains($"cookie={new Cookie(FlowKind.Pod, (ulong)CookieCause.Of(Port.Id(web.Key)).Id)},", text, StringComparison.Ordinal);
         Assert.Contains($"nw_src={web.Value.Addresses[0].Address} ", text, StringComparison.Ordinal);
     }
 
@@ -124,7 +124,7 @@ public sealed class JournalBundleTests
 
         var states = new List<NodeState>();
         foreach (var history in (NodeHistory[])[one, again, other])
-            states.Add((await history.StateAsync((EventBound?)null, s_none)).State);
+            states.Add((await history.StateAtAsync((EventBound?)null, s_none)).State);
 
         Assert.Equal(NodeStateSnapshot.Of(states[0]).Payload.ToArray(), NodeStateSnapshot.Of(states[1]).Payload.ToArray());
         Assert.Empty(states[0].Ports.Keys.Intersect(states[2].Ports.Keys));
@@ -168,7 +168,7 @@ public sealed class JournalBundleTests
             Assert.True(bytes.AsSpan().IndexOf(Encoding.UTF8.GetBytes(name)) < 0, $"{name} was not redacted");
         var web = Assert.Single((await ServiceHistory.AtAsync(imported.Path, null, s_none)).State.Frontends);
         Assert.Equal((1u, "http", (ushort)80), (web.Id, web.PortName, web.Port));
-        var pod = (await imported.StateAsync((EventBound?)null, s_none)).State.Ports.Values.Single(p => p.Request!.Pod is not null);
+        var pod = (await imported.StateAtAsync((EventBound?)null, s_none)).State.Ports.Values.Single(p => p.Request!.Pod is not null);
         Assert.Equal(new ServiceEndpoint(pod.Addresses[0].Address, 8080, EndpointUse.Cluster | EndpointUse.Local), Assert.Single(web.Endpoints));
     }
 
@@ -193,8 +193,8 @@ public sealed class JournalBundleTests
         var text = Encoding.Latin1.GetString(File.ReadAllBytes(imported.Path));
         foreach (var name in (string[])["shop", "smtp", "node-a", "node-b", "node-c", "node-x", "192.0.2."])
             Assert.False(Regex.IsMatch(text, $@"{Regex.Escape(name)}\b"), $"{name} was not redacted");
-        var was = await (await PastAnswers.AtAsync(original, null, s_none)).AddressesAsync(s_none);
-        var now = await (await PastAnswers.AtAsync(imported, null, s_none)).AddressesAsync(s_none);
+        var was = await (await HistoricalResults.CreateAsync(original, null, s_none)).AddressesAsync(s_none);
+        var now = await (await HistoricalResults.CreateAsync(imported, null, s_none)).AddressesAsync(s_none);
         Assert.Equal(was.Addresses.Select(a => (a.State, a.Place?.Node is null)).Order(), now.Addresses.Select(a => (a.State, a.Place?.Node is null)).Order());
         Assert.Equal(was.Nodes!.Value.Select(n => n.State).Order(), now.Nodes!.Value.Select(n => n.State).Order());
     }
@@ -241,7 +241,7 @@ public sealed class JournalBundleTests
                 Stream = ServiceEvents.Stream(new NodeName("node-a")), SequenceNr = i + 1, CommitId = new CommitId("node-a", 7, i + 1),
                 Hlc = new Hlc(at.ToUnixTimeMilliseconds(), 0), WallTime = at, Manifest = ServiceEvents.Catalog.ManifestOf(change),
                 Correlation = CorrelationId.None, Crc32C = 0, Payload = ServiceEvents.Catalog.Encode(change),
-            }.Sealed();
+            }.WithChecksum();
             Assert.IsType<AppendOutcome.Appended>(await journal.AppendAsync(new Append(envelope.Stream, i, [envelope], Durability.Process, []), s_none));
             state = state.Apply(i + 1, change);
         }
@@ -261,14 +261,14 @@ public sealed class JournalBundleTests
 
     private static async Task AssertSameStatesAsync(NodeHistory original, NodeHistory imported, long from)
     {
-        for (var at = new EventBound(from, null); at.Ordering <= imported.Horizon.LastOrdering; at = new EventBound(at.Ordering + 1, null))
+        for (var at = new EventBound(from, null); at.Ordering <= imported.Extent.LastOrdering; at = new EventBound(at.Ordering + 1, null))
         {
-            var (one, other) = ((await original.StateAsync(at, s_none)).State, (await imported.StateAsync(at, s_none)).State);
+            var (one, other) = ((await original.StateAtAsync(at, s_none)).State, (await imported.StateAtAsync(at, s_none)).State);
             Assert.Equal(NodeStateSnapshot.Of(one).Payload.ToArray(), NodeStateSnapshot.Of(other).Payload.ToArray());
         }
     }
 
-    private static async Task AppendFlowsAsync(SampleJournal sample, InternedText flow, CauseSet cause)
+    private static async Task AppendFlowsAsync(SampleJournal sample, InternedText flow, CookieCause cause)
     {
         var e = new FlowEvent.FlowsChanged([], [flow.Id], $"{Port.Id(SampleNode.Web)}#5", SampleNode.Start, SampleNode.Start);
         var stream = FlowRecorder.Id("fab0");
@@ -283,7 +283,7 @@ public sealed class JournalBundleTests
             Correlation = CorrelationId.None,
             Crc32C = 0,
             Payload = NodeEvents.Catalog.Encode(e),
-        }.Sealed();
+        }.WithChecksum();
         Assert.IsType<AppendOutcome.Appended>(await sample.Journal.AppendAsync(
             new Append(stream, 0, [envelope], Durability.Process, [flow, new InternedText(cause.Id, cause.Text)]), s_none));
     }

@@ -29,7 +29,7 @@ public sealed class JournalCheckTests
         {
             foreach (var at in (long[])[3, 8])
                 await sample.Journal.SaveSnapshotAsync(
-                    NodeStateSnapshot.Of((await history.StateAsync(new EventBound(at, null), s_none)).State), s_none);
+                    NodeStateSnapshot.Of((await history.StateAtAsync(new EventBound(at, null), s_none)).State), s_none);
         }
         await sample.CloseAsync();
         var bytes = File.ReadAllBytes(sample.Path);
@@ -72,7 +72,7 @@ public sealed class JournalCheckTests
     {
         await using var sample = await SampleJournal.MakeAsync();
         for (var i = 0; i < 500; i++)
-            await sample.Node.HappenAsync(NodeLife.Id(new NodeName("node-a")), "-", 70_000 + i, new NodeEvent.AgentStopped($"reason {i}"));
+            await sample.Node.HappenAsync(AgentLifecycle.Id(new NodeName("node-a")), "-", 70_000 + i, new NodeEvent.AgentStopped($"reason {i}"));
         await sample.CloseAsync();
         var bytes = File.ReadAllBytes(sample.Path);
         var page = bytes.AsSpan().IndexOf("reason 100\""u8) / 4096 * 4096;
@@ -102,9 +102,9 @@ public sealed class JournalCheckTests
     {
         var contents = new StringBuilder();
         await using var history = await NodeHistory.OpenAsync(path, s_none);
-        await foreach (var e in history.EventsAsync(1, long.MaxValue, s_none))
+        await foreach (var e in history.ReadEventsAsync(1, long.MaxValue, s_none))
             contents.Append($"{e.Ordering} {e.Envelope.Stream}#{e.Envelope.SequenceNr} {e.Envelope.Hlc} {e.Event.Describe()}\n");
-        var state = (await history.StateAsync((EventBound?)null, s_none)).State;
+        var state = (await history.StateAtAsync((EventBound?)null, s_none)).State;
         return contents.Append(Encoding.UTF8.GetString(NodeStateSnapshot.Of(state).Payload.Span)).ToString();
     }
 }

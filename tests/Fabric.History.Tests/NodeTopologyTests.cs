@@ -44,7 +44,7 @@ public sealed class NodeTopologyTests
         var later = await NodeTopology.ReadAsync(longer, tunnels, earlier, s_none);
 
         await AssertAgreesAsync(longer, later);
-        Assert.Equal(longer.Horizon.LastOrdering, later.Seconds.Sum(second => second.Events));
+        Assert.Equal(longer.Extent.LastOrdering, later.Seconds.Sum(second => second.Events));
     }
 
     [Theory]
@@ -79,7 +79,7 @@ public sealed class NodeTopologyTests
         var scannedBefore = await NodeTopology.ReadAsync(whole, new SharedDecoder(), null, s_none);
         var last = sample.Node.State.Ordering;
         await sample.Journal.SaveSnapshotAsync(NodeStateSnapshot.Of(sample.Node.State), s_none);
-        foreach (var stream in new[] { NodeLife.Id(new NodeName("node-a")), Port.Id(SampleNode.Web) })
+        foreach (var stream in new[] { AgentLifecycle.Id(new NodeName("node-a")), Port.Id(SampleNode.Web) })
         {
             var head = await sample.Journal.ReadHeadAsync(stream, s_none);
             await sample.Journal.SaveSnapshotAsync(new Snapshot(stream, head.LastSequenceNr, "x/1", default, "{}"u8.ToArray()), s_none);
@@ -88,27 +88,27 @@ public sealed class NodeTopologyTests
         await using var compacted = await NodeHistory.OpenAsync(sample.Path, s_none);
         var scannedAfter = await NodeTopology.ReadAsync(compacted, new SharedDecoder(), null, s_none);
 
-        Assert.Null(await scannedBefore.AtAsync(last - 3, s_none));
-        Assert.Null(await scannedAfter.AtAsync(last - 3, s_none));
-        Assert.Equal(Describe(sample.Node.State), Describe((await scannedAfter.AtAsync(last, s_none))!));
+        Assert.Null(await scannedBefore.StateAtAsync(last - 3, s_none));
+        Assert.Null(await scannedAfter.StateAtAsync(last - 3, s_none));
+        Assert.Equal(Describe(sample.Node.State), Describe((await scannedAfter.StateAtAsync(last, s_none))!));
     }
 
     private static async Task SaveSnapshotsAsync(Story story, int every)
     {
         await using var history = await NodeHistory.OpenAsync(story.Path, s_none);
-        for (long ordering = every; ordering <= history.Horizon.LastOrdering; ordering += every)
-            await story.SaveSnapshotAsync((await history.StateAsync(new EventBound(ordering, null), s_none)).State);
+        for (long ordering = every; ordering <= history.Extent.LastOrdering; ordering += every)
+            await story.SaveSnapshotAsync((await history.StateAtAsync(new EventBound(ordering, null), s_none)).State);
     }
 
     /// <summary>Queries every moment in random order, because each query fills caches that later ones use.</summary>
     private static async Task AssertAgreesAsync(NodeHistory history, NodeTopology places)
     {
-        var orderings = Enumerable.Range(1, (int)history.Horizon.LastOrdering).ToArray();
+        var orderings = Enumerable.Range(1, (int)history.Extent.LastOrdering).ToArray();
         new Random(40).Shuffle(orderings);
         foreach (var ordering in orderings)
         {
-            var folded = await history.StateAsync(new EventBound(ordering, null), s_none);
-            Assert.Equal(Describe(folded.State), Describe((await places.AtAsync(ordering, s_none))!));
+            var folded = await history.StateAtAsync(new EventBound(ordering, null), s_none);
+            Assert.Equal(Describe(folded.State), Describe((await places.StateAtAsync(ordering, s_none))!));
         }
     }
 

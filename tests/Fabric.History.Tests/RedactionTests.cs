@@ -101,7 +101,7 @@ public sealed class RedactionTests
         from e in NodeEventSamples.All.Values
         from level in Enumerable.Range(NodeEvents.Catalog.LevelOf(e), FormatLevel.Newest - NodeEvents.Catalog.LevelOf(e) + 1)
         select new Snapshot(new PersistenceId("bridge", "b"), 1, NodeEvents.Catalog.ManifestOf(e, level), default, NodeEvents.Catalog.Encode(e, level)),
-        stored => Assert.True(NodeEvents.Catalog.TryDecode(stored.Manifest, _redaction.Snapshot(stored).Payload.Span, out _)));
+        stored => Assert.True(NodeEvents.Catalog.TryDecode(stored.Manifest, _redaction.RewriteSnapshot(stored).Payload.Span, out _)));
 
     [Fact]
     public void A_selector_keeps_its_syntax_and_its_label_values_are_replaced()
@@ -132,7 +132,7 @@ public sealed class RedactionTests
     }
 
     private string Redact(string manifest, string json) => Encoding.UTF8.GetString(
-        _redaction.Snapshot(new Snapshot(new PersistenceId("bridge", "b"), 1, manifest, default, Encoding.UTF8.GetBytes(json))).Payload.Span);
+        _redaction.RewriteSnapshot(new Snapshot(new PersistenceId("bridge", "b"), 1, manifest, default, Encoding.UTF8.GetBytes(json))).Payload.Span);
 
     /// <summary>An event's fixture is named after its manifest. Those of stored journals begin with a version, and hold a node's state.</summary>
     private static string ManifestOf(string file) =>

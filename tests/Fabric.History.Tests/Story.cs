@@ -63,10 +63,10 @@ internal sealed class Story : IAsyncDisposable
     private async Task JoinAsync()
     {
         var cidr = Cidr.Parse("10.244.1.0/24");
-        await HappenAsync(NodeLife.Id(Name), 0, null, null, new NodeEvent.AgentStarted(Name, "5ad1ca3e", 7, "0.1.0", "boot-1", true));
+        await HappenAsync(AgentLifecycle.Id(Name), 0, null, null, new NodeEvent.AgentStarted(Name, "5ad1ca3e", 7, "0.1.0", "boot-1", true));
         var up = await CopyAsync(Members, 4, "member-up/1", 10, null, "node node-a is up: its lease is held", Node("node-a", "1c2d"));
         var assigned = await CopyAsync(Blocks, 3, "pod-cidr-assigned/1", 12, up, $"node node-a was assigned {cidr}", null);
-        await HappenAsync(NodeLife.Id(Name), 13, null, assigned, new NodeEvent.PodCidrsAdopted([cidr]));
+        await HappenAsync(AgentLifecycle.Id(Name), 13, null, assigned, new NodeEvent.PodCidrsAdopted([cidr]));
         await HappenAsync(Pool, 14, null, assigned, new PoolEvent.PoolOpened(cidr, PoolBlock.ReservedInPodCidr));
         await HappenAsync(BridgeId, 15, null, assigned, new BridgeEvent.BridgeConfigured("br-fabric", "system", 1, new InterfaceName("fabgw0"),
             MacAddress.Parse("0a:fa:b0:00:00:02"), new OfPort(2), new InterfaceName("fabtun0"), new OfPort(1), OverlayKind.Vxlan, 4789,
@@ -133,8 +133,8 @@ internal sealed class Story : IAsyncDisposable
         await HappenAsync(BridgeId, at + 1, request, removed, new BridgeEvent.OfPortFreed(attachment, new OfPort(64), Start.AddMilliseconds(at + 1)));
         await HappenAsync(Pool, at + 1, request, removed, new PoolEvent.AddressReleased(
             attachment, IpAddress.Parse("10.244.1.3"), Start.AddMilliseconds(at + 1)));
-        await HappenAsync(port, at + 2, request, removed, new PortEvent.HoldingReleased(BridgeId));
-        await HappenAsync(port, at + 2, request, removed, new PortEvent.HoldingReleased(Pool));
+        await HappenAsync(port, at + 2, request, removed, new PortEvent.AllocationReleased(BridgeId));
+        await HappenAsync(port, at + 2, request, removed, new PortEvent.AllocationReleased(Pool));
         await HappenAsync(port, at + 2, request, removed, new PortEvent.Detached(attempt));
     }
 

@@ -12,7 +12,7 @@ public sealed class TimelineTests
         await using var story = await Story.TellAsync();
         await using var history = await NodeHistory.OpenAsync(story.Path, s_none);
 
-        var runs = await new Timelines(history).OfAsync(Story.Db, s_none);
+        var runs = await new Timelines(history).ListAttemptsAsync(Story.Db, s_none);
 
         Assert.Equal(["attach", "attach"], runs.Select(r => r.Operation));
         Assert.Equal(["interface: the pod's namespace is gone", null], runs.Select(r => r.Failure));
@@ -29,9 +29,9 @@ public sealed class TimelineTests
         await using var history = await NodeHistory.OpenAsync(story.Path, s_none);
         var timelines = new Timelines(history);
 
-        Assert.Equal(Story.Db, Assert.Single(await timelines.OfRequestAsync(new CorrelationId("r3"), s_none)));
-        Assert.Equal(Story.Web, Assert.Single(await timelines.OfRequestAsync(new CorrelationId("r2"), s_none)));
-        Assert.Empty(await timelines.OfRequestAsync(new CorrelationId("r99"), s_none));
+        Assert.Equal(Story.Db, Assert.Single(await timelines.FindAttachmentsAsync(new CorrelationId("r3"), s_none)));
+        Assert.Equal(Story.Web, Assert.Single(await timelines.FindAttachmentsAsync(new CorrelationId("r2"), s_none)));
+        Assert.Empty(await timelines.FindAttachmentsAsync(new CorrelationId("r99"), s_none));
     }
 
     [Fact]
@@ -40,7 +40,7 @@ public sealed class TimelineTests
         await using var story = await Story.TellAsync();
         await using var history = await NodeHistory.OpenAsync(story.Path, s_none);
 
-        var assignments = await new AddressHistory(history).OfAsync(IpAddress.Parse("10.244.1.3"), s_none);
+        var assignments = await new AddressHistory(history).ListAllocationsAsync(IpAddress.Parse("10.244.1.3"), s_none);
 
         Assert.Equal([Story.Web, Story.Db, Story.Db], assignments.Select(h => h.Attachment));
         Assert.Equal(["detach requested: CNI DEL", "attachment failed at interface: the pod's namespace is gone", null],

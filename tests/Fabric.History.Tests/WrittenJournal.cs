@@ -53,7 +53,7 @@ internal sealed class WrittenJournal : IAsyncDisposable
             ObjectRef = about,
             Crc32C = 0,
             Payload = NodeEvents.Catalog.Encode(e, Level),
-        }.Sealed();
+        }.WithChecksum();
         ImmutableArray<InternedText> texts = [.. e is IInterningEvent i ? i.Texts.Select(t => new InternedText(t.Id, t.Text)) : []];
         if (await _journal.AppendAsync(new Append(stream, head, [envelope], Durability.Process, texts), CancellationToken.None)
             is not AppendOutcome.Appended)
@@ -66,7 +66,7 @@ internal sealed class WrittenJournal : IAsyncDisposable
     /// <summary>Records the flow changes, if any, that bring the bridge to the desired state.</summary>
     public async Task ProgramAsync(DateTimeOffset at, Causation cause, string? request = null)
     {
-        var change = _programmed.ChangeTo(_plan.For(State));
+        var change = _programmed.Diff(_plan.Compute(State));
         if (change.IsEmpty)
             return;
         _programmed.Confirm(change);

@@ -48,7 +48,7 @@ public sealed class FlowKindTests(KernelLab lab)
             OverlayUdpPort = 0,
             LocalVteps = [IpAddress.Parse(vtep)],
             SetsTunnelSource = true,
-            Transits =
+            TransitPods =
             [
                 new("chain", "here", new NodeName("here"), pod.Mac, pod.Addresses[0], [Cidr.Parse("10.2.0.0/24")]),
                 new("chain", "there", new NodeName("peer"), MacAddress.Parse("0a:58:00:00:00:46"), IpAddress.Parse("10.1.0.70"), [Cidr.Parse("10.3.0.0/24")]),

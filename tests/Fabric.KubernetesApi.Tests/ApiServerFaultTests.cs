@@ -84,7 +84,7 @@ public sealed class ApiServerFaultTests : IAsyncLifetime
     {
         var client = Open();
         var from = (await client.ListAsync(WidgetObject.Resource, ObjectQuery.All, 0, null, null, default)).ResourceVersion;
-        await using var watch = client.WatchAsync(WidgetObject.Resource, ObjectQuery.All, from, accepted: null, _patience.Token)
+        await using var watch = client.WatchAsync(WidgetObject.Resource, ObjectQuery.All, from, onAccepted: null, _patience.Token)
             .GetAsyncEnumerator(_patience.Token);
         var next = watch.MoveNextAsync().AsTask();
         await client.CreateAsync(WidgetObject.Resource, new WidgetObject(new ObjectMeta("a", "default"), new WidgetSpec(3)), default);
@@ -157,7 +157,7 @@ public sealed class ApiServerFaultTests : IAsyncLifetime
     private async Task<Task<bool>> Watching()
     {
         var client = Open();
-        var watch = client.WatchAsync(WidgetObject.Resource, ObjectQuery.All, "1", accepted: null, _patience.Token).GetAsyncEnumerator(_patience.Token);
+        var watch = client.WatchAsync(WidgetObject.Resource, ObjectQuery.All, "1", onAccepted: null, _patience.Token).GetAsyncEnumerator(_patience.Token);
         var next = watch.MoveNextAsync().AsTask();
         await client.CreateAsync(WidgetObject.Resource, new WidgetObject(new ObjectMeta("a", "default"), new WidgetSpec(3)), default);
         Assert.True(await next);

@@ -29,7 +29,7 @@ public sealed class SimulatedClientTests
         };
         var watching = loop.Run(async () =>
         {
-            await foreach (var change in _api.WatchAsync(WidgetObject.Resource, ObjectQuery.All, "1", accepted: null, end.Token))
+            await foreach (var change in _api.WatchAsync(WidgetObject.Resource, ObjectQuery.All, "1", onAccepted: null, end.Token))
             {
                 seen.Add(Environment.CurrentManagedThreadId);
                 if (change is WatchEvent<WidgetObject>.Bookmark)
@@ -94,13 +94,13 @@ public sealed class SimulatedClientTests
         Assert.Equal(ApiFault.Unreachable, (await Assert.ThrowsAsync<KubernetesException>(() => second)).Fault);
 
         Task<bool> Next(SimulatedKubernetesApi api) => api.WatchAsync(
-            WidgetObject.Resource, ObjectQuery.All, $"{_state.Revision}", accepted: null, default).GetAsyncEnumerator().MoveNextAsync().AsTask();
+            WidgetObject.Resource, ObjectQuery.All, $"{_state.Revision}", onAccepted: null, default).GetAsyncEnumerator().MoveNextAsync().AsTask();
     }
 
     [Fact]
     public async Task A_client_that_is_abandoned_leaves_its_watches_waiting()
     {
-        var next = _api.WatchAsync(WidgetObject.Resource, ObjectQuery.All, $"{_state.Revision}", accepted: null, default)
+        var next = _api.WatchAsync(WidgetObject.Resource, ObjectQuery.All, $"{_state.Revision}", onAccepted: null, default)
             .GetAsyncEnumerator().MoveNextAsync().AsTask();
         _api.Abandon();
         await new SimulatedKubernetesApi(_state).CreateAsync(WidgetObject.Resource, Sample("a"), default);

@@ -70,17 +70,17 @@ public sealed class SimulatedKubernetesApi(ApiState state, string fieldManager =
             };
         }, cancellationToken);
 
-    public async Task<T> CreateAsync<T>(ResourceKind<T> kind, T made, CancellationToken cancellationToken)
+    public async Task<T> CreateAsync<T>(ResourceKind<T> kind, T newObject, CancellationToken cancellationToken)
         where T : class, IApiObject =>
-        await Request(new ApiRequest("CREATE", kind, made.Metadata.Namespace, made.Metadata.Name),
-            k => Read(kind, State.Create(k, made.Metadata.Namespace, Written(kind, made), Writer())), cancellationToken);
+        await Request(new ApiRequest("CREATE", kind, newObject.Metadata.Namespace, newObject.Metadata.Name),
+            k => Read(kind, State.Create(k, newObject.Metadata.Namespace, Written(kind, newObject), Writer())), cancellationToken);
 
-    public async Task<T> ReplaceAsync<T>(ResourceKind<T> kind, T changed, string? subresource, CancellationToken cancellationToken)
+    public async Task<T> ReplaceAsync<T>(ResourceKind<T> kind, T updated, string? subresource, CancellationToken cancellationToken)
         where T : class, IApiObject =>
-        await Request(new ApiRequest("PUT", kind, changed.Metadata.Namespace, changed.Metadata.Name, subresource), k =>
+        await Request(new ApiRequest("PUT", kind, updated.Metadata.Namespace, updated.Metadata.Name, subresource), k =>
         {
-            var meta = changed.Metadata;
-            return Read(kind, State.Replace(k, meta.Namespace, meta.Name ?? "", Written(kind, changed), subresource, Writer()));
+            var meta = updated.Metadata;
+            return Read(kind, State.Replace(k, meta.Namespace, meta.Name ?? "", Written(kind, updated), subresource, Writer()));
         }, cancellationToken);
 
     public async Task<T> PatchAsync<T>(
@@ -109,7 +109,7 @@ public sealed class SimulatedKubernetesApi(ApiState state, string fieldManager =
         }, cancellationToken);
 
     public async IAsyncEnumerable<WatchEvent<T>> WatchAsync<T>(
-        ResourceKind<T> kind, ObjectQuery query, string resourceVersion, Action? accepted, [EnumeratorCancellation] CancellationToken cancellationToken)
+        ResourceKind<T> kind, ObjectQuery query, string resourceVersion, Action? onAccepted, [EnumeratorCancellation] CancellationToken cancellationToken)
         where T : class, IApiObject
     {
         var request = new ApiRequest("WATCH", kind, query.Namespace, null);
@@ -120,7 +120,7 @@ public sealed class SimulatedKubernetesApi(ApiState state, string fieldManager =
         _watches.Add(watch);
         try
         {
-            accepted?.Invoke();
+            onAccepted?.Invoke();
             while (await watch.WaitAsync(cancellationToken))
             {
                 while (watch.TryRead(out var read))

@@ -41,7 +41,7 @@ public sealed class NetlinkCodecTests
             Assert.Equal(Slow(bytes), Fast(bytes), Same);
             var padded = new byte[16].Concat(bytes).ToArray();
             LinkMessage.Parse(padded);
-            FunctionMessage.ParseMac(padded, 0);
+            VirtualFunctionMessage.ParseMac(padded, 0);
             AddressMessage.Parse(padded);
             foreach (var family in (byte[])[2, 10])
             {
@@ -60,7 +60,7 @@ public sealed class NetlinkCodecTests
     public void A_message_has_the_bytes_that_the_headers_prescribe()
     {
         var batch = new NetlinkBatch();
-        LinkMessage.AddWithoutLinkLocal(batch, 7);
+        LinkMessage.DisableLinkLocal(batch, 7);
         LinkMessage.WriteChange(batch.Add(LinkMessage.Set, 0, "x"), 7, new LinkChange { Name = "ab", Up = true });
         batch.Writer.EndMessage();
         batch.Writer.SetSequence(batch.Entries[1].Offset, 0x01020304);
@@ -179,7 +179,7 @@ public sealed class NetlinkCodecTests
         var mac = PhysicalAddress.Parse("02-00-00-00-42-01");
         var writer = new NetlinkWriter();
         writer.BeginMessage(LinkMessage.Set, 0);
-        FunctionMessage.WriteMac(writer, 7, 3, mac);
+        VirtualFunctionMessage.WriteMac(writer, 7, 3, mac);
         writer.EndMessage();
         var messages = new NetlinkMessages(writer.Written);
         Assert.True(messages.Next());
@@ -187,8 +187,8 @@ public sealed class NetlinkCodecTests
         // IFLA_VFINFO_LIST (22) of IFLA_VF_INFO (1) of IFLA_VF_MAC (1): struct ifla_vf_mac is the number and 32 bytes of address.
         Assert.Equal("30001680" + "2C000180" + "28000100" + "03000000" + "020000004201" + new string('0', 52),
             Convert.ToHexString(messages.Body[LinkMessage.HeaderLength..]));
-        Assert.Equal(mac, FunctionMessage.ParseMac(messages.Body, 3));
-        Assert.Null(FunctionMessage.ParseMac(messages.Body, 2));
+        Assert.Equal(mac, VirtualFunctionMessage.ParseMac(messages.Body, 3));
+        Assert.Null(VirtualFunctionMessage.ParseMac(messages.Body, 2));
     }
 
     private static bool Same((int Type, byte[] Value) a, (int Type, byte[] Value) b) =>

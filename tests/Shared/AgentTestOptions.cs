@@ -14,7 +14,7 @@ internal static class AgentTestOptions
     public static FlowPlan NewFlowPlan(params (string Name, string Value)[] flags)
     {
         var errors = new List<string>();
-        return AgentFeature.NewFlowPlan(new NodeOptionsCheck(Raw(flags), errors).Run("node") ?? throw new ArgumentException(string.Join('\n', errors)));
+        return AgentFeature.NewFlowPlan(new NodeOptionsParser(Raw(flags), errors).Parse("node") ?? throw new ArgumentException(string.Join('\n', errors)));
     }
 
     /// <summary>Replaces the options of all features.</summary>

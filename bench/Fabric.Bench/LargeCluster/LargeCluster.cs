@@ -30,7 +30,7 @@ internal sealed partial class LargeCluster : IAsyncDisposable
         Audit = new AuditLog(Server);
         Leader.Underlay.ConnectOutside(StandInAddress);
         var store = (ClusterStoreUri.Kubernetes)ClusterStoreUri.Parse(KubernetesCluster.StoreOf(Server.AdminKubeconfig));
-        Api = Kubernetes.KubernetesApi.Open(store.Place, TimeProvider.System);
+        Api = Kubernetes.KubernetesApi.Open(store.Target, TimeProvider.System);
         _members = [("leader-001", Leader), ("member-001", Member)];
         StandIns = new StandIns(layout, IPAddress.Parse(StandInAddress), store, _members.ToImmutableDictionary(m => m.Name, m => AddressOf(m.Node)));
     }
@@ -101,7 +101,7 @@ internal sealed partial class LargeCluster : IAsyncDisposable
         // A name with which the client turns to the real member.
         Register(Client, Enumerable.Range(0, 1000).Select(n => $"client-{n:000}").First(name =>
         {
-            var choice = new MemberChoice(name);
+            var choice = new ContactSelector(name);
             choice.Update(StandIns.MemberAddresses);
             return choice.Current == AddressOf(Member);
         }));

@@ -13,7 +13,7 @@ internal sealed class StandInAgent : IAsyncDisposable
     private readonly List<Task> _running = [];
 
     private StandInAgent(ClusterStoreUri.Kubernetes store) =>
-        (Store, _api) = (store.Open(StandIns.ClusterName, TimeProvider.System), Kubernetes.KubernetesApi.Open(store.Place, TimeProvider.System));
+        (Store, _api) = (store.Open(StandIns.ClusterName, TimeProvider.System), Kubernetes.KubernetesApi.Open(store.Target, TimeProvider.System));
 
     public IClusterStore Store { get; }
 
@@ -23,7 +23,7 @@ internal sealed class StandInAgent : IAsyncDisposable
     public static async Task<StandInAgent> StartAsync(string node, IPAddress address, ClusterStoreUri.Kubernetes store, Func<Address?> leader)
     {
         var agent = new StandInAgent(store);
-        var certificates = await AgentCertificates.OpenAsync(new AuthoritySecret(agent._api, store.Place.Namespace), node, address, new CertificateTimes(),
+        var certificates = await AgentCertificates.OpenAsync(new AuthoritySecret(agent._api, store.Target.Namespace), node, address, new CertificateTimes(),
             TimeProvider.System, static _ => { }, agent._stop.Token);
         var options = new AgentClusterOptions(node, new IPEndPoint(address, 0))
         {
@@ -31,7 +31,7 @@ internal sealed class StandInAgent : IAsyncDisposable
             // A stand-in can't lead. With an older format it comes after the real agents, also after those that have restarted.
             Format = 1,
             // All stand-ins have one address.
-            Limits = new TransportLimits { HandshakesPerAddress = 256 },
+            Limits = new TransportLimits { MaxHandshakesPerAddress = 256 },
         };
         agent.Cluster = new AgentCluster(options, agent.Store, certificates, TimeProvider.System, static _ => { });
         agent.Run(agent.Cluster.RunAsync);
@@ -58,7 +58,7 @@ internal sealed class StandInAgent : IAsyncDisposable
     {
         public bool IsSubscription(string request) => true;
 
-        public Task AnswerAsync(string request, Action<int> setStatus, Stream response, CancellationToken cancellationToken) =>
-            RemoteRequest.CopyAsync(agent.Cluster.Status.System!, leader()!, $"{request}&for=all", setStatus, response, cancellationToken);
+        public Task HandleAsync(string request, Action<int> setStatus, Stream response, CancellationToken cancellationToken) =>
+            RemoteRequest.SendAsync(agent.Cluster.Status.System!, leader()!, $"{request}&for=all", setStatus, response, cancellationToken);
     }
 }

@@ -122,11 +122,11 @@ internal sealed class StandIns(ClusterLayout layout, IPAddress address, ClusterS
     {
         var holder = _members[number % _members.Count];
         var record = new SlotRecord(ClusterLayout.NodeName(number), "stand-in") { IsRenewedRarely = true };
-        var slot = new HeldSlot(holder.Store, number, 0, record, new AgentClusterOptions("", new(address, 0)).LeaseDuration, TimeProvider.System);
+        var slot = new MemberSlotLease(holder.Store, number, 0, record, new AgentClusterOptions("", new(address, 0)).LeaseDuration, TimeProvider.System);
         await slot.WriteAsync(CancellationToken.None);
         holder.Run(async token =>
         {
-            for (var wait = slot.Due * number / Slots; ; wait = slot.Due + RetryAfter)
+            for (var wait = slot.NextWriteDelay * number / Slots; ; wait = slot.NextWriteDelay + RetryAfter)
             {
                 await Task.Delay(wait, token);
                 await slot.WriteAsync(token);
@@ -188,7 +188,7 @@ internal sealed class StandIns(ClusterLayout layout, IPAddress address, ClusterS
         var request = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         try
         {
-            await RemoteRequest.CopyAsync(system, to, question, status => _ = status == 200 && _served.TryAdd(request, to), Stream.Null, request.Token);
+            await RemoteRequest.SendAsync(system, to, question, status => _ = status == 200 && _served.TryAdd(request, to), Stream.Null, request.Token);
         }
         catch (Exception e) when (e is IOException or OperationCanceledException)
         {

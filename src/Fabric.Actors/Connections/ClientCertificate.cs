@@ -13,8 +13,8 @@ internal static class ClientCertificate
     /// <exception cref="CryptographicException">The input is not PEM, or the key does not match the certificate.</exception>
     public static SslStreamCertificateContext Read(string certificates, string key)
     {
-        var all = new X509Certificate2Collection();
-        all.ImportFromPem(certificates);
-        return SslStreamCertificateContext.Create(X509Certificate2.CreateFromPem(certificates, key), all, offline: true);
+        var chain = new X509Certificate2Collection();
+        chain.ImportFromPem(certificates);
+        return SslStreamCertificateContext.Create(X509Certificate2.CreateFromPem(certificates, key), chain, offline: true);
     }
 }

@@ -14,7 +14,7 @@ public abstract record Decision
     public sealed record Accepted(ImmutableArray<IEvent> Events, IReply? Reply = null) : Decision;
 
     /// <summary>
-    /// The events to append; the reply comes later, with the <see cref="Effect.Answer"/> or <see cref="Effect.Refuse"/> that
+    /// The events to append; the reply comes later, with the <see cref="Effect.ReplyToWaiters"/> or <see cref="Effect.RejectWaiters"/> that
     /// names the same topic (a key that the entity chooses). Every caller that waits for the topic then gets it.
     /// </summary>
     public sealed record Waiting(ImmutableArray<IEvent> Events, string Topic) : Decision;

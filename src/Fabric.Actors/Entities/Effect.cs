@@ -13,10 +13,10 @@ public abstract record Effect
     }
 
     /// <summary>Replies to every caller that waits for <paramref name="Topic"/>. There may be none left.</summary>
-    public sealed record Answer(string Topic, IReply Reply) : Effect;
+    public sealed record ReplyToWaiters(string Topic, IReply Reply) : Effect;
 
     /// <summary>Rejects every caller that waits for <paramref name="Topic"/>.</summary>
-    public sealed record Refuse(string Topic, Rejection Reason) : Effect;
+    public sealed record RejectWaiters(string Topic, Rejection Reason) : Effect;
 
     /// <summary>Asks another entity. The outcome returns as <see cref="AskOutcome"/> with the same attempt number.</summary>
     public sealed record Ask(PersistenceId To, ICommand Command, int Attempt) : Effect;
@@ -30,7 +30,7 @@ public abstract record Effect
     public sealed record CancelTimer(string Key) : Effect;
 
     /// <summary>Calls the kernel or Open vSwitch. The driver sends the outcome back as a command.</summary>
-    public sealed record Drive(IDriverCall Call) : Effect;
+    public sealed record CallDriver(IDriverCall Call) : Effect;
 }
 
 /// <summary>A call to the kernel or Open vSwitch, as a value. It names the object and the attempt, and is safe to carry out twice.</summary>

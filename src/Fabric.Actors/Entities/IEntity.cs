@@ -24,7 +24,7 @@ public interface IEntity<TState>
     string ManifestOf(TState state) => StateManifest;
 
     /// <summary>Whether a state that is stored under this manifest can be read.</summary>
-    bool Reads(string manifest) => manifest == StateManifest;
+    bool CanRead(string manifest) => manifest == StateManifest;
 
     JsonTypeInfo<TState> StateJson { get; }
 
@@ -52,7 +52,7 @@ public interface IRecordEntity<TState> : IEntity<TState>
     where TState : class
 {
     /// <summary>Creates the event that ends a gap: a period whose events could not be persisted. It carries the full current state in their place.</summary>
-    IEvent Gap(TState state, DateTimeOffset from, DateTimeOffset to, string reason);
+    IEvent CreateGapEvent(TState state, DateTimeOffset from, DateTimeOffset to, string reason);
 }
 
 /// <summary>Whether a stream's effects wait until its events are persisted (docs/reference/actors.md).</summary>
@@ -68,6 +68,6 @@ public enum StreamKind
 public static class EntityStates
 {
     /// <summary>The manifest and the JSON contract of an entity's snapshots.</summary>
-    public static (string Manifest, JsonTypeInfo Json) StoredState<TState>(this IEntity<TState> entity)
+    public static (string Manifest, JsonTypeInfo Json) SnapshotContract<TState>(this IEntity<TState> entity)
         where TState : class => (entity.StateManifest, entity.StateJson);
 }

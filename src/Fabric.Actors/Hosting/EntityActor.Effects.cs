@@ -10,42 +10,42 @@ internal sealed partial class EntityActor<TState>
 
     private bool HasWaiters => _waiters.Values.Any(w => w.Exists(IsWaiting));
 
-    private static bool IsWaiting(IActorRef asker) => asker is not AskerRef { IsDone: true } && !asker.IsNobody();
+    private static bool IsWaiting(IActorRef sender) => sender is not AskSenderRef { IsDone: true } && !sender.IsNobody();
 
-    private void Answer(AskResult result)
+    private void Reply(AskResult result)
     {
         _current?.Sender.Tell(result);
         _current = null;
     }
 
-    private void Wait(string topic)
+    private void AddWaiter(string topic)
     {
-        var asker = _current!.Value.Sender;
+        var sender = _current!.Value.Sender;
         _current = null;
         if (!_waiters.TryGetValue(topic, out var waiters))
             _waiters[topic] = waiters = [];
         waiters.RemoveAll(w => !IsWaiting(w));
-        if (IsWaiting(asker))
-            waiters.Add(asker);
+        if (IsWaiting(sender))
+            waiters.Add(sender);
     }
 
-    private void Answer(string topic, AskResult result)
+    private void Reply(string topic, AskResult result)
     {
         if (_waiters.Remove(topic, out var waiters))
             waiters.ForEach(w => w.Tell(result));
     }
 
-    private void Run(IEnumerable<Effect> effects, CorrelationId correlation, Causation? causation, long ordering)
+    private void RunEffects(IEnumerable<Effect> effects, CorrelationId correlation, Causation? causation, long ordering)
     {
         foreach (var effect in effects)
         {
             switch (effect)
             {
-                case Effect.Answer answer:
-                    Answer(answer.Topic, new AskResult.Replied(answer.Reply));
+                case Effect.ReplyToWaiters answer:
+                    Reply(answer.Topic, new AskResult.Replied(answer.Reply));
                     break;
-                case Effect.Refuse refuse:
-                    Answer(refuse.Topic, new AskResult.Rejected(refuse.Reason));
+                case Effect.RejectWaiters refuse:
+                    Reply(refuse.Topic, new AskResult.Rejected(refuse.Reason));
                     break;
                 case Effect.Ask ask:
                     // The outcome goes through the host, because this actor may be passivated by then.
@@ -61,7 +61,7 @@ internal sealed partial class EntityActor<TState>
                 case Effect.CancelTimer cancel:
                     Timers.Cancel(cancel.Key);
                     break;
-                case Effect.Drive drive:
+                case Effect.CallDriver drive:
                     var driver = _host.Driver ?? throw new InvariantBrokenException($"{slot.Id} calls a driver, but the host has none");
                     driver.Start(new DriverRequest(slot.Id, drive.Call, correlation, causation, ordering));
                     break;

@@ -32,7 +32,7 @@ internal sealed partial class EntityActor<TState>(EntitySlot slot, IEntity<TStat
         switch (message)
         {
             case SnapshotOffer { Snapshot: Snapshot snapshot }:
-                if (!entity.Reads(snapshot.Manifest))
+                if (!entity.CanRead(snapshot.Manifest))
                 {
                     throw new UnreadableStreamException($"its snapshot is {snapshot.Manifest}, this version reads {entity.StateManifest}")
                     {
@@ -42,8 +42,8 @@ internal sealed partial class EntityActor<TState>(EntitySlot slot, IEntity<TStat
                 _state = JsonSerializer.Deserialize(snapshot.Payload.Span, entity.StateJson) ?? throw new JsonException("the snapshot is null");
                 _snapshotSequenceNr = slot.SnapshotSequenceNr = snapshot.SequenceNr;
                 break;
-            case SnapshotOffer { Snapshot: CachedState known }:
-                (_state, _snapshotSequenceNr, _lastCorrelation) = ((TState)known.State, slot.SnapshotSequenceNr, known.LastCorrelation);
+            case SnapshotOffer { Snapshot: CachedState cached }:
+                (_state, _snapshotSequenceNr, _lastCorrelation) = ((TState)cached.State, slot.SnapshotSequenceNr, cached.LastCorrelation);
                 break;
             case EventEnvelope e:
                 _state = entity.Evolve(_state, e.Event!);
@@ -54,9 +54,9 @@ internal sealed partial class EntityActor<TState>(EntitySlot slot, IEntity<TStat
                 slot.IsUnreadable = false;
                 slot.StopReason = null;
                 slot.Cached = null;
-                shared?.OnState(slot.Id, _state, slot.SequenceNr);
+                shared?.OnStateChanged(slot.Id, _state, slot.SequenceNr);
                 // Unfinished work still belongs to the last request, and the stream's last event is its cause.
-                Run(entity.Resume(_state), _lastCorrelation, slot.SequenceNr > 0 ? new Causation(slot.Id, slot.SequenceNr) : null, 0);
+                RunEffects(entity.Resume(_state), _lastCorrelation, slot.SequenceNr > 0 ? new Causation(slot.Id, slot.SequenceNr) : null, 0);
                 if (slot.Gap is not null)
                     Self.Tell(CloseGap.Instance);
                 break;
@@ -95,7 +95,7 @@ internal sealed partial class EntityActor<TState>(EntitySlot slot, IEntity<TStat
     {
         slot.LastActive = _host.Time.GetTimestamp();
         // On a shared stream, drop a command whose ask has timed out or was cancelled: the caller may have made a different decision since.
-        if (shared is not null && Sender is AskerRef { IsDone: true })
+        if (shared is not null && Sender is AskSenderRef { IsDone: true })
             return;
         if (request.RefreshFirst)
         {
@@ -114,33 +114,33 @@ internal sealed partial class EntityActor<TState>(EntitySlot slot, IEntity<TStat
         {
             case Decision.Rejected when shared is not null && request.RejectedAt != slot.SequenceNr:
                 RetryCommand(request with { RejectedAt = slot.SequenceNr });
-                HandOver(stopReason: null);
+                StopAndCacheState(stopReason: null);
                 break;
             case Decision.Rejected rejected:
-                Answer(new AskResult.Rejected(rejected.Reason));
+                Reply(new AskResult.Rejected(rejected.Reason));
                 break;
             case Decision.Accepted accepted:
-                Commit(request, accepted.Events, () => Answer(new AskResult.Replied(accepted.Reply)));
+                Commit(request, accepted.Events, () => Reply(new AskResult.Replied(accepted.Reply)));
                 break;
             case Decision.Waiting waiting:
-                Commit(request, waiting.Events, () => Wait(waiting.Topic));
+                Commit(request, waiting.Events, () => AddWaiter(waiting.Topic));
                 break;
         }
     }
 
-    private void Commit(Request request, ImmutableArray<IEvent> events, Action answer)
+    private void Commit(Request request, ImmutableArray<IEvent> events, Action reply)
     {
         if (events.IsEmpty)
         {
-            answer();
+            reply();
             return;
         }
-        var level = _host.Options.Level();
-        if (shared is not null && !IsReadable(events, out level))
+        var level = _host.Options.MaxFormatLevel();
+        if (shared is not null && !CheckFormatLevel(events, out level))
             return;
         var commit = events.Select(e => new NewEvent(slot, e, request, level)).ToArray();
         if (slot.Gap is not null)
-            ApplyCommit(commit, answer);
+            ApplyCommit(commit, reply);
         else
         {
             PersistAll(commit, e =>
@@ -148,14 +148,14 @@ internal sealed partial class EntityActor<TState>(EntitySlot slot, IEntity<TStat
                 // The events are one commit, so only the last event's handler acts, for all of them.
                 if (!ReferenceEquals(e, commit[^1]))
                     return;
-                ApplyCommit(commit, answer);
+                ApplyCommit(commit, reply);
                 if (e.SequenceNr == 0)
                     CloseGapLater();
             });
         }
     }
 
-    private void ApplyCommit(NewEvent[] commit, Action answer)
+    private void ApplyCommit(NewEvent[] commit, Action reply)
     {
         foreach (var e in commit)
         {
@@ -164,13 +164,13 @@ internal sealed partial class EntityActor<TState>(EntitySlot slot, IEntity<TStat
         }
         slot.SequenceNr = Math.Max(slot.SequenceNr, commit[^1].SequenceNr);
         _lastCorrelation = commit[^1].Request.Correlation;
-        shared?.OnState(slot.Id, _state, slot.SequenceNr);
+        shared?.OnStateChanged(slot.Id, _state, slot.SequenceNr);
         // This comes before the effects: a waiting caller must be registered first, because an effect may already answer its topic.
-        answer();
+        reply();
         foreach (var e in commit)
         {
             var causation = new Causation(slot.Id, e.SequenceNr > 0 ? e.SequenceNr : slot.SequenceNr);
-            Run(entity.React(_state, e.Event), e.Request.Correlation, causation, e.Ordering);
+            RunEffects(entity.React(_state, e.Event), e.Request.Correlation, causation, e.Ordering);
         }
         TakeSnapshot(_host.Options.SnapshotEvery);
     }
@@ -189,14 +189,14 @@ internal sealed partial class EntityActor<TState>(EntitySlot slot, IEntity<TStat
     {
         if (cause is not WriteConflictException)
         {
-            slot.MarkStopping(Unwritable(cause), shared is null ? EntityHost.JournalRetryInterval : null);
+            slot.MarkStopping(WriteFailure(cause), shared is null ? EntityHost.JournalRetryInterval : null);
             return;
         }
         if (shared?.MayRetry() is false)
-            Answer(new AskResult.Unavailable($"{slot.Id}: this node is no longer the leader"));
+            Reply(new AskResult.Unavailable($"{slot.Id}: this node is no longer the leader"));
         else
             RetryCommand((Request)_current!.Value.Message);
-        HandOver(new AskResult.Unavailable(cause.Message));
+        StopAndCacheState(new AskResult.Unavailable(cause.Message));
     }
 
     protected override void OnRecoveryFailure(Exception reason, object? message = null)
@@ -209,12 +209,12 @@ internal sealed partial class EntityActor<TState>(EntitySlot slot, IEntity<TStat
         else if (reason is JournalException or UnreadableStreamException)
         {
             slot.IsUnreadable = true;
-            slot.MarkStopping(Unreadable(reason),
+            slot.MarkStopping(ReadFailure(reason),
                 reason is JournalException { IsTransient: true } && shared is null ? EntityHost.JournalRetryInterval : null);
         }
         else
         {
-            _host.Fail(slot, reason);
+            _host.RecordFailure(slot, reason);
             slot.Actor = null;
         }
     }
@@ -223,9 +223,9 @@ internal sealed partial class EntityActor<TState>(EntitySlot slot, IEntity<TStat
     protected override void PostStop()
     {
         var stopReason = slot.StopReason ?? new AskResult.Unavailable($"{slot.Id} was stopped");
-        Answer(stopReason);
+        Reply(stopReason);
         foreach (var topic in _waiters.Keys.ToArray())
-            Answer(topic, stopReason);
+            Reply(topic, stopReason);
     }
 
     // A record stream logs facts after they happen. Its entity keeps running in memory while the journal is unwritable, and then persists its current state.
@@ -233,16 +233,16 @@ internal sealed partial class EntityActor<TState>(EntitySlot slot, IEntity<TStat
     {
         var gap = slot.Gap!;
         var now = _host.Time.GetUtcNow();
-        var closing = new NewEvent(slot, ((IRecordEntity<TState>)entity).Gap(_state, gap.From, now, gap.Reason), Request.Wake, _host.Options.Level());
-        Persist(closing, _ =>
+        var gapEvent = new NewEvent(slot, ((IRecordEntity<TState>)entity).CreateGapEvent(_state, gap.From, now, gap.Reason), Request.Activation, _host.Options.MaxFormatLevel());
+        Persist(gapEvent, _ =>
         {
-            if (closing.SequenceNr == 0)
+            if (gapEvent.SequenceNr == 0)
             {
                 CloseGapLater();
                 return;
             }
             slot.Gap = null;
-            ApplyCommit([closing], static () => { });
+            ApplyCommit([gapEvent], static () => { });
             _host.Observer.GapClosed(slot.Id, gap.From, now);
         });
     }
@@ -265,7 +265,7 @@ internal sealed class Passivate
 /// <param name="Command">Null to activate the entity without a command.</param>
 internal sealed record Request(ICommand? Command, CorrelationId Correlation, Causation? Causation = null, ObjectRef? ObjectRef = null)
 {
-    public static Request Wake { get; } = new(null, CorrelationId.None);
+    public static Request Activation { get; } = new(null, CorrelationId.None);
 
     /// <inheritdoc cref="AskContext.RefreshFirst"/>
     public bool RefreshFirst { get; init; }

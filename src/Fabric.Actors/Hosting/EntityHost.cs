@@ -17,7 +17,7 @@ public sealed partial class EntityHost : IEntityHost, IDisposable
     private readonly Dictionary<string, EntityKind> _kinds = new(StringComparer.Ordinal);
     private readonly SortedDictionary<PersistenceId, EntitySlot> _slots = [];
     private readonly SynchronizationContext _loop;
-    private readonly Deadlines _deadlines;
+    private readonly AskDeadlines _deadlines;
     private readonly ITimer _passivation;
     private readonly IActorRef _supervisor;
     private readonly EntityHost _primary;
@@ -39,7 +39,7 @@ public sealed partial class EntityHost : IEntityHost, IDisposable
         Observer = observer;
         _loop = SynchronizationContext.Current
             ?? throw new InvalidOperationException("an entity host must be created on the event loop that it runs on");
-        _deadlines = new Deadlines(time, _loop);
+        _deadlines = new AskDeadlines(time, _loop);
         _passivation = time.CreateTimer(
             static self => ((EntityHost)self!)._loop.Post(static host => ((EntityHost)host!).Passivate(), self),
             this, options.PassivateAfter / 2, options.PassivateAfter / 2);
@@ -102,28 +102,28 @@ public sealed partial class EntityHost : IEntityHost, IDisposable
     public void Tell(PersistenceId to, ICommand command, CorrelationId correlation, Causation? causation = null) =>
         Deliver(to, new Request(command, correlation, causation), ActorRefs.Nobody);
 
-    public void Activate(PersistenceId id) => Deliver(id, Request.Wake, ActorRefs.Nobody);
+    public void Activate(PersistenceId id) => Deliver(id, Request.Activation, ActorRefs.Nobody);
 
     /// <summary>Lets a passivated entity recover from this state instead of its stored snapshot. Call it right before a command.</summary>
     /// <param name="hlc">The hybrid logical clock timestamp of the state's last event.</param>
-    internal void Seed(PersistenceId id, object state, long sequenceNr, Hlc hlc)
+    internal void SeedState(PersistenceId id, object state, long sequenceNr, Hlc hlc)
     {
         if (sequenceNr == 0 || _slots.ContainsKey(id))
             return;
-        Observe(id, hlc);
-        var slot = SlotOf(id);
+        ObserveTimestamp(id, hlc);
+        var slot = GetOrCreateSlot(id);
         slot.Cached = new CachedState(state, sequenceNr, CorrelationId.None);
         // The stored snapshot's number is unknown. Assume the last multiple of SnapshotEvery, so that the writer that passes the next one saves a snapshot.
         slot.SnapshotSequenceNr = sequenceNr - sequenceNr % Options.SnapshotEvery;
     }
 
     /// <param name="command">Null to recover the entity without a command.</param>
-    internal AskerRef Ask(PersistenceId to, ICommand? command, AskContext context, Action<AskResult> onResult)
+    internal AskSenderRef Ask(PersistenceId to, ICommand? command, AskContext context, Action<AskResult> onResult)
     {
-        var asker = new AskerRef(((ExtendedActorSystem)System).Provider, onResult);
-        _deadlines.Add(asker, context.Deadline, to.Value);
-        Deliver(to, new Request(command, context.Correlation, context.Causation, context.ObjectRef) { RefreshFirst = context.RefreshFirst }, asker);
-        return asker;
+        var askSender = new AskSenderRef(((ExtendedActorSystem)System).Provider, onResult);
+        _deadlines.Add(askSender, context.Deadline, to.Value);
+        Deliver(to, new Request(command, context.Correlation, context.Causation, context.ObjectRef) { RefreshFirst = context.RefreshFirst }, askSender);
+        return askSender;
     }
 
     private void Deliver(PersistenceId to, Request request, IActorRef sender)
@@ -134,14 +134,14 @@ public sealed partial class EntityHost : IEntityHost, IDisposable
             sender.Tell(new AskResult.Unavailable("the actors have been stopped"));
             return;
         }
-        var slot = SlotOf(to);
+        var slot = GetOrCreateSlot(to);
         if (slot.Restarts.IsExhausted)
         {
             sender.Tell(new AskResult.Unavailable($"{to} is stopped: {slot.Restarts.LastFailure!.Reason}"));
             return;
         }
         if (++slot.MailboxDepth == Options.MailboxWarningDepth)
-            Observer.MailboxDeep(to, slot.MailboxDepth);
+            Observer.MailboxBacklogged(to, slot.MailboxDepth);
         if (slot.Actor is { } actor)
             actor.Tell(request, sender);
         else
@@ -151,7 +151,7 @@ public sealed partial class EntityHost : IEntityHost, IDisposable
         }
     }
 
-    private EntitySlot SlotOf(PersistenceId id)
+    private EntitySlot GetOrCreateSlot(PersistenceId id)
     {
         if (_slots.TryGetValue(id, out var slot))
             return slot;
@@ -164,7 +164,7 @@ public sealed partial class EntityHost : IEntityHost, IDisposable
     internal void RemoveSlot(EntitySlot slot) => _slots.Remove(slot.Id);
 
     /// <summary>Counts a failure that comes from a bug, or from a journal whose events contradict each other.</summary>
-    internal void Fail(EntitySlot slot, Exception failure)
+    internal void RecordFailure(EntitySlot slot, Exception failure)
     {
         slot.Restarts.RecordFailure(failure);
         slot.Cached = null;
@@ -217,7 +217,7 @@ public sealed partial class EntityHost : IEntityHost, IDisposable
     // All hosts share one counter, because they may use the same writer name.
     internal CommitId NextCommitId() => new(Options.Writer, Options.Incarnation, ++_primary._commits);
 
-    internal void Observe(PersistenceId id, Hlc hlc)
+    internal void ObserveTimestamp(PersistenceId id, Hlc hlc)
     {
         if (Clock.Observe(hlc) is { } ahead)
             Observer.ClockAhead(id, ahead);

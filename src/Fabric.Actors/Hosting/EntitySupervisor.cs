@@ -28,7 +28,7 @@ internal sealed class EntitySupervisor : UntypedActor, IWithTimers
                 slot.Unhandled.Add(new Envelope(letter.Message, letter.Sender));
                 break;
             case Terminated terminated when _children.Remove(terminated.ActorRef, out var slot):
-                _actors.Stopped(terminated.ActorRef);
+                _actors.Unregister(terminated.ActorRef);
                 slot.IsAlive = false;
                 // The host has stopped. The next host resumes any unfinished work.
                 if (slot.Host.IsStopped)
@@ -49,7 +49,7 @@ internal sealed class EntitySupervisor : UntypedActor, IWithTimers
         var actor = Context.ActorOf(Props.CreateBy(new Producer(slot)), slot.ActorName);
         Context.Watch(actor);
         _children[actor] = slot;
-        _actors.Started(actor, slot);
+        _actors.Register(actor, slot);
         slot.IsAlive = true;
         slot.Actor = actor;
         slot.LastActive = slot.Host.Time.GetTimestamp();
@@ -86,7 +86,7 @@ internal sealed class EntitySupervisor : UntypedActor, IWithTimers
             IReadOnlyCollection<ChildRestartStats> children)
         {
             var slot = entities[child];
-            slot.Host.Fail(slot, cause);
+            slot.Host.RecordFailure(slot, cause);
             if (slot.Restarts.IsExhausted)
                 slot.Actor = null;
             base.ProcessFailure(context, !slot.Restarts.IsExhausted, child, cause, stats, children);

@@ -15,7 +15,7 @@ internal sealed class HostExtension : ExtensionIdProvider<HostExtension>, IExten
     /// <returns>Null if the actor has stopped.</returns>
     public EntitySlot? SlotOf(IActorRef actor) => _slots.GetValueOrDefault(actor);
 
-    public void Started(IActorRef actor, EntitySlot slot) => _slots.Add(actor, slot);
+    public void Register(IActorRef actor, EntitySlot slot) => _slots.Add(actor, slot);
 
-    public void Stopped(IActorRef actor) => _slots.Remove(actor);
+    public void Unregister(IActorRef actor) => _slots.Remove(actor);
 }

@@ -12,7 +12,7 @@ public sealed record HostOptions
     public required long Incarnation { get; init; }
 
     /// <summary>Returns the highest <see cref="Messages.FormatLevel"/> that may be written. Called before each append; it never decreases.</summary>
-    public Func<int> Level { get; init; } = () => int.MaxValue;
+    public Func<int> MaxFormatLevel { get; init; } = () => int.MaxValue;
 
     /// <summary>A stream gets a snapshot after this many events.</summary>
     public int SnapshotEvery { get; init; } = DefaultSnapshotEvery;

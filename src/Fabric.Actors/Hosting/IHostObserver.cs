@@ -10,9 +10,9 @@ public interface IHostObserver
     void EntityFailed(PersistenceId id, Exception failure, bool restarts);
 
     /// <summary>A mailbox reached <see cref="HostOptions.MailboxWarningDepth"/>.</summary>
-    void MailboxDeep(PersistenceId id, int depth);
+    void MailboxBacklogged(PersistenceId id, int depth);
 
-    void AppendUnknown(PersistenceId id, string reason);
+    void AppendOutcomeUnknown(PersistenceId id, string reason);
 
     /// <summary>The stream's journal is damaged. The entity answers Unavailable.</summary>
     void JournalDamaged(PersistenceId id, JournalException damage)
@@ -35,8 +35,8 @@ public interface IHostObserver
     }
 
     /// <summary>The wall clock has jumped by this much since the last append (negative: backwards). Record it as a ClockStepped event.</summary>
-    void ClockStepped(TimeSpan by);
+    void ClockStepped(TimeSpan offset);
 
     /// <summary>An event's timestamp is far ahead of the local clock. The event was applied, but did not advance the hybrid logical clock.</summary>
-    void ClockAhead(PersistenceId id, TimeSpan by);
+    void ClockAhead(PersistenceId id, TimeSpan offset);
 }

@@ -4,17 +4,17 @@ namespace Fabric.Actors;
 
 /// <summary>Observes an additional entity host, and forwards only the problems that command replies do not report.</summary>
 /// <remarks>A problem with another journal does not affect the node's own, and this agent does not check other nodes' clocks.</remarks>
-internal sealed class SecondaryHostObserver(IHostObserver agent) : IHostObserver
+internal sealed class SecondaryHostObserver(IHostObserver primary) : IHostObserver
 {
-    public void EntityFailed(PersistenceId id, Exception failure, bool restarts) => agent.EntityFailed(id, failure, restarts);
+    public void EntityFailed(PersistenceId id, Exception failure, bool restarts) => primary.EntityFailed(id, failure, restarts);
 
-    public void MailboxDeep(PersistenceId id, int depth) => agent.MailboxDeep(id, depth);
+    public void MailboxBacklogged(PersistenceId id, int depth) => primary.MailboxBacklogged(id, depth);
 
-    public void AppendUnknown(PersistenceId id, string reason)
+    public void AppendOutcomeUnknown(PersistenceId id, string reason)
     {
     }
 
-    public void SnapshotFailed(PersistenceId id, string reason) => agent.SnapshotFailed(id, reason);
+    public void SnapshotFailed(PersistenceId id, string reason) => primary.SnapshotFailed(id, reason);
 
     public void ManifestUnknown(PersistenceId id, string manifest, long sequenceNr)
     {
@@ -28,9 +28,9 @@ internal sealed class SecondaryHostObserver(IHostObserver agent) : IHostObserver
     {
     }
 
-    public void ClockStepped(TimeSpan by) => agent.ClockStepped(by);
+    public void ClockStepped(TimeSpan offset) => primary.ClockStepped(offset);
 
-    public void ClockAhead(PersistenceId id, TimeSpan by)
+    public void ClockAhead(PersistenceId id, TimeSpan offset)
     {
     }
 }

@@ -35,7 +35,7 @@ public sealed class SharedStream<TState> : SharedStream
     public required Func<TState, int> EventLevel { get; init; }
 
     /// <summary>Called on the event loop after recovery and after each commit, with the new state and its sequence number.</summary>
-    public required Action<PersistenceId, TState, long> OnState { get; init; }
+    public required Action<PersistenceId, TState, long> OnStateChanged { get; init; }
 }
 
 /// <summary>Supplies the cause of an event whose request does not specify one.</summary>
@@ -45,5 +45,5 @@ public interface IEventOrigins
     void OnEvent(EventEnvelope envelope);
 
     /// <summary>Called for each event of a commit, in order, before it is written.</summary>
-    (Causation? Cause, ObjectRef? Object) Of(IEvent e);
+    (Causation? Cause, ObjectRef? Object) OriginOf(IEvent e);
 }

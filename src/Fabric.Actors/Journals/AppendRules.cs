@@ -38,7 +38,7 @@ internal static class AppendRules
     }
 
     /// <summary>The event as it is stored: with its position in the journal, and its wall time truncated to UTC milliseconds.</summary>
-    public static EventEnvelope Stored(EventEnvelope e, long ordering) => e with
+    public static EventEnvelope AsStored(EventEnvelope e, long ordering) => e with
     {
         Ordering = ordering,
         WallTime = DateTimeOffset.FromUnixTimeMilliseconds(e.WallTime.ToUnixTimeMilliseconds()),
@@ -47,7 +47,7 @@ internal static class AppendRules
     public static JournalException TextCollision(PersistenceId stream, long id) => new($"append to {stream}",
         $"text {id} is already stored with other content", isTransient: false);
 
-    public static JournalException FoldedStream(PersistenceId stream) => new($"append to {stream}",
+    public static JournalException AppendToProjection(PersistenceId stream) => new($"append to {stream}",
         "the stream stores a projection's snapshots and takes no events", isTransient: false);
 
     public static JournalException SnapshotAhead(Snapshot snapshot, long last) => new($"save snapshot of {snapshot.Stream}",

@@ -10,7 +10,7 @@ internal static class Checksums
     private const int MaxStackBytes = 512;
 
     /// <summary>Eight bytes, little-endian.</summary>
-    public static uint Number(uint crc, long value)
+    public static uint AppendNumber(uint crc, long value)
     {
         Span<byte> bytes = stackalloc byte[8];
         BinaryPrimitives.WriteInt64LittleEndian(bytes, value);
@@ -19,14 +19,14 @@ internal static class Checksums
 
     /// <summary>The UTF-8 length comes first, so that moving a character from one field to the next changes the sum.</summary>
     [SkipLocalsInit] // For a short text, zeroing the buffer would cost as much as the rest.
-    public static uint Text(uint crc, ReadOnlySpan<char> value)
+    public static uint AppendText(uint crc, ReadOnlySpan<char> value)
     {
         Span<byte> bytes = stackalloc byte[MaxStackBytes];
         var length = Encoding.UTF8.GetByteCount(value);
         var buffer = length <= MaxStackBytes ? bytes : new byte[length];
         Encoding.UTF8.GetBytes(value, buffer);
-        return Text(crc, buffer[..length]);
+        return AppendText(crc, buffer[..length]);
     }
 
-    public static uint Text(uint crc, ReadOnlySpan<byte> utf8) => Crc32c.Append(Number(crc, utf8.Length), utf8);
+    public static uint AppendText(uint crc, ReadOnlySpan<byte> utf8) => Crc32c.Append(AppendNumber(crc, utf8.Length), utf8);
 }

@@ -12,22 +12,22 @@ public abstract record EventCriterion
     }
 
     /// <summary>Matches the events of one stream.</summary>
-    public sealed record Of(PersistenceId Stream) : EventCriterion;
+    public sealed record InStream(PersistenceId Stream) : EventCriterion;
 
     /// <summary>Matches the events of all streams of one entity kind.</summary>
     public sealed record OfKind(string Kind) : EventCriterion;
 
     /// <summary>Matches the events of streams with this name prefix. Use it only for prefixes that few streams have.</summary>
-    public sealed record OfStreams(string Prefix) : EventCriterion;
+    public sealed record InStreamsWithPrefix(string Prefix) : EventCriterion;
 
     /// <summary>Matches any version of a manifest name, such as <c>attachment-ready</c>.</summary>
-    public sealed record Named(string Name) : EventCriterion;
+    public sealed record ManifestName(string Name) : EventCriterion;
 
     /// <summary>Matches the events caused by one request.</summary>
     public sealed record CausedBy(CorrelationId Correlation) : EventCriterion;
 
     /// <summary>Matches events that refer to a Kubernetes object, regardless of its UID and resource version.</summary>
-    public sealed record About(string Kind, string Namespace, string Name) : EventCriterion;
+    public sealed record AboutObject(string Kind, string Namespace, string Name) : EventCriterion;
 
     /// <summary>Matches events whose stored payload contains the text.</summary>
     public sealed record PayloadContains(string Text) : EventCriterion;
@@ -40,12 +40,12 @@ public abstract record EventCriterion
 
     public bool Matches(EventEnvelope e) => this switch
     {
-        Of c => e.Stream == c.Stream,
+        InStream c => e.Stream == c.Stream,
         OfKind c => e.Stream.Kind == c.Kind,
-        OfStreams c => e.Stream.Value.StartsWith(c.Prefix, StringComparison.Ordinal),
-        Named c => e.Manifest.StartsWith(c.Name + '/', StringComparison.Ordinal),
+        InStreamsWithPrefix c => e.Stream.Value.StartsWith(c.Prefix, StringComparison.Ordinal),
+        ManifestName c => e.Manifest.StartsWith(c.Name + '/', StringComparison.Ordinal),
         CausedBy c => e.Correlation == c.Correlation,
-        About c => e.ObjectRef is { } o && (o.Kind, o.Namespace, o.Name) == (c.Kind, c.Namespace, c.Name),
+        AboutObject c => e.ObjectRef is { } o && (o.Kind, o.Namespace, o.Name) == (c.Kind, c.Namespace, c.Name),
         PayloadContains c => e.Payload.Span.IndexOf(Encoding.UTF8.GetBytes(c.Text)) >= 0,
         All c => c.Criteria.All(x => x.Matches(e)),
         Any c => c.Criteria.Any(x => x.Matches(e)),

@@ -47,29 +47,29 @@ public sealed record EventEnvelope
     /// CRC-32C of stream, sequence number, commit id, HLC, wall time, manifest, correlation, causation, object reference and
     /// payload. Ordering is excluded: the journal assigns it after the writer has computed the checksum.
     /// </summary>
-    public uint Checksum() => ChecksumOf(Checksums.Text(Crc32c.Start, Stream.Value), SequenceNr, CommitId, Hlc,
+    public uint Checksum() => ChecksumOf(Checksums.AppendText(Crc32c.Start, Stream.Value), SequenceNr, CommitId, Hlc,
         WallTime.ToUnixTimeMilliseconds(), Manifest, Correlation.Value, Causation, ObjectRef, Payload.Span);
 
     /// <summary>Computes an event's checksum from its fields, without an envelope.</summary>
-    /// <param name="stream">The partial checksum of the stream's name, which all its events share.</param>
-    internal static uint ChecksumOf(uint stream, long sequenceNr, CommitId commitId, Hlc hlc, long wallTimeMilliseconds, string manifest,
+    /// <param name="streamChecksum">The partial checksum of the stream's name, which all its events share.</param>
+    internal static uint ChecksumOf(uint streamChecksum, long sequenceNr, CommitId commitId, Hlc hlc, long wallTimeMilliseconds, string manifest,
         ReadOnlySpan<char> correlation, Causation? causation, ObjectRef? objectRef, ReadOnlySpan<byte> payload)
     {
         Span<char> commit = stackalloc char[CommitChars];
-        var crc = Checksums.Number(stream, sequenceNr);
-        crc = Checksums.Text(crc, commit.TryWrite(CultureInfo.InvariantCulture,
+        var crc = Checksums.AppendNumber(streamChecksum, sequenceNr);
+        crc = Checksums.AppendText(crc, commit.TryWrite(CultureInfo.InvariantCulture,
             $"{commitId.Writer}:{commitId.Incarnation}:{commitId.Counter}", out var n)
                 ? commit[..n]
                 : commitId.ToString());
-        crc = Checksums.Number(crc, (long)hlc.Bits);
-        crc = Checksums.Number(crc, wallTimeMilliseconds);
-        crc = Checksums.Text(crc, manifest);
-        crc = Checksums.Text(crc, correlation);
-        crc = Checksums.Text(crc, causation?.ToString() ?? "");
-        crc = Checksums.Text(crc, objectRef is { } o ? $"{o.Kind}\0{o.Namespace}\0{o.Name}\0{o.Uid}\0{o.ResourceVersion}" : "");
+        crc = Checksums.AppendNumber(crc, (long)hlc.Bits);
+        crc = Checksums.AppendNumber(crc, wallTimeMilliseconds);
+        crc = Checksums.AppendText(crc, manifest);
+        crc = Checksums.AppendText(crc, correlation);
+        crc = Checksums.AppendText(crc, causation?.ToString() ?? "");
+        crc = Checksums.AppendText(crc, objectRef is { } o ? $"{o.Kind}\0{o.Namespace}\0{o.Name}\0{o.Uid}\0{o.ResourceVersion}" : "");
         return Crc32c.Finish(Crc32c.Append(crc, payload));
     }
 
     /// <summary>The same envelope with its checksum filled in.</summary>
-    public EventEnvelope Sealed() => this with { Crc32C = Checksum() };
+    public EventEnvelope WithChecksum() => this with { Crc32C = Checksum() };
 }

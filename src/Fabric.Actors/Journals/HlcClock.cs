@@ -13,7 +13,7 @@ public sealed class HlcClock
     public static readonly TimeSpan MaxSkew = TimeSpan.FromSeconds(5);
 
     /// <summary>A larger jump of the wall clock against the monotonic clock counts as a clock step. Slewing stays below it.</summary>
-    public static readonly TimeSpan Step = TimeSpan.FromSeconds(1);
+    public static readonly TimeSpan StepThreshold = TimeSpan.FromSeconds(1);
 
     private readonly Lock _gate = new();
     private readonly TimeProvider _time;
@@ -62,27 +62,27 @@ public sealed class HlcClock
     /// How far the timestamp is ahead of the wall clock, if that exceeds <see cref="MaxSkew"/>; otherwise null. Such a timestamp does not advance the
     /// clock. The caller still applies the event, and reports the skew.
     /// </returns>
-    public TimeSpan? Observe(Hlc seen)
+    public TimeSpan? Observe(Hlc observed)
     {
         lock (_gate)
         {
             // This does not call ReadWall, because a step found here would go unreported.
-            var ahead = seen.UnixMilliseconds - _time.GetUtcNow().ToUnixTimeMilliseconds();
-            if (ahead > MaxSkew.TotalMilliseconds && seen > _last)
+            var ahead = observed.UnixMilliseconds - _time.GetUtcNow().ToUnixTimeMilliseconds();
+            if (ahead > MaxSkew.TotalMilliseconds && observed > _last)
                 return TimeSpan.FromMilliseconds(ahead);
-            if (seen > _last)
-                _last = seen;
+            if (observed > _last)
+                _last = observed;
             return null;
         }
     }
 
     /// <summary>Adopts a reading from the writer's own journal, however far ahead it is: new readings must exceed it.</summary>
-    public void Resume(Hlc own)
+    public void Resume(Hlc stored)
     {
         lock (_gate)
         {
-            if (own > _last)
-                _last = own;
+            if (stored > _last)
+                _last = stored;
         }
     }
 
@@ -92,7 +92,7 @@ public sealed class HlcClock
         var timestamp = _time.GetTimestamp();
         var step = wall - _wall - _time.GetElapsedTime(_timestamp, timestamp);
         (_wall, _timestamp) = (wall, timestamp);
-        return (wall, step.Duration() > Step ? step : null);
+        return (wall, step.Duration() > StepThreshold ? step : null);
     }
 }
 

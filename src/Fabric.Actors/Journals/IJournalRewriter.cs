@@ -7,15 +7,15 @@ namespace Fabric.Actors;
 /// </remarks>
 public interface IJournalRewriter
 {
-    void Learn(EventEnvelope e);
+    void Prescan(EventEnvelope e);
 
-    void Learn(Snapshot snapshot);
+    void Prescan(Snapshot snapshot);
 
-    InternedText Text(InternedText text);
+    InternedText RewriteText(InternedText text);
 
-    EventEnvelope Event(EventEnvelope e);
+    EventEnvelope RewriteEvent(EventEnvelope e);
 
-    Snapshot Snapshot(Snapshot snapshot);
+    Snapshot RewriteSnapshot(Snapshot snapshot);
 }
 
 /// <summary>The part of a journal that is copied.</summary>

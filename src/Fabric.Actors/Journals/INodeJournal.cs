@@ -18,7 +18,7 @@ public interface INodeJournal : IJournal
     ValueTask RaiseLevelAsync(int level, CancellationToken cancellationToken);
 
     /// <summary>Reads the range of retained events, including the position after which the history is complete.</summary>
-    ValueTask<JournalHorizon> ReadHorizonAsync(CancellationToken cancellationToken);
+    ValueTask<JournalExtent> ReadExtentAsync(CancellationToken cancellationToken);
 
     /// <summary>All events from a journal position on, in order.</summary>
     IAsyncEnumerable<EventEnvelope> ReadAllAsync(long fromOrdering, CancellationToken cancellationToken);
@@ -49,24 +49,24 @@ public interface INodeJournal : IJournal
     ValueTask<ImmutableDictionary<long, string>> ReadTextsAsync(IReadOnlyCollection<long> ids, CancellationToken cancellationToken);
 
     /// <summary>
-    /// Deletes what is older than the retention allows, never beyond <paramref name="foldedOrdering"/> and never an event that a
+    /// Deletes what is older than the retention allows, never beyond <paramref name="snapshotOrdering"/> and never an event that a
     /// stream's newest snapshot does not cover. Heads and the newest snapshots always stay.
     /// </summary>
-    /// <param name="foldedOrdering">The journal position of the latest stored snapshot of the node's state.</param>
+    /// <param name="snapshotOrdering">The journal position of the latest stored snapshot of the node's state.</param>
     /// <param name="liveTexts">
-    /// The texts that the state at <paramref name="foldedOrdering"/> refers to. All others are dropped once no remaining event's
+    /// The texts that the state at <paramref name="snapshotOrdering"/> refers to. All others are dropped once no remaining event's
     /// append included them; null drops no texts.
     /// </param>
-    ValueTask<CompactionReport> CompactAsync(Retention retention, long foldedOrdering, IReadOnlySet<long>? liveTexts,
+    ValueTask<CompactionReport> CompactAsync(Retention retention, long snapshotOrdering, IReadOnlySet<long>? liveTexts,
         DateTimeOffset now, CancellationToken cancellationToken);
 }
 
 /// <summary>What a compaction dropped, and what it could not drop.</summary>
 /// <param name="FirstOrdering">The oldest event that is left; 0 if none is.</param>
-/// <param name="HeldEvents">The number of expired events that were kept, because their stream's snapshot or the node's does not cover them yet.</param>
-/// <param name="HeldBy">The first stream whose missing snapshot held events back; null if none did.</param>
+/// <param name="RetainedEvents">The number of expired events that were kept, because their stream's snapshot or the node's does not cover them yet.</param>
+/// <param name="BlockingStream">The first stream whose missing snapshot held events back; null if none did.</param>
 public sealed record CompactionReport(
-    long DroppedEvents, long DroppedTexts, long FirstOrdering, long HeldEvents, PersistenceId? HeldBy, long BytesBefore,
+    long DroppedEvents, long DroppedTexts, long FirstOrdering, long RetainedEvents, PersistenceId? BlockingStream, long BytesBefore,
     long BytesAfter)
 {
     /// <summary>The report in words, for an operator.</summary>
@@ -74,13 +74,13 @@ public sealed record CompactionReport(
         $"dropped {DroppedEvents} events and {DroppedTexts} texts; "
         + (FirstOrdering > 0 ? $"the oldest event left is #{FirstOrdering}; " : "no event is left; ")
         + $"{BytesBefore >> 10} KiB before, {BytesAfter >> 10} KiB now"
-        + DescribeHeldEvents();
+        + DescribeRetainedEvents();
 
-    private string DescribeHeldEvents()
+    private string DescribeRetainedEvents()
     {
-        if (HeldEvents == 0)
+        if (RetainedEvents == 0)
             return "";
-        return $"; {HeldEvents} expired events are kept, because "
-            + (HeldBy is { } stream ? $"no snapshot of {stream} covers them yet" : "no snapshot of the node's state covers them yet");
+        return $"; {RetainedEvents} expired events are kept, because "
+            + (BlockingStream is { } stream ? $"no snapshot of {stream} covers them yet" : "no snapshot of the node's state covers them yet");
     }
 }

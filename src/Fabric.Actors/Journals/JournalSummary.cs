@@ -11,7 +11,7 @@ namespace Fabric.Actors;
 /// <param name="Uncovered">The oldest event that no snapshot of its stream covers: compaction keeps it, however old it is.</param>
 public sealed record JournalSummary(
     int Format,
-    JournalHorizon Horizon,
+    JournalExtent Horizon,
     long LogBytes,
     long FreeBytes,
     long Streams,
@@ -22,7 +22,7 @@ public sealed record JournalSummary(
     ImmutableArray<JournalDay> Days,
     Retention? Retention,
     DateTimeOffset? CompactedAt,
-    JournalPlace? Uncovered)
+    JournalEventPosition? Uncovered)
 {
     /// <summary>The first journal position from which every state can be rebuilt; null if there is none.</summary>
     public long? StatesFrom => Horizon.DroppedThrough == 0 ? Horizon.FirstOrdering
@@ -37,13 +37,13 @@ public sealed record JournalKindCount(string Manifest, long Events);
 public sealed record JournalDay(DateOnly Day, long Events, long Bytes);
 
 /// <summary>An event's position in the journal and in its stream.</summary>
-public sealed record JournalPlace(long Ordering, PersistenceId Stream, long SequenceNr, DateTimeOffset Time);
+public sealed record JournalEventPosition(long Ordering, PersistenceId Stream, long SequenceNr, DateTimeOffset Time);
 
 /// <summary>The range of events that a node journal has.</summary>
 /// <param name="FirstOrdering">0 in an empty journal.</param>
 /// <param name="LastOrdering">0 in an empty journal.</param>
 /// <param name="DroppedThrough">The highest journal position that was ever dropped; 0 if none was. No event after it is missing; earlier ones may be.</param>
 /// <param name="SizeBytes">The journal's size on disk, or in memory.</param>
-public sealed record JournalHorizon(
+public sealed record JournalExtent(
     long FirstOrdering, DateTimeOffset? FirstTime, long LastOrdering, DateTimeOffset? LastTime,
     long DroppedThrough, long SizeBytes);

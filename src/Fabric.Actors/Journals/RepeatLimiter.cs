@@ -19,10 +19,10 @@ public sealed class RepeatLimiter(TimeProvider time)
     private readonly SortedDictionary<PersistenceId, Burst> _bursts = [];
 
     /// <summary>The streams that are being slowed.</summary>
-    public IReadOnlyList<PersistenceId> Looping => [.. _bursts.Where(burst => IsLooping(burst.Value)).Select(burst => burst.Key)];
+    public IReadOnlyList<PersistenceId> LoopingStreams => [.. _bursts.Where(burst => IsLooping(burst.Value)).Select(burst => burst.Key)];
 
     /// <summary>A warning for the operator about each stream that is being slowed.</summary>
-    public IEnumerable<string> Faults => Looping.Select(stream =>
+    public IEnumerable<string> Faults => LoopingStreams.Select(stream =>
         $"the stream {stream} keeps repeating its events, so it is slowed to protect the history. "
         + "If fabric events shows no object that keeps changing, report this with a support bundle");
 
@@ -31,12 +31,12 @@ public sealed class RepeatLimiter(TimeProvider time)
     /// The delay counts from the last event. Otherwise a reconcile pass that writes nothing would add a second delay, and the loop would seem to have ended.
     /// </remarks>
     public Task WaitAsync(PersistenceId stream, CancellationToken cancellationToken = default) =>
-        _bursts.TryGetValue(stream, out var burst) && IsLooping(burst) && Delay - time.GetElapsedTime(burst.LastAt) is { Ticks: > 0 } rest
-            ? Task.Delay(rest, time, cancellationToken)
+        _bursts.TryGetValue(stream, out var burst) && IsLooping(burst) && Delay - time.GetElapsedTime(burst.LastAt) is { Ticks: > 0 } remaining
+            ? Task.Delay(remaining, time, cancellationToken)
             : Task.CompletedTask;
 
     /// <param name="content">Encodes the event without its sequence number and time. Only called in a long burst.</param>
-    public void Written(PersistenceId stream, Func<byte[]> content)
+    public void RecordWrite(PersistenceId stream, Func<byte[]> content)
     {
         if (!_bursts.TryGetValue(stream, out var burst) || !IsActive(burst))
             _bursts[stream] = burst = new Burst();

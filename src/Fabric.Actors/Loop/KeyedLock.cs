@@ -10,7 +10,7 @@ public sealed class KeyedLock<TKey>
     {
         while (_running.TryGetValue(key, out var other))
             await other.Task;
-        var own = _running[key] = new TaskCompletionSource();
+        var completion = _running[key] = new TaskCompletionSource();
         try
         {
             return await work();
@@ -18,7 +18,7 @@ public sealed class KeyedLock<TKey>
         finally
         {
             _running.Remove(key);
-            own.SetResult();
+            completion.SetResult();
         }
     }
 }

@@ -73,7 +73,7 @@ public sealed class JournalPlugin : ActorBase
                 throw;
             // A record stream logs facts after they happen, and a gap is a period in which it lost events. The gap begins when the earliest lost event
             // began, which may be before this append.
-            slot.Host.OpenGap(slot, events.Select(n => n.Event).OfType<IPastEvent>().Select(p => p.Began).Append(began).Min(), e.Reason);
+            slot.Host.OpenGap(slot, events.Select(n => n.Event).OfType<IBackdatedEvent>().Select(p => p.Began).Append(began).Min(), e.Reason);
         }
     }
 
@@ -90,10 +90,10 @@ public sealed class JournalPlugin : ActorBase
             tried.Add(append);
             var outcome = await journal.AppendAsync(append, host.Stopping);
             if (outcome is AppendOutcome.Appended appended)
-                return Written(append, appended.FirstOrdering);
+                return OnWritten(append, appended.FirstOrdering);
             if (outcome is AppendOutcome.Unknown { Reason: var reason })
             {
-                host.Observer.AppendUnknown(slot.Id, reason);
+                host.Observer.AppendOutcomeUnknown(slot.Id, reason);
                 await Task.Delay(TimeSpan.FromMilliseconds(5 << unknowns++), host.Time, host.Stopping);
             }
             else
@@ -106,8 +106,8 @@ public sealed class JournalPlugin : ActorBase
                 if (unknowns == 0 || unknowns == host.Options.MaxUnknownOutcomes)
                     throw new JournalException($"append to {slot.Id}", reason, isTransient: true);
             }
-            else if (tried.Find(t => t.CommitId == first.CommitId) is { } own)
-                return Written(own, first.Ordering);
+            else if (tried.Find(t => t.CommitId == first.CommitId) is { } ownAppend)
+                return OnWritten(ownAppend, first.Ordering);
             else if (slot.Kind.IsRecord)
                 // This entity wrote the event itself, in an earlier append that it abandoned. Its state already includes the event.
                 after = (await journal.ReadHeadAsync(slot.Id, host.Stopping)).LastSequenceNr;
@@ -115,7 +115,7 @@ public sealed class JournalPlugin : ActorBase
                 throw new WriteConflictException(slot.Id);
         }
 
-        (long After, long Ordering) Written(Append append, long ordering)
+        (long After, long Ordering) OnWritten(Append append, long ordering)
         {
             if (slot.Kind.Shared is { } shared)
             {
@@ -143,9 +143,9 @@ public sealed class JournalPlugin : ActorBase
         foreach (var item in events)
         {
             var reading = host.Clock.Next();
-            if (reading.Stepped is { } by)
-                host.Observer.ClockStepped(by);
-            var origin = shared?.Origins.Of(item.Event);
+            if (reading.Stepped is { } step)
+                host.Observer.ClockStepped(step);
+            var origin = shared?.Origins.OriginOf(item.Event);
             envelopes.Add(new EventEnvelope
             {
                 Stream = slot.Id,
@@ -160,7 +160,7 @@ public sealed class JournalPlugin : ActorBase
                 Crc32C = 0,
                 Payload = host.Catalog.Encode(item.Event, item.Level, reading.Hlc),
                 Event = item.Event,
-            }.Sealed());
+            }.WithChecksum());
             if (item.Event is ISyncedEvent)
                 durability = Durability.Synced;
             if (item.Event is IInterningEvent interning)
@@ -185,13 +185,13 @@ public sealed class JournalPlugin : ActorBase
                     await foreach (var e in journal.ReadAsync(slot.Id, from, host.Stopping))
                     {
                         if (e.SequenceNr != next)
-                            throw await MissingAsync(slot, next, e.SequenceNr - 1);
+                            throw await MissingEventsErrorAsync(slot, next, e.SequenceNr - 1);
                         replay.PersistentActor.Tell(
-                            new ReplayedMessage(new Persistent(Decoded(e, slot), e.SequenceNr, replay.PersistenceId)), ActorRefs.NoSender);
+                            new ReplayedMessage(new Persistent(Decode(e, slot), e.SequenceNr, replay.PersistenceId)), ActorRefs.NoSender);
                         next++;
                     }
                     if (next == from && last is { } end)
-                        throw await MissingAsync(slot, next, end);
+                        throw await MissingEventsErrorAsync(slot, next, end);
                 }
                 // A head behind the cached state means that the store was rolled back, and the cached state is invalid.
                 if (slot is { Kind.Shared: not null, Cached: not null } && last < next - 1)
@@ -206,20 +206,20 @@ public sealed class JournalPlugin : ActorBase
         }
     }
 
-    private static EventEnvelope Decoded(EventEnvelope e, EntitySlot slot)
+    private static EventEnvelope Decode(EventEnvelope e, EntitySlot slot)
     {
-        slot.Host.Observe(e.Stream, e.Hlc);
+        slot.Host.ObserveTimestamp(e.Stream, e.Hlc);
         if (slot.Host.Catalog.TryDecode(e.Manifest, e.Payload.Span, out var decoded))
         {
-            var known = e with { Event = decoded };
-            slot.Kind.Shared?.Origins.OnEvent(known);
-            return known;
+            var envelope = e with { Event = decoded };
+            slot.Kind.Shared?.Origins.OnEvent(envelope);
+            return envelope;
         }
         slot.Host.Observer.ManifestUnknown(e.Stream, e.Manifest, e.SequenceNr);
         throw new UnreadableStreamException($"event {e.SequenceNr} is {e.Manifest}, which this version does not know") { NeedsNewerVersion = true };
     }
 
-    private static async Task<Exception> MissingAsync(EntitySlot slot, long from, long to) =>
+    private static async Task<Exception> MissingEventsErrorAsync(EntitySlot slot, long from, long to) =>
         (await slot.Kind.Journal.ReadHeadAsync(slot.Id, slot.Host.Stopping)).SnapshotSequenceNr >= from
             ? new PrunedStreamException(slot.Id)
             : new UnreadableStreamException($"its events {from} to {to} are missing and no snapshot covers them");

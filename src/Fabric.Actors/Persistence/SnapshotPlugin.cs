@@ -38,12 +38,12 @@ public sealed class SnapshotPlugin : ActorBase
 
     private static async Task<SelectedSnapshot?> FindAsync(string id, EntitySlot slot)
     {
-        if (slot.Cached is { } known)
-            return new SelectedSnapshot(new SnapshotMetadata(id, known.SequenceNr, DateTime.UnixEpoch), known);
+        if (slot.Cached is { } cached)
+            return new SelectedSnapshot(new SnapshotMetadata(id, cached.SequenceNr, DateTime.UnixEpoch), cached);
         var snapshot = await slot.Host.ReadAsync(slot, () => slot.Kind.Journal.ReadSnapshotAsync(slot.Id, slot.Host.Stopping).AsTask());
         if (snapshot is null)
             return null;
-        slot.Host.Observe(slot.Id, snapshot.Hlc);
+        slot.Host.ObserveTimestamp(slot.Id, snapshot.Hlc);
         return new SelectedSnapshot(new SnapshotMetadata(id, snapshot.SequenceNr, DateTime.UnixEpoch), snapshot);
     }
 

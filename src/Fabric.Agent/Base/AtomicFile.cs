@@ -19,7 +19,7 @@ public static class AtomicFile
     public static void Write(string path, ReadOnlySpan<byte> content, UnixFileMode mode)
     {
         // Runtimes read every *.conf and *.conflist in their directory, so the temporary name has a different extension.
-        var temporaryPath = BesideOf(path);
+        var temporaryPath = TemporaryPathOf(path);
         var options = new FileStreamOptions { Mode = FileMode.Create, Access = FileAccess.Write, UnixCreateMode = mode };
         using (var file = new FileStream(temporaryPath, options))
         {
@@ -34,9 +34,9 @@ public static class AtomicFile
 
     /// <summary>As <see cref="Write"/>, but does nothing if the file is already up to date, so that a full disk causes no failure.</summary>
     /// <exception cref="IOException">The old content is still there, or may be after a power cut.</exception>
-    public static void Ensure(string path, ReadOnlySpan<byte> content, UnixFileMode mode)
+    public static void WriteIfChanged(string path, ReadOnlySpan<byte> content, UnixFileMode mode)
     {
-        if (!Is(path, content, mode))
+        if (!IsUpToDate(path, content, mode))
             Write(path, content, mode);
     }
 
@@ -51,10 +51,10 @@ public static class AtomicFile
     }
 
     /// <summary>The path of the new content while it is written. A crash may leave this file behind.</summary>
-    public static string BesideOf(string path) => $"{path}.fabric-new";
+    public static string TemporaryPathOf(string path) => $"{path}.fabric-new";
 
     /// <summary>Whether the file already has this content and mode.</summary>
-    public static bool Is(string path, ReadOnlySpan<byte> content, UnixFileMode mode) =>
+    public static bool IsUpToDate(string path, ReadOnlySpan<byte> content, UnixFileMode mode) =>
         File.Exists(path) && File.GetUnixFileMode(path) == mode && new FileInfo(path).Length == content.Length
         && File.ReadAllBytes(path).AsSpan().SequenceEqual(content);
 

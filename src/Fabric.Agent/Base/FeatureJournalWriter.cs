@@ -25,7 +25,7 @@ public sealed class FeatureJournalWriter : IAsyncDisposable
     private IEvent? _unconfirmed;
     private long _sequenceNr;
     private long _ordering;
-    private long _bytesSince;
+    private long _bytesSinceSnapshot;
     private long _snapshotBytes;
 
     private FeatureJournalWriter(
@@ -34,7 +34,7 @@ public sealed class FeatureJournalWriter : IAsyncDisposable
         (_feature, Events, _stream, _clock, _retention) = (feature, journal, head.Stream, clock, retention);
         (_sequenceNr, _ordering, State) = (head.LastSequenceNr, past.Ordering, past.State);
         _recorder = new FeatureRecorder(_stream.Kind);
-        _host = primaryHost.StartSecondary(_stream.Kind, feature.Events.OwnCatalog!);
+        _host = primaryHost.StartSecondary(_stream.Kind, feature.Events.SeparateCatalog!);
         _host.Register(_recorder, journal);
     }
 
@@ -49,14 +49,14 @@ public sealed class FeatureJournalWriter : IAsyncDisposable
     public static async Task<T> OpenAsync<T>(
         FeatureJournal feature, StateDirectory directory, Func<INodeJournal, Task<T>> read, TimeProvider time, ILogger log)
     {
-        var path = feature.PathBeside(directory.JournalPath);
+        var path = feature.SiblingPath(directory.JournalPath);
         try
         {
-            return await read(SqliteNodeJournal.OpenOrWait(path, () => { }));
+            return await read(SqliteNodeJournal.OpenOrDeferWrites(path, () => { }));
         }
         catch (JournalException e) when (!e.IsTransient && !e.IsNewerFormat && !e.IsDiskFault)
         {
-            var keptAs = JournalFile.SetAside(path, time);
+            var keptAs = JournalFile.MoveAside(path, time);
             log.LogWarning("the journal of {Feature} is damaged, so the agent starts a new one; the damaged one is kept as {Path}: {Reason}",
                 feature.Title, keptAs, e.Message);
             return await read(SqliteNodeJournal.Open(path));
@@ -79,7 +79,7 @@ public sealed class FeatureJournalWriter : IAsyncDisposable
         {
             var head = await journal.ReadHeadAsync(new PersistenceId(feature.Events.StreamKind!, node.Value), cancellationToken);
             var past = await feature.ReadAsync(journal, long.MaxValue, cancellationToken);
-            return past.StoppedAt is { } stop
+            return past.StopReason is { } stop
                 ? throw new AgentException($"{stop}; install the version that wrote it, or delete {feature.FileName}")
                 : new FeatureJournalWriter(feature, journal, head, past, host, clock, retention);
         }
@@ -105,7 +105,7 @@ public sealed class FeatureJournalWriter : IAsyncDisposable
                     return fault;
             }
 
-            if (_bytesSince >= Math.Max(MinBytesBetweenSnapshots, _snapshotBytes))
+            if (_bytesSinceSnapshot >= Math.Max(MinBytesBetweenSnapshots, _snapshotBytes))
                 await CompactAsync(cancellationToken);
 
             return null;
@@ -133,7 +133,7 @@ public sealed class FeatureJournalWriter : IAsyncDisposable
         if (change is not null || (await Events.ReadHeadAsync(_stream, CancellationToken.None)).LastSequenceNr > _sequenceNr)
         {
             (_ordering, State) = (Events.LastOrdering, _feature.Apply(State, ++_sequenceNr, _unconfirmed!));
-            _bytesSince += _feature.Events.OwnCatalog!.Encode(_unconfirmed!).Length;
+            _bytesSinceSnapshot += _feature.Events.SeparateCatalog!.Encode(_unconfirmed!).Length;
         }
 
         _unconfirmed = null;
@@ -156,7 +156,7 @@ public sealed class FeatureJournalWriter : IAsyncDisposable
             new Snapshot(_feature.SnapshotId, _ordering, _feature.SnapshotManifest, reading.Hlc, payload.WrittenMemory), cancellationToken);
         // Compaction drops only events covered by a snapshot of their own stream. An empty one is enough: the snapshot above has all their data.
         await Events.SaveSnapshotAsync(new Snapshot(_stream, _sequenceNr, _recorder.StateManifest, reading.Hlc, "{}"u8.ToArray()), cancellationToken);
-        (_bytesSince, _snapshotBytes) = (0, payload.WrittenCount);
+        (_bytesSinceSnapshot, _snapshotBytes) = (0, payload.WrittenCount);
         await Events.CompactAsync(_retention, _ordering, null, reading.Wall, cancellationToken);
     }
 }

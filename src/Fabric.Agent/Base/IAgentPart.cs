@@ -8,7 +8,7 @@ namespace Fabric.Agent.Base;
 public interface IAgentPart
 {
     /// <summary>Whether the part starts at once. Other parts wait until the node has recovered and the kernel and Open vSwitch match its state.</summary>
-    bool BeginsAtOnce => false;
+    bool StartsBeforeRecovery => false;
 
     /// <summary>
     /// Whether the part has journalled the current state of the objects that it watches. After a lost journal, flows stay unchanged until all parts have
@@ -30,16 +30,16 @@ public static class AgentPartRegistration
     private const DynamicallyAccessedMemberTypes Constructors = DynamicallyAccessedMemberTypes.PublicConstructors;
 
     /// <summary>Adds a part that can also be resolved by its own type.</summary>
-    public static IServiceCollection AddPart<T>(this IServiceCollection services, Func<IServiceProvider, T> make)
-        where T : class, IAgentPart => services.AddSingleton(make).AddSingleton<IAgentPart>(s => s.GetRequiredService<T>());
+    public static IServiceCollection AddPart<T>(this IServiceCollection services, Func<IServiceProvider, T> factory)
+        where T : class, IAgentPart => services.AddSingleton(factory).AddSingleton<IAgentPart>(s => s.GetRequiredService<T>());
 
     /// <summary>Adds a part that is created from registered services alone.</summary>
     public static IServiceCollection AddPart<[DynamicallyAccessedMembers(Constructors)] T>(this IServiceCollection services)
-        where T : class, IAgentPart => services.AddPart(s => s.Make<T>());
+        where T : class, IAgentPart => services.AddPart(s => s.Create<T>());
 
     /// <summary>Creates an object from the given arguments. The remaining constructor parameters come from registered services.</summary>
-    public static T Make<[DynamicallyAccessedMembers(Constructors)] T>(this IServiceProvider services, params object[] given) =>
-        ActivatorUtilities.CreateInstance<T>(services, given);
+    public static T Create<[DynamicallyAccessedMembers(Constructors)] T>(this IServiceProvider services, params object[] arguments) =>
+        ActivatorUtilities.CreateInstance<T>(services, arguments);
 
     public static ILogger<T> GetLogger<T>(this IServiceProvider services) => services.GetRequiredService<ILogger<T>>();
 }

@@ -38,23 +38,23 @@ public static class JournalFile
     public static (SqliteNodeJournal Journal, NodeEvent.JournalReplaced Replaced) Replace(
         string path, JournalException damage, TimeProvider time, ILogger log)
     {
-        var keptAs = SetAside(path, time);
-        log.LogError("the journal is damaged, and a new one is built from Open vSwitch; the damaged one is kept as {Path}: {Reason}", keptAs, damage.Message);
-        return (SqliteNodeJournal.Open(path), new NodeEvent.JournalReplaced(damage.Message, keptAs));
+        var backupPath = MoveAside(path, time);
+        log.LogError("the journal is damaged, and a new one is built from Open vSwitch; the damaged one is kept as {Path}: {Reason}", backupPath, damage.Message);
+        return (SqliteNodeJournal.Open(path), new NodeEvent.JournalReplaced(damage.Message, backupPath));
     }
 
     /// <returns>The path under which the file is kept.</returns>
-    public static string SetAside(string path, TimeProvider time)
+    public static string MoveAside(string path, TimeProvider time)
     {
-        var keptAs = $"{path}.damaged-{time.GetUtcNow():yyyyMMddTHHmmssfffZ}";
+        var backupPath = $"{path}.damaged-{time.GetUtcNow():yyyyMMddTHHmmssfffZ}";
         foreach (var suffix in (string[])["", "-wal", "-shm"])
         {
             if (File.Exists(path + suffix))
-                File.Move(path + suffix, keptAs + suffix);
+                File.Move(path + suffix, backupPath + suffix);
         }
-        return keptAs;
+        return backupPath;
     }
 
     private static SqliteNodeJournal Open(string path, long incarnation) =>
-        SqliteNodeJournal.OpenOrWait(path, () => StateDirectory.EnsureIncarnationSaved(Path.GetDirectoryName(path)!, incarnation));
+        SqliteNodeJournal.OpenOrDeferWrites(path, () => StateDirectory.EnsureIncarnationSaved(Path.GetDirectoryName(path)!, incarnation));
 }

@@ -26,7 +26,7 @@ public sealed class JournalHealth
             Failed?.Invoke(reason);
     }
 
-    public void Written()
+    public void WriteSucceeded()
     {
         if (Fault is null)
             return;
@@ -34,5 +34,5 @@ public sealed class JournalHealth
         Recovered?.Invoke();
     }
 
-    public void FoundDamaged(JournalException damage) => Damage ??= damage;
+    public void RecordDamage(JournalException damage) => Damage ??= damage;
 }

@@ -49,7 +49,7 @@ public sealed class StateDirectory : IDisposable
     }
 
     /// <summary>Records the Kubernetes cluster's uid. If it has changed, the cluster store must confirm this node's pod CIDRs again.</summary>
-    public void RememberKubernetesCluster(string uid)
+    public void SaveKubernetesCluster(string uid)
     {
         var path = System.IO.Path.Combine(Path, "kubernetes-cluster");
         if (File.Exists(path) && File.ReadAllText(path) == uid)
@@ -59,7 +59,7 @@ public sealed class StateDirectory : IDisposable
     }
 
     /// <summary>Records the API server's certificate authorities. If all have changed, the cluster store must confirm the pod CIDRs again.</summary>
-    public void RememberKubernetesAuthorities(ImmutableArray<string> fingerprints)
+    public void SaveKubernetesAuthorities(ImmutableArray<string> fingerprints)
     {
         var path = System.IO.Path.Combine(Path, "kubernetes-authorities");
         var previous = File.Exists(path) ? File.ReadAllLines(path) : [];
@@ -74,7 +74,7 @@ public sealed class StateDirectory : IDisposable
     public string? LastClusterStore => File.Exists(ClusterStorePath) ? File.ReadAllText(ClusterStorePath) : null;
 
     /// <exception cref="IOException">The address can't be written.</exception>
-    public void RememberClusterStore(string address)
+    public void SaveClusterStore(string address)
     {
         if (LastClusterStore != address)
             WriteSynced(ClusterStorePath, address);
@@ -87,7 +87,7 @@ public sealed class StateDirectory : IDisposable
         : [];
 
     /// <exception cref="IOException">The addresses can't be written.</exception>
-    public void RememberVteps(ImmutableArray<IpAddress> vteps)
+    public void SaveVteps(ImmutableArray<IpAddress> vteps)
     {
         if (!LastVteps.SequenceEqual(vteps))
             WriteSynced(VtepsPath, string.Join(',', vteps));
@@ -104,7 +104,7 @@ public sealed class StateDirectory : IDisposable
     public string JournalPath => System.IO.Path.Combine(Path, JournalName);
 
     /// <summary>Whether an agent has ever started with the directory.</summary>
-    public static bool IsInUse(string path) => File.Exists(IncarnationPath(path));
+    public static bool IsInitialized(string path) => File.Exists(IncarnationPath(path));
 
     /// <summary>Makes sure that the incarnation is on disk before any event is written with it.</summary>
     /// <exception cref="IOException">The incarnation can't be written.</exception>
@@ -142,11 +142,11 @@ public sealed class StateDirectory : IDisposable
 
     private static string IncarnationPath(string directory) => System.IO.Path.Combine(directory, "incarnation");
 
-    private static string ReadOrWrite(string path, Func<string> make)
+    private static string ReadOrWrite(string path, Func<string> create)
     {
-        if (File.Exists(path) && File.ReadAllText(path).Trim() is { Length: > 0 } known)
-            return known;
-        var text = make();
+        if (File.Exists(path) && File.ReadAllText(path).Trim() is { Length: > 0 } stored)
+            return stored;
+        var text = create();
         WriteSynced(path, text);
         return text;
     }

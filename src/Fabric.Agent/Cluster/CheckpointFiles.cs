@@ -24,7 +24,7 @@ public sealed class CheckpointFiles(string stateDirectory, ILogger log) : ICheck
         var isWritten = Try(stream, "saved", path =>
         {
             Directory.CreateDirectory(_folder, AtomicFile.Private | UnixFileMode.UserExecute);
-            AtomicFile.Ensure(path, content, AtomicFile.Private);
+            AtomicFile.WriteIfChanged(path, content, AtomicFile.Private);
         });
         return isWritten ? content.Length : null;
     });

@@ -12,7 +12,7 @@ namespace Fabric.Agent.Cluster;
 /// <remarks>
 /// After a restart without the store, the tunnel peers are restored from the copies. They also serve queries about the cluster's history.
 /// </remarks>
-public sealed class ClusterEventCopies(IEntityHost host, NodeFold fold, ILogger<ClusterEventCopies> log)
+public sealed class ClusterEventCopies(IEntityHost host, NodeProjection projection, ILogger<ClusterEventCopies> log)
 {
     private static readonly TimeSpan AskTimeout = TimeSpan.FromSeconds(30);
 
@@ -32,8 +32,8 @@ public sealed class ClusterEventCopies(IEntityHost host, NodeFold fold, ILogger<
     {
         try
         {
-            var head = await fold.Journal.ReadHeadAsync(ClusterObserver.Id(stream), cancellationToken);
-            await foreach (var e in fold.Journal.ReadAsync(head.Stream, head.LastSequenceNr, cancellationToken))
+            var head = await projection.Journal.ReadHeadAsync(ClusterObserver.Id(stream), cancellationToken);
+            await foreach (var e in projection.Journal.ReadAsync(head.Stream, head.LastSequenceNr, cancellationToken))
             {
                 if (NodeEvents.Catalog.TryDecode(e.Manifest, e.Payload.Span, out var decoded) && decoded is ClusterEventObserved copy)
                     return new StreamPosition(copy.SequenceNr, copy.Hlc);
@@ -47,7 +47,7 @@ public sealed class ClusterEventCopies(IEntityHost host, NodeFold fold, ILogger<
         return null;
     }
 
-    private bool HasCopy(PersistenceId stream, long sequenceNr) => fold.State.Observed.GetValueOrDefault(stream) >= sequenceNr;
+    private bool HasCopy(PersistenceId stream, long sequenceNr) => projection.State.Observed.GetValueOrDefault(stream) >= sequenceNr;
 
     private async Task WriteAsync(ClusterEventObserved copy, AskContext context)
     {

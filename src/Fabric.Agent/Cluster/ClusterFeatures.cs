@@ -21,6 +21,6 @@ public static class ClusterFeatureRegistration
 
     /// <summary>The node that holds the singleton lease runs the controller. It is created each time a node becomes the leader.</summary>
     public static IServiceCollection AddSingletonController(
-        this IServiceCollection services, Func<IServiceProvider, SingletonTerm, ISingletonController> create) =>
+        this IServiceCollection services, Func<IServiceProvider, LeaderTerm, ISingletonController> create) =>
         services.AddSingleton<SingletonControllerFactory>(s => term => create(s, term));
 }

@@ -11,22 +11,22 @@ using Microsoft.Extensions.Logging;
 namespace Fabric.Agent.Cluster;
 
 /// <summary>Connects this node to the cluster store: it maintains the node's membership, and follows the cluster's event streams.</summary>
-/// <param name="here">The parts of this node that the cluster's streams act on.</param>
+/// <param name="local">The parts of this node that the cluster's streams act on.</param>
 /// <param name="kubernetes">Null outside Kubernetes.</param>
-/// <param name="confirmed">Called on the loop once this node has read and applied its pod CIDRs from the store.</param>
+/// <param name="onPodCidrsConfirmed">Called on the loop once this node has read and applied its pod CIDRs from the store.</param>
 /// <remarks>
 /// Every cluster event is copied into the node's journal before it is acted on, so tunnels survive a restart without the store. Lives on the event loop. An
 /// unreachable store blocks nothing here.
 /// </remarks>
 public sealed class ClusterLink(
-    ClusterAccess access, NodeParameters node, NodeInCluster here, long incarnation, ClusterFeatures features,
-    IKubernetesPart? kubernetes, Action confirmed, TimeProvider time, ILoggerFactory loggers) : IAgentPart
+    ClusterAccess access, NodeParameters node, LocalNodeServices local, long incarnation, ClusterFeatures features,
+    IKubernetesLink? kubernetes, Action onPodCidrsConfirmed, TimeProvider time, ILoggerFactory loggers) : IAgentPart
 {
     private static readonly TimeSpan ReopenDelay = TimeSpan.FromSeconds(1);
 
-    private readonly StoreContact _contact = here.Contact;
+    private readonly StoreConnectivity _contact = local.Contact;
     private IClusterStore? _store;
-    private NodePart? _part;
+    private ClusterParticipant? _participant;
     private MeshFollower? _mesh;
     private PodCidrFollower? _podCidrs;
     private MembershipFollower? _members;
@@ -44,28 +44,28 @@ public sealed class ClusterLink(
     public SingletonPlacement? Placement { get; init; }
 
     /// <summary>The agents that are reachable in the Akka cluster; null without remoting.</summary>
-    public ReachableAgents? Heard { get; init; }
+    public ReachableAgents? ReachableAgents { get; init; }
 
     /// <summary>This node's replicas of the cluster's streams; null before the store is open.</summary>
     public ClusterReplicas? Replicas { get; private set; }
 
     /// <summary>The cluster operations that this agent offers to operators.</summary>
     public ClusterOperations Operations => new(
-        node, () => _store is { } store && _part?.Operations is { } entities ? (store, entities) : null, () => StoreFault)
+        node, () => _store is { } store && _participant?.Entities is { } entities ? (store, entities) : null, () => StoreFault)
     {
-        RoutedCidrs = () => here.Fold.State.Bridge.Configured?.RoutedCidrs ?? [],
+        RoutedCidrs = () => local.Projection.State.Bridge.Configured?.RoutedCidrs ?? [],
     };
 
     /// <summary>
     /// Whether the meshes of all this node's networks have been read to their ends since the start, and their tunnels are in the journal.
     /// </summary>
-    public bool HasSynced => _mesh is { IsApplied: true } && _networkMeshes is { AreCarriedOut: true };
+    public bool HasSynced => _mesh is { IsApplied: true } && _networkMeshes is { AreApplied: true };
 
     /// <summary>Whether this node is certain to be the leader, which runs the cluster's singletons.</summary>
-    public bool IsSingleton => _part?.Singletons?.IsLeader ?? false;
+    public bool IsLeader => _participant?.Singletons?.IsLeader ?? false;
 
     /// <summary>This node's own actors for the cluster's streams; null before it has joined.</summary>
-    public ClusterEntities? Entities => _part?.Operations;
+    public ClusterEntities? Entities => _participant?.Entities;
 
     /// <summary>Whether the store has stopped delivering a stream's events.</summary>
     public bool IsInterrupted(PersistenceId stream) => _contact.IsInterrupted(stream.ToString());
@@ -74,14 +74,14 @@ public sealed class ClusterLink(
     public void Publish(ImmutableArray<NodeInterface> interfaces)
     {
         _interfaces = interfaces;
-        _part?.Publish(interfaces);
+        _participant?.Publish(interfaces);
     }
 
     /// <summary>The cluster's overlay; null until the mesh has been read.</summary>
     public OverlaySettings? Overlay => _mesh?.State?.Opened is { } mesh ? OverlaySettings.Of(mesh) : null;
 
     /// <summary>The last known leader.</summary>
-    public NodeName? Singleton => _members?.State?.Singleton?.Node;
+    public NodeName? Leader => _members?.State?.Singleton?.Node;
 
     /// <summary>The members whose agents are frozen, down or cut off, as last reported.</summary>
     public IEnumerable<NodeName> AbsentMembers =>
@@ -91,12 +91,12 @@ public sealed class ClusterLink(
     public ClusterStatus Read() => new(
         node.Options.ClusterStore.ToString(),
         StoreFault is null,
-        _contact.LastAt,
-        Singleton,
-        IsSingleton,
+        _contact.LastContactAt,
+        Leader,
+        IsLeader,
         _members?.State is { } members && _podCidrs?.State is { } podCidrs ? MemberView.Of(members, podCidrs.CidrsOf) : [],
-        _podCidrs?.State is { } blocks ? ClusterCidrUse.Of(blocks, node.Options.Quarantine, time.GetUtcNow()) : [],
-        [.. _followers.Select(f => f.Stall).OfType<string>(), .. _networkMeshes?.Stalls ?? []],
+        _podCidrs?.State is { } blocks ? ClusterCidrUsage.Of(blocks, node.Options.Quarantine, time.GetUtcNow()) : [],
+        [.. _followers.Select(f => f.StallReason).OfType<string>(), .. _networkMeshes?.StallReasons ?? []],
         Conditions())
     {
         Networks = [.. _networks?.State?.Networks.Values ?? []],
@@ -111,31 +111,31 @@ public sealed class ClusterLink(
         _store = store;
         var replicas = Replicas = new ClusterReplicas(store, access.Checkpoints, ReplicaSettings(), time, cancellationToken);
         var context = new FollowContext(
-            store, replicas, node.Streams.Catalog, here.Fold, new ClusterEventCopies(here.Host, here.Fold, loggers.CreateLogger<ClusterEventCopies>()),
+            store, replicas, node.Streams.Catalog, local.Projection, new ClusterEventCopies(local.Host, local.Projection, loggers.CreateLogger<ClusterEventCopies>()),
             _contact, time, loggers.CreateLogger<StreamFollower>());
-        _part = new NodePart(new GuardedClusterStore(replicas), node, here.Host, incarnation, access.RaiseIncarnation, here.PodCidrs.TryLeaveAsync,
+        _participant = new ClusterParticipant(new GuardedClusterStore(replicas), node, local.Host, incarnation, access.RaiseIncarnation, local.PodCidrs.TryLeaveAsync,
             kubernetes, Placement, _contact, time, loggers)
-        { Heard = Heard, Controllers = features.Controllers };
+        { ReachableAgents = ReachableAgents, Controllers = features.Controllers };
         if (_interfaces is { } interfaces)
-            _part.Publish(interfaces);
-        var level = new JournalLevel(here.Fold.Journal, time, loggers.CreateLogger<JournalLevel>());
-        _mesh = new MeshFollower(node, here.Host, here.Fold);
-        _podCidrs = new PodCidrFollower(node, here.PodCidrs, confirmed, loggers.CreateLogger<PodCidrFollower>());
-        _members = new MembershipFollower(node, here.Standing, _part, level);
+            _participant.Publish(interfaces);
+        var level = new JournalFormatUpgrader(local.Projection.Journal, time, loggers.CreateLogger<JournalFormatUpgrader>());
+        _mesh = new MeshFollower(node, local.Host, local.Projection);
+        _podCidrs = new PodCidrFollower(node, local.PodCidrs, onPodCidrsConfirmed, loggers.CreateLogger<PodCidrFollower>());
+        _members = new MembershipFollower(node, local.MembershipStatus, _participant, level);
         _networks = new NetworksFollower(node);
-        _networkMeshes = new NetworkMeshes(node, here.Host, here.Fold, _networks, context);
+        _networkMeshes = new NetworkMeshes(node, local.Host, local.Projection, _networks, context);
         _followers = [_members, _podCidrs, _mesh, _networks, .. features.Followers];
-        here.Fold.SnapshotSaved = async stored =>
+        local.Projection.SnapshotSaved = async snapshotToken =>
         {
             foreach (var follower in _followers)
-                await follower.SnapshotStoredAsync(stored);
+                await follower.SnapshotStoredAsync(snapshotToken);
         };
-        here.Networks.Connect(Operations, _networks);
+        local.Networks.Connect(Operations, _networks);
         await TaskGroup.RunAsync(groupToken =>
             [
                 .. _followers.Select(f => f.RunAsync(context, groupToken)),
-                _networkMeshes.RunAsync(groupToken), _part.RunAsync(groupToken), level.RunAsync(groupToken),
-                replicas.AuditAsync(() => IsSingleton, () => _contact.IsInterrupted(SingletonLeaseRecord.LeaseName), groupToken),
+                _networkMeshes.RunAsync(groupToken), _participant.RunAsync(groupToken), level.RunAsync(groupToken),
+                replicas.AuditAsync(() => IsLeader, () => _contact.IsInterrupted(SingletonLeaseRecord.LeaseName), groupToken),
             ], cancellationToken);
     }
 
@@ -143,7 +143,7 @@ public sealed class ClusterLink(
         new(new NodeRef(node.Options.NodeName, node.NodeUid), incarnation, node.Options.ClusterStore.ToString(), node.Streams.Catalog,
             loggers.CreateLogger<ClusterReplicas>())
         {
-            Rebuilt = () => _part?.RenewLease(),
+            OnRebuilt = () => _participant?.RenewLease(),
             ReportLoss = loss => _contact.Report("rebuild", loss),
             ReadKubernetesClusterAsync = token => kubernetes?.ReadClusterUidAsync(token) ?? Task.FromResult<string?>(null),
         };
@@ -151,12 +151,12 @@ public sealed class ClusterLink(
     /// <summary>Without the store, the journal provides the last known finalized level.</summary>
     private UpgradeStatus Upgrade()
     {
-        var (members, newest, after) = (_members?.State, node.Streams.Catalog.Level, node.Options.FinalizeAfter);
-        var final = Math.Max(here.Fold.Journal.Level, members?.EventLevel ?? 0);
+        var (members, newest, finalizeAfter) = (_members?.State, node.Streams.Catalog.Level, node.Options.FinalizeAfter);
+        var final = Math.Max(local.Projection.Journal.Level, members?.EventLevel ?? 0);
         if (final >= newest)
-            return new UpgradeStatus(final, IsFinal: true, [], after, null);
-        ImmutableArray<string> lagging = [.. members?.LaggingBehind(newest) ?? []];
-        return new UpgradeStatus(final, IsFinal: false, lagging, after, lagging.IsEmpty ? members?.ReadByAll?.Since + after : null)
+            return new UpgradeStatus(final, IsFinal: true, [], finalizeAfter, null);
+        ImmutableArray<string> lagging = [.. members?.UpgradeBlockers(newest) ?? []];
+        return new UpgradeStatus(final, IsFinal: false, lagging, finalizeAfter, lagging.IsEmpty ? members?.ReadByAll?.Since + finalizeAfter : null)
         {
             IsNewCluster = members is { IsNew: true } && members.ReadByAll?.Level == newest,
         };
@@ -170,9 +170,9 @@ public sealed class ClusterLink(
             conditions.Add($"the cluster store: {fault}");
         if (kubernetes?.Fault is { } apiFault)
             conditions.Add($"the Kubernetes API: {apiFault}");
-        if (_podCidrs?.Unused is { IsEmpty: false } unused)
+        if (_podCidrs?.UnusedCidrs is { IsEmpty: false } unused)
             conditions.Add($"--cluster-cidr {string.Join(", ", unused)} is not among the cluster's CIDRs: correct the option, or add it with fabric cidr add");
-        conditions.AddRange(_part?.Singletons?.Faults ?? []);
+        conditions.AddRange(_participant?.Singletons?.Faults ?? []);
         return conditions.ToImmutable();
     }
 
@@ -184,12 +184,12 @@ public sealed class ClusterLink(
             try
             {
                 var store = access.OpenStore();
-                _contact.Forget("");
+                _contact.ClearFault("");
                 return store;
             }
             catch (JournalException e)
             {
-                _contact.Interrupted("", e.Message);
+                _contact.RecordFailure("", e.Message);
                 await Task.Delay(ReopenDelay, time, cancellationToken);
             }
         }
@@ -203,19 +203,19 @@ public sealed class ClusterLink(
 public sealed record ClusterAccess(Func<IClusterStore> OpenStore, Action<long> RaiseIncarnation, Action ConfirmBoot, ICheckpointStore Checkpoints);
 
 /// <summary>The parts of this node that the cluster's streams act on.</summary>
-public sealed record NodeInCluster(
-    EntityHost Host, NodeFold Fold, StoreContact Contact, MembershipStatus Standing, PodCidrReconciler PodCidrs, NetworkReconciler Networks);
+public sealed record LocalNodeServices(
+    EntityHost Host, NodeProjection Projection, StoreConnectivity Contact, MembershipStatus MembershipStatus, PodCidrReconciler PodCidrs, NetworkReconciler Networks);
 
 /// <summary>The cluster as a node knows it at one moment.</summary>
 /// <param name="Store">The cluster store's address, without credentials.</param>
 /// <param name="LastContact">The last successful exchange with the store.</param>
-/// <param name="Singleton">The node that runs the cluster's singletons, as last reported.</param>
-/// <param name="IsSingleton">Whether this node is certain to run them.</param>
-/// <param name="Stalls">Why this version can't read some streams further.</param>
+/// <param name="Leader">The node that runs the cluster's singletons, as last reported.</param>
+/// <param name="IsLeader">Whether this node is certain to run them.</param>
+/// <param name="StallReasons">Why this version can't read some streams further.</param>
 /// <param name="Conditions">Other faults that don't prevent pods from being attached.</param>
 public sealed record ClusterStatus(
-    string Store, bool Reachable, DateTimeOffset? LastContact, NodeName? Singleton, bool IsSingleton, ImmutableArray<MemberView> Members,
-    ImmutableArray<ClusterCidrUse> ClusterCidrs, ImmutableArray<string> Stalls, ImmutableArray<string> Conditions)
+    string Store, bool Reachable, DateTimeOffset? LastContact, NodeName? Leader, bool IsLeader, ImmutableArray<MemberView> Members,
+    ImmutableArray<ClusterCidrUsage> ClusterCidrs, ImmutableArray<string> StallReasons, ImmutableArray<string> Conditions)
 {
     /// <summary>The virtual networks, sorted by name.</summary>
     public ImmutableArray<VirtualNetworks.Network> Networks { get; init; } = [];

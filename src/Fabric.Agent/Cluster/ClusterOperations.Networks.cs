@@ -23,23 +23,23 @@ public sealed partial class ClusterOperations
         {
             AskResult.Replied { Reply: VirtualNetworks.Reply.Created created } => new OperationOutcome.Done(
                 $"network {network} has VNI {created.Vni} and {string.Join(", ", subnets.Select(s => s.Cidr))}{(isRouted ? ", and is routed" : "")}"),
-            var answer => NotDone(answer),
+            var answer => ToFailure(answer),
         };
     }
 
     public async Task<OperationOutcome> DeleteNetworkAsync(NetworkName network, CancellationToken cancellationToken) =>
         await AskNetworksAsync(new VirtualNetworks.Command.Delete(network), cancellationToken) is not AskResult.Replied and var answer
-            ? NotDone(answer)
+            ? ToFailure(answer)
             : new OperationOutcome.Done($"network {network} is deleted");
 
-    /// <returns><see cref="VirtualNetworks.Reply.Taken"/>; rejected as <c>unknown-network</c> or <c>blocks-exhausted</c>.</returns>
-    public Task<AskResult> TakeBlocksAsync(
+    /// <returns><see cref="VirtualNetworks.Reply.NodeBlocksAllocated"/>; rejected as <c>unknown-network</c> or <c>blocks-exhausted</c>.</returns>
+    public Task<AskResult> AllocateBlocksAsync(
         NetworkName network, ImmutableArray<Cidr> inUse, bool? needsMoreV6, bool mayBeReleasing, CancellationToken cancellationToken) =>
-        AskNetworksAsync(new VirtualNetworks.Command.TakeBlocks(network, Self, mayBeReleasing) { InUse = inUse, NeedsMoreV6 = needsMoreV6 }, cancellationToken);
+        AskNetworksAsync(new VirtualNetworks.Command.AllocateBlocks(network, Self, mayBeReleasing) { InUse = inUse, ExtraBlockIsV6 = needsMoreV6 }, cancellationToken);
 
     /// <summary>Returns this node's blocks. Call it only once a synced event in this node's journal records that they are no longer used here.</summary>
-    public Task<AskResult> ReturnBlocksAsync(NetworkName network, ImmutableArray<Cidr>? only, string reason, CancellationToken cancellationToken) =>
-        AskNetworksAsync(new VirtualNetworks.Command.ReturnBlocks(network, Self, reason, only), cancellationToken);
+    public Task<AskResult> ReleaseBlocksAsync(NetworkName network, ImmutableArray<Cidr>? onlyBlocks, string reason, CancellationToken cancellationToken) =>
+        AskNetworksAsync(new VirtualNetworks.Command.ReleaseNodeBlocks(network, Self, reason, onlyBlocks), cancellationToken);
 
     public Task<AskResult> ClaimAsync(
         NetworkName network, AttachmentId attachment, IpAddress address, CancellationToken cancellationToken) =>
@@ -51,9 +51,9 @@ public sealed partial class ClusterOperations
 
     private async Task<AskResult> AskNetworksAsync(VirtualNetworks.Command command, CancellationToken cancellationToken)
     {
-        if (access() is not { } cluster)
+        if (getCluster() is not { } cluster)
             return new AskResult.Unavailable(NotJoined().Reason);
-        return await ReadMembersAsync(cluster.Entities, cancellationToken)
-            ?? await cluster.Entities.Of(VirtualNetworks.Stream).AskAsync(command, cancellationToken);
+        return await RefreshMembersAsync(cluster.Entities, cancellationToken)
+            ?? await cluster.Entities.Get(VirtualNetworks.Stream).AskAsync(command, cancellationToken);
     }
 }

@@ -11,23 +11,23 @@ namespace Fabric.Agent.Cluster;
 /// It needs no lease: optimistic concurrency resolves conflicts with the leader's writes. The leader watches these streams and carries out the follow-up work
 /// of a command.
 /// </remarks>
-/// <param name="access">The store, and this node's own actors for the cluster's entities; null before the node has joined.</param>
+/// <param name="getCluster">The store, and this node's own actors for the cluster's entities; null before the node has joined.</param>
 public sealed partial class ClusterOperations(
-    NodeParameters node, Func<(IClusterStore Store, ClusterEntities Entities)?> access, Func<string?> storeFault)
+    NodeParameters node, Func<(IClusterStore Store, ClusterEntities Entities)?> getCluster, Func<string?> storeFault)
     : IClusterOperations
 {
     /// <summary>The ranges of routed prefixes, which a new cluster CIDR must not overlap.</summary>
     public Func<ImmutableArray<Cidr>> RoutedCidrs { get; init; } = () => [];
 
-    private string By => $"by the operator, on node {node.Options.NodeName}";
+    private string ByOperator => $"by the operator, on node {node.Options.NodeName}";
 
     public async Task<OperationOutcome> DrainAsync(NodeName name, bool isDrained, CancellationToken cancellationToken)
     {
-        if (access() is not { } cluster)
+        if (getCluster() is not { } cluster)
             return NotJoined();
-        var drain = new Membership.Command.Drain(name, isDrained, By);
+        var drain = new Membership.Command.Drain(name, isDrained, ByOperator);
         return await cluster.Entities.Membership.AskAsync(drain, cancellationToken) is not AskResult.Replied and var answer
-            ? NotDone(answer)
+            ? ToFailure(answer)
             : new OperationOutcome.Done(isDrained
                 ? $"node {name} takes no new pods. Once its pods are gone, stop its agent to remove it from the cluster"
                 : $"node {name} takes pods again");
@@ -35,7 +35,7 @@ public sealed partial class ClusterOperations(
 
     public async Task<OperationOutcome> RemoveAsync(NodeName name, string? uid, bool isForced, CancellationToken cancellationToken)
     {
-        if (access() is not { } cluster)
+        if (getCluster() is not { } cluster)
             return NotJoined();
         NodeLeaseRecord? lease;
         try
@@ -50,42 +50,42 @@ public sealed partial class ClusterOperations(
         {
             return new OperationOutcome.Unavailable(e.Message);
         }
-        var remove = new Membership.Command.Remove(name, uid, isForced, By, lease);
+        var remove = new Membership.Command.Remove(name, uid, isForced, ByOperator, lease);
         var entities = cluster.Entities;
         var answer = await entities.Membership.AskAsync(remove, cancellationToken);
         if (answer is not AskResult.Replied { Reply: Membership.Reply.Removed removed })
-            return NotDone(answer);
-        answer = await entities.PodCidr.AskAsync(new PodCidr.Command.Free(removed.Nodes, $"removed {By}"), cancellationToken);
+            return ToFailure(answer);
+        answer = await entities.PodCidr.AskAsync(new PodCidr.Command.Free(removed.Nodes, $"removed {ByOperator}"), cancellationToken);
         // The removal stays in effect. The leader frees the blocks that the removed nodes still hold.
         if (answer is not AskResult.Replied { Reply: PodCidr.Reply.Freed { Cidrs: var freed } })
-            return NotDone(answer);
-        var networks = await entities.Of(VirtualNetworks.Stream).AskAsync(
-            new VirtualNetworks.Command.FreeNodes(removed.Nodes, $"removed {By}"), cancellationToken);
+            return ToFailure(answer);
+        var networks = await entities.Get(VirtualNetworks.Stream).AskAsync(
+            new VirtualNetworks.Command.FreeNodes(removed.Nodes, $"removed {ByOperator}"), cancellationToken);
         if (networks is not AskResult.Replied)
-            return NotDone(networks);
+            return ToFailure(networks);
         return new OperationOutcome.Done($"node {name} is removed ({string.Join(", ", removed.Nodes.Select(n => n.Uid))}); "
             + (freed.IsEmpty ? "nothing was left to free" : $"{string.Join(", ", freed)} is quarantined for {node.Options.Quarantine:g}"));
     }
 
     public async Task<OperationOutcome> FinalizeUpgradeAsync(CancellationToken cancellationToken)
     {
-        if (access() is not { } cluster)
+        if (getCluster() is not { } cluster)
             return NotJoined();
-        var finalize = new Membership.Command.FinalizeUpgrade(node.Options.NodeName, node.Streams.Catalog.Level, By);
+        var finalize = new Membership.Command.FinalizeUpgrade(node.Options.NodeName, node.Streams.Catalog.Level, ByOperator);
         return await cluster.Entities.Membership.AskAsync(finalize, cancellationToken) is not AskResult.Replied and var answer
-            ? NotDone(answer)
+            ? ToFailure(answer)
             : new OperationOutcome.Done("the upgrade is final; agents of earlier releases can no longer join");
     }
 
     public async Task<OperationOutcome> AddCidrAsync(ClusterCidr range, CancellationToken cancellationToken)
     {
-        if (access() is not { } cluster)
+        if (getCluster() is not { } cluster)
             return NotJoined();
         if (RoutedCidrs().Where(range.Cidr.Overlaps).ToList() is [var used, ..])
             return new OperationOutcome.Refused(RejectionCode.ClusterCidrInvalid, $"{range.Cidr} overlaps {used}, a pool of pod addresses: choose another range");
-        var answer = await ReadMembersAsync(cluster.Entities, cancellationToken)
+        var answer = await RefreshMembersAsync(cluster.Entities, cancellationToken)
             ?? await cluster.Entities.PodCidr.AskAsync(new PodCidr.Command.Add(range), cancellationToken);
-        return answer is AskResult.Replied ? new OperationOutcome.Done($"{range} is a cluster CIDR") : NotDone(answer);
+        return answer is AskResult.Replied ? new OperationOutcome.Done($"{range} is a cluster CIDR") : ToFailure(answer);
     }
 
     /// <summary>
@@ -93,13 +93,13 @@ public sealed partial class ClusterOperations(
     /// a new member yet.
     /// </summary>
     /// <returns>Why the membership can't be read, or null. An agent too old for the newest events uses its last known members.</returns>
-    private static async Task<AskResult?> ReadMembersAsync(ClusterEntities entities, CancellationToken cancellationToken) =>
+    private static async Task<AskResult?> RefreshMembersAsync(ClusterEntities entities, CancellationToken cancellationToken) =>
         await entities.Membership.RefreshAsync(cancellationToken) is AskResult.Unavailable { NeedsNewerVersion: false } fault ? fault : null;
 
     private OperationOutcome.Unavailable NotJoined() => new(
         $"this node has not joined the cluster{(storeFault() is { } fault ? $"; the cluster store: {fault}" : "")}");
 
-    private static OperationOutcome NotDone(AskResult answer) => answer switch
+    private static OperationOutcome ToFailure(AskResult answer) => answer switch
     {
         AskResult.Rejected { Reason: var reason } => new OperationOutcome.Refused(reason.Code, reason.Message),
         AskResult.Unavailable unavailable => new OperationOutcome.Unavailable(unavailable.Reason),

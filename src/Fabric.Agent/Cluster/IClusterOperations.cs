@@ -32,7 +32,7 @@ public abstract record OperationOutcome
     {
     }
 
-    public sealed record Done(string What) : OperationOutcome;
+    public sealed record Done(string Message) : OperationOutcome;
 
     /// <summary>Nothing has changed.</summary>
     public sealed record Refused(RejectionCode Code, string Message) : OperationOutcome;

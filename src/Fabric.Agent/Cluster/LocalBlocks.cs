@@ -11,7 +11,7 @@ namespace Fabric.Agent.Cluster;
 /// Take a block from the cluster before adding it, and return it only after removing it. Then no crash lets this node assign an address that another node may
 /// own. Methods return the failure, or null. Lives on the event loop.
 /// </remarks>
-public sealed class LocalBlocks(NodeFold fold, IEntityHost host, TimeProvider time)
+public sealed class LocalBlocks(NodeProjection projection, IEntityHost host, TimeProvider time)
 {
     /// <summary>An unused block stays for this long, so that a pod's replacement needs no new one.</summary>
     public static readonly TimeSpan IdleTime = TimeSpan.FromSeconds(10);
@@ -24,9 +24,9 @@ public sealed class LocalBlocks(NodeFold fold, IEntityHost host, TimeProvider ti
     private readonly Dictionary<(PersistenceId Pool, Cidr Block), (long Timestamp, DateTimeOffset? LastRelease)> _idleSince = [];
 
     /// <summary>Earlier releases can't read a pool with several blocks.</summary>
-    public bool CanGrow => fold.Journal.Level >= PoolBlock.Level;
+    public bool CanGrow => projection.Journal.Level >= PoolBlock.MinFormatLevel;
 
-    public AddressPool.State StateOf(PersistenceId pool) => fold.State.Pools.GetValueOrDefault(pool) ?? s_empty;
+    public AddressPool.State StateOf(PersistenceId pool) => projection.State.Pools.GetValueOrDefault(pool) ?? s_empty;
 
     /// <summary>Reserves capacity for one address until <see cref="EndReservations"/>, if the pool has any.</summary>
     public bool TryReserve(PersistenceId pool, AttachmentId attachment)
@@ -70,7 +70,7 @@ public sealed class LocalBlocks(NodeFold fold, IEntityHost host, TimeProvider ti
     public async Task<ImmutableArray<Cidr>> ShrinkAsync(PersistenceId pool, int minSpare)
     {
         ImmutableArray<Cidr> removed = [];
-        foreach (var block in StateOf(pool).Added.Reverse())
+        foreach (var block in StateOf(pool).ExtraBlocks.Reverse())
         {
             var spareInBlock = long.CreateSaturating(block.CountUsable()) - CountQuarantined(pool, block.Cidr);
             if (!IsIdle(pool, block.Cidr) || CountSpare(pool) - spareInBlock < minSpare)
@@ -88,16 +88,16 @@ public sealed class LocalBlocks(NodeFold fold, IEntityHost host, TimeProvider ti
     {
         if (await host.AskAsync(to, command, new AskContext(CorrelationId.None, s_askTimeout, cause)) is not AskResult.Replied and var failure)
             return failure;
-        return await WhenFoldedAsync() ? null : new AskResult.Unavailable($"the change of {to} is journalled, but not applied yet");
+        return await WhenAppliedAsync() ? null : new AskResult.Unavailable($"the change of {to} is journalled, but not applied yet");
     }
 
     /// <summary>Waits until the node's state includes all journalled events. Returns false after a timeout, because a stopping agent applies none.</summary>
-    public async Task<bool> WhenFoldedAsync()
+    public async Task<bool> WhenAppliedAsync()
     {
         using var timeout = new CancellationTokenSource(TimeSpan.FromSeconds(2), time);
         try
         {
-            await fold.WhenFoldedAsync(fold.Journal.LastOrdering, timeout.Token);
+            await projection.WhenAppliedAsync(projection.Journal.LastOrdering, timeout.Token);
             return true;
         }
         catch (OperationCanceledException)
@@ -114,7 +114,7 @@ public sealed class LocalBlocks(NodeFold fold, IEntityHost host, TimeProvider ti
     private bool IsIdle(PersistenceId pool, Cidr block)
     {
         var state = StateOf(pool);
-        if (state.HoldersIn(block).Any())
+        if (state.OwnersIn(block).Any())
         {
             _idleSince.Remove((pool, block));
             return false;

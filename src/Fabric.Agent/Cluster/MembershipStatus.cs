@@ -10,31 +10,31 @@ namespace Fabric.Agent.Cluster;
 
 /// <summary>This node's status in the cluster: member, removed or drained. The node's journal keeps it, so it is known without the store.</summary>
 /// <remarks>Lives on the event loop. It also reflects changes that could not be journalled yet.</remarks>
-public sealed class MembershipStatus(NodeParameters node, IEntityHost host, NodeFold fold, TimeProvider time)
+public sealed class MembershipStatus(NodeParameters node, IEntityHost host, NodeProjection projection, TimeProvider time)
 {
     private bool? _isRemoved;
     private bool? _isDrained;
     private string? _reason;
 
     /// <summary>Why this node is not a member; null if it is.</summary>
-    public string? Removal => (_isRemoved ?? fold.State.Removal is not null) ? _reason ?? fold.State.Removal?.Reason : null;
+    public string? RemovalReason => (_isRemoved ?? projection.State.Removal is not null) ? _reason ?? projection.State.Removal?.Reason : null;
 
     /// <summary>The pod CIDRs that this node is to use; null until they are known. The journal follows a moment later.</summary>
     public ImmutableArray<Cidr>? AssignedCidrs { get; set; }
 
-    public bool IsDrained => _isDrained ?? fold.State.IsDrained;
+    public bool IsDrained => _isDrained ?? projection.State.IsDrained;
 
-    public void Removed(FormerMember former, Causation? cause)
+    public void MarkRemoved(FormerMember former, Causation? cause)
     {
-        var wasMember = Removal is null;
+        var wasMember = RemovalReason is null;
         (_isRemoved, _reason) = (true, former.Reason);
         if (wasMember)
             Record(new NodeEvent.RemovedFromCluster(former.Reason, time.GetUtcNow()), cause);
     }
 
-    public void IsMember(Member member, Causation? cause)
+    public void MarkMember(Member member, Causation? cause)
     {
-        var wasRemoved = Removal is not null;
+        var wasRemoved = RemovalReason is not null;
         (_isRemoved, _reason) = (false, null);
         if (wasRemoved)
             Record(new NodeEvent.RejoinedCluster(member.Incarnation), cause);
@@ -45,5 +45,5 @@ public sealed class MembershipStatus(NodeParameters node, IEntityHost host, Node
     }
 
     private void Record(NodeEvent e, Causation? cause) =>
-        host.Tell(NodeLife.Id(node.Options.NodeName), new NodeLife.Record(e), CorrelationId.None, cause);
+        host.Tell(AgentLifecycle.Id(node.Options.NodeName), new AgentLifecycle.Record(e), CorrelationId.None, cause);
 }

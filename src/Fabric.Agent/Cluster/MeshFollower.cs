@@ -10,7 +10,7 @@ namespace Fabric.Agent.Cluster;
 
 /// <summary>Keeps a tunnel to every other node in a network's mesh (its set of tunnel endpoints), and closes all other tunnels.</summary>
 /// <param name="joined">The virtual network; null for the default one.</param>
-public sealed class MeshFollower(NodeParameters node, IEntityHost host, NodeFold fold, FollowedNetwork? joined = null)
+public sealed class MeshFollower(NodeParameters node, IEntityHost host, NodeProjection projection, FollowedNetwork? joined = null)
     : StreamFollower<VtepMesh.State>(new VtepMesh(), joined is null ? VtepMesh.Id(node.Network) : VtepMesh.Id(joined.Network, joined.Vni),
         inUse: state => joined is null ? StateInUse.Mesh(node, state) : StateInUse.Mesh(node, state, joined.Network))
 {
@@ -28,7 +28,7 @@ public sealed class MeshFollower(NodeParameters node, IEntityHost host, NodeFold
     private (object? Mesh, object? Tunnels) _synced;
 
     /// <summary>The virtual network; null for the default one.</summary>
-    public FollowedNetwork? Joined => joined;
+    public FollowedNetwork? VirtualNetwork => joined;
 
     private Vni? RoutedVni => joined is { IsRouted: true } ? joined.Vni : null;
 
@@ -47,7 +47,7 @@ public sealed class MeshFollower(NodeParameters node, IEntityHost host, NodeFold
         while (true)
         {
             await _wake.WaitAsync(ResyncInterval, time, cancellationToken);
-            object tunnels = joined is null ? fold.State.Tunnels : fold.State.NetworkTunnels;
+            object tunnels = joined is null ? projection.State.Tunnels : projection.State.NetworkTunnels;
             if (State is not { } state || ReferenceEquals(_synced.Mesh, state) && ReferenceEquals(_synced.Tunnels, tunnels))
                 continue;
             var changes = Changes(state).ToList();
@@ -62,7 +62,7 @@ public sealed class MeshFollower(NodeParameters node, IEntityHost host, NodeFold
     private async Task ChangeAsync(List<Change> changes, CancellationToken cancellationToken)
     {
         // Thousands of tunnels then cost one OpenFlow bundle and one nft transaction.
-        using var deferral = changes.Count > BatchSize ? fold.DeferChanged() : null;
+        using var deferral = changes.Count > BatchSize ? projection.DeferChanged() : null;
         foreach (var batch in changes.Chunk(BatchSize))
         {
             cancellationToken.ThrowIfCancellationRequested();
@@ -71,16 +71,16 @@ public sealed class MeshFollower(NodeParameters node, IEntityHost host, NodeFold
             foreach (var answer in answers)
                 await answer;
         }
-        await fold.WhenFoldedAsync(fold.Journal.LastOrdering, cancellationToken);
+        await projection.WhenAppliedAsync(projection.Journal.LastOrdering, cancellationToken);
     }
 
     /// <summary>The commands that bring the tunnels in line with the mesh.</summary>
     private IEnumerable<Change> Changes(VtepMesh.State state)
     {
-        var open = Open();
+        var open = OpenTunnels();
         // Close tunnels first: another peer may have the addresses of one that has left.
-        foreach (var gone in open.Keys.Where(peer => !state.Joined.ContainsKey(peer)))
-            yield return new Change(gone, new Tunnel.Command.Close(gone, "it is no longer in the mesh", joined?.Network), CauseOf(gone.Value));
+        foreach (var departed in open.Keys.Where(peer => !state.Joined.ContainsKey(peer)))
+            yield return new Change(departed, new Tunnel.Command.Close(departed, "it is no longer in the mesh", joined?.Network), CauseOf(departed.Value));
         foreach (var peer in Peers(state).Where(peer => !IsOpen(open, peer)))
         {
             var opened = new TunnelEvent.TunnelOpened(
@@ -103,18 +103,18 @@ public sealed class MeshFollower(NodeParameters node, IEntityHost host, NodeFold
         _ => null,
     };
 
-    protected override Task ActAsync(VtepMesh.State state)
+    protected override Task OnStateAsync(VtepMesh.State state)
     {
         _wake.Set();
         return Task.CompletedTask;
     }
 
-    private IReadOnlyDictionary<NodeName, TunnelEvent.TunnelOpened> Open() => joined is null
-        ? OfMembers(fold.State.Tunnels)
-        : fold.State.NetworkTunnels.Values.Where(t => t.Network == joined.Network).ToImmutableSortedDictionary(t => t.Peer, t => t);
+    private IReadOnlyDictionary<NodeName, TunnelEvent.TunnelOpened> OpenTunnels() => joined is null
+        ? MemberTunnels(projection.State.Tunnels)
+        : projection.State.NetworkTunnels.Values.Where(t => t.Network == joined.Network).ToImmutableSortedDictionary(t => t.Peer, t => t);
 
     /// <summary>Excludes peers that were never in the mesh. A peer that joins the mesh gets its tunnel from this follower.</summary>
-    private static ImmutableSortedDictionary<NodeName, TunnelEvent.TunnelOpened> OfMembers(
+    private static ImmutableSortedDictionary<NodeName, TunnelEvent.TunnelOpened> MemberTunnels(
         ImmutableSortedDictionary<NodeName, TunnelEvent.TunnelOpened> tunnels) =>
         tunnels.RemoveRange(tunnels.Where(t => t.Value.Key is not null).Select(t => t.Key));
 

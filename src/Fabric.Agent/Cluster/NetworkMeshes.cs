@@ -12,34 +12,34 @@ namespace Fabric.Agent.Cluster;
 /// Follows the mesh (the tunnel endpoints) of each virtual network that this node is in. If one is routed, it follows all other routed networks too.
 /// </summary>
 /// <remarks>Lives on the event loop.</remarks>
-public sealed class NetworkMeshes(NodeParameters node, IEntityHost host, NodeFold fold, NetworksFollower known, FollowContext context)
+public sealed class NetworkMeshes(NodeParameters node, IEntityHost host, NodeProjection projection, NetworksFollower networks, FollowContext context)
 {
     private readonly Dictionary<PersistenceId, (MeshFollower Follower, CancellationTokenSource End, Task Run)> _running = [];
     private readonly AsyncSignal _wake = new();
     private Exception? _failure;
-    private object? _seen;
+    private object? _lastNetworks;
 
     /// <summary>Why this version can't read some meshes further.</summary>
-    public IEnumerable<string> Stalls => _running.Values.Select(r => r.Follower.Stall).OfType<string>();
+    public IEnumerable<string> StallReasons => _running.Values.Select(r => r.Follower.StallReason).OfType<string>();
 
     /// <summary>Whether <see cref="MeshFollower.IsApplied"/> is true for every virtual network whose pods this node's pods reach.</summary>
-    public bool AreCarriedOut => (known.State is not null || !fold.State.Networks.Values.Any(n => n.IsRouted))
-        && Wanted().Keys.All(id => _running.TryGetValue(id, out var running) && running.Follower.IsApplied);
+    public bool AreApplied => (networks.State is not null || !projection.State.Networks.Values.Any(n => n.IsRouted))
+        && DesiredMeshes().Keys.All(id => _running.TryGetValue(id, out var running) && running.Follower.IsApplied);
 
     /// <summary>The other networks that the cluster's router connects to this node's networks; none if the node is in no routed network.</summary>
-    public static IEnumerable<VirtualNetworks.Network> RoutedTo(NodeState state, VirtualNetworks.State known) =>
-        state.Networks.Values.Any(n => n.IsRouted) ? known.Networks.Values.Where(n => n.IsRouted && !state.Networks.ContainsKey(n.Name)) : [];
+    public static IEnumerable<VirtualNetworks.Network> RoutedNetworks(NodeState state, VirtualNetworks.State networks) =>
+        state.Networks.Values.Any(n => n.IsRouted) ? networks.Networks.Values.Where(n => n.IsRouted && !state.Networks.ContainsKey(n.Name)) : [];
 
     public async Task RunAsync(CancellationToken cancellationToken)
     {
-        _seen = fold.State.Networks;
-        fold.Changed += OnFolded;
-        known.Changed += _wake.Set;
+        _lastNetworks = projection.State.Networks;
+        projection.Changed += OnStateChanged;
+        networks.Changed += _wake.Set;
         try
         {
             while (true)
             {
-                await FollowAsync(cancellationToken);
+                await SyncFollowersAsync(cancellationToken);
                 await _wake.WaitAsync(cancellationToken);
                 if (_failure is { } failure)
                     ExceptionDispatchInfo.Throw(failure);
@@ -47,49 +47,49 @@ public sealed class NetworkMeshes(NodeParameters node, IEntityHost host, NodeFol
         }
         finally
         {
-            fold.Changed -= OnFolded;
-            known.Changed -= _wake.Set;
+            projection.Changed -= OnStateChanged;
+            networks.Changed -= _wake.Set;
             foreach (var id in _running.Keys.ToList())
-                await EndAsync(id);
+                await StopFollowerAsync(id);
         }
     }
 
     // State is immutable, so the same object means the same content.
-    private void OnFolded()
+    private void OnStateChanged()
     {
-        if (ReferenceEquals(_seen, fold.State.Networks))
+        if (ReferenceEquals(_lastNetworks, projection.State.Networks))
             return;
-        _seen = fold.State.Networks;
+        _lastNetworks = projection.State.Networks;
         _wake.Set();
     }
 
-    private Dictionary<PersistenceId, FollowedNetwork> Wanted() => fold.State.Networks.Values
+    private Dictionary<PersistenceId, FollowedNetwork> DesiredMeshes() => projection.State.Networks.Values
         .Select(n => new FollowedNetwork(n.Network, n.Vni, n.IsRouted))
-        .Concat(known.State is { } all ? RoutedTo(fold.State, all).Select(n => new FollowedNetwork(n.Name, n.Vni, IsRouted: true)) : [])
+        .Concat(networks.State is { } all ? RoutedNetworks(projection.State, all).Select(n => new FollowedNetwork(n.Name, n.Vni, IsRouted: true)) : [])
         .ToDictionary(n => VtepMesh.Id(n.Network, n.Vni));
 
-    private async Task FollowAsync(CancellationToken cancellationToken)
+    private async Task SyncFollowersAsync(CancellationToken cancellationToken)
     {
-        var wanted = Wanted();
-        foreach (var id in _running.Keys.Where(id => !wanted.ContainsKey(id)).ToList())
+        var desired = DesiredMeshes();
+        foreach (var id in _running.Keys.Where(id => !desired.ContainsKey(id)).ToList())
         {
-            await EndAsync(id);
-            context.Contact.Forget(id.ToString());
+            await StopFollowerAsync(id);
+            context.Connectivity.ClearFault(id.ToString());
             context.Replicas.Checkpoints.Delete(id);
         }
-        foreach (var (id, network) in wanted)
+        foreach (var (id, network) in desired)
         {
-            if (_running.TryGetValue(id, out var existing) && existing.Follower.Joined == network)
+            if (_running.TryGetValue(id, out var existing) && existing.Follower.VirtualNetwork == network)
                 continue;
             if (existing.Run is not null)
-                await EndAsync(id);
-            var follower = new MeshFollower(node, host, fold, network);
-            var end = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-            _running[id] = (follower, end, GuardAsync(follower.RunAsync(context, end.Token), end.Token));
+                await StopFollowerAsync(id);
+            var follower = new MeshFollower(node, host, projection, network);
+            var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+            _running[id] = (follower, stop, GuardAsync(follower.RunAsync(context, stop.Token), stop.Token));
         }
     }
 
-    private async Task EndAsync(PersistenceId id)
+    private async Task StopFollowerAsync(PersistenceId id)
     {
         _running.Remove(id, out var running);
         running.End.Cancel();
@@ -97,13 +97,13 @@ public sealed class NetworkMeshes(NodeParameters node, IEntityHost host, NodeFol
         running.End.Dispose();
     }
 
-    private async Task GuardAsync(Task run, CancellationToken end)
+    private async Task GuardAsync(Task run, CancellationToken stop)
     {
         try
         {
             await run;
         }
-        catch (OperationCanceledException) when (end.IsCancellationRequested)
+        catch (OperationCanceledException) when (stop.IsCancellationRequested)
         {
             // This is how a cancelled follower ends.
         }

@@ -19,7 +19,7 @@ namespace Fabric.Agent.Cluster;
 /// returns any blocks that the cluster still assigns to this node.
 /// </remarks>
 public sealed class NetworkReconciler(
-    NodeParameters node, NodeFold fold, IEntityHost host, LocalBlocks blocks, TimeProvider time, ILogger<NetworkReconciler> log)
+    NodeParameters node, NodeProjection projection, IEntityHost host, LocalBlocks blocks, TimeProvider time, ILogger<NetworkReconciler> log)
 {
     /// <summary>Keeps the node in the mesh while a pod is replaced by the next one.</summary>
     public static TimeSpan LeaveAfter => LocalBlocks.IdleTime;
@@ -27,23 +27,23 @@ public sealed class NetworkReconciler(
     private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(2), AskTimeout = TimeSpan.FromSeconds(10);
 
     private readonly Dictionary<NetworkName, long> _idleSince = [];
-    private readonly Dictionary<NetworkName, int> _uses = [];
+    private readonly Dictionary<NetworkName, int> _handleCounts = [];
 
     /// <summary>The networks for which no request to return blocks is still in flight: the store has answered this node's latest request.</summary>
-    private readonly HashSet<NetworkName> _settled = [];
+    private readonly HashSet<NetworkName> _noReleaseInFlight = [];
 
     /// <summary>Serializes the work on each network. Otherwise a claim could be released just after an ADD has acquired it again.</summary>
     private readonly KeyedLock<NetworkName> _locks = new();
     private ClusterOperations? _cluster;
-    private NetworksFollower? _known;
+    private NetworksFollower? _follower;
     private string? _failure;
 
     /// <summary>Finds the uplink that connects a network to hosts outside the cluster; null if there is none.</summary>
     public Func<Vni, NetworkUplink?>? UplinkOf { get; set; }
 
     /// <summary>Called when the cluster store is reached for the first time. From then on networks can be joined and left.</summary>
-    /// <param name="known">Follows the cluster's networks.</param>
-    public void Connect(ClusterOperations cluster, NetworksFollower known) => (_cluster, _known) = (cluster, known);
+    /// <param name="networks">Follows the cluster's networks.</param>
+    public void Connect(ClusterOperations cluster, NetworksFollower networks) => (_cluster, _follower) = (cluster, networks);
 
     /// <summary>The pools that a pod on the network gets its addresses from.</summary>
     public static ImmutableArray<PersistenceId> PoolsOf(NetworkEvent.NetworkJoined network) =>
@@ -55,35 +55,35 @@ public sealed class NetworkReconciler(
     /// </summary>
     /// <param name="pod">The pod behind the request, if it is known.</param>
     /// <returns>Either the handle, or the failure: Rejected if the cluster refuses, or Unavailable.</returns>
-    public async Task<(Use? Use, AskResult? Failure)> UseAsync(NetworkName network, AttachmentId attachment,
+    public async Task<(NetworkHandle? Use, AskResult? Failure)> AcquireAsync(NetworkName network, AttachmentId attachment,
         ImmutableArray<IpAddress> addresses, CorrelationId correlation, ObjectRef? pod, CancellationToken cancellationToken)
     {
-        _uses[network] = _uses.GetValueOrDefault(network) + 1;
-        var use = new Use(() => _uses[network]--);
+        _handleCounts[network] = _handleCounts.GetValueOrDefault(network) + 1;
+        var handle = new NetworkHandle(() => _handleCounts[network]--);
         var failure = await _locks.RunAsync(network, async () =>
         {
-            if (!IsUsable(network) && await TakeAsync(network, needsMoreV6: null, correlation, pod, cancellationToken) is { } refused)
+            if (!IsUsable(network) && await AllocateAsync(network, needsMoreV6: null, correlation, pod, cancellationToken) is { } refused)
                 return refused;
-            use.Joined = fold.State.Networks[network];
-            foreach (var address in addresses.Where(a => !use.Joined.Blocks.Any(b => b.Contains(a))))
+            handle.Joined = projection.State.Networks[network];
+            foreach (var address in addresses.Where(a => !handle.Joined.Blocks.Any(b => b.Contains(a))))
             {
                 if (!IsAttachedWith(network, attachment, address)
-                    && await StoreAsync((c, t) => c.ClaimAsync(network, attachment, address, t), cancellationToken)
+                    && await CallStoreAsync((c, t) => c.ClaimAsync(network, attachment, address, t), cancellationToken)
                         is not AskResult.Replied and var denied)
                     return denied;
-                use.Claimed = use.Claimed.Add(address);
+                handle.Claimed = handle.Claimed.Add(address);
             }
-            foreach (var isV6 in blocks.CanGrow ? use.Joined.Blocks.Select(b => b.IsV6).Except(addresses.Select(a => a.IsV6)) : [])
+            foreach (var isV6 in blocks.CanGrow ? handle.Joined.Blocks.Select(b => b.IsV6).Except(addresses.Select(a => a.IsV6)) : [])
             {
                 var pool = AddressPool.Id(network.Value, isV6);
-                if (await blocks.ReserveAsync(pool, attachment, () => TakeAsync(network, isV6, correlation, pod, cancellationToken)) is { } full)
+                if (await blocks.ReserveAsync(pool, attachment, () => AllocateAsync(network, isV6, correlation, pod, cancellationToken)) is { } full)
                     return full;
             }
             return null;
         });
         if (failure is null)
-            return (use, null);
-        use.Dispose();
+            return (handle, null);
+        handle.Dispose();
         return (null, failure);
     }
 
@@ -100,7 +100,7 @@ public sealed class NetworkReconciler(
     /// <returns>False while an attachment holds an address here.</returns>
     public async Task<bool> LeaveAsync(NetworkName network, string reason)
     {
-        if (!fold.State.Networks.TryGetValue(network, out var joined))
+        if (!projection.State.Networks.TryGetValue(network, out var joined))
             return true;
         if (IsUsed(network))
             return false;
@@ -112,7 +112,7 @@ public sealed class NetworkReconciler(
         }
         if (!await AskAsync(NodeNetworks.Id(node.Options.NodeName), new NodeNetworks.Command.Leave(network, reason)))
             return false;
-        await blocks.WhenFoldedAsync();
+        await blocks.WhenAppliedAsync();
         CloseTunnels();
         return true;
     }
@@ -120,7 +120,7 @@ public sealed class NetworkReconciler(
     private async Task ReconcileAsync(CancellationToken cancellationToken)
     {
         CloseTunnels();
-        foreach (var network in fold.State.Networks.Keys.ToList())
+        foreach (var network in projection.State.Networks.Keys.ToList())
         {
             if (IsUsed(network))
                 _idleSince.Remove(network);
@@ -129,12 +129,12 @@ public sealed class NetworkReconciler(
             else if (time.GetElapsedTime(since) >= LeaveAfter)
                 await _locks.RunAsync(network, () => LeaveAsync(network, "its last pod is gone"));
         }
-        foreach (var gone in _idleSince.Keys.Where(n => !fold.State.Networks.ContainsKey(n)).ToList())
+        foreach (var gone in _idleSince.Keys.Where(n => !projection.State.Networks.ContainsKey(n)).ToList())
             _idleSince.Remove(gone);
         // The cluster would reclaim any blocks that a removed node took. Continue once this node is a member again.
-        if (fold.State.Removal is not null)
+        if (projection.State.Removal is not null)
             return;
-        foreach (var network in _known?.State?.Networks.Values ?? [])
+        foreach (var network in _follower?.State?.Networks.Values ?? [])
             await _locks.RunAsync(network.Name, () => SyncWithClusterAsync(network, cancellationToken));
     }
 
@@ -144,56 +144,56 @@ public sealed class NetworkReconciler(
     /// </summary>
     private async Task<bool> SyncWithClusterAsync(VirtualNetworks.Network network, CancellationToken cancellationToken)
     {
-        var held = network.Holdings.GetValueOrDefault(node.NodeUid);
+        var allocation = network.Holdings.GetValueOrDefault(node.NodeUid);
         foreach (var (address, claim) in network.Claims.Where(c => c.Value.Uid == node.NodeUid))
         {
-            if (_uses.GetValueOrDefault(network.Name) == 0 && !fold.State.Ports.ContainsKey(claim.Attachment))
+            if (_handleCounts.GetValueOrDefault(network.Name) == 0 && !projection.State.Ports.ContainsKey(claim.Attachment))
             {
-                Report(await StoreAsync(
+                LogFailure(await CallStoreAsync(
                     (c, t) => c.ReleaseClaimAsync(network.Name, claim.Attachment, address, "its pod is gone", t), cancellationToken));
             }
         }
-        if (!fold.State.Networks.TryGetValue(network.Name, out var joined))
+        if (!projection.State.Networks.TryGetValue(network.Name, out var joined))
         {
-            if (held is not null && _uses.GetValueOrDefault(network.Name) == 0)
-                await ReturnAsync(network.Name, only: null, "its last pod is gone", cancellationToken);
+            if (allocation is not null && _handleCounts.GetValueOrDefault(network.Name) == 0)
+                await ReleaseAsync(network.Name, onlyBlocks: null, "its last pod is gone", cancellationToken);
         }
         else if (IsUsed(network.Name) && joined.Vni == network.Vni
-            && (held is null || !held.Blocks.SequenceEqual(joined.Blocks) || joined.IsRouted != network.IsRouted || !IsUsable(network.Name)))
+            && (allocation is null || !allocation.Blocks.SequenceEqual(joined.Blocks) || joined.IsRouted != network.IsRouted || !IsUsable(network.Name)))
         {
-            Report(await TakeAsync(network.Name, needsMoreV6: null, CorrelationId.None, null, cancellationToken));
+            LogFailure(await AllocateAsync(network.Name, needsMoreV6: null, CorrelationId.None, null, cancellationToken));
         }
-        else if (_uses.GetValueOrDefault(network.Name) == 0 && IsUsable(network.Name))
+        else if (_handleCounts.GetValueOrDefault(network.Name) == 0 && IsUsable(network.Name))
         {
             await ShrinkAsync(joined, cancellationToken);
         }
         return true;
     }
 
-    private bool IsUsed(NetworkName network) => _uses.GetValueOrDefault(network) > 0
-        || fold.State.Ports.Values.Any(p => p.Request?.Virtual?.Network == network);
+    private bool IsUsed(NetworkName network) => _handleCounts.GetValueOrDefault(network) > 0
+        || projection.State.Ports.Values.Any(p => p.Request?.Virtual?.Network == network);
 
-    private bool IsUsable(NetworkName network) => fold.State.Networks.TryGetValue(network, out var joined)
-        && !fold.State.DoubtfulNetworks.Contains(network)
+    private bool IsUsable(NetworkName network) => projection.State.Networks.TryGetValue(network, out var joined)
+        && !projection.State.DoubtfulNetworks.Contains(network)
         && PoolsOf(joined).SelectMany(pool => blocks.StateOf(pool).Blocks, (_, block) => block.Cidr).Order().SequenceEqual(joined.Blocks.Order());
 
     private bool IsAttachedWith(NetworkName network, AttachmentId attachment, IpAddress address) =>
-        fold.State.Ports.TryGetValue(attachment, out var port) && port.IsWanted
+        projection.State.Ports.TryGetValue(attachment, out var port) && port.IsDesired
         && port.Request?.Virtual is { } v && v.Network == network && v.Claimed.Contains(address);
 
     /// <returns>Null once the network is usable; otherwise the failure.</returns>
-    private async Task<AskResult?> TakeAsync(
+    private async Task<AskResult?> AllocateAsync(
         NetworkName network, bool? needsMoreV6, CorrelationId correlation, ObjectRef? pod, CancellationToken cancellationToken)
     {
-        var inUse = fold.State.Networks.GetValueOrDefault(network)?.Blocks ?? [];
+        var inUse = projection.State.Networks.GetValueOrDefault(network)?.Blocks ?? [];
         var answer =
-            await StoreAsync((c, t) => c.TakeBlocksAsync(network, inUse, needsMoreV6, mayBeReleasing: !_settled.Contains(network), t), cancellationToken);
-        if (answer is not AskResult.Replied { Reply: VirtualNetworks.Reply.Taken taken })
+            await CallStoreAsync((c, t) => c.AllocateBlocksAsync(network, inUse, needsMoreV6, mayBeReleasing: !_noReleaseInFlight.Contains(network), t), cancellationToken);
+        if (answer is not AskResult.Replied { Reply: VirtualNetworks.Reply.NodeBlocksAllocated taken })
             return answer;
-        _settled.Add(network);
+        _noReleaseInFlight.Add(network);
         var join = new NodeNetworks.Command.Join(network, taken.Vni, taken.Subnets, taken.Blocks,
-            IsConfirmed: fold.State.DoubtfulNetworks.Contains(network), Uplink: UplinkOf?.Invoke(taken.Vni), IsRouted: taken.IsRouted);
-        var context = new AskContext(correlation, AskTimeout, _known?.CauseOf(network.Value), pod);
+            IsConfirmed: projection.State.DoubtfulNetworks.Contains(network), Uplink: UplinkOf?.Invoke(taken.Vni), IsRouted: taken.IsRouted);
+        var context = new AskContext(correlation, AskTimeout, _follower?.CauseOf(network.Value), pod);
         if (await host.AskAsync(NodeNetworks.Id(node.Options.NodeName), join, context) is not AskResult.Replied and var refused)
             return refused;
         foreach (var (pool, command) in PoolCommands(network, taken))
@@ -201,7 +201,7 @@ public sealed class NetworkReconciler(
             if (await host.AskAsync(pool, command, context) is not AskResult.Replied and var closed)
                 return closed;
         }
-        await blocks.WhenFoldedAsync();
+        await blocks.WhenAppliedAsync();
         if (!IsUsable(network))
             return new AskResult.Unavailable($"network {network} is being joined");
         log.LogInformation("network {Network}: {Blocks}", network, string.Join(", ", taken.Blocks));
@@ -209,12 +209,12 @@ public sealed class NetworkReconciler(
     }
 
     /// <summary>The commands that give the pools exactly these blocks. Each changes nothing if it is repeated.</summary>
-    private IEnumerable<(PersistenceId Pool, AddressPool.Command Command)> PoolCommands(NetworkName network, VirtualNetworks.Reply.Taken taken)
+    private IEnumerable<(PersistenceId Pool, AddressPool.Command Command)> PoolCommands(NetworkName network, VirtualNetworks.Reply.NodeBlocksAllocated taken)
     {
         foreach (var family in taken.Blocks.GroupBy(block => block.IsV6))
         {
             var (pool, subnet) = (AddressPool.Id(network.Value, family.Key), taken.Subnets.First(s => s.Cidr.IsV6 == family.Key));
-            foreach (var lost in blocks.StateOf(pool).Added.Select(block => block.Cidr).Except(family))
+            foreach (var lost in blocks.StateOf(pool).ExtraBlocks.Select(block => block.Cidr).Except(family))
                 yield return (pool, new AddressPool.Command.RemoveBlock(lost, "the cluster no longer assigns it to this node", IsLost: true));
             yield return (pool, new AddressPool.Command.Open(family.First(), subnet));
             foreach (var block in blocks.CanGrow ? family.Skip(1) : [])
@@ -232,45 +232,45 @@ public sealed class NetworkReconciler(
             return;
         var join = new NodeNetworks.Command.Join(joined.Network, joined.Vni, joined.Subnets, joined.Blocks.RemoveRange(removed), IsRouted: joined.IsRouted);
         if (await blocks.AskAsync(NodeNetworks.Id(node.Options.NodeName), join) is null)
-            await ReturnAsync(joined.Network, removed, "it is empty", cancellationToken);
+            await ReleaseAsync(joined.Network, removed, "it is empty", cancellationToken);
     }
 
-    private async Task ReturnAsync(NetworkName network, ImmutableArray<Cidr>? only, string reason, CancellationToken cancellationToken)
+    private async Task ReleaseAsync(NetworkName network, ImmutableArray<Cidr>? onlyBlocks, string reason, CancellationToken cancellationToken)
     {
-        _settled.Remove(network);
-        var answer = await StoreAsync((c, t) => c.ReturnBlocksAsync(network, only, reason, t), cancellationToken);
+        _noReleaseInFlight.Remove(network);
+        var answer = await CallStoreAsync((c, t) => c.ReleaseBlocksAsync(network, onlyBlocks, reason, t), cancellationToken);
         if (answer is AskResult.Replied)
-            _settled.Add(network);
-        Report(answer);
+            _noReleaseInFlight.Add(network);
+        LogFailure(answer);
     }
 
-    private Task<AskResult> StoreAsync(Func<ClusterOperations, CancellationToken, Task<AskResult>> ask, CancellationToken cancellationToken) =>
+    private Task<AskResult> CallStoreAsync(Func<ClusterOperations, CancellationToken, Task<AskResult>> ask, CancellationToken cancellationToken) =>
         _cluster is { } cluster ? StoreRequest.RunAsync(token => ask(cluster, token), time, cancellationToken) : Task.FromResult(StoreRequest.NotConnected);
 
     private void CloseTunnels()
     {
-        foreach (var tunnel in fold.State.NetworkTunnels.Values.Where(t => !fold.State.Networks.ContainsKey(t.Network!.Value) && !IsRoutedTo(t)))
+        foreach (var tunnel in projection.State.NetworkTunnels.Values.Where(t => !projection.State.Networks.ContainsKey(t.Network!.Value) && !IsRoutedTo(t)))
         {
             host.Tell(Tunnel.Id(tunnel.Peer, tunnel.Network),
                 new Tunnel.Command.Close(tunnel.Peer, "this node has left the network", tunnel.Network),
-                CorrelationId.None, fold.Origins.Of([FlowPlan.OwnerOf(tunnel.Network!.Value)]).Causation);
+                CorrelationId.None, projection.Origins.CauseOf([FlowPlan.OwnerOf(tunnel.Network!.Value)]).Causation);
         }
     }
 
     /// <summary>Whether pods of other networks need a tunnel. Without the store, they do as long as the node is in any routed network.</summary>
-    private bool IsRoutedTo(TunnelEvent.TunnelOpened tunnel) => tunnel.RoutedVni is { } vni && (_known?.State is { } known
-        ? NetworkMeshes.RoutedTo(fold.State, known).Any(n => n.Vni == vni)
-        : fold.State.Networks.Values.Any(n => n.IsRouted));
+    private bool IsRoutedTo(TunnelEvent.TunnelOpened tunnel) => tunnel.RoutedVni is { } vni && (_follower?.State is { } networks
+        ? NetworkMeshes.RoutedNetworks(projection.State, networks).Any(n => n.Vni == vni)
+        : projection.State.Networks.Values.Any(n => n.IsRouted));
 
     private async Task<bool> AskAsync(PersistenceId to, ICommand command)
     {
         var answer = await host.AskAsync(to, command, new AskContext(CorrelationId.None, AskTimeout));
-        Report(answer);
+        LogFailure(answer);
         return answer is AskResult.Replied;
     }
 
     /// <summary>Logs a failure once. Each pass retries.</summary>
-    private void Report(AskResult? answer)
+    private void LogFailure(AskResult? answer)
     {
         var failure = StoreRequest.FailureOf(answer);
         if (failure is not null && failure != _failure)
@@ -279,9 +279,9 @@ public sealed class NetworkReconciler(
     }
 
     /// <summary>An ADD that is in progress on a network.</summary>
-    public sealed class Use(Action end) : IDisposable
+    public sealed class NetworkHandle(Action release) : IDisposable
     {
-        private Action? _end = end;
+        private Action? _release = release;
 
         /// <summary>The network as this node has joined it.</summary>
         public NetworkEvent.NetworkJoined Joined { get; set; } = null!;
@@ -291,8 +291,8 @@ public sealed class NetworkReconciler(
 
         public void Dispose()
         {
-            _end?.Invoke();
-            _end = null;
+            _release?.Invoke();
+            _release = null;
         }
     }
 }

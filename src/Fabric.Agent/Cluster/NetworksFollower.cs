@@ -14,11 +14,11 @@ public sealed class NetworksFollower(NodeParameters node)
 
     // Copy only events about this node's own address blocks and single addresses, and those that concern all nodes. Other nodes' blocks arrive with their
     // tunnel endpoints.
-    protected override bool Concerns(IEvent e) => e switch
+    protected override bool IsRelevant(IEvent e) => e switch
     {
-        VirtualNetworkEvent.BlocksTaken taken => taken.NodeUid == node.NodeUid,
-        VirtualNetworkEvent.BlocksReturned returned => returned.NodeUid == node.NodeUid,
-        VirtualNetworkEvent.BlocksRested => false,
+        VirtualNetworkEvent.BlocksAllocated taken => taken.NodeUid == node.NodeUid,
+        VirtualNetworkEvent.BlocksReleased returned => returned.NodeUid == node.NodeUid,
+        VirtualNetworkEvent.BlockQuarantineEnded => false,
         VirtualNetworkEvent.AddressClaimed claimed => claimed.NodeUid == node.NodeUid,
         VirtualNetworkEvent.ClaimReleased released => released.NodeUid == node.NodeUid,
         _ => true,
@@ -27,7 +27,7 @@ public sealed class NetworksFollower(NodeParameters node)
     protected override string? SubjectOf(IEvent e) => e is VirtualNetworkEvent.NetworkCreated created ? created.Network.Value : null;
 
     // NetworkReconciler polls instead, because most of its work depends on this node's pods.
-    protected override Task ActAsync(VirtualNetworks.State state)
+    protected override Task OnStateAsync(VirtualNetworks.State state)
     {
         Changed?.Invoke();
         return Task.CompletedTask;

@@ -5,7 +5,7 @@ using Fabric.Datapath.Reconcile;
 namespace Fabric.Agent.Cluster;
 
 /// <summary>Makes the leader's overlay options (type, port, VNI) the cluster's, if --confirm-change allows it or the leader is the only node.</summary>
-internal sealed class OverlayChangeController(SingletonTerm term, NodeParameters node, NodeFold fold) : ISingletonController
+internal sealed class OverlayChangeController(LeaderTerm term, NodeParameters node, NodeProjection projection) : ISingletonController
 {
     public Task WatchAsync(CancellationToken cancellationToken) => Task.Delay(Timeout.InfiniteTimeSpan, term.Time, cancellationToken);
 
@@ -14,10 +14,10 @@ internal sealed class OverlayChangeController(SingletonTerm term, NodeParameters
         var (mesh, options) = (term.Entities.Mesh(VtepMesh.Id(node.Network)), node.Options);
         if (mesh.State.Opened is not { } opened || OverlaySettings.Of(opened) == OverlaySettings.Of(options))
             return null;
-        var isAlone = fold.State.Tunnels.IsEmpty && mesh.State.Joined.Keys.All(member => member == options.NodeName);
+        var isAlone = projection.State.Tunnels.IsEmpty && mesh.State.Joined.Keys.All(member => member == options.NodeName);
         if (!isAlone && OptionReview.OverlayFault(options, OverlaySettings.Of(opened)) is not null)
             return null;
         // Requeue even after a success: the next reconcile pass clears the mesh fault that this pass has reported.
-        return term.RetryIfFailed(await mesh.AskAsync(term.Settings.Meshes[0] with { Replaces = true }, cancellationToken)) ?? SingletonTerm.RetryAfter;
+        return term.RetryIfFailed(await mesh.AskAsync(term.Settings.Meshes[0] with { ReplacesSettings = true }, cancellationToken)) ?? LeaderTerm.RetryAfter;
     }
 }

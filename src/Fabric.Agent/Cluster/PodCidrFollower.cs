@@ -7,17 +7,17 @@ using Microsoft.Extensions.Logging;
 namespace Fabric.Agent.Cluster;
 
 /// <summary>Passes this node's pod CIDRs (blocks) and the cluster's CIDRs to the reconciler.</summary>
-/// <param name="confirmed">Called once the stream has been read to its end and the node has applied its pod CIDRs.</param>
-public sealed class PodCidrFollower(NodeParameters node, PodCidrReconciler blocks, Action confirmed, ILogger<PodCidrFollower> log)
+/// <param name="onConfirmed">Called once the stream has been read to its end and the node has applied its pod CIDRs.</param>
+public sealed class PodCidrFollower(NodeParameters node, PodCidrReconciler reconciler, Action onConfirmed, ILogger<PodCidrFollower> log)
     : StreamFollower<PodCidr.State>(new PodCidr(), PodCidr.Id(node.Options.ClusterName), inUse: state => StateInUse.PodCidrs(node, state))
 {
-    private (ImmutableArray<Cidr> Own, ImmutableArray<Cidr> Cluster)? _known;
+    private (ImmutableArray<Cidr> Own, ImmutableArray<Cidr> Cluster)? _applied;
 
     /// <summary>CIDRs in this node's options that the cluster does not have. The cluster's CIDRs take precedence, so this is only reported, once.</summary>
-    public ImmutableArray<Cidr> Unused { get; private set; } = [];
+    public ImmutableArray<Cidr> UnusedCidrs { get; private set; } = [];
 
     // Copy only events about this node's own blocks, and those that concern all nodes. Other nodes' blocks are known from the mesh.
-    protected override bool Concerns(IEvent e) => e switch
+    protected override bool IsRelevant(IEvent e) => e switch
     {
         PodCidrEvent.PodCidrAssigned assigned => assigned.NodeUid == node.NodeUid,
         PodCidrEvent.PodCidrFreed freed => freed.NodeUid == node.NodeUid,
@@ -27,37 +27,37 @@ public sealed class PodCidrFollower(NodeParameters node, PodCidrReconciler block
     protected override string? SubjectOf(IEvent e) =>
         e is PodCidrEvent.PodCidrAssigned or PodCidrEvent.PodCidrFreed ? node.NodeUid : null;
 
-    protected override async Task ActAsync(PodCidr.State state)
+    protected override async Task OnStateAsync(PodCidr.State state)
     {
-        var own = state.CidrsOf(node.NodeUid);
+        var nodeCidrs = state.CidrsOf(node.NodeUid);
         ImmutableArray<Cidr> cluster = [.. state.ClusterCidrs.Select(c => c.Cidr)];
-        var isFirst = _known is null or { Own.IsEmpty: true };
-        if (_known is not { } known || !known.Own.SequenceEqual(own) || !known.Cluster.SequenceEqual(cluster))
+        var isFirst = _applied is null or { Own.IsEmpty: true };
+        if (_applied is not { } applied || !applied.Own.SequenceEqual(nodeCidrs) || !applied.Cluster.SequenceEqual(cluster))
         {
-            var cause = _known is { } before && before.Own.SequenceEqual(own) ? CauseOf() : CauseOf(node.NodeUid);
-            _known = (own, cluster);
+            var cause = _applied is { } before && before.Own.SequenceEqual(nodeCidrs) ? CauseOf() : CauseOf(node.NodeUid);
+            _applied = (nodeCidrs, cluster);
             // A new cluster's CIDRs arrive one by one, and all of them before the first block is assigned.
-            if (!own.IsEmpty || !Unused.IsEmpty || cluster.Except(node.Options.ClusterCidrs).Any())
-                Compare(cluster);
+            if (!nodeCidrs.IsEmpty || !UnusedCidrs.IsEmpty || cluster.Except(node.Options.ClusterCidrs).Any())
+                ReportUnusedCidrs(cluster);
             if (!cluster.IsEmpty)
-                blocks.ClusterCidrs = cluster;
-            await (own.IsEmpty
-                ? blocks.WithdrawAsync("the cluster has assigned no pod CIDR to this node", cause)
-                : blocks.AdoptAsync(own, CorrelationId.None, cause));
+                reconciler.ClusterCidrs = cluster;
+            await (nodeCidrs.IsEmpty
+                ? reconciler.WithdrawAsync("the cluster has assigned no pod CIDR to this node", cause)
+                : reconciler.AdoptAsync(nodeCidrs, CorrelationId.None, cause));
         }
         // Confirm only after the pod CIDRs are applied. Before that, an ADD would get an address of the old block.
-        if (isFirst && !own.IsEmpty)
-            confirmed();
+        if (isFirst && !nodeCidrs.IsEmpty)
+            onConfirmed();
     }
 
-    private void Compare(ImmutableArray<Cidr> cluster)
+    private void ReportUnusedCidrs(ImmutableArray<Cidr> cluster)
     {
         ImmutableArray<Cidr> unused = cluster.IsEmpty ? [] : [.. node.Options.ClusterCidrs.Where(c => !cluster.Contains(c))];
-        if (!unused.SequenceEqual(Unused) && !unused.IsEmpty)
+        if (!unused.SequenceEqual(UnusedCidrs) && !unused.IsEmpty)
         {
             log.LogWarning("--cluster-cidr {Cidrs} is not among the cluster's CIDRs ({ClusterCidrs}): add it with fabric cidr add",
                 string.Join(", ", unused), string.Join(", ", cluster));
         }
-        Unused = unused;
+        UnusedCidrs = unused;
     }
 }

@@ -11,7 +11,7 @@ namespace Fabric.Agent.Cluster;
 /// <summary>Manages this node's pod CIDRs: adopts them, withdraws them when the cluster reclaims them, and releases them when the node leaves.</summary>
 /// <remarks>Lives on the event loop.</remarks>
 public sealed class PodCidrReconciler(
-    NodeParameters node, NodeFold fold, IEntityHost host, MembershipStatus standing, NetworkReconciler networks, ILogger<PodCidrReconciler> log)
+    NodeParameters node, NodeProjection projection, IEntityHost host, MembershipStatus membership, NetworkReconciler networks, ILogger<PodCidrReconciler> log)
 {
     private static readonly TimeSpan AskTimeout = TimeSpan.FromSeconds(30);
 
@@ -23,7 +23,7 @@ public sealed class PodCidrReconciler(
     /// <summary>The CIDRs of all pods. They come from the cluster; until it has answered, from the journal; and at the first start, from the options.</summary>
     public ImmutableArray<Cidr> ClusterCidrs
     {
-        get => _clusterCidrs ?? fold.State.Bridge.Configured?.PodCidrRanges ?? node.Options.ClusterCidrs;
+        get => _clusterCidrs ?? projection.State.Bridge.Configured?.PodCidrRanges ?? node.Options.ClusterCidrs;
         set => _clusterCidrs = value;
     }
 
@@ -34,11 +34,11 @@ public sealed class PodCidrReconciler(
     public async Task AdoptAsync(ImmutableArray<Cidr> cidrs, CorrelationId correlation, Causation? cause)
     {
         _adopting = (cidrs, correlation, cause);
-        standing.AssignedCidrs = cidrs;
-        if (!fold.State.PodCidrs.SequenceEqual(cidrs))
+        membership.AssignedCidrs = cidrs;
+        if (!projection.State.PodCidrs.SequenceEqual(cidrs))
         {
             log.LogInformation("this node has the pod CIDR {Cidrs}", string.Join(", ", cidrs));
-            host.Tell(NodeLife.Id(node.Options.NodeName), new NodeLife.Record(new NodeEvent.PodCidrsAdopted(cidrs)), correlation, cause);
+            host.Tell(AgentLifecycle.Id(node.Options.NodeName), new AgentLifecycle.Record(new NodeEvent.PodCidrsAdopted(cidrs)), correlation, cause);
             ReportStranded(cidrs, correlation, cause);
         }
         var context = new AskContext(correlation, AskTimeout, cause);
@@ -57,13 +57,13 @@ public sealed class PodCidrReconciler(
     /// <summary>Called when the cluster has reclaimed the blocks. New pods get no addresses from them; existing pods keep theirs.</summary>
     public Task WithdrawAsync(string reason, Causation? cause)
     {
-        var cidrs = fold.State.PodCidrs;
+        var cidrs = projection.State.PodCidrs;
         _adopting = null;
-        standing.AssignedCidrs = [];
+        membership.AssignedCidrs = [];
         if (cidrs.IsEmpty)
             return Task.CompletedTask;
         log.LogWarning("pod CIDR {Cidrs} is no longer assigned to this node: {Reason}", string.Join(", ", cidrs), reason);
-        host.Tell(NodeLife.Id(node.Options.NodeName), new NodeLife.Record(new NodeEvent.PodCidrsWithdrawn(cidrs, reason)),
+        host.Tell(AgentLifecycle.Id(node.Options.NodeName), new AgentLifecycle.Record(new NodeEvent.PodCidrsWithdrawn(cidrs, reason)),
             CorrelationId.None, cause);
         return Task.CompletedTask;
     }
@@ -78,15 +78,15 @@ public sealed class PodCidrReconciler(
     /// <returns>Whether the node no longer uses the blocks.</returns>
     public async Task<bool> TryLeaveAsync()
     {
-        if (IsRestarting || !standing.IsDrained || !fold.State.Ports.IsEmpty)
+        if (IsRestarting || !membership.IsDrained || !projection.State.Ports.IsEmpty)
             return false;
         _adopting = null;
-        foreach (var network in fold.State.Networks.Keys.ToList())
+        foreach (var network in projection.State.Networks.Keys.ToList())
         {
             if (!await networks.LeaveAsync(network, "drained, and the agent leaves"))
                 return false;
         }
-        foreach (var pool in node.PoolsFor(fold.State.PodCidrs))
+        foreach (var pool in node.PoolsFor(projection.State.PodCidrs))
         {
             // The pool decides: an ADD in progress either holds an address or finds the pool closed.
             if (await host.AskAsync(pool, new AddressPool.Command.Close("drained, and the agent leaves"),
@@ -107,7 +107,7 @@ public sealed class PodCidrReconciler(
     {
         if (_adopting is not { } adopting)
             return;
-        var state = fold.State;
+        var state = projection.State;
         if (state.PodCidrs.SequenceEqual(adopting.Cidrs)
             && state.Bridge.Configured is { } bridge && bridge.PodCidrs.SequenceEqual(adopting.Cidrs)
             && bridge.PodCidrRanges.SequenceEqual(ClusterCidrs)
@@ -119,11 +119,11 @@ public sealed class PodCidrReconciler(
 
     private void ReportStranded(ImmutableArray<Cidr> cidrs, CorrelationId correlation, Causation? cause)
     {
-        if (fold.State.StrandedBy(cidrs) is not { IsEmpty: false } stranded)
+        if (projection.State.FindStranded(cidrs) is not { IsEmpty: false } stranded)
             return;
         var e = new NodeEvent.AttachmentsStranded([.. stranded.Select(s => s.Attachment)], cidrs,
             stranded.All(s => s.Pod is not null) ? [.. stranded.Select(s => s.Pod!)] : null);
         log.LogWarning("{Problem}", e.Describe());
-        host.Tell(NodeLife.Id(node.Options.NodeName), new NodeLife.Record(e), correlation, cause);
+        host.Tell(AgentLifecycle.Id(node.Options.NodeName), new AgentLifecycle.Record(e), correlation, cause);
     }
 }

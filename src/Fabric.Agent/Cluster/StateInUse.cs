@@ -44,7 +44,7 @@ internal static class StateInUse
                 continue;
             events.Add(new VirtualNetworkEvent.NetworkCreated(name, joined.Vni, IsVniChosen: true, joined.Subnets, joined.IsRouted));
             events.AddRange(mesh.Joined.Values
-                .Select(m => new VirtualNetworkEvent.BlocksTaken(name, m.Node, m.NodeUid, m.PodCidrs.RemoveAll(c => c.PrefixLength == c.Network.Width)))
+                .Select(m => new VirtualNetworkEvent.BlocksAllocated(name, m.Node, m.NodeUid, m.PodCidrs.RemoveAll(c => c.PrefixLength == c.Network.Width)))
                 .Where(taken => !taken.Blocks.IsEmpty));
             events.AddRange(pods.SelectMany(pod => pod.Value.Request!.Virtual!.Claimed.Select(address =>
                 new VirtualNetworkEvent.AddressClaimed(name, address, node.Options.NodeName, node.NodeUid, pod.Key))));
@@ -53,12 +53,12 @@ internal static class StateInUse
         return events.Count == 0 ? null : events.Aggregate(entity.Initial, entity.Evolve);
     }
 
-    private static VtepMesh.State? Mesh(NodeParameters node, NodeState state, ImmutableArray<Cidr> own, IEnumerable<TunnelEvent.TunnelOpened> tunnels)
+    private static VtepMesh.State? Mesh(NodeParameters node, NodeState state, ImmutableArray<Cidr> localCidrs, IEnumerable<TunnelEvent.TunnelOpened> tunnels)
     {
-        if (own.IsEmpty)
+        if (localCidrs.IsEmpty)
             return null;
         var members = tunnels.Select(t => new MeshEvent.VtepJoined(t.Peer, t.PeerUid, t.Vteps, t.PodCidrs, 0, t.Addresses))
-            .Append(new MeshEvent.VtepJoined(node.Options.NodeName, node.NodeUid, node.Vteps, own, 0));
+            .Append(new MeshEvent.VtepJoined(node.Options.NodeName, node.NodeUid, node.Vteps, localCidrs, 0));
         return members.Aggregate(new VtepMesh().Initial, new VtepMesh().Evolve);
     }
 }

@@ -15,7 +15,7 @@ namespace Fabric.Agent.Cluster;
 public abstract class StreamFollower
 {
     /// <summary>Why this version can't read the stream further, or null.</summary>
-    public string? Stall { get; protected set; }
+    public string? StallReason { get; protected set; }
 
     /// <summary>Follows until cancelled.</summary>
     public abstract Task RunAsync(FollowContext context, CancellationToken cancellationToken);
@@ -36,7 +36,7 @@ public class StreamFollower<TState>(
 {
     private readonly Dictionary<string, Causation> _causes = new(StringComparer.Ordinal);
     private Causation? _newest;
-    private StreamRecord<TState>? _record;
+    private StreamStateRecorder<TState>? _recorder;
 
     public PersistenceId Id { get; } = id;
 
@@ -51,43 +51,43 @@ public class StreamFollower<TState>(
 
     public override async Task RunAsync(FollowContext context, CancellationToken cancellationToken)
     {
-        _record = history is null ? null : new(history, context.Fold, context.Time, context.Log);
+        _recorder = history is null ? null : new(history, context.Projection, context.Time, context.Log);
         // Until the copied event has been read, only its sequence number is compared.
-        var journalled = new StreamPosition(context.Fold.State.Observed.GetValueOrDefault(Id), StreamPosition.UnknownHlc);
-        var replica = new StreamReplica<TState>(entity, Id, context.Replicas, journalled, () => ReadInUseAsync(context.Fold, cancellationToken));
+        var journalled = new StreamPosition(context.Projection.State.Observed.GetValueOrDefault(Id), StreamPosition.UnknownHlc);
+        var replica = new StreamReplica<TState>(entity, Id, context.Replicas, journalled, () => ReadInUseAsync(context.Projection, cancellationToken));
         await TaskGroup.RunAsync(
-            token => [replica.RunAsync(token), FollowAsync(context, replica, token), .. _record is null ? [] : (Task[])[_record.RunAsync(token)]],
+            token => [replica.RunAsync(token), FollowAsync(context, replica, token), .. _recorder is null ? [] : (Task[])[_recorder.RunAsync(token)]],
             cancellationToken);
     }
 
-    public override Task SnapshotStoredAsync(CancellationToken cancellationToken) => _record?.KeepAsync(cancellationToken) ?? Task.CompletedTask;
+    public override Task SnapshotStoredAsync(CancellationToken cancellationToken) => _recorder?.SnapshotIfDueAsync(cancellationToken) ?? Task.CompletedTask;
 
     private async Task FollowAsync(FollowContext context, StreamReplica<TState> replica, CancellationToken cancellationToken)
     {
         if (replica.IsBehindJournal && await context.Copies.ReadLastAsync(Id, cancellationToken) is { } copied)
             replica.Observe(copied);
-        var fold = new ClusterFold<TState>(entity, Id, context.Store, context.Catalog, context.Time) { Replica = replica };
-        await foreach (var step in fold.FollowAsync(cancellationToken))
+        var projection = new ClusterProjection<TState>(entity, Id, context.Store, context.Catalog, context.Time) { Replica = replica };
+        await foreach (var step in projection.FollowAsync(cancellationToken))
         {
             switch (step)
             {
-                case FoldStep<TState>.Folded folded:
-                    context.Contact.Reached(Id.ToString());
-                    (SequenceNr, Hlc) = (folded.Envelope.SequenceNr, folded.Envelope.Hlc);
-                    if (Concerns(folded.Envelope.Event!))
+                case ProjectionStep<TState>.EventApplied applied:
+                    context.Connectivity.RecordSuccess(Id.ToString());
+                    (SequenceNr, Hlc) = (applied.Envelope.SequenceNr, applied.Envelope.Hlc);
+                    if (IsRelevant(applied.Envelope.Event!))
                     {
-                        await context.Copies.CopyAsync(folded.Envelope);
-                        RecordCause(folded.Envelope);
+                        await context.Copies.CopyAsync(applied.Envelope);
+                        RecordCause(applied.Envelope);
                     }
                     if (State is not null)
-                        await ApplyStateAsync(folded.State, context.Contact);
+                        await ApplyStateAsync(applied.State, context.Connectivity);
                     break;
-                case FoldStep<TState>.CaughtUp up:
-                    context.Contact.Reached(Id.ToString());
-                    SequenceNr = up.SequenceNr;
-                    await ApplyStateAsync(up.State, context.Contact);
+                case ProjectionStep<TState>.CaughtUp caughtUp:
+                    context.Connectivity.RecordSuccess(Id.ToString());
+                    SequenceNr = caughtUp.SequenceNr;
+                    await ApplyStateAsync(caughtUp.State, context.Connectivity);
                     break;
-                case FoldStep<TState>.SnapshotLoaded loaded:
+                case ProjectionStep<TState>.SnapshotLoaded loaded:
                     (SequenceNr, Hlc) = (loaded.SequenceNr, loaded.Hlc);
                     if (loaded.Rebuilt is { } rebuilt)
                         await context.Copies.CopyAsync(Id, loaded.SequenceNr, loaded.Hlc, rebuilt);
@@ -95,14 +95,14 @@ public class StreamFollower<TState>(
                     _causes.Clear();
                     _newest = new Causation(Id, loaded.SequenceNr);
                     if (State is not null)
-                        await ApplyStateAsync(loaded.State, context.Contact);
+                        await ApplyStateAsync(loaded.State, context.Connectivity);
                     break;
-                case FoldStep<TState>.Interrupted interrupted:
-                    context.Contact.Interrupted(Id.ToString(), interrupted.Reason);
+                case ProjectionStep<TState>.Interrupted interrupted:
+                    context.Connectivity.RecordFailure(Id.ToString(), interrupted.Reason);
                     break;
-                case FoldStep<TState>.Stalled stalled:
-                    context.Contact.Reached(Id.ToString());
-                    Stall = stalled.Reason;
+                case ProjectionStep<TState>.Stalled stalled:
+                    context.Connectivity.RecordSuccess(Id.ToString());
+                    StallReason = stalled.Reason;
                     context.Log.LogError("stream {Stream} can't be followed, so its last known state stays in effect: {Reason}", Id, stalled.Reason);
                     break;
             }
@@ -111,25 +111,25 @@ public class StreamFollower<TState>(
         await Task.Delay(Timeout.InfiniteTimeSpan, context.Time, cancellationToken);
     }
 
-    private async Task<TState?> ReadInUseAsync(NodeFold fold, CancellationToken cancellationToken)
+    private async Task<TState?> ReadInUseAsync(NodeProjection projection, CancellationToken cancellationToken)
     {
         // A node without running pods reports no state in use: its journal may be from an earlier cluster.
-        if (!fold.State.Ports.Values.Any(port => port.IsWanted && !port.IsOrphaned))
+        if (!projection.State.Ports.Values.Any(port => port.IsDesired && !port.IsOrphaned))
             return null;
         if (history is null)
-            return inUse?.Invoke(fold.State);
-        var past = await PastStreams.ReadAsync(fold.Journal, history, fold.Journal.LastOrdering, cancellationToken);
+            return inUse?.Invoke(projection.State);
+        var past = await PastStreams.ReadAsync(projection.Journal, history, projection.Journal.LastOrdering, cancellationToken);
         return past?.Source == Id ? past.State : null;
     }
 
     /// <summary>Whether this node acts on such an event, so that its journal needs a copy.</summary>
-    protected virtual bool Concerns(IEvent e) => true;
+    protected virtual bool IsRelevant(IEvent e) => true;
 
     /// <summary>The key, such as a node's name, under which <see cref="CauseOf"/> finds this event; null if it is never looked up.</summary>
     protected virtual string? SubjectOf(IEvent e) => null;
 
-    /// <summary>Acts on a state: the first one at the stream's end, then each later one. Then <see cref="StoreContact.Changes"/> is raised.</summary>
-    protected virtual Task ActAsync(TState state) => Task.CompletedTask;
+    /// <summary>Acts on a state: the first one at the stream's end, then each later one. Then <see cref="StoreConnectivity.Changes"/> is raised.</summary>
+    protected virtual Task OnStateAsync(TState state) => Task.CompletedTask;
 
     /// <summary>The last event about a subject; without a subject, the last event that was recorded. Null if there is none.</summary>
     public Causation? CauseOf(string? subject = null) =>
@@ -142,16 +142,16 @@ public class StreamFollower<TState>(
             _causes[subject] = _newest;
     }
 
-    private async Task ApplyStateAsync(TState state, StoreContact contact)
+    private async Task ApplyStateAsync(TState state, StoreConnectivity contact)
     {
         State = state;
-        await ActAsync(state);
-        if (_record is not null)
-            await _record.FollowAsync(Id, SequenceNr, state);
+        await OnStateAsync(state);
+        if (_recorder is not null)
+            await _recorder.OnStateAsync(Id, SequenceNr, state);
         contact.Changes.Raise();
     }
 }
 
 /// <summary>The services that all followers of cluster streams share.</summary>
-public sealed record FollowContext(IClusterStore Store, ClusterReplicas Replicas, EventCatalog Catalog, NodeFold Fold, ClusterEventCopies Copies,
-    StoreContact Contact, TimeProvider Time, ILogger<StreamFollower> Log);
+public sealed record FollowContext(IClusterStore Store, ClusterReplicas Replicas, EventCatalog Catalog, NodeProjection Projection, ClusterEventCopies Copies,
+    StoreConnectivity Connectivity, TimeProvider Time, ILogger<StreamFollower> Log);

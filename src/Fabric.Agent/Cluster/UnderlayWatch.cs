@@ -30,25 +30,25 @@ internal sealed class UnderlayWatch(NodeOptions options, NodeParameters node, Ti
     public string? Fault { get; private set; }
 
     /// <summary>The change that requires a restart of the agent; null if there was none.</summary>
-    public string? Change { get; private set; }
+    public string? RestartReason { get; private set; }
 
     /// <summary>Returns the addresses in the Node object, whether local or not. Called on the caller's loop.</summary>
-    public Func<ImmutableArray<IpAddress>> Named { get; set; } = () => [];
+    public Func<ImmutableArray<IpAddress>> GetNodeAddresses { get; set; } = () => [];
 
     /// <summary>The addresses from the Node object to use after the restart; if empty, they are detected at the restart.</summary>
-    public ImmutableArray<IpAddress> Next { get; private set; } = [];
+    public ImmutableArray<IpAddress> NextAddresses { get; private set; } = [];
 
     /// <summary>Called when links, addresses or routes may have changed.</summary>
     public void Wake() => _woken.Set();
 
-    /// <summary>Completes once there is a <see cref="Change"/>.</summary>
+    /// <summary>Completes once there is a <see cref="RestartReason"/>.</summary>
     /// <param name="peers">Returns the known VTEPs. Called on the caller's loop.</param>
     public async Task RunAsync(Func<ImmutableArray<IpAddress>> peers, CancellationToken cancellationToken)
     {
         while (true)
         {
-            var (known, named) = (peers(), Named());
-            var (change, fault) = await Task.Run(() => Look(known, named), cancellationToken);
+            var (peerVteps, nodeAddresses) = (peers(), GetNodeAddresses());
+            var (change, fault) = await Task.Run(() => Check(peerVteps, nodeAddresses), cancellationToken);
             if (fault != Fault && fault is not null)
                 log.LogWarning("the underlay: {Reason}", fault);
             else if (fault != Fault)
@@ -57,29 +57,29 @@ internal sealed class UnderlayWatch(NodeOptions options, NodeParameters node, Ti
             if (change is not null)
             {
                 log.LogWarning("the underlay has changed: {Change}; the agent restarts with the new values", change);
-                Change = change;
+                RestartReason = change;
                 return;
             }
-            await _woken.WaitAsync(ResyncInterval * Math.Max(1, known.Length / PeersPerInterval), time, cancellationToken);
+            await _woken.WaitAsync(ResyncInterval * Math.Max(1, peerVteps.Length / PeersPerInterval), time, cancellationToken);
             await Task.Delay(DebounceDelay, time, cancellationToken);
         }
     }
 
     /// <summary>Compares the host's addresses and path MTU with those in use, once.</summary>
-    internal (string? Change, string? Fault) Look(ImmutableArray<IpAddress> peers, ImmutableArray<IpAddress> named)
+    internal (string? Change, string? Fault) Check(ImmutableArray<IpAddress> peers, ImmutableArray<IpAddress> nodeAddresses)
     {
         try
         {
-            IpAddress[] gone = [.. node.Vteps.Where(v => !Underlay.IsOwn(v))];
-            Next = options.UnderlayAddresses.IsEmpty ? Underlay.Choose(named, Underlay.IsOwn) : [];
-            if (gone.Length > 0)
-                return OnAddressLost(string.Join(", ", gone));
-            if (!node.SetsTunnelSource && !peers.IsEmpty && Underlay.NeedsSource(node.Vteps, peers))
+            IpAddress[] lost = [.. node.Vteps.Where(v => !Underlay.IsLocalAddress(v))];
+            NextAddresses = options.UnderlayAddresses.IsEmpty ? Underlay.ChooseVteps(nodeAddresses, Underlay.IsLocalAddress) : [];
+            if (lost.Length > 0)
+                return OnAddressLost(string.Join(", ", lost));
+            if (!node.SetsTunnelSource && !peers.IsEmpty && Underlay.NeedsExplicitSource(node.Vteps, peers))
                 return ($"packets to other nodes would leave from another address than {string.Join(", ", node.Vteps)}", null);
             // An address stays in use as long as the Node object lists it, regardless of the order.
-            return Next.All(next => node.Vteps.Any(v => v.IsV6 == next.IsV6 && named.Contains(v)))
-                ? CheckMtu(Underlay.Mtu(node.Vteps, peers), !peers.IsEmpty)
-                : ($"the Node object names {string.Join(", ", Next)} as this node's address, and not {string.Join(", ", node.Vteps)}", null);
+            return NextAddresses.All(next => node.Vteps.Any(v => v.IsV6 == next.IsV6 && nodeAddresses.Contains(v)))
+                ? CheckMtu(Underlay.FindMtu(node.Vteps, peers), !peers.IsEmpty)
+                : ($"the Node object names {string.Join(", ", NextAddresses)} as this node's address, and not {string.Join(", ", node.Vteps)}", null);
         }
         catch (Exception e) when (e is NetlinkException or SystemCallException or AgentException)
         {
@@ -88,31 +88,31 @@ internal sealed class UnderlayWatch(NodeOptions options, NodeParameters node, Ti
         }
     }
 
-    private (string? Change, string? Fault) OnAddressLost(string gone)
+    private (string? Change, string? Fault) OnAddressLost(string lost)
     {
-        var what = $"{gone} is no longer an address of this machine";
+        var problem = $"{lost} is no longer an address of this machine";
         if (!options.UnderlayAddresses.IsEmpty)
-            return (null, $"{what}, so other nodes can't reach this node's pods; restore the address or change --underlay-address");
-        if (!Next.IsEmpty)
-            return ($"{what}; the new address is {string.Join(", ", Next)}", null);
+            return (null, $"{problem}, so other nodes can't reach this node's pods; restore the address or change --underlay-address");
+        if (!NextAddresses.IsEmpty)
+            return ($"{problem}; the new address is {string.Join(", ", NextAddresses)}", null);
         if (Underlay.FindDefaultAddress() is { } next)
-            return ($"{what}; the new address is {next}", null);
-        return (null, $"{what}, and no default route provides another one: other nodes can't reach this node's pods");
+            return ($"{problem}; the new address is {next}", null);
+        return (null, $"{problem}, and no default route provides another one: other nodes can't reach this node's pods");
     }
 
     private (string? Change, string? Fault) CheckMtu(UnderlayMtu mtu, bool hasPeers)
     {
         // While a cable is unplugged no peer is reachable, and the remaining routes say nothing about the paths to peers.
-        if (hasPeers && !mtu.IsToPeers)
+        if (hasPeers && !mtu.HasKnownPeers)
             return (null, null);
-        if (options.MtuBytes is { } wanted)
+        if (options.MtuBytes is { } configured)
         {
-            var max = node.Mtu.InTunnel(mtu.Widest.MtuBytes);
-            return wanted <= max ? (null, null)
-                : (null, $"--mtu {wanted}: only {max} bytes fit through {mtu.Widest.Name}, larger packets are lost");
+            var max = node.Mtu.TunnelMtu(mtu.Largest.MtuBytes);
+            return configured <= max ? (null, null)
+                : (null, $"--mtu {configured}: only {max} bytes fit through {mtu.Largest.Name}, larger packets are lost");
         }
-        var fits = node.Mtu.InTunnel(mtu.Narrowest.MtuBytes);
-        return fits == node.MtuBytes ? (null, null)
-            : ($"{fits} bytes of a pod's packet fit through {mtu.Narrowest.Name} instead of {node.MtuBytes}", null);
+        var podMtu = node.Mtu.TunnelMtu(mtu.Smallest.MtuBytes);
+        return podMtu == node.MtuBytes ? (null, null)
+            : ($"{podMtu} bytes of a pod's packet fit through {mtu.Smallest.Name} instead of {node.MtuBytes}", null);
     }
 }

@@ -11,7 +11,7 @@ namespace Fabric.Agent.CniServer;
 /// <summary>Turns an ADD into an attachment on Fabric's bridge: joins its network, gets delegated addresses, and calls the port entity.</summary>
 /// <remarks>Lives on the event loop.</remarks>
 internal sealed class Attacher(
-    IEntityHost host, NodeFold fold, IKernel kernel, Func<CniSettings> settings, NetworkReconciler networks, DelegatedAddresses delegated,
+    IEntityHost host, NodeProjection projection, IKernel kernel, Func<CniSettings> settings, NetworkReconciler networks, DelegatedAddresses delegated,
     PendingAdds pending, AttachmentCheck check, IEnumerable<IAddStep> steps, LocalBlocks blocks, IPodAddressSource? addresses = null)
 {
     public async Task<(CniResult? Result, CniError? Error)> AttachAsync(
@@ -24,7 +24,7 @@ internal sealed class Attacher(
         finally
         {
             blocks.EndReservations(request.Attachment!.Value);
-            addresses?.AddEnded(request.Attachment.Value);
+            addresses?.OnAddCompleted(request.Attachment.Value);
         }
     }
 
@@ -40,42 +40,42 @@ internal sealed class Attacher(
             return (null, CniErrors.InvalidConfiguration("mtu", $"{request.Configuration.MtuBytes}",
                 $"at most {node.MtuBytes}, the fabric's own MTU: larger packets would be lost in the tunnels", request.Correlation));
         }
-        NetworkReconciler.Use? joined = null;
+        NetworkReconciler.NetworkHandle? joined = null;
         if (request.Configuration.VirtualNetwork is { } network)
         {
-            var (granted, failure) = await networks.UseAsync(
+            var (granted, failure) = await networks.AcquireAsync(
                 network, attachment, request.Configuration.Ips, request.Correlation, request.Args.Pod?.ToObjectRef(), cancellationToken);
             if (granted is null)
                 return (null, CniOutcomes.ErrorOf(failure!, request, request.Configuration.Ips, PortState.Absent, sandbox));
             joined = granted;
         }
         // Until the attachment is in the journal, nothing else marks the network as in use on this node.
-        using var use = joined;
+        using var handle = joined;
         // Hosts on a provider network send frames of their LAN's MTU, which a smaller interface would drop without an ICMP error.
-        if (use?.Joined.Uplink is { } uplink && await kernel.FindMtuAsync(uplink.Interface, cancellationToken) is { } lan)
+        if (handle?.Joined.Uplink is { } uplink && await kernel.FindMtuAsync(uplink.Interface, cancellationToken) is { } lan)
             node = node with { MtuBytes = lan };
-        var wanted = Wanted(request, sandbox, node, use);
-        if ((MissingFamily(wanted, request) ?? CniOutcomes.MtuFault(wanted, request)) is { } invalid)
+        var desired = BuildAttachment(request, sandbox, node, handle);
+        if ((MissingFamilyError(desired, request) ?? CniOutcomes.MtuFault(desired, request)) is { } invalid)
             return (null, invalid);
-        var (grant, denied) = addresses is null ? default : await addresses.GrantAsync(request, wanted, cancellationToken);
+        var (grant, denied) = addresses is null ? default : await addresses.GrantAsync(request, desired, cancellationToken);
         if (grant is not null)
-            wanted = wanted with { Pools = grant.Pools, RequestedAddresses = grant.Addresses, Mac = request.Configuration.Mac ?? grant.Mac ?? wanted.Mac };
+            desired = desired with { Pools = grant.Pools, RequestedAddresses = grant.Addresses, Mac = request.Configuration.Mac ?? grant.Mac ?? desired.Mac };
         if ((denied ?? await steps.PrepareAsync(request, cancellationToken)) is { } prepareError)
             return (null, prepareError);
-        return await AskPortAsync(request, wanted, sandbox, ipam, cancellationToken);
+        return await AskPortAsync(request, desired, sandbox, ipam, cancellationToken);
     }
 
     private async Task<(CniResult? Result, CniError? Error)> AskPortAsync(
-        CniRequest request, PortEvent.AttachmentRequested wanted, Sandbox sandbox, IpamInvoker? ipam, CancellationToken cancellationToken)
+        CniRequest request, PortEvent.AttachmentRequested desired, Sandbox sandbox, IpamInvoker? ipam, CancellationToken cancellationToken)
     {
-        var attachment = wanted.Attachment;
+        var attachment = desired.Attachment;
         // A retry while the first attempt's plugin runs waits for that attempt, and then finds it attached.
-        using var addLock = ipam is null ? null : await pending.TakeAsync(attachment, cancellationToken);
-        var known = fold.State.Ports.GetValueOrDefault(attachment, PortState.Absent);
-        var needsLease = ipam is not null && known.Stage == PortStage.Absent;
+        using var addLock = ipam is null ? null : await pending.LockAsync(attachment, cancellationToken);
+        var existing = projection.State.Ports.GetValueOrDefault(attachment, PortState.Absent);
+        var needsLease = ipam is not null && existing.Stage == PortStage.Absent;
         if (needsLease)
         {
-            var (leased, refusal) = await delegated.LeaseAsync(wanted, request, ipam!, addLock!, cancellationToken);
+            var (leased, refusal) = await delegated.LeaseAsync(desired, request, ipam!, addLock!, cancellationToken);
             if (leased is null)
                 return (null, refusal);
             if (CniOutcomes.MtuFault(leased, request) is { } mtuError)
@@ -83,36 +83,36 @@ internal sealed class Attacher(
                 await ipam!.UndoAsync(cancellationToken);
                 return (null, mtuError);
             }
-            wanted = leased;
+            desired = leased;
         }
         else
         {
-            await delegated.DetachOrphanedHoldersAsync(wanted.RequestedAddresses, wanted, request);
+            await delegated.DetachOrphanedOwnersAsync(desired.RequestedAddresses, desired, request);
         }
-        var answer = await host.AskPortAsync(request, new Port.Command.Attach(wanted));
+        var answer = await host.AskPortAsync(request, new Port.Command.Attach(desired));
         if (answer is AskResult.Replied { Reply: Port.Reply.Attached attached })
         {
             // This is a repeated ADD. Success promises that traffic passes, so repair the link first.
-            if (known.Stage == PortStage.Ready && await check.RepairAsync(attached.State, cancellationToken) is { } failure)
+            if (existing.Stage == PortStage.Ready && await check.RepairAsync(attached.State, cancellationToken) is { } failure)
                 return (null, CniErrors.TryAgainLater($"{attachment} is attached, but can't be checked: {failure}", request.Correlation));
             foreach (var step in steps)
-                step.Attached(request);
+                step.OnAttached(request);
             return (CniOutcomes.ResultOf(attached.State, request, sandbox), null);
         }
         // The lease is undone, since the runtime may never call DEL for an ADD that failed.
         if (needsLease)
             await ipam!.UndoAsync(cancellationToken);
-        return (null, CniOutcomes.ErrorOf(answer, request, wanted.RequestedAddresses, known, sandbox));
+        return (null, CniOutcomes.ErrorOf(answer, request, desired.RequestedAddresses, existing, sandbox));
     }
 
     /// <summary>Refuses an annotated address of a family that the pod's network does not have. Otherwise it would be ignored silently.</summary>
-    private static CniError? MissingFamily(PortEvent.AttachmentRequested wanted, CniRequest request)
+    private static CniError? MissingFamilyError(PortEvent.AttachmentRequested desired, CniRequest request)
     {
-        if (!request.Configuration.Annotations.HasFlag(AnnotationUse.Addresses))
+        if (!request.Configuration.Annotations.HasFlag(AppliedAnnotations.Addresses))
             return null;
-        foreach (var address in wanted.RequestedAddresses)
+        foreach (var address in desired.RequestedAddresses)
         {
-            if (!wanted.Pools.Any(p => Port.IsPoolOf(p, address)))
+            if (!desired.Pools.Any(p => Port.IsPoolOf(p, address)))
             {
                 return CniErrors.InvalidConfiguration($"annotation {PodAnnotations.AddressesKey} of pod {request.Args.Pod}", $"\"{address}\"",
                     $"absent: the pod's network has no {(address.IsV6 ? "IPv6" : "IPv4")} addresses", request.Correlation);
@@ -121,7 +121,7 @@ internal sealed class Attacher(
         return null;
     }
 
-    private static PortEvent.AttachmentRequested Wanted(CniRequest request, Sandbox sandbox, CniSettings node, NetworkReconciler.Use? use)
+    private static PortEvent.AttachmentRequested BuildAttachment(CniRequest request, Sandbox sandbox, CniSettings node, NetworkReconciler.NetworkHandle? handle)
     {
         var attachment = request.Attachment!.Value;
         var configuration = request.Configuration;
@@ -135,20 +135,20 @@ internal sealed class Attacher(
             configuration.MtuBytes > 0 ? configuration.MtuBytes : node.MtuBytes,
             request.Args.Pod,
             Bridge.Id(node.Bridge),
-            use is not null ? NetworkReconciler.PoolsOf(use.Joined) : configuration.Ipam is null ? node.Pools : [],
+            handle is not null ? NetworkReconciler.PoolsOf(handle.Joined) : configuration.Ipam is null ? node.Pools : [],
             configuration.Ips,
             configuration.Ipam?.Type,
             [],
-            [.. request.Routes.Select(r => new PodRoute(r.Destination, r.Gateway ?? GatewayOf(r.Destination, node, use))).Where(r => r.Gateway is not null)],
+            [.. request.Routes.Select(r => new PodRoute(r.Destination, r.Gateway ?? GatewayOf(r.Destination, node, handle))).Where(r => r.Gateway is not null)],
             Attempt: 0,
             node.BootId,
-            use is null ? null : new VirtualAttachment(use.Joined.Network, use.Claimed),
-            MadeWith: request.MadeWith,
+            handle is null ? null : new VirtualAttachment(handle.Joined.Network, handle.Claimed),
+            MadeWith: request.PrimaryInterface,
             RuntimeConfig: configuration.Runtime.IsEmpty ? null : configuration.Runtime);
     }
 
     /// <summary>The gateway of the attachment's network; null if the network has no addresses of the family.</summary>
-    private static IpAddress? GatewayOf(Cidr destination, CniSettings node, NetworkReconciler.Use? use) => use is not null
-        ? use.Joined.Subnets.Where(s => s.Cidr.IsV6 == destination.IsV6).Select(s => (IpAddress?)s.Gateway).FirstOrDefault()
+    private static IpAddress? GatewayOf(Cidr destination, CniSettings node, NetworkReconciler.NetworkHandle? handle) => handle is not null
+        ? handle.Joined.Subnets.Where(s => s.Cidr.IsV6 == destination.IsV6).Select(s => (IpAddress?)s.Gateway).FirstOrDefault()
         : node.PodCidrs.Where(c => c.IsV6 == destination.IsV6).Select(c => (IpAddress?)c.At(1)).FirstOrDefault();
 }

@@ -9,7 +9,7 @@ namespace Fabric.Agent.CniServer;
 
 /// <summary>Answers CHECK for an attachment on Fabric's bridge. Lives on the event loop.</summary>
 internal sealed class AttachmentCheck(
-    IEntityHost host, NodeFold fold, Reconciler reconciler, ISwitch ovs, IKernel kernel, LinkReconciler links, GatewayReconciler gateway, TimeProvider time)
+    IEntityHost host, NodeProjection projection, Reconciler reconciler, ISwitch ovs, IKernel kernel, LinkReconciler links, GatewayReconciler gateway, TimeProvider time)
 {
     private static readonly TimeSpan PassTimeout = TimeSpan.FromSeconds(5);
 
@@ -18,7 +18,7 @@ internal sealed class AttachmentCheck(
         CniRequest request, Sandbox sandbox, IpamInvoker? ipam, CancellationToken cancellationToken)
     {
         var attachment = request.Attachment!.Value;
-        if (!fold.State.Ports.TryGetValue(attachment, out var port) || port.Stage != PortStage.Ready)
+        if (!projection.State.Ports.TryGetValue(attachment, out var port) || port.Stage != PortStage.Ready)
             return CniErrors.UnknownContainer(attachment, request.Configuration.VirtualNetwork ?? request.Configuration.Network, request.Correlation);
         if (!port.Request!.Sandbox.IsSameNamespace(sandbox.Ref))
             return CniErrors.AttachedDifferently(attachment, "its network namespace has changed", request.Correlation);
@@ -41,18 +41,18 @@ internal sealed class AttachmentCheck(
             differences.Add($"{port.Request.HostInterface} can't be checked: {failure}");
         if (await gateway.RepairAsync(port, cancellationToken) is { } fault)
             differences.Add($"host ports {string.Join(", ", port.Request.Runtime.HostPorts)} can't be checked: {fault}");
-        var seen = await kernel.InspectAsync(attachment, sandbox, cancellationToken);
-        LinkComparison.Compare(seen, port, request, differences);
+        var observed = await kernel.InspectAsync(attachment, sandbox, cancellationToken);
+        LinkComparison.Compare(observed, port, request, differences);
         // The interface has the MAC of prevResult, but not the recorded one: a later plugin has changed it. Allow packets with the new MAC.
-        if (differences.Count == 0 && seen!.Mac != port.Request.Mac)
+        if (differences.Count == 0 && observed!.Mac != port.Request.Mac)
         {
-            await host.AskPortAsync(request, new Port.Command.LearnMac(port.Attempt, seen.Mac));
+            await host.AskPortAsync(request, new Port.Command.LearnMac(port.Attempt, observed.Mac));
             if (!await TryReconcileAsync(port, cancellationToken))
                 return CniErrors.TryAgainLater($"the MAC of {attachment} has changed, and its flows are not updated yet", request.Correlation);
         }
         if (differences.Count > 0)
             return CniErrors.AttachmentDiffers(attachment, differences, request.Correlation);
-        return ipam is null ? null : await ipam.ForwardPlainAsync(cancellationToken);
+        return ipam is null ? null : await ipam.ForwardWithoutResultAsync(cancellationToken);
     }
 
     /// <summary>Repairs the attachment's link and host ports.</summary>
@@ -86,16 +86,16 @@ internal sealed class AttachmentCheck(
 
     private async Task CompareSwitchAsync(PortState port, List<string> differences, CancellationToken cancellationToken)
     {
-        var wanted = port.Request!;
-        if (!ovs.Ports.TryGetValue(wanted.HostInterface, out var ovsPort))
-            differences.Add($"Open vSwitch has no port {wanted.HostInterface}");
+        var desired = port.Request!;
+        if (!ovs.Ports.TryGetValue(desired.HostInterface, out var ovsPort))
+            differences.Add($"Open vSwitch has no port {desired.HostInterface}");
         else if (ovsPort.Error is { Length: > 0 } error)
-            differences.Add($"Open vSwitch's port {wanted.HostInterface} is broken: {error}");
+            differences.Add($"Open vSwitch's port {desired.HostInterface} is broken: {error}");
         else if (ovsPort.OfPort is null)
-            differences.Add($"Open vSwitch has not opened port {wanted.HostInterface}");
+            differences.Add($"Open vSwitch has not opened port {desired.HostInterface}");
         else if (ovsPort.OfPort != port.OfPort)
-            differences.Add($"Open vSwitch's port {wanted.HostInterface} has ofport {ovsPort.OfPort}, not {port.OfPort}");
-        else if (!await HasFlowsAsync(wanted.Attachment, cancellationToken))
+            differences.Add($"Open vSwitch's port {desired.HostInterface} has ofport {ovsPort.OfPort}, not {port.OfPort}");
+        else if (!await HasFlowsAsync(desired.Attachment, cancellationToken))
             differences.Add("flows are missing or changed");
     }
 

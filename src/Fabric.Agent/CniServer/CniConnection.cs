@@ -62,9 +62,9 @@ public sealed class CniConnection(Socket peer, TimeProvider time) : ICniExecutor
     public Task SendAsync(CniResultFrame reply, CancellationToken cancellationToken) =>
         SendBytesAsync(reply.Encode(), cancellationToken);
 
-    public async Task<CniExecResultFrame> ExecuteAsync(CniExecFrame round, CancellationToken cancellationToken)
+    public async Task<CniExecResultFrame> ExecuteAsync(CniExecFrame exec, CancellationToken cancellationToken)
     {
-        await SendBytesAsync(round.Encode(), cancellationToken);
+        await SendBytesAsync(exec.Encode(), cancellationToken);
         using var deadline = new CancellationTokenSource(ExecTimeout, time);
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(deadline.Token, cancellationToken);
         try
@@ -77,13 +77,13 @@ public sealed class CniConnection(Socket peer, TimeProvider time) : ICniExecutor
             var payload = new byte[frame.PayloadLength];
             await FillAsync(payload, 0, linked.Token);
             fault = CniExecResultFrame.Decode(payload, out var result);
-            return result is not null && result.Id == round.Id
+            return result is not null && result.Id == exec.Id
                 ? result
                 : throw new CniPeerException($"the plugin's result can't be decoded: {fault}");
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
-            throw new CniPeerException($"plugin {round.Plugin} gave no result within {ExecTimeout.TotalSeconds:0} s");
+            throw new CniPeerException($"plugin {exec.Plugin} gave no result within {ExecTimeout.TotalSeconds:0} s");
         }
     }
 
@@ -168,7 +168,7 @@ public sealed class CniCall(CniRequestFrame frame, LinuxSandbox? sandbox, string
 public interface ICniExecutor
 {
     /// <exception cref="CniPeerException">The binary has disconnected.</exception>
-    Task<CniExecResultFrame> ExecuteAsync(CniExecFrame round, CancellationToken cancellationToken);
+    Task<CniExecResultFrame> ExecuteAsync(CniExecFrame exec, CancellationToken cancellationToken);
 }
 
 /// <summary>The CNI binary at the other end disconnected or violated the protocol.</summary>

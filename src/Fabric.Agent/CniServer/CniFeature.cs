@@ -11,14 +11,14 @@ internal static class CniFeature
     /// <summary>Registers the CNI handlers. Features add <see cref="IAddStep"/>, <see cref="IInterfacePlugin"/> and <see cref="IChainedPlugin"/>.</summary>
     public static IServiceCollection AddCni(this IServiceCollection services) => services
         .AddSingleton<CniService>().AddSingleton<PodInterfaces>().AddSingleton<GarbageCollector>().AddSingleton<PendingAdds>()
-        .AddSingleton<Detacher>().AddSingleton<DetachWithoutJournal>()
+        .AddSingleton<Detacher>().AddSingleton<UnjournalledDetacher>()
         .AddSingleton<IInterfacePlugin, FabricPlugin>()
         .AddSingleton<Attacher>().AddSingleton<AttachmentCheck>().AddSingleton<DelegatedAddresses>().AddSingleton<HostPortClaims>()
-        .AddSingleton<Func<CniSettings>>(s => () => SettingsOf(s.GetRequiredService<NodeParameters>(), s.GetRequiredService<NodeFold>().State));
+        .AddSingleton<Func<CniSettings>>(s => () => SettingsOf(s.GetRequiredService<NodeParameters>(), s.GetRequiredService<NodeProjection>().State));
 
     private static CniSettings SettingsOf(NodeParameters node, NodeState state)
     {
-        var (tunneled, direct) = node.Mtu.OfNewPod(node.MtuBytes, state.Bridge.Configured);
+        var (tunneled, direct) = node.Mtu.ForNewPod(node.MtuBytes, state.Bridge.Configured);
         return new CniSettings(node.Options.Bridge.Value, node.Network, tunneled, node.BootId, node.PoolsFor(state.PodCidrs), state.PodCidrs,
             [.. state.Bridge.Configured?.ClusterCidrs ?? [], .. node.Options.ServiceCidrs, .. node.Vteps.Select(a => new Cidr(a, a.Width))])
         {

@@ -13,14 +13,14 @@ namespace Fabric.Agent.CniServer;
 /// <param name="loop">Where <paramref name="handle"/> runs.</param>
 /// <param name="handle">Answers one call; called on the loop.</param>
 public sealed class CniListener(
-    Socket listener, EventLoopCalls loop, CniHandler handle, Func<CorrelationId> newCorrelation, TimeProvider time,
+    Socket listener, EventLoopInvoker loop, CniHandler handle, Func<CorrelationId> newCorrelation, TimeProvider time,
     ICniObserver observer)
 {
     /// <summary>The limit for calls in flight. Any further call fails at once with error 11.</summary>
     public const int MaxInFlight = 256;
 
     /// <summary>Receives the outcomes of pods' calls; null if they are not needed.</summary>
-    public IPodCallObserver? Pods { get; init; }
+    public IPodCallObserver? PodObserver { get; init; }
 
     /// <summary>The readers for other plugins' configurations.</summary>
     public IEnumerable<ConfigurationReader> Readers { get; init; } = [];
@@ -44,7 +44,7 @@ public sealed class CniListener(
             catch (SocketException e)
             {
                 // Most likely no descriptor was free. The next attempt may find one.
-                observer.PeerBroke($"a connection could not be accepted: {e.Message}");
+                observer.ConnectionFailed($"a connection could not be accepted: {e.Message}");
                 await Task.Delay(TimeSpan.FromMilliseconds(100), time, cancellationToken);
                 continue;
             }
@@ -75,11 +75,11 @@ public sealed class CniListener(
         }
         catch (CniPeerException e)
         {
-            observer.PeerBroke(e.Message);
+            observer.ConnectionFailed(e.Message);
         }
         catch (SystemCallException e)
         {
-            observer.PeerBroke(e.Message);
+            observer.ConnectionFailed(e.Message);
         }
         catch (OperationCanceledException)
         {
@@ -101,9 +101,9 @@ public sealed class CniListener(
         var started = time.GetTimestamp();
         var correlation = newCorrelation();
         var parse = CniRequest.Parse(call.Frame, correlation, Readers);
-        var request = (parse as CniParse.Parsed)?.Request;
+        var request = (parse as CniParseResult.Parsed)?.Request;
         CniResultFrame reply;
-        if (parse is CniParse.Failed failed)
+        if (parse is CniParseResult.Failed failed)
             reply = CniReply.Failed(failed.Error, failed.CniVersion);
         else if (RefusalOf(call, request!, hasSlot) is { } refusal)
             reply = CniReply.Failed(refusal, request!.Configuration.CniVersion);
@@ -112,7 +112,7 @@ public sealed class CniListener(
         // The runtime deletes the namespace once it has the reply, so the agent must release the namespace first.
         call.Dispose();
         await connection.SendAsync(reply, cancellationToken);
-        var (code, message) = CniErrorPeek.Of(reply);
+        var (code, message) = CniErrorReader.Read(reply);
         observer.Answered(call.Frame.Command, request?.Attachment, correlation, code, message, time.GetElapsedTime(started));
         ReportPodOutcome(call, request is null ? CniArgs.Parse(call.Frame.Args, out _)?.Pod : request.Args.Pod, correlation, code, message);
     }
@@ -130,8 +130,8 @@ public sealed class CniListener(
 
     private void ReportPodOutcome(CniCall call, PodRef? pod, CorrelationId correlation, int code, string message)
     {
-        if (Pods is not null && pod is not null && call.Frame.Command is ("ADD" or "DEL"))
-            Pods.Answered(new PodCall(call.Frame.Command == "ADD", pod, call.Frame.ContainerId, code, message, correlation));
+        if (PodObserver is not null && pod is not null && call.Frame.Command is ("ADD" or "DEL"))
+            PodObserver.Answered(new PodCall(call.Frame.Command == "ADD", pod, call.Frame.ContainerId, code, message, correlation));
     }
 
     private async Task<Messages.Cni.CniResultFrame> HandleAsync(
@@ -156,7 +156,7 @@ public delegate Task<CniResultFrame> CniHandler(
     CniRequest request, Sandbox? sandbox, ICniExecutor executor, CancellationToken cancellationToken);
 
 /// <summary>Runs a call on the event loop and completes off it.</summary>
-public delegate Task<CniResultFrame> EventLoopCalls(Func<Task<CniResultFrame>> call);
+public delegate Task<CniResultFrame> EventLoopInvoker(Func<Task<CniResultFrame>> call);
 
 /// <summary>Receives the CNI call events that an operator should see. Any thread; must not block or throw.</summary>
 public interface ICniObserver
@@ -165,7 +165,7 @@ public interface ICniObserver
 
     void PeerRefused(string reason);
 
-    void PeerBroke(string reason);
+    void ConnectionFailed(string reason);
 
     void Failed(CorrelationId correlation, Exception failure);
 }
@@ -182,9 +182,9 @@ public interface IPodCallObserver
 public sealed record PodCall(bool IsAdd, PodRef Pod, string Container, int Code, string Message, CorrelationId Correlation);
 
 /// <summary>Reads code and message back from a reply, for log and metrics.</summary>
-internal static class CniErrorPeek
+internal static class CniErrorReader
 {
-    public static (int Code, string Message) Of(CniResultFrame reply)
+    public static (int Code, string Message) Read(CniResultFrame reply)
     {
         if (reply.ExitCode == 0)
             return (0, "");

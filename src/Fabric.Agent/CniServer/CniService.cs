@@ -36,10 +36,10 @@ internal sealed class CniService(
     private async Task<CniResultFrame> AddAsync(CniRequest request, Sandbox sandbox, IpamInvoker? ipam, CancellationToken cancellationToken)
     {
         foreach (var step in steps)
-            request = await step.CompleteAsync(request, cancellationToken);
+            request = await step.EnrichAsync(request, cancellationToken);
         var (result, error) = await interfaces.AddAsync(request, sandbox, ipam, cancellationToken);
         return result is not null
-            ? CniReply.Added(result.After(request.Configuration.PrevResult), request.Configuration.CniVersion)
+            ? CniReply.Added(result.MergeInto(request.Configuration.PrevResult), request.Configuration.CniVersion)
             : CniReply.Failed(error!, request.Configuration.CniVersion);
     }
 }
@@ -48,11 +48,11 @@ internal sealed class CniService(
 /// <param name="MtuBytes">The tunnels' MTU; a configuration may ask for less.</param>
 /// <param name="Network">The default network's name in persistence ids.</param>
 /// <param name="PodCidrs">This node's blocks of the default network.</param>
-/// <param name="AlwaysReached">
+/// <param name="ClusterDestinations">
 /// The destinations that pods reach over the default network even if their default route uses another interface: other pods, Services and this node.
 /// </param>
 public sealed record CniSettings(string Bridge, string Network, int MtuBytes, string BootId, ImmutableArray<PersistenceId> Pools,
-    ImmutableArray<Cidr> PodCidrs, ImmutableArray<Cidr> AlwaysReached)
+    ImmutableArray<Cidr> PodCidrs, ImmutableArray<Cidr> ClusterDestinations)
 {
     /// <summary>The MTU on the default network, if it is not the tunnels'.</summary>
     public int? DirectMtuBytes { get; init; }

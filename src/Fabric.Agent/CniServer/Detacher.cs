@@ -8,7 +8,7 @@ using Fabric.Messages;
 namespace Fabric.Agent.CniServer;
 
 /// <summary>Detaches an attachment of any plugin, also while Open vSwitch or the journal is unavailable. Lives on the event loop.</summary>
-public sealed class Detacher(IEntityHost host, Reconciler reconciler, DetachWithoutJournal withoutJournal, PendingAdds pending)
+public sealed class Detacher(IEntityHost host, Reconciler reconciler, UnjournalledDetacher withoutJournal, PendingAdds pending)
 {
     private const string OvsUnavailable = "Open vSwitch does not answer; the detachment continues when it answers again";
 
@@ -16,7 +16,7 @@ public sealed class Detacher(IEntityHost host, Reconciler reconciler, DetachWith
     public async Task<CniError?> DelAsync(CniRequest request, CancellationToken cancellationToken)
     {
         var attachment = request.Attachment!.Value;
-        pending.Detach(attachment);
+        pending.MarkDetached(attachment);
         var answer = await DetachAsync(request, "CNI DEL");
         var isRemoved = answer is AskResult.Unavailable && await TryWithoutJournalAsync(request, attachment, cancellationToken);
         if (isRemoved && !withoutJournal.IsNeeded)
@@ -40,16 +40,16 @@ public sealed class Detacher(IEntityHost host, Reconciler reconciler, DetachWith
         // Send the command even while Open vSwitch is down: a DEL of an attachment that does not exist succeeds without it.
         if (!reconciler.IsInSync)
             return WithOvsReason(await host.AskPortAsync(request, command, OvsOutageTimeout.MaxOutage));
-        var end = new TaskCompletionSource<AskResult>(TaskCreationOptions.RunContinuationsAsynchronously);
-        _ = ForwardAsync(host.AskPortAsync(request, command), end);
-        using (reconciler.OutageExpired.Register(() => end.TrySetResult(new AskResult.Unavailable(OvsUnavailable))))
-            return await end.Task;
+        var completion = new TaskCompletionSource<AskResult>(TaskCreationOptions.RunContinuationsAsynchronously);
+        _ = ForwardAsync(host.AskPortAsync(request, command), completion);
+        using (reconciler.OutageExpired.Register(() => completion.TrySetResult(new AskResult.Unavailable(OvsUnavailable))))
+            return await completion.Task;
 
         AskResult WithOvsReason(AskResult result) =>
             result is AskResult.Unavailable && !reconciler.IsInSync ? new AskResult.Unavailable(OvsUnavailable) : result;
     }
 
-    private static async Task ForwardAsync(Task<AskResult> ask, TaskCompletionSource<AskResult> end) => end.TrySetResult(await ask);
+    private static async Task ForwardAsync(Task<AskResult> ask, TaskCompletionSource<AskResult> completion) => completion.TrySetResult(await ask);
 
     private async Task<bool> TryWithoutJournalAsync(CniRequest request, AttachmentId attachment, CancellationToken cancellationToken)
     {

@@ -8,7 +8,7 @@ namespace Fabric.Agent.CniServer;
 
 /// <summary>The plugin for interfaces on Fabric's own bridge. Lives on the event loop.</summary>
 internal sealed class FabricPlugin(
-    NodeFold fold, ISwitch ovs, Func<Readiness> readiness, HostPortClaims hostPorts, Attacher attacher, AttachmentCheck check, Detacher detacher)
+    NodeProjection projection, ISwitch ovs, Func<Readiness> readiness, HostPortClaims hostPorts, Attacher attacher, AttachmentCheck check, Detacher detacher)
     : IInterfacePlugin
 {
     public bool Serves(CniConfiguration configuration) => configuration.Extension is null;
@@ -16,8 +16,8 @@ internal sealed class FabricPlugin(
     public async Task<(CniResult? Result, CniError? Error)> AddAsync(
         CniRequest request, Sandbox sandbox, IpamInvoker? ipam, CancellationToken cancellationToken)
     {
-        if (readiness() is { IsReady: false, IsFull: false } now)
-            return (null, CniErrors.TryAgainLater(now.Reason, request.Correlation));
+        if (readiness() is { IsReady: false, IsPoolExhausted: false } status)
+            return (null, CniErrors.TryAgainLater(status.Reason, request.Correlation));
         if (request.Configuration.Ipam?.Type == "dhcp")
         {
             return (null, CniErrors.UnsupportedField("ipam.type", "dhcp",
@@ -32,8 +32,8 @@ internal sealed class FabricPlugin(
             return (null, CniErrors.UnsupportedField("runtimeConfig.bandwidth.egressRate", $"{egress.BitsPerSecond}",
                 "this host's Open vSwitch has no meters, which need Linux 4.15; remove the limit", request.Correlation));
         }
-        if (hostPorts.Claim(annotated) is { } taken)
-            return (null, taken);
+        if (hostPorts.Claim(annotated) is { } portError)
+            return (null, portError);
         try
         {
             return await attacher.AttachAsync(annotated, sandbox, ipam, cancellationToken);
@@ -49,33 +49,33 @@ internal sealed class FabricPlugin(
 
     // Call the IPAM plugin even if Fabric has no record of the attachment: the plugin may hold an older lease.
     public async Task<CniError?> DelAsync(CniRequest request, Sandbox? sandbox, IpamInvoker? ipam, CancellationToken cancellationToken) =>
-        await detacher.DelAsync(request, cancellationToken) ?? (ipam is null ? null : await ipam.ForwardPlainAsync(cancellationToken));
+        await detacher.DelAsync(request, cancellationToken) ?? (ipam is null ? null : await ipam.ForwardWithoutResultAsync(cancellationToken));
 
     public async Task<CniError?> StatusAsync(CniRequest request, IpamInvoker? ipam, CancellationToken cancellationToken)
     {
-        var now = readiness();
-        if (!now.IsReady)
+        var status = readiness();
+        if (!status.IsReady)
         {
-            return now.Code == (int)CniErrorCode.NotAvailableAndImpaired
-                ? CniErrors.NotAvailableAndImpaired(now.Reason, request.Correlation)
-                : CniErrors.NotAvailable(now.Reason, request.Correlation);
+            return status.Code == (int)CniErrorCode.NotAvailableAndImpaired
+                ? CniErrors.NotAvailableAndImpaired(status.Reason, request.Correlation)
+                : CniErrors.NotAvailable(status.Reason, request.Correlation);
         }
-        return ipam is null ? null : await ipam.ForwardPlainAsync(cancellationToken);
+        return ipam is null ? null : await ipam.ForwardWithoutResultAsync(cancellationToken);
     }
 
     /// <summary>Completes the configuration with the pod's annotations.</summary>
     private (CniRequest? Request, CniError? Error) Annotate(CniRequest request)
     {
-        if (request is not { Annotations: { } annotations, Args.Pod: { } pod } || request.Attachment!.Value.IfName.Value != PodAnnotations.Interface)
+        if (request is not { Annotations: { } annotations, Args.Pod: { } pod } || request.Attachment!.Value.IfName.Value != PodAnnotations.PrimaryInterface)
             return (request, null);
-        var (configuration, error) = AnnotatedConfiguration.Of(request.Configuration, annotations, pod, request.Correlation);
+        var (configuration, error) = AnnotatedConfiguration.Apply(request.Configuration, annotations, pod, request.Correlation);
         if (configuration is null || ReferenceEquals(configuration, request.Configuration))
             return (configuration is null ? null : request, error);
         // The annotations can't be read. A repeated ADD with the same configuration then keeps those of the first ADD.
-        if (configuration.Annotations == AnnotationUse.Unread
-            && fold.State.Ports.GetValueOrDefault(request.Attachment!.Value)?.Request is { } before
+        if (configuration.Annotations == AppliedAnnotations.Unread
+            && projection.State.Ports.GetValueOrDefault(request.Attachment!.Value)?.Request is { } before
             && ConfigurationDigest.IsWithAnnotations(before.ConfigurationDigest, configuration.Digest))
-            configuration = configuration with { Digest = before.ConfigurationDigest, Annotations = AnnotationUse.None };
+            configuration = configuration with { Digest = before.ConfigurationDigest, Annotations = AppliedAnnotations.None };
         return (request with { Configuration = configuration }, null);
     }
 }

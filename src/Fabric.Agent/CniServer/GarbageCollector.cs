@@ -6,16 +6,16 @@ using Fabric.Entities;
 namespace Fabric.Agent.CniServer;
 
 /// <summary>Answers GC: detaches a network's attachments that the runtime no longer knows. Lives on the event loop.</summary>
-internal sealed class GarbageCollector(NodeFold fold, Detacher detacher, PodInterfaces interfaces, IEnumerable<IInterfacePlugin> plugins)
+internal sealed class GarbageCollector(NodeProjection projection, Detacher detacher, PodInterfaces interfaces, IEnumerable<IInterfacePlugin> plugins)
 {
     public async Task<CniError?> CollectAsync(CniRequest request, IpamInvoker? ipam, CancellationToken cancellationToken)
     {
         var valid = request.ValidAttachments.ToHashSet();
         var network = request.Configuration.Network;
         // An ADD in progress is not in the runtime's list yet.
-        var stale = fold.State.Ports
-            .Where(p => p.Value.Request!.Network == network && !valid.Contains(p.Key) && !valid.Contains(PodInterfaces.FirstOf(p.Value.Request))
-                && p.Value.Stage is not (PortStage.Requested or PortStage.Plumbing) && !interfaces.IsAdding(PodInterfaces.FirstOf(p.Value.Request)))
+        var stale = projection.State.Ports
+            .Where(p => p.Value.Request!.Network == network && !valid.Contains(p.Key) && !valid.Contains(PodInterfaces.PrimaryOf(p.Value.Request))
+                && p.Value.Stage is not (PortStage.Requested or PortStage.Plumbing) && !interfaces.IsAdding(PodInterfaces.PrimaryOf(p.Value.Request)))
             .Select(p => p.Key)
             .ToArray();
         var asks = stale.Select(a => (Attachment: a, Answer: detacher.DetachAsync(request with { Attachment = a }, "CNI GC"))).ToArray();
@@ -26,8 +26,8 @@ internal sealed class GarbageCollector(NodeFold fold, Detacher detacher, PodInte
                 failures.Add($"{attachment}: {await answer}");
         }
         foreach (var plugin in plugins)
-            await plugin.CollectedAsync(stale);
-        if (ipam is not null && await ipam.ForwardPlainAsync(cancellationToken) is { } error)
+            await plugin.OnGarbageCollectedAsync(stale);
+        if (ipam is not null && await ipam.ForwardWithoutResultAsync(cancellationToken) is { } error)
             failures.Add(error.Message);
         return failures.Count == 0 ? null : CniErrors.GarbageRemains(network, failures, request.Correlation);
     }

@@ -11,7 +11,7 @@ namespace Fabric.Agent.CniServer;
 /// Lives on the event loop. The node's state records which pod owns a port; a claim covers the time until the attachment is in that state. A pod that is being
 /// detached owns no ports, because its rules are removed first.
 /// </remarks>
-internal sealed class HostPortClaims(NodeFold fold, Func<CniSettings> settings)
+internal sealed class HostPortClaims(NodeProjection projection, Func<CniSettings> settings)
 {
     private readonly Dictionary<AttachmentId, CniRequest> _pending = [];
 
@@ -41,7 +41,7 @@ internal sealed class HostPortClaims(NodeFold fold, Func<CniSettings> settings)
     }
 
     private IEnumerable<(AttachmentId Attachment, ImmutableArray<HostPort> Ports, PodRef? Pod)> PortsInUse() =>
-        fold.State.Ports.Values.Where(p => p is { IsOrphaned: false, Stage: PortStage.Requested or PortStage.Plumbing or PortStage.Ready })
+        projection.State.Ports.Values.Where(p => p is { IsOrphaned: false, Stage: PortStage.Requested or PortStage.Plumbing or PortStage.Ready })
             .Select(p => (p.Request!.Attachment, p.Request.Runtime.HostPorts, p.Request.Pod))
             .Concat(_pending.Select(u => (u.Key, u.Value.Configuration.Runtime.HostPorts, u.Value.Args.Pod)));
 
@@ -58,9 +58,9 @@ internal sealed class HostPortClaims(NodeFold fold, Func<CniSettings> settings)
             return CniErrors.InvalidConfiguration(
                 Key, $"hostIP {hostIp}", $"of another family: pods have no {(hostIp.IsV6 ? "IPv6" : "IPv4")} addresses here", request.Correlation);
         }
-        return fold.State.Bridge.Configured is { Overlay: not OverlayKind.Gre } bridge
-            && ports.FirstOrDefault(p => p.Protocol == "udp" && p.Port == bridge.OverlayPort) is { } tunnels
-            ? CniErrors.InvalidConfiguration(Key, tunnels.ToString(), "another port: the tunnels between the nodes use this one", request.Correlation)
+        return projection.State.Bridge.Configured is { Overlay: not OverlayKind.Gre } bridge
+            && ports.FirstOrDefault(p => p.Protocol == "udp" && p.Port == bridge.OverlayPort) is { } tunnelPort
+            ? CniErrors.InvalidConfiguration(Key, tunnelPort.ToString(), "another port: the tunnels between the nodes use this one", request.Correlation)
             : null;
     }
 }

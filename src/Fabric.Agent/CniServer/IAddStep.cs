@@ -6,13 +6,13 @@ namespace Fabric.Agent.CniServer;
 public interface IAddStep
 {
     /// <summary>Adds the feature's data about the pod to the runtime's request. Runs first, once for each call.</summary>
-    ValueTask<CniRequest> CompleteAsync(CniRequest request, CancellationToken cancellationToken) => new(request);
+    ValueTask<CniRequest> EnrichAsync(CniRequest request, CancellationToken cancellationToken) => new(request);
 
     /// <summary>Runs for each interface, before its IPAM plugin runs and before its attachment is journalled. An error refuses the ADD.</summary>
     ValueTask<CniError?> PrepareAsync(CniRequest request, CancellationToken cancellationToken) => default;
 
     /// <summary>Called for each interface on Fabric's bridge once it forwards.</summary>
-    void Attached(CniRequest request)
+    void OnAttached(CniRequest request)
     {
     }
 }

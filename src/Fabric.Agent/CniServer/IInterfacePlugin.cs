@@ -20,5 +20,5 @@ public interface IInterfacePlugin
     Task<CniError?> StatusAsync(CniRequest request, IpamInvoker? ipam, CancellationToken cancellationToken);
 
     /// <summary>Called after GC has detached these attachments, whichever plugin created them.</summary>
-    Task CollectedAsync(IEnumerable<AttachmentId> attachments) => Task.CompletedTask;
+    Task OnGarbageCollectedAsync(IEnumerable<AttachmentId> attachments) => Task.CompletedTask;
 }

@@ -8,12 +8,12 @@ namespace Fabric.Agent.CniServer;
 public interface IPodAddressSource
 {
     /// <summary>Called for each interface on Fabric's bridge, before its attachment is journalled.</summary>
-    /// <param name="wanted">The attachment as it would be without the feature.</param>
+    /// <param name="desired">The attachment as it would be without the feature.</param>
     /// <returns>Both null to leave the attachment unchanged.</returns>
-    ValueTask<(AddressGrant? Grant, CniError? Error)> GrantAsync(CniRequest request, PortEvent.AttachmentRequested wanted, CancellationToken cancellationToken);
+    ValueTask<(AddressGrant? Grant, CniError? Error)> GrantAsync(CniRequest request, PortEvent.AttachmentRequested desired, CancellationToken cancellationToken);
 
     /// <summary>Called when the ADD has succeeded or failed.</summary>
-    void AddEnded(AttachmentId attachment);
+    void OnAddCompleted(AttachmentId attachment);
 }
 
 /// <summary>The pools and addresses that a feature has chosen for a pod's interface.</summary>

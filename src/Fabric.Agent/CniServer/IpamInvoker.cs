@@ -13,16 +13,16 @@ public sealed class IpamInvoker(ICniExecutor executor, CniRequest request)
     /// <summary>Forwards the call to the plugin.</summary>
     /// <exception cref="CniPeerException">The binary has disconnected.</exception>
     public async Task<IpamOutcome> ForwardAsync(CancellationToken cancellationToken) =>
-        await RunAsync(DelegatedIpam.Run(request, ++_lastExecId), cancellationToken);
+        await RunAsync(DelegatedIpam.ForwardFrame(request, ++_lastExecId), cancellationToken);
 
     /// <summary>Forwards an ADD. If a DEL came while the plugin ran, the addresses are returned to it at once.</summary>
     /// <exception cref="CniPeerException">The binary has disconnected.</exception>
-    public async Task<(IpamResult? Result, CniError? Error)> LeaseAsync(PendingAdds.Turn turn, CancellationToken cancellationToken)
+    public async Task<(IpamResult? Result, CniError? Error)> LeaseAsync(PendingAdds.AddLock addLock, CancellationToken cancellationToken)
     {
         var outcome = await ForwardAsync(cancellationToken);
         if (outcome is not IpamOutcome.Leased leased)
             return (null, ((IpamOutcome.Failed)outcome).Error);
-        if (!turn.IsDetached)
+        if (!addLock.IsDetached)
             return (leased.Result, null);
         await UndoAsync(cancellationToken);
         return (null, CniErrors.TryAgainLater($"{request.Attachment} was detached while being attached", request.Correlation));
@@ -30,17 +30,17 @@ public sealed class IpamInvoker(ICniExecutor executor, CniRequest request)
 
     /// <summary>Forwards a call that returns no addresses; null for success.</summary>
     /// <exception cref="CniPeerException">The binary has disconnected.</exception>
-    public async Task<CniError?> ForwardPlainAsync(CancellationToken cancellationToken) =>
+    public async Task<CniError?> ForwardWithoutResultAsync(CancellationToken cancellationToken) =>
         await ForwardAsync(cancellationToken) is IpamOutcome.Failed failed ? failed.Error : null;
 
     /// <summary>Releases the addresses that the plugin assigned for this ADD.</summary>
     /// <exception cref="CniPeerException">The binary has disconnected.</exception>
     public Task UndoAsync(CancellationToken cancellationToken) =>
-        RunAsync(DelegatedIpam.Undo(request, ++_lastExecId), cancellationToken);
+        RunAsync(DelegatedIpam.UndoFrame(request, ++_lastExecId), cancellationToken);
 
     /// <summary>The addresses and routes that a port should have.</summary>
     /// <param name="needsDefaultRoute">Whether the gateway of each family gets the default route if the plugin returned none.</param>
-    public static (ImmutableArray<AddressPrefix> Addresses, ImmutableArray<PodRoute> Routes) Shape(IpamResult result, bool needsDefaultRoute = false)
+    public static (ImmutableArray<AddressPrefix> Addresses, ImmutableArray<PodRoute> Routes) ToAddressesAndRoutes(IpamResult result, bool needsDefaultRoute = false)
     {
         var routes = result.Routes.Select(r => new PodRoute(r.Destination, r.Gateway
             ?? result.Ips.Where(i => i.Address.Address.IsV6 == r.Destination.IsV6).Select(i => i.Gateway).FirstOrDefault())).ToList();

@@ -6,39 +6,39 @@ namespace Fabric.Agent.CniServer;
 /// <remarks>Lives on the event loop, in memory only: a restarted agent finds no plugin of its own running.</remarks>
 public sealed class PendingAdds
 {
-    private readonly SortedDictionary<AttachmentId, Turn> _turns = [];
+    private readonly SortedDictionary<AttachmentId, AddLock> _locks = [];
 
-    public bool IsUnderWay(AttachmentId attachment) => _turns.ContainsKey(attachment);
+    public bool IsInProgress(AttachmentId attachment) => _locks.ContainsKey(attachment);
 
     /// <summary>Waits until no other ADD of the attachment is in progress, then blocks other ADDs until the result is disposed.</summary>
-    public async Task<Turn> TakeAsync(AttachmentId attachment, CancellationToken cancellationToken)
+    public async Task<AddLock> LockAsync(AttachmentId attachment, CancellationToken cancellationToken)
     {
-        while (_turns.TryGetValue(attachment, out var other))
-            await other.Ended.WaitAsync(cancellationToken);
-        return _turns[attachment] = new Turn(() => _turns.Remove(attachment));
+        while (_locks.TryGetValue(attachment, out var other))
+            await other.Released.WaitAsync(cancellationToken);
+        return _locks[attachment] = new AddLock(() => _locks.Remove(attachment));
     }
 
     /// <summary>Called when a DEL arrives. Addresses that the plugin assigns after that are released.</summary>
-    public void Detach(AttachmentId attachment)
+    public void MarkDetached(AttachmentId attachment)
     {
-        if (_turns.TryGetValue(attachment, out var turn))
-            turn.IsDetached = true;
+        if (_locks.TryGetValue(attachment, out var addLock))
+            addLock.IsDetached = true;
     }
 
     /// <summary>One ADD's lock on its attachment, held from before its IPAM plugin runs until the reply.</summary>
-    public sealed class Turn(Action end) : IDisposable
+    public sealed class AddLock(Action release) : IDisposable
     {
-        private readonly TaskCompletionSource _ended = new();
+        private readonly TaskCompletionSource _released = new();
 
-        public Task Ended => _ended.Task;
+        public Task Released => _released.Task;
 
         /// <summary>Whether a DEL arrived in the meantime.</summary>
         public bool IsDetached { get; set; }
 
         public void Dispose()
         {
-            end();
-            _ended.TrySetResult();
+            release();
+            _released.TrySetResult();
         }
     }
 }

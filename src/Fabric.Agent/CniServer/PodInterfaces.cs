@@ -13,7 +13,7 @@ namespace Fabric.Agent.CniServer;
 /// </summary>
 /// <remarks>Lives on the event loop.</remarks>
 internal sealed class PodInterfaces(
-    IEnumerable<IInterfacePlugin> plugins, NodeFold fold, Sandboxes sandboxes, Detacher detacher, DetachWithoutJournal withoutJournal,
+    IEnumerable<IInterfacePlugin> plugins, NodeProjection projection, Sandboxes sandboxes, Detacher detacher, UnjournalledDetacher withoutJournal,
     Func<CniSettings> settings)
 {
     private readonly PendingAdds _addsInProgress = new();
@@ -21,7 +21,7 @@ internal sealed class PodInterfaces(
     public IInterfacePlugin PluginOf(CniRequest request) => plugins.Single(plugin => plugin.Serves(request.Configuration));
 
     /// <summary>Whether an ADD with secondary interfaces is in progress for this attachment.</summary>
-    public bool IsAdding(AttachmentId first) => _addsInProgress.IsUnderWay(first);
+    public bool IsAdding(AttachmentId primary) => _addsInProgress.IsInProgress(primary);
 
     /// <summary>Creates the requested interface and its secondary interfaces. If one of them fails, all are rolled back.</summary>
     public async Task<(CniResult? Result, CniError? Error)> AddAsync(
@@ -30,39 +30,39 @@ internal sealed class PodInterfaces(
         var attachment = request.Attachment!.Value;
         if (request is not { Annotations.Interfaces: { } texts, Args.Pod: { } pod } || !CreatesSecondaries(request))
             return await AddOneAsync(request, sandbox, ipam, cancellationToken);
-        var (wanted, invalid) = FurtherInterfaceReader.Read(texts, pod, attachment.IfName, request.Correlation);
-        if (wanted is null)
+        var (requested, invalid) = SecondaryInterfaceReader.Read(texts, pod, attachment.IfName, request.Correlation);
+        if (requested is null)
             return (null, invalid);
-        using var addLock = await _addsInProgress.TakeAsync(attachment, cancellationToken);
-        var made = new List<CniRequest>();
-        var own = WithPrimarySettings(request, wanted);
+        using var addLock = await _addsInProgress.LockAsync(attachment, cancellationToken);
+        var created = new List<CniRequest>();
+        var primary = WithPrimarySettings(request, requested);
         // The kernel keeps the first of two default routes, so the interface that should have the default route comes first.
-        var first = wanted.Others.Where(o => o.IsDefaultGateway).ToArray();
-        var error = await AttachAllAsync(first);
+        var withDefaultRoute = requested.Secondaries.Where(o => o.IsDefaultGateway).ToArray();
+        var error = await AttachAllAsync(withDefaultRoute);
         CniResult? result = null;
         if (error is null)
         {
-            var isNew = !fold.State.Ports.ContainsKey(attachment);
-            (result, error) = await AddOneAsync(own, sandbox, ipam, cancellationToken);
+            var isNew = !projection.State.Ports.ContainsKey(attachment);
+            (result, error) = await AddOneAsync(primary, sandbox, ipam, cancellationToken);
             if (error is null && isNew)
-                made.Add(own);
+                created.Add(primary);
         }
-        error ??= await AttachAllAsync(wanted.Others.Except(first));
+        error ??= await AttachAllAsync(requested.Secondaries.Except(withDefaultRoute));
         if (error is null && addLock.IsDetached)
             error = CniErrors.TryAgainLater($"{attachment} was detached while being attached", request.Correlation);
         if (error is null)
             return (result, null);
-        await Task.WhenAll(made.Select(m => UndoAsync(m, sandbox)));
-        if (ipam is not null && made.Contains(own))
+        await Task.WhenAll(created.Select(m => UndoAsync(m, sandbox)));
+        if (ipam is not null && created.Contains(primary))
             await ipam.UndoAsync(cancellationToken);
         return (null, error);
 
-        async Task<CniError?> AttachAllAsync(IEnumerable<FurtherInterface> further)
+        async Task<CniError?> AttachAllAsync(IEnumerable<SecondaryInterface> secondary)
         {
-            var requests = further.Select(f => (Further: f, Request: RequestOf(f, request))).ToArray();
-            var isNew = requests.Select(r => !fold.State.Ports.ContainsKey(r.Request.Attachment!.Value)).ToArray();
+            var requests = secondary.Select(f => (Further: f, Request: RequestOf(f, request))).ToArray();
+            var isNew = requests.Select(r => !projection.State.Ports.ContainsKey(r.Request.Attachment!.Value)).ToArray();
             var errors = await Task.WhenAll(requests.Select(r => AttachAsync(r.Further, r.Request, sandbox, cancellationToken)));
-            made.AddRange(requests.Where((_, i) => errors[i] is null && isNew[i]).Select(r => r.Request));
+            created.AddRange(requests.Where((_, i) => errors[i] is null && isNew[i]).Select(r => r.Request));
             return Array.Find(errors, e => e is not null);
         }
     }
@@ -71,9 +71,9 @@ internal sealed class PodInterfaces(
     public async Task<CniError?> CheckAsync(CniRequest request, Sandbox sandbox, IpamInvoker? ipam, CancellationToken cancellationToken)
     {
         var error = await PluginOf(request).CheckAsync(request, sandbox, ipam, cancellationToken);
-        foreach (var further in SecondariesOf(request.Attachment!.Value))
+        foreach (var secondary in SecondariesOf(request.Attachment!.Value))
         {
-            var secondaryRequest = RequestOf(further, request);
+            var secondaryRequest = RequestOf(secondary, request);
             error ??= await PluginOf(secondaryRequest).CheckAsync(secondaryRequest, sandbox, null, cancellationToken);
         }
         return error;
@@ -83,23 +83,23 @@ internal sealed class PodInterfaces(
     public async Task<CniError?> DelAsync(CniRequest request, Sandbox? sandbox, IpamInvoker? ipam, CancellationToken cancellationToken)
     {
         var attachment = request.Attachment!.Value;
-        _addsInProgress.Detach(attachment);
+        _addsInProgress.MarkDetached(attachment);
         var others = SecondariesOf(attachment).Select(DelSecondaryAsync).ToArray();
         var error = await PluginOf(request).DelAsync(request, sandbox, ipam, cancellationToken);
         foreach (var other in others)
             error = await other is { } failure ? error ?? failure : error;
         return error;
 
-        async Task<CniError?> DelSecondaryAsync(AttachmentId further)
+        async Task<CniError?> DelSecondaryAsync(AttachmentId secondary)
         {
-            using var registration = sandbox is null ? null : sandboxes.Register(further, sandbox);
-            var secondaryRequest = RequestOf(further, request);
+            using var registration = sandbox is null ? null : sandboxes.Register(secondary, sandbox);
+            var secondaryRequest = RequestOf(secondary, request);
             return await PluginOf(secondaryRequest).DelAsync(secondaryRequest, sandbox, null, cancellationToken);
         }
     }
 
     /// <summary>The attachment that the runtime knows. For a secondary interface, that is the one whose ADD created it.</summary>
-    public static AttachmentId FirstOf(PortEvent.AttachmentRequested request) =>
+    public static AttachmentId PrimaryOf(PortEvent.AttachmentRequested request) =>
         request.Attachment with { IfName = request.MadeWith ?? request.Attachment.IfName };
 
     private async Task<(CniResult? Result, CniError? Error)> AddOneAsync(
@@ -115,55 +115,55 @@ internal sealed class PodInterfaces(
         return await PluginOf(request).AddAsync(request, sandbox, ipam, cancellationToken);
     }
 
-    private ImmutableArray<AttachmentId> SecondariesOf(AttachmentId first) =>
+    private ImmutableArray<AttachmentId> SecondariesOf(AttachmentId primary) =>
     [
-        .. fold.State.Ports.Where(p => p.Key.Container == first.Container && p.Value.Request!.MadeWith == first.IfName).Select(p => p.Key),
+        .. projection.State.Ports.Where(p => p.Key.Container == primary.Container && p.Value.Request!.MadeWith == primary.IfName).Select(p => p.Key),
     ];
 
     /// <summary>Whether this ADD creates the secondary interfaces: it is for the primary interface, or another plugin provides that interface.</summary>
-    private bool CreatesSecondaries(CniRequest request) => request.Attachment!.Value.IfName.Value == PodAnnotations.Interface
+    private bool CreatesSecondaries(CniRequest request) => request.Attachment!.Value.IfName.Value == PodAnnotations.PrimaryInterface
         || request.Configuration.Type == PodAnnotations.SecondaryType
-            && !fold.State.Ports.ContainsKey(request.Attachment.Value with { IfName = new InterfaceName(PodAnnotations.Interface) });
+            && !projection.State.Ports.ContainsKey(request.Attachment.Value with { IfName = new InterfaceName(PodAnnotations.PrimaryInterface) });
 
     /// <summary>The runtime's request, completed with the annotations' settings for the primary interface.</summary>
-    private CniRequest WithPrimarySettings(CniRequest request, FurtherInterfaces wanted)
+    private CniRequest WithPrimarySettings(CniRequest request, RequestedInterfaces requested)
     {
         var configuration = request.Configuration;
-        if (wanted.Own is { } own)
+        if (requested.Primary is { } primary)
         {
-            var (mac, ips) = (configuration.Mac ?? own.Mac, configuration.Ips);
-            if (ips.IsEmpty && configuration.Ipam is null && own.Address is { } address)
+            var (mac, ips) = (configuration.Mac ?? primary.Mac, configuration.Ips);
+            if (ips.IsEmpty && configuration.Ipam is null && primary.Address is { } address)
                 ips = [address];
-            configuration = configuration with { Mac = mac, Ips = ips, Digest = own.Digest(configuration.Digest) };
+            configuration = configuration with { Mac = mac, Ips = ips, Digest = primary.Digest(configuration.Digest) };
         }
         // Even if the default route uses another interface, the cluster is still reached through the primary interface.
-        var others = wanted.Others.SelectMany(o => o.DefaultRoutes).Select(r => r.Destination.IsV6).ToHashSet();
-        var cluster = settings().AlwaysReached.Where(c => others.Contains(c.IsV6)).Select(c => new WantedRoute(c, null));
-        return request with { Configuration = configuration, Routes = [.. wanted.OwnRoutes, .. cluster] };
+        var others = requested.Secondaries.SelectMany(o => o.DefaultRoutes).Select(r => r.Destination.IsV6).ToHashSet();
+        var cluster = settings().ClusterDestinations.Where(c => others.Contains(c.IsV6)).Select(c => new RequestedRoute(c, null));
+        return request with { Configuration = configuration, Routes = [.. requested.PrimaryRoutes, .. cluster] };
     }
 
-    private static CniRequest RequestOf(AttachmentId further, CniRequest request) =>
-        request with { Attachment = further, Configuration = request.Configuration with { Extension = null } };
+    private static CniRequest RequestOf(AttachmentId secondary, CniRequest request) =>
+        request with { Attachment = secondary, Configuration = request.Configuration with { Extension = null } };
 
-    private static CniRequest RequestOf(FurtherInterface further, CniRequest request) => request with
+    private static CniRequest RequestOf(SecondaryInterface secondary, CniRequest request) => request with
     {
-        Attachment = request.Attachment!.Value with { IfName = further.Name },
-        MadeWith = request.Attachment.Value.IfName,
-        Routes = further.AllRoutes,
+        Attachment = request.Attachment!.Value with { IfName = secondary.Name },
+        PrimaryInterface = request.Attachment.Value.IfName,
+        Routes = secondary.AllRoutes,
         Configuration = request.Configuration with
         {
-            VirtualNetwork = further.Network,
+            VirtualNetwork = secondary.Network,
             // Secondary interfaces are on Fabric's networks, regardless of the primary interface's network.
             Ipam = null,
             Extension = null,
             Runtime = RuntimeConfig.None,
-            Mac = further.Mac,
-            Ips = further.Address is { } address ? [address] : [],
-            Digest = further.Digest(request.Configuration.Digest),
+            Mac = secondary.Mac,
+            Ips = secondary.Address is { } address ? [address] : [],
+            Digest = secondary.Digest(request.Configuration.Digest),
         },
     };
 
-    private async Task<CniError?> AttachAsync(FurtherInterface further, CniRequest request, Sandbox sandbox, CancellationToken cancellationToken)
+    private async Task<CniError?> AttachAsync(SecondaryInterface secondary, CniRequest request, Sandbox sandbox, CancellationToken cancellationToken)
     {
         using var registration = sandboxes.Register(request.Attachment!.Value, sandbox);
         var (_, error) = await AddOneAsync(request, sandbox, null, cancellationToken);
@@ -176,17 +176,17 @@ internal sealed class PodInterfaces(
             CniErrorCode.InterfaceExists => ".interface",
             _ => "",
         };
-        var holder = error.Code == CniErrorCode.AddressUnavailable ? HolderOf(further) : null;
-        return CniErrors.At(further.Place + field, holder is null ? error : error with { Message = $"{error.Message}, of pod {holder}" });
+        var owner = error.Code == CniErrorCode.AddressUnavailable ? AddressOwnerOf(secondary) : null;
+        return CniErrors.WithLocation(secondary.Location + field, owner is null ? error : error with { Message = $"{error.Message}, of pod {owner}" });
     }
 
     /// <summary>The pod on this node that already has the address requested for an interface.</summary>
-    private PodRef? HolderOf(FurtherInterface further) => fold.State.Ports.Values
-        .FirstOrDefault(p => p.Request!.Virtual?.Network == further.Network && p.Addresses.Any(a => a.Address == further.Address))?.Request!.Pod;
+    private PodRef? AddressOwnerOf(SecondaryInterface secondary) => projection.State.Ports.Values
+        .FirstOrDefault(p => p.Request!.Virtual?.Network == secondary.Network && p.Addresses.Any(a => a.Address == secondary.Address))?.Request!.Pod;
 
-    private async Task UndoAsync(CniRequest made, Sandbox sandbox)
+    private async Task UndoAsync(CniRequest created, Sandbox sandbox)
     {
-        using var registration = sandboxes.Register(made.Attachment!.Value, sandbox);
-        await detacher.DetachAsync(made, "another interface of the pod could not be attached");
+        using var registration = sandboxes.Register(created.Attachment!.Value, sandbox);
+        await detacher.DetachAsync(created, "another interface of the pod could not be attached");
     }
 }

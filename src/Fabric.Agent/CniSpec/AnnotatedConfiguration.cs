@@ -12,44 +12,44 @@ namespace Fabric.Agent.CniSpec;
 internal static class AnnotatedConfiguration
 {
     /// <summary>The completed configuration, or the error (7) that names the annotation.</summary>
-    public static (CniConfiguration? Configuration, CniError? Error) Of(
+    public static (CniConfiguration? Configuration, CniError? Error) Apply(
         CniConfiguration configuration, PodAnnotations annotations, PodRef pod, CorrelationId correlation)
     {
         if (annotations.IsUnread)
-            return (configuration with { Annotations = AnnotationUse.Unread }, null);
+            return (configuration with { Annotations = AppliedAnnotations.Unread }, null);
         if (annotations.IsEmpty)
             return (configuration, null);
-        var (mac, ips, network, use) = (configuration.Mac, configuration.Ips, configuration.VirtualNetwork, AnnotationUse.None);
+        var (mac, ips, network, use) = (configuration.Mac, configuration.Ips, configuration.VirtualNetwork, AppliedAnnotations.None);
         if (annotations.Mac is { } macText && mac is null)
         {
             if (!MacRule.TryParse(macText, out var parsed))
-                return Wrong(PodAnnotations.MacKey, macText, MacRule.Text);
-            (mac, use) = (parsed, use | AnnotationUse.Mac);
+                return Invalid(PodAnnotations.MacKey, macText, MacRule.Text);
+            (mac, use) = (parsed, use | AppliedAnnotations.Mac);
         }
         if (annotations.Addresses is { } addressesText && ips.IsEmpty)
         {
             if (configuration.Ipam is { } ipam)
-                return Wrong(PodAnnotations.AddressesKey, addressesText, $"absent: IPAM plugin {ipam.Type} assigns the addresses");
+                return Invalid(PodAnnotations.AddressesKey, addressesText, $"absent: IPAM plugin {ipam.Type} assigns the addresses");
             ips = Addresses(addressesText);
             if (ips.IsEmpty)
-                return Wrong(PodAnnotations.AddressesKey, addressesText, "an IP address, or one of each family with a comma between them");
-            use |= AnnotationUse.Addresses;
+                return Invalid(PodAnnotations.AddressesKey, addressesText, "an IP address, or one of each family with a comma between them");
+            use |= AppliedAnnotations.Addresses;
         }
-        if (annotations.Network is { } networkText && !configuration.NamesNetwork)
+        if (annotations.Network is { } networkText && !configuration.HasNetworkKey)
         {
             if (!NetworkName.TryParse(networkText, null, out var name))
-                return Wrong(PodAnnotations.NetworkKey, networkText, "a virtual network's name, as fabric network list shows it");
+                return Invalid(PodAnnotations.NetworkKey, networkText, "a virtual network's name, as fabric network list shows it");
             if (name.Value != VtepMesh.DefaultNetwork)
             {
                 if (configuration.Ipam is { } ipam)
                 {
-                    return Wrong(PodAnnotations.NetworkKey, networkText,
+                    return Invalid(PodAnnotations.NetworkKey, networkText,
                         $"absent: IPAM plugin {ipam.Type} assigns the addresses, and a virtual network does so itself");
                 }
-                (network, use) = (name, use | AnnotationUse.Network);
+                (network, use) = (name, use | AppliedAnnotations.Network);
             }
         }
-        return use == AnnotationUse.None
+        return use == AppliedAnnotations.None
             ? (configuration, null)
             : (configuration with
             {
@@ -57,10 +57,10 @@ internal static class AnnotatedConfiguration
                 Ips = ips,
                 VirtualNetwork = network,
                 Annotations = use,
-                Digest = ConfigurationDigest.With(configuration.Digest, use, mac, ips, network),
+                Digest = ConfigurationDigest.WithAnnotations(configuration.Digest, use, mac, ips, network),
             }, null);
 
-        (CniConfiguration?, CniError?) Wrong(string key, string value, string rule) =>
+        (CniConfiguration?, CniError?) Invalid(string key, string value, string rule) =>
             (null, CniErrors.InvalidConfiguration($"annotation {key} of pod {pod}", $"\"{value}\"", rule, correlation));
     }
 
@@ -70,7 +70,7 @@ internal static class AnnotatedConfiguration
         var addresses = ImmutableArray.CreateBuilder<IpAddress>(2);
         foreach (var item in text.Split(',', StringSplitOptions.TrimEntries))
         {
-            if (!CniArgs.TryAddress(item, out var address) || addresses.Any(a => a.IsV6 == address.IsV6))
+            if (!CniArgs.TryParseAddress(item, out var address) || addresses.Any(a => a.IsV6 == address.IsV6))
                 return [];
             addresses.Add(address);
         }

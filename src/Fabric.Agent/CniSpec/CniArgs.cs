@@ -61,7 +61,7 @@ public sealed record CniArgs(PodRef? Pod, string InfraContainerId, MacAddress? M
                     ips = [];
                     foreach (var item in value.Split(','))
                     {
-                        if (!TryAddress(item, out var parsedIp))
+                        if (!TryParseAddress(item, out var parsedIp))
                         {
                             fault = $"CNI_ARGS: IP '{item}' must be an IP address, with or without a prefix length";
                             return null;
@@ -76,7 +76,7 @@ public sealed record CniArgs(PodRef? Pod, string InfraContainerId, MacAddress? M
     }
 
     /// <summary>Parses a requested address, with or without a prefix length. The length is dropped, because the pool determines it.</summary>
-    internal static bool TryAddress(string text, out IpAddress address)
+    internal static bool TryParseAddress(string text, out IpAddress address)
     {
         if (AddressPrefix.TryParse(text, null, out var prefix))
         {

@@ -14,7 +14,7 @@ namespace Fabric.Agent.CniSpec;
 /// <param name="Digest">Identifies the settings that an attachment depends on; see <see cref="ConfigurationDigest"/>.</param>
 /// <param name="Raw">The bytes from stdin, which delegated plugins receive unchanged.</param>
 /// <param name="VirtualNetwork">The key <c>network</c>; null for the default network.</param>
-/// <param name="NamesNetwork">The key <c>network</c> is present, <c>default</c> included.</param>
+/// <param name="HasNetworkKey">The key <c>network</c> is present, <c>default</c> included.</param>
 /// <param name="Annotations">The parts that come from the pod's annotations.</param>
 public sealed record CniConfiguration(
     string CniVersion,
@@ -30,8 +30,8 @@ public sealed record CniConfiguration(
     string Digest,
     ReadOnlyMemory<byte> Raw,
     NetworkName? VirtualNetwork = null,
-    bool NamesNetwork = false,
-    AnnotationUse Annotations = AnnotationUse.None)
+    bool HasNetworkKey = false,
+    AppliedAnnotations Annotations = AppliedAnnotations.None)
 {
     /// <summary>
     /// The settings that another plugin's <see cref="ConfigurationReader"/> has read from its own keys; null if Fabric's plugin serves the call.

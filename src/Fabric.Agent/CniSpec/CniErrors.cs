@@ -12,7 +12,7 @@ public static class CniErrors
     public static CniError IncompatibleVersion(string version, CorrelationId correlation)
     {
         var supported = string.Join(", ", CniProtocol.SupportedVersions.ToArray());
-        return Make(
+        return Create(
             CniErrorCode.IncompatibleVersion,
             $"cniVersion '{version}' is not supported; set one of {supported}",
             correlation);
@@ -20,10 +20,10 @@ public static class CniErrors
 
     /// <summary>2: a key whose value asks for something that Fabric does not do.</summary>
     public static CniError UnsupportedField(string key, string value, string remedy, CorrelationId correlation) =>
-        Make(CniErrorCode.UnsupportedField, $"{key} = {value} is not supported: {remedy}", correlation);
+        Create(CniErrorCode.UnsupportedField, $"{key} = {value} is not supported: {remedy}", correlation);
 
     /// <summary>3: CHECK of an interface that is not attached.</summary>
-    public static CniError UnknownContainer(AttachmentId attachment, NetworkName network, CorrelationId correlation) => Make(
+    public static CniError UnknownContainer(AttachmentId attachment, NetworkName network, CorrelationId correlation) => Create(
         CniErrorCode.UnknownContainer,
         $"interface {attachment.IfName} of container {attachment.Container} is not attached to network {network}; "
             + "it needs no clean-up, ADD it again",
@@ -32,10 +32,10 @@ public static class CniErrors
     /// <summary>4: a CNI_* variable is missing or invalid.</summary>
     /// <param name="fault">Names the variable.</param>
     public static CniError InvalidEnvironment(string fault, CorrelationId correlation) =>
-        Make(CniErrorCode.InvalidEnvironment, "invalid environment: " + fault, correlation);
+        Create(CniErrorCode.InvalidEnvironment, "invalid environment: " + fault, correlation);
 
     /// <summary>4: CNI_NETNS is the node's own network namespace, in which no pod interface may be created.</summary>
-    public static CniError HostNamespace(string path, CorrelationId correlation) => Make(
+    public static CniError HostNamespace(string path, CorrelationId correlation) => Create(
         CniErrorCode.InvalidEnvironment,
         $"CNI_NETNS '{path}' is the node's own network namespace; pods with hostNetwork must not be attached",
         correlation);
@@ -43,37 +43,37 @@ public static class CniErrors
     /// <summary>5: reading, writing, the kernel or Open vSwitch failed.</summary>
     /// <param name="operation">The attempted operation, as a clause: <c>making veth fab0a1b2c3d4e5f</c>.</param>
     public static CniError InputOutput(string operation, string cause, CorrelationId correlation) =>
-        Make(CniErrorCode.InputOutput, $"{operation} failed: {cause}", correlation);
+        Create(CniErrorCode.InputOutput, $"{operation} failed: {cause}", correlation);
 
     /// <summary>6: the input can't be decoded.</summary>
-    public static CniError Undecodable(string what, string cause, CorrelationId correlation) =>
-        Make(CniErrorCode.Undecodable, $"{what} can't be decoded: {cause}", correlation);
+    public static CniError Undecodable(string subject, string cause, CorrelationId correlation) =>
+        Create(CniErrorCode.Undecodable, $"{subject} can't be decoded: {cause}", correlation);
 
     /// <summary>7: a configuration key's value is wrong.</summary>
     /// <param name="value">The value as written in the configuration; null if the key is missing.</param>
     /// <param name="rule">The rule that the value must meet.</param>
-    public static CniError InvalidConfiguration(string key, string? value, string rule, CorrelationId correlation) => Make(
+    public static CniError InvalidConfiguration(string key, string? value, string rule, CorrelationId correlation) => Create(
         CniErrorCode.InvalidConfiguration,
-        value is null ? $"{key} is missing: it must be {rule}" : $"{key} = {Short(value)} is invalid: it must be {rule}",
+        value is null ? $"{key} is missing: it must be {rule}" : $"{key} = {Truncate(value)} is invalid: it must be {rule}",
         correlation);
 
     /// <summary>11: a temporary condition.</summary>
     public static CniError TryAgainLater(string condition, CorrelationId correlation) =>
-        Make(CniErrorCode.TryAgainLater, condition + "; try again later", correlation);
+        Create(CniErrorCode.TryAgainLater, condition + "; try again later", correlation);
 
     /// <summary>50: STATUS, ADD can't be served.</summary>
     public static CniError NotAvailable(string reason, CorrelationId correlation) =>
-        Make(CniErrorCode.NotAvailable, "new pods can't be attached: " + reason, correlation);
+        Create(CniErrorCode.NotAvailable, "new pods can't be attached: " + reason, correlation);
 
     /// <summary>51: STATUS, ADD can't be served and existing pods are affected too.</summary>
-    public static CniError NotAvailableAndImpaired(string reason, CorrelationId correlation) => Make(
+    public static CniError NotAvailableAndImpaired(string reason, CorrelationId correlation) => Create(
         CniErrorCode.NotAvailableAndImpaired,
         "new pods can't be attached, and existing pods may have lost connectivity: " + reason,
         correlation);
 
     /// <summary>100: the node's block of the network has no free address.</summary>
     /// <param name="cause">Names the block and how many of its addresses are held.</param>
-    public static CniError PoolExhausted(NetworkName network, string cause, CorrelationId correlation) => Make(
+    public static CniError PoolExhausted(NetworkName network, string cause, CorrelationId correlation) => Create(
         CniErrorCode.PoolExhausted,
         $"network {network} has no free address left on this node, {cause}; "
             + "delete pods, or create a PodIPPool with overflow: true (a virtual network grows after fabric upgrade finalize)",
@@ -81,73 +81,73 @@ public static class CniErrors
 
     /// <summary>101: the bridge has no working port for the pod.</summary>
     public static CniError PortFailed(string port, string cause, CorrelationId correlation) =>
-        Make(CniErrorCode.PortFailed, $"port {port} could not be created: {cause}", correlation);
+        Create(CniErrorCode.PortFailed, $"port {port} could not be created: {cause}", correlation);
 
     /// <summary>103: binary and agent speak different versions of the wire frame.</summary>
-    public static CniError ProtocolMismatch(int binary, int agent, CorrelationId correlation) => Make(
+    public static CniError ProtocolMismatch(int binary, int agent, CorrelationId correlation) => Create(
         CniErrorCode.ProtocolMismatch,
         Text($"fabric-cni speaks protocol version {binary} and the fabric agent version {agent}: ")
             + "install the binary that came with the running agent",
         correlation);
 
     /// <summary>104: the pod already has an interface of that name.</summary>
-    public static CniError InterfaceExists(InterfaceName name, string sandbox, CorrelationId correlation) => Make(
+    public static CniError InterfaceExists(InterfaceName name, string sandbox, CorrelationId correlation) => Create(
         CniErrorCode.InterfaceExists,
         $"interface {name} exists already in {sandbox} and is not this attachment's; choose another CNI_IFNAME or remove it",
         correlation);
 
     /// <summary>105: a repeated ADD that differs from the first.</summary>
     /// <param name="difference">For example <c>its configuration has changed</c>.</param>
-    public static CniError AttachedDifferently(AttachmentId attachment, string difference, CorrelationId correlation) => Make(
+    public static CniError AttachedDifferently(AttachmentId attachment, string difference, CorrelationId correlation) => Create(
         CniErrorCode.AttachedDifferently,
         $"{attachment} is already attached, and {difference}; DEL it, then ADD it again",
         correlation);
 
     /// <summary>106: CHECK found differences that a reconcile pass could not repair.</summary>
     public static CniError AttachmentDiffers(
-        AttachmentId attachment, IReadOnlyList<string> differences, CorrelationId correlation) => Make(
+        AttachmentId attachment, IReadOnlyList<string> differences, CorrelationId correlation) => Create(
         CniErrorCode.AttachmentDiffers,
         $"{attachment} differs from the result of its ADD: {string.Join("; ", differences)}; recreate the pod",
         correlation);
 
     /// <summary>107: a delegated plugin failed without returning a CNI error.</summary>
     public static CniError DelegateFailed(string plugin, string cause, CorrelationId correlation, string log = "") =>
-        Make(CniErrorCode.DelegateFailed, $"IPAM plugin {plugin} failed: {cause}", correlation, Short(log));
+        Create(CniErrorCode.DelegateFailed, $"IPAM plugin {plugin} failed: {cause}", correlation, Truncate(log));
 
     /// <summary>The delegated plugin's own error, with the same code and the plugin's name added.</summary>
     public static CniError FromDelegate(string plugin, int code, string message, string details, CorrelationId correlation) =>
-        Make((CniErrorCode)code, $"IPAM plugin {plugin}: {message}", correlation, details);
+        Create((CniErrorCode)code, $"IPAM plugin {plugin}: {message}", correlation, details);
 
     /// <summary>108: GC continued after failures, and these attachments remain.</summary>
-    public static CniError GarbageRemains(NetworkName network, IReadOnlyList<string> failures, CorrelationId correlation) => Make(
+    public static CniError GarbageRemains(NetworkName network, IReadOnlyList<string> failures, CorrelationId correlation) => Create(
         CniErrorCode.GarbageRemains,
         Text($"{failures.Count} attachments of network {network} could not be collected: {string.Join("; ", failures)}; ")
             + "the next GC tries again",
         correlation);
 
     /// <summary>109: a specific address was requested and is not available.</summary>
-    public static CniError AddressUnavailable(IpAddress address, NetworkName network, string why, CorrelationId correlation) =>
-        Make(CniErrorCode.AddressUnavailable, $"address {address} of network {network} can't be assigned: {why}", correlation);
+    public static CniError AddressUnavailable(IpAddress address, NetworkName network, string reason, CorrelationId correlation) =>
+        Create(CniErrorCode.AddressUnavailable, $"address {address} of network {network} can't be assigned: {reason}", correlation);
 
     /// <summary>110: another pod uses the host port.</summary>
-    public static CniError HostPortTaken(HostPort port, string holder, CorrelationId correlation) => Make(
-        CniErrorCode.HostPortTaken, $"host port {port} is in use by {holder}; delete that pod, or choose another port", correlation);
+    public static CniError HostPortTaken(HostPort port, string owner, CorrelationId correlation) => Create(
+        CniErrorCode.HostPortTaken, $"host port {port} is in use by {owner}; delete that pod, or choose another port", correlation);
 
     /// <summary>An error of one interface among several.</summary>
-    /// <param name="place">Where the interface was requested: annotation, element and field.</param>
-    public static CniError At(string place, CniError error) => error with { Message = $"{place}: {error.Message}" };
+    /// <param name="location">Where the interface was requested: annotation, element and field.</param>
+    public static CniError WithLocation(string location, CniError error) => error with { Message = $"{location}: {error.Message}" };
 
     /// <summary>999: a bug. A bug report needs the correlation id.</summary>
     public static CniError Unclassified(string cause, CorrelationId correlation) =>
-        Make(CniErrorCode.Unclassified, $"unexpected failure of the fabric agent: {cause}; please report it", correlation);
+        Create(CniErrorCode.Unclassified, $"unexpected failure of the fabric agent: {cause}; please report it", correlation);
 
-    public static CniError Make(CniErrorCode code, string message, CorrelationId correlation, string more = "") =>
-        new(code, message, more.Length == 0 ? $"correlation {correlation}" : $"correlation {correlation}; {more}");
+    public static CniError Create(CniErrorCode code, string message, CorrelationId correlation, string details = "") =>
+        new(code, message, details.Length == 0 ? $"correlation {correlation}" : $"correlation {correlation}; {details}");
 
     private static string Text(FormattableString text) => text.ToString(CultureInfo.InvariantCulture);
 
     /// <summary>Shortens a value for a log line.</summary>
-    private static string Short(string value) => value.Length <= 400 ? value.Trim() : value[..400].Trim() + "…";
+    private static string Truncate(string value) => value.Length <= 400 ? value.Trim() : value[..400].Trim() + "…";
 }
 
 /// <summary>A CNI error as a value, as the runtime's log will show it. Created only by <see cref="CniErrors"/>.</summary>

@@ -27,26 +27,26 @@ public static class CniJson
     public static JsonElement? Object(JsonElement json, string name, string path = "") =>
         Member(json, name) is not { } member ? null
         : member.ValueKind == JsonValueKind.Object ? member
-        : throw Wrong(path + name, member, "an object");
+        : throw Invalid(path + name, member, "an object");
 
     public static IEnumerable<JsonElement> Array(JsonElement json, string name, string path = "") =>
         Member(json, name) is not { } member ? []
         : member.ValueKind == JsonValueKind.Array ? member.EnumerateArray()
-        : throw Wrong(path + name, member, "a list");
+        : throw Invalid(path + name, member, "a list");
 
     public static string String(JsonElement json, string name, string path = "") =>
         Member(json, name) is not { } member ? "" : Text(member, path + name);
 
     public static string Text(JsonElement member, string key) => member.ValueKind == JsonValueKind.String
         ? member.GetString()!
-        : throw Wrong(key, member, "a string");
+        : throw Invalid(key, member, "a string");
 
     public static ImmutableArray<string> Strings(JsonElement json, string name, string path = "") =>
         [.. Array(json, name, path).Select(item => Text(item, path + name))];
 
     /// <summary>False if missing.</summary>
     public static bool Bool(JsonElement json, string name) => Member(json, name) is { } member
-        && (member.ValueKind is JsonValueKind.True or JsonValueKind.False ? member.GetBoolean() : throw Wrong(name, member, "true or false"));
+        && (member.ValueKind is JsonValueKind.True or JsonValueKind.False ? member.GetBoolean() : throw Invalid(name, member, "true or false"));
 
     /// <summary>An integer between the bounds, or null if missing.</summary>
     public static int? Int(JsonElement json, string name, int min, int max, string path = "")
@@ -55,17 +55,17 @@ public static class CniJson
             return null;
         return member.ValueKind == JsonValueKind.Number && member.TryGetInt32(out var value) && value >= min && value <= max
             ? value
-            : throw Wrong(path + name, member, FormattableString.Invariant($"an integer from {min} to {max}"));
+            : throw Invalid(path + name, member, FormattableString.Invariant($"an integer from {min} to {max}"));
     }
 
     /// <summary>A syntax error with a 1-based position, as in editors. The library counts from 0, and adds advice that is meant for programmers.</summary>
     public static string SyntaxFault(JsonException e)
     {
-        var what = e.Message.Split(" LineNumber:")[0].Replace(" which is not supported in this mode. Change the reader options", "", StringComparison.Ordinal);
-        return e is { LineNumber: { } line, BytePositionInLine: { } column } ? $"line {line + 1}, column {column + 1}: {what}" : what;
+        var message = e.Message.Split(" LineNumber:")[0].Replace(" which is not supported in this mode. Change the reader options", "", StringComparison.Ordinal);
+        return e is { LineNumber: { } line, BytePositionInLine: { } column } ? $"line {line + 1}, column {column + 1}: {message}" : message;
     }
 
-    public static CniJsonException Wrong(string key, JsonElement value, string rule) => new(key, value.GetRawText(), rule);
+    public static CniJsonException Invalid(string key, JsonElement value, string rule) => new(key, value.GetRawText(), rule);
 
     public static CniDns Dns(JsonElement json, string path) => Object(json, "dns", path) is not { } dns
         ? CniDns.Empty

@@ -25,14 +25,14 @@ public sealed record CniRequest(
     public PodAnnotations? Annotations { get; init; }
 
     /// <summary>The interface whose ADD also creates this one; null for the interface that the runtime requests.</summary>
-    public InterfaceName? MadeWith { get; init; }
+    public InterfaceName? PrimaryInterface { get; init; }
 
     /// <summary>Routes that the pod's annotations ask for.</summary>
-    public ImmutableArray<WantedRoute> Routes { get; init; } = [];
+    public ImmutableArray<RequestedRoute> Routes { get; init; } = [];
 
     /// <summary>Validates a call: environment (4), decoding (6), version (1), configuration (7), in this order.</summary>
     /// <param name="readers">For other plugins' configurations; a type that none of them serves is read as Fabric's own.</param>
-    public static CniParse Parse(CniRequestFrame frame, CorrelationId correlation, params IEnumerable<ConfigurationReader> readers)
+    public static CniParseResult Parse(CniRequestFrame frame, CorrelationId correlation, params IEnumerable<ConfigurationReader> readers)
     {
         ArgumentNullException.ThrowIfNull(frame);
         return new CniRequestParser(frame, correlation, readers).Parse();
@@ -50,16 +50,16 @@ public enum CniCommand
 }
 
 /// <summary>The outcome of <see cref="CniRequest.Parse"/>.</summary>
-public abstract record CniParse
+public abstract record CniParseResult
 {
-    private CniParse()
+    private CniParseResult()
     {
     }
 
     /// <summary>The call is well formed.</summary>
-    public sealed record Parsed(CniRequest Request) : CniParse;
+    public sealed record Parsed(CniRequest Request) : CniParseResult;
 
     /// <summary>The call is malformed; nothing may change.</summary>
     /// <param name="CniVersion">The version to write the error in; empty if the call names none.</param>
-    public sealed record Failed(CniError Error, string CniVersion) : CniParse;
+    public sealed record Failed(CniError Error, string CniVersion) : CniParseResult;
 }

@@ -14,17 +14,17 @@ internal sealed class CniRequestParser(CniRequestFrame frame, CorrelationId corr
 
     private string _version = "";
 
-    public CniParse Parse()
+    public CniParseResult Parse()
     {
         // Read the version first, although the environment is checked before it: errors are written in that version.
         _version = TopLevelJson.String(frame.Stdin.Span, "cniVersion") ?? "";
-        if (CniEnvironment.Fault(frame.Command, frame.ContainerId, frame.NetNsPath, frame.IfName, frame.Path) is { } fault)
+        if (CniEnvironment.Validate(frame.Command, frame.ContainerId, frame.NetNsPath, frame.IfName, frame.Path) is { } fault)
             return Fail(CniErrors.InvalidEnvironment(fault, correlation));
         if (Command() is not { } command)
             return Fail(CniErrors.InvalidEnvironment("CNI_COMMAND VERSION is answered by the binary", correlation));
         if (command is CniCommand.Add or CniCommand.Check && frame.NetNs != CniNetNs.Attached)
             return Fail(CniErrors.InvalidEnvironment($"CNI_NETNS '{frame.NetNsPath}' can't be opened", correlation));
-        if (CniArgs.Parse(frame.Args, out var argsFault, podOnly: Removes(command)) is not { } args)
+        if (CniArgs.Parse(frame.Args, out var argsFault, podOnly: IsTeardown(command)) is not { } args)
             return Fail(CniErrors.InvalidEnvironment(argsFault, correlation));
         if (!Utf8.IsValid(frame.Stdin.Span))
             return Fail(CniErrors.Undecodable("the network configuration", "it is not UTF-8", correlation));
@@ -60,9 +60,9 @@ internal sealed class CniRequestParser(CniRequestFrame frame, CorrelationId corr
         _ => null,
     };
 
-    private CniParse Fail(CniError error) => new CniParse.Failed(error, _version);
+    private CniParseResult Fail(CniError error) => new CniParseResult.Failed(error, _version);
 
-    private CniParse Parse(CniCommand command, CniArgs args, JsonElement json)
+    private CniParseResult Parse(CniCommand command, CniArgs args, JsonElement json)
     {
         if (Version(json) is not { } version)
             return Fail(CniErrors.IncompatibleVersion(_version.Length > 0 ? _version : CniJson.Strings(json, "cniVersions")[^1], correlation));
@@ -74,7 +74,7 @@ internal sealed class CniRequestParser(CniRequestFrame frame, CorrelationId corr
             ? new AttachmentId(new ContainerId(frame.ContainerId), new InterfaceName(frame.IfName))
             : null;
         var valid = command == CniCommand.Gc ? ValidAttachments(json) : [];
-        return new CniParse.Parsed(new CniRequest(
+        return new CniParseResult.Parsed(new CniRequest(
             command, attachment, frame.NetNsPath, frame.NetNs, args, configuration, valid, frame.Path, correlation));
     }
 
@@ -89,19 +89,19 @@ internal sealed class CniRequestParser(CniRequestFrame frame, CorrelationId corr
             return version;
         var others = CniJson.Strings(json, "cniVersions");
         return CniProtocol.SupportedVersions.ToArray().LastOrDefault(others.Contains)
-            ?? (version.Length == 0 && others.IsEmpty ? CniProtocol.UnnamedVersion : null);
+            ?? (version.Length == 0 && others.IsEmpty ? CniProtocol.DefaultCniVersion : null);
     }
 
     private CniConfiguration Configuration(CniCommand command, CniArgs args, JsonElement json)
     {
         var name = CniJson.Member(json, "name") ?? throw new CniJsonException("name", null, "the network's name");
-        if (NetworkName.Fault(CniJson.Text(name, "name")) is not null)
-            throw CniJson.Wrong("name", name, "letters, digits, '_', '.' and '-', at most 255, a letter or digit first");
+        if (NetworkName.Validate(CniJson.Text(name, "name")) is not null)
+            throw CniJson.Invalid("name", name, "letters, digits, '_', '.' and '-', at most 255, a letter or digit first");
         var type = CniJson.String(json, "type");
         if (type.Length == 0)
             throw new CniJsonException("type", CniJson.Member(json, "type")?.GetRawText(), "the plugin's file name");
-        var runtime = ReadFor(command, () => CniJson.Object(json, "runtimeConfig"), null);
-        var cniArgs = ReadFor(command, () => CniJson.Object(json, "args") is { } given ? CniJson.Object(given, "cni", "args.") : null, null);
+        var runtime = ReadOrDefault(command, () => CniJson.Object(json, "runtimeConfig"), null);
+        var cniArgs = ReadOrDefault(command, () => CniJson.Object(json, "args") is { } argsJson ? CniJson.Object(argsJson, "cni", "args.") : null, null);
         var reader = readers.FirstOrDefault(r => r.Serves(type)) ?? Default;
         return reader.Read(new ConfigurationInput(frame, command, args, _version, new NetworkName(name.GetString()!), type, json, runtime, cniArgs));
     }
@@ -124,7 +124,7 @@ internal sealed class CniRequestParser(CniRequestFrame frame, CorrelationId corr
             if (item.ValueKind != JsonValueKind.Object
                 || !ContainerId.TryParse(CniJson.String(item, "containerID", ValidAttachmentsKey + "."), null, out var container)
                 || !InterfaceName.TryParse(CniJson.String(item, "ifname", ValidAttachmentsKey + "."), null, out var name))
-                throw CniJson.Wrong(ValidAttachmentsKey, item, "a list of {\"containerID\": …, \"ifname\": …}");
+                throw CniJson.Invalid(ValidAttachmentsKey, item, "a list of {\"containerID\": …, \"ifname\": …}");
             return new AttachmentId(container, name);
         })];
     }

@@ -9,20 +9,20 @@ public sealed record CniResult(
 {
     /// <summary>This result added to that of the plugins before it (CNI SPEC 1.1, "prevResult").</summary>
     /// <remarks>Existing entries are not added again, so a result that comes back as prevResult stays the same.</remarks>
-    public CniResult After(CniResult? previous)
+    public CniResult MergeInto(CniResult? previous)
     {
         if (previous is null)
             return this;
         var interfaces = previous.Interfaces.ToList();
-        var positions = Interfaces.Select(own =>
+        var positions = Interfaces.Select(added =>
         {
-            var position = interfaces.FindIndex(i => i.Name == own.Name && i.Sandbox == own.Sandbox);
+            var position = interfaces.FindIndex(i => i.Name == added.Name && i.Sandbox == added.Sandbox);
             if (position < 0)
             {
-                interfaces.Add(own);
+                interfaces.Add(added);
                 return interfaces.Count - 1;
             }
-            interfaces[position] = own;
+            interfaces[position] = added;
             return position;
         }).ToArray();
         // Without a list of interfaces an index refers to nothing. Drop it, or it would refer to an interface that is added here.
@@ -31,7 +31,7 @@ public sealed record CniResult(
             [.. interfaces],
             [.. before.Union(Ips.Select(ip => ip with { Interface = ip.Interface is { } index ? positions[index] : null }))],
             [.. previous.Routes.Union(Routes)],
-            Dns.After(previous.Dns));
+            Dns.MergeInto(previous.Dns));
     }
 
     // An ImmutableArray compares by reference, and a result is a value.

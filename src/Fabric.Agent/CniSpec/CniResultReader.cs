@@ -52,7 +52,7 @@ public static class CniResultReader
     internal static CniResult Read(JsonElement json, string path)
     {
         if (json.ValueKind != JsonValueKind.Object)
-            throw CniJson.Wrong(path.Length == 0 ? "the result" : path.TrimEnd('.'), json, "an object");
+            throw CniJson.Invalid(path.Length == 0 ? "the result" : path.TrimEnd('.'), json, "an object");
         var interfaces = CniJson.Array(json, "interfaces", path).Select(item => Interface(item, path)).ToImmutableArray();
         return new CniResult(
             interfaces,
@@ -76,46 +76,46 @@ public static class CniResultReader
 
     private static CniInterface Interface(JsonElement json, string path)
     {
-        var here = path + "interfaces.";
-        Require(json, here);
+        var itemPath = path + "interfaces.";
+        RequireObject(json, itemPath);
         return new CniInterface(
-            CniJson.String(json, "name", here),
-            CniJson.String(json, "mac", here),
-            CniJson.String(json, "sandbox", here),
-            CniJson.Int(json, "mtu", 0, int.MaxValue, here) ?? 0,
-            CniJson.String(json, "socketPath", here),
-            CniJson.String(json, "pciID", here));
+            CniJson.String(json, "name", itemPath),
+            CniJson.String(json, "mac", itemPath),
+            CniJson.String(json, "sandbox", itemPath),
+            CniJson.Int(json, "mtu", 0, int.MaxValue, itemPath) ?? 0,
+            CniJson.String(json, "socketPath", itemPath),
+            CniJson.String(json, "pciID", itemPath));
     }
 
-    private static CniIp Ip(JsonElement json, string name, string here, int interfaces)
+    private static CniIp Ip(JsonElement json, string name, string itemPath, int interfaces)
     {
-        Require(json, here);
+        RequireObject(json, itemPath);
         var address = CniJson.Member(json, name) is { } member
-            && AddressPrefix.TryParse(CniJson.Text(member, here + name), null, out var parsed)
+            && AddressPrefix.TryParse(CniJson.Text(member, itemPath + name), null, out var parsed)
                 ? parsed
-                : throw new CniJsonException(here + name, CniJson.Member(json, name)?.GetRawText(), "ADDRESS/PREFIX");
+                : throw new CniJsonException(itemPath + name, CniJson.Member(json, name)?.GetRawText(), "ADDRESS/PREFIX");
         // An IPAM plugin's result has no interfaces. Some plugins give an index nevertheless, for the caller's later list.
         var max = interfaces == 0 ? int.MaxValue : interfaces - 1;
-        return new CniIp(address, Gateway(json, "gateway", here), CniJson.Int(json, "interface", 0, max, here));
+        return new CniIp(address, Gateway(json, "gateway", itemPath), CniJson.Int(json, "interface", 0, max, itemPath));
     }
 
     private static CniRoute Route(JsonElement json, string path)
     {
-        var here = path + "routes.";
-        Require(json, here);
+        var itemPath = path + "routes.";
+        RequireObject(json, itemPath);
         // The reference implementation keeps host bits in a destination, so they are cleared here, not refused.
         var destination = CniJson.Member(json, "dst") is { } member
-            && AddressPrefix.TryParse(CniJson.Text(member, here + "dst"), null, out var parsed)
+            && AddressPrefix.TryParse(CniJson.Text(member, itemPath + "dst"), null, out var parsed)
                 ? parsed.Subnet
-                : throw new CniJsonException(here + "dst", CniJson.Member(json, "dst")?.GetRawText(), "NETWORK/PREFIX");
+                : throw new CniJsonException(itemPath + "dst", CniJson.Member(json, "dst")?.GetRawText(), "NETWORK/PREFIX");
         return new CniRoute(
             destination,
-            Gateway(json, "gw", here),
-            CniJson.Int(json, "mtu", 0, int.MaxValue, here),
-            CniJson.Int(json, "advmss", 0, int.MaxValue, here),
-            CniJson.Int(json, "priority", 0, int.MaxValue, here),
-            CniJson.Int(json, "table", 0, int.MaxValue, here),
-            CniJson.Int(json, "scope", 0, 255, here));
+            Gateway(json, "gw", itemPath),
+            CniJson.Int(json, "mtu", 0, int.MaxValue, itemPath),
+            CniJson.Int(json, "advmss", 0, int.MaxValue, itemPath),
+            CniJson.Int(json, "priority", 0, int.MaxValue, itemPath),
+            CniJson.Int(json, "table", 0, int.MaxValue, itemPath),
+            CniJson.Int(json, "scope", 0, 255, itemPath));
     }
 
     private static IpAddress? Gateway(JsonElement json, string name, string path)
@@ -128,10 +128,10 @@ public static class CniResultReader
             : throw new CniJsonException(path + name, text, "an IP address");
     }
 
-    private static void Require(JsonElement json, string path)
+    private static void RequireObject(JsonElement json, string path)
     {
         if (json.ValueKind != JsonValueKind.Object)
-            throw CniJson.Wrong(path.TrimEnd('.'), json, "a list of objects");
+            throw CniJson.Invalid(path.TrimEnd('.'), json, "a list of objects");
     }
 }
 

@@ -24,14 +24,14 @@ public static class CniResultWriter
         ArgumentNullException.ThrowIfNull(result);
         if (!CniProtocol.IsSupported(version))
             throw new ArgumentOutOfRangeException(nameof(version), version, "not a supported CNI version");
-        var namesFamily = version.StartsWith("0.", StringComparison.Ordinal);
+        var writesIpVersion = version.StartsWith("0.", StringComparison.Ordinal);
         var isNewest = version == "1.1.0";
         var buffer = new ArrayBufferWriter<byte>(1024);
         using (var json = new Utf8JsonWriter(buffer, Options))
         {
             json.WriteStartObject();
             json.WriteString("cniVersion", version);
-            if (CniProtocol.IsBeforeInterfaces(version))
+            if (CniProtocol.IsLegacyVersion(version))
             {
                 WriteFamily(json, "ip4", result, isV6: false);
                 WriteFamily(json, "ip6", result, isV6: true);
@@ -39,7 +39,7 @@ public static class CniResultWriter
             else
             {
                 WriteInterfaces(json, result.Interfaces, isNewest);
-                WriteIps(json, result.Ips, namesFamily);
+                WriteIps(json, result.Ips, writesIpVersion);
                 WriteRoutes(json, result.Routes, isNewest);
             }
             WriteDns(json, result.Dns);
@@ -83,7 +83,7 @@ public static class CniResultWriter
         json.WriteEndArray();
     }
 
-    private static void WriteIps(Utf8JsonWriter json, ImmutableArray<CniIp> ips, bool namesFamily)
+    private static void WriteIps(Utf8JsonWriter json, ImmutableArray<CniIp> ips, bool writesIpVersion)
     {
         if (ips.IsEmpty)
             return;
@@ -91,7 +91,7 @@ public static class CniResultWriter
         foreach (var ip in ips)
         {
             json.WriteStartObject();
-            if (namesFamily)
+            if (writesIpVersion)
                 json.WriteString("version", ip.Address.Address.IsV6 ? "6" : "4");
             if (ip.Interface is { } index)
                 json.WriteNumber("interface", index);

@@ -49,14 +49,14 @@ public static class ConfigurationDigest
     }
 
     /// <summary>The digest of a configuration that annotations have extended.</summary>
-    internal static string With(
-        string digest, AnnotationUse use, MacAddress? mac, ImmutableArray<IpAddress> ips, NetworkName? network)
+    internal static string WithAnnotations(
+        string digest, AppliedAnnotations use, MacAddress? mac, ImmutableArray<IpAddress> ips, NetworkName? network)
     {
-        if (use.HasFlag(AnnotationUse.Addresses))
+        if (use.HasFlag(AppliedAnnotations.Addresses))
             digest += $";addresses={string.Join(",", ips.Order())}";
-        if (use.HasFlag(AnnotationUse.Mac))
+        if (use.HasFlag(AppliedAnnotations.Mac))
             digest += $";mac={mac}";
-        return use.HasFlag(AnnotationUse.Network) ? digest + $";network={network}" : digest;
+        return use.HasFlag(AppliedAnnotations.Network) ? digest + $";network={network}" : digest;
     }
 
     /// <summary>Whether a digest is that of this configuration completed by annotations.</summary>

@@ -18,8 +18,8 @@ public class ConfigurationReader
     public virtual CniConfiguration Read(ConfigurationInput input)
     {
         var (command, json) = (input.Command, input.Json);
-        var mac = ReadFor(command, () => Mac(input), null);
-        var ips = ReadFor(command, () => Ips(input), []);
+        var mac = ReadOrDefault(command, () => Mac(input), null);
+        var ips = ReadOrDefault(command, () => Ips(input), []);
         // A DEL must succeed with any configuration that the runtime has cached.
         var runtime = command == CniCommand.Add ? Runtime(input) : RuntimeConfig.None;
         return new CniConfiguration(
@@ -27,16 +27,16 @@ public class ConfigurationReader
             input.Name,
             input.Type,
             CniJson.String(json, "agentSocket"),
-            ReadFor(command, () => Mtu(input), 0),
-            ReadFor(command, () => Ipam(json), null),
+            ReadOrDefault(command, () => Mtu(input), 0),
+            ReadOrDefault(command, () => Ipam(json), null),
             mac,
             ips,
-            ReadFor(command, () => CniJson.Dns(json, ""), CniDns.Empty),
+            ReadOrDefault(command, () => CniJson.Dns(json, ""), CniDns.Empty),
             PrevResult(command, json),
             runtime.AppendTo(ConfigurationDigest.Of(json, mac, ips)),
             input.Frame.Stdin,
-            ReadFor(command, () => VirtualNetwork(json), null),
-            ReadFor(command, () => CniJson.String(json, "network").Length > 0, false))
+            ReadOrDefault(command, () => VirtualNetwork(json), null),
+            ReadOrDefault(command, () => CniJson.String(json, "network").Length > 0, false))
         {
             Runtime = runtime,
         };
@@ -46,18 +46,18 @@ public class ConfigurationReader
         input.Runtime, CniJson.Member(input.Json, CniProtocol.ShapesIngressKey) is null || CniJson.Bool(input.Json, CniProtocol.ShapesIngressKey));
 
     /// <summary>Whether the call only removes. It must succeed with any cached configuration, and after an ADD that was refused.</summary>
-    public static bool Removes(CniCommand command) => command is CniCommand.Del or CniCommand.Gc;
+    public static bool IsTeardown(CniCommand command) => command is CniCommand.Del or CniCommand.Gc;
 
     /// <summary>Reads a value that only ADD and CHECK need. DEL and GC treat an invalid value as missing.</summary>
-    public static T ReadFor<T>(CniCommand command, Func<T> read, T missing)
+    public static T ReadOrDefault<T>(CniCommand command, Func<T> read, T fallback)
     {
         try
         {
             return read();
         }
-        catch (CniJsonException) when (Removes(command))
+        catch (CniJsonException) when (IsTeardown(command))
         {
-            return missing;
+            return fallback;
         }
     }
 
@@ -69,7 +69,7 @@ public class ConfigurationReader
         if (CniJson.Member(json, "network") is not { } member || CniJson.Text(member, "network") is "" or VtepMesh.DefaultNetwork)
             return null;
         if (!NetworkName.TryParse(member.GetString(), null, out var network))
-            throw CniJson.Wrong("network", member, "a virtual network's name, as fabric network list shows it");
+            throw CniJson.Invalid("network", member, "a virtual network's name, as fabric network list shows it");
         return Ipam(json) is { } ipam
             ? throw new CniJsonException("ipam.type", $"\"{ipam.Type}\"", "absent with network: a virtual network assigns its addresses itself")
             : network;
@@ -81,7 +81,7 @@ public class ConfigurationReader
         // Every IPv4 link carries 68 bytes (RFC 791). The fabric's MTU is the real upper limit, and is not known here.
         return mtu is 0 or >= 68
             ? mtu
-            : throw CniJson.Wrong("mtu", input.Json.GetProperty("mtu"), "0 (the fabric's) or an integer from 68 to 65535");
+            : throw CniJson.Invalid("mtu", input.Json.GetProperty("mtu"), "0 (the fabric's) or an integer from 68 to 65535");
     }
 
     private static CniIpam? Ipam(JsonElement json)
@@ -97,7 +97,7 @@ public class ConfigurationReader
                 : throw new CniJsonException("ipam.type", CniJson.Member(ipam, "type")?.GetRawText(), "an IPAM plugin's file name");
         }
         if (type.Contains('/') || type.Contains('\0'))
-            throw CniJson.Wrong("ipam.type", ipam.GetProperty("type"), "a file name without '/'");
+            throw CniJson.Invalid("ipam.type", ipam.GetProperty("type"), "a file name without '/'");
         return new CniIpam(type, ipam.GetRawText());
     }
 
@@ -113,7 +113,7 @@ public class ConfigurationReader
             : input.Args.Mac;
 
     private static MacAddress ParseMac(JsonElement json, string key) =>
-        MacRule.TryParse(json.GetString()!, out var mac) ? mac : throw CniJson.Wrong(key, json, MacRule.Text);
+        MacRule.TryParse(json.GetString()!, out var mac) ? mac : throw CniJson.Invalid(key, json, MacRule.Text);
 
     protected virtual ImmutableArray<IpAddress> Ips(ConfigurationInput input)
     {
@@ -124,9 +124,9 @@ public class ConfigurationReader
         return input.Args.Ips;
     }
 
-    private static IpAddress ParseIp(JsonElement json, string key) => CniArgs.TryAddress(CniJson.Text(json, key), out var ip)
+    private static IpAddress ParseIp(JsonElement json, string key) => CniArgs.TryParseAddress(CniJson.Text(json, key), out var ip)
         ? ip
-        : throw CniJson.Wrong(key, json, "IP addresses, with or without a prefix length");
+        : throw CniJson.Invalid(key, json, "IP addresses, with or without a prefix length");
 
     // As in ovs-cni, keys under args.cni are case-insensitive, and values of another type are ignored.
     public static JsonElement? FromArgsCni(JsonElement? cniArgs, string name)

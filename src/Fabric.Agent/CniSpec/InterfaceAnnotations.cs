@@ -21,10 +21,10 @@ public sealed record InterfaceAnnotations(string Key, string? Text, string? Rout
     public const string StatusKey = "k8s.v1.cni.cncf.io/network-status";
 
     /// <summary>The annotation in which the tools of that ovn4nfv version expect the pod's assigned addresses.</summary>
-    public string NoteKey => NoteKeyOf(Key);
+    public string ResultKey => ResultKeyOf(Key);
 
     /// <summary>The current value of that annotation; null if it is missing.</summary>
-    public string? Note { get; init; }
+    public string? Result { get; init; }
 
     /// <summary>The current value of <see cref="StatusKey"/>; null if it is missing.</summary>
     public string? Status { get; init; }
@@ -36,14 +36,14 @@ public sealed record InterfaceAnnotations(string Key, string? Text, string? Rout
         var routes = Text(RoutesKey);
         return key is null && routes is null ? null : new InterfaceAnnotations(key ?? RoutesKey, key is null ? null : Text(key), routes)
         {
-            Note = Text(NoteKeyOf(key ?? RoutesKey)),
+            Result = Text(ResultKeyOf(key ?? RoutesKey)),
             Status = Text(StatusKey),
         };
 
         string? Text(string name) => annotations.TryGetValue(name, out var text) && text.AsSpan().Trim().Length > 0 ? text.Trim() : null;
     }
 
-    private static string NoteKeyOf(string key) => key == NfnKey ? "k8s.plugin.opnfv.org/ovnInterfaces" : "ovnIfaceList";
+    private static string ResultKeyOf(string key) => key == NfnKey ? "k8s.plugin.opnfv.org/ovnInterfaces" : "ovnIfaceList";
 
     /// <summary>ovn-kubernetes wrote an object under the same key to report a pod's address. That is not a request.</summary>
     private static bool IsOvnKubernetes(string key, string text) => key == LegacyKey && text[0] == '{';

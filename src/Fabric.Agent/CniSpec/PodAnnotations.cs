@@ -16,7 +16,7 @@ public sealed record PodAnnotations(string? Addresses, string? Mac, string? Netw
     /// The interface that the annotations are about: every container runtime gives this name to the first one. Secondary interfaces have their own settings in
     /// runtimeConfig, and one address can't be on two interfaces.
     /// </summary>
-    public const string Interface = "eth0";
+    public const string PrimaryInterface = "eth0";
 
     /// <summary>
     /// The type in network attachment definitions of ovn4nfv. Where another plugin provides eth0, Multus calls this one to create all other interfaces.
@@ -53,7 +53,7 @@ public sealed record PodAnnotations(string? Addresses, string? Mac, string? Netw
 
 /// <summary>The annotations that a configuration was completed with.</summary>
 [Flags]
-public enum AnnotationUse
+public enum AppliedAnnotations
 {
     None = 0,
     Addresses = 1,

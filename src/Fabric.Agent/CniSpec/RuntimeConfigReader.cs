@@ -25,35 +25,35 @@ internal static class RuntimeConfigReader
         var ports = ImmutableArray.CreateBuilder<HostPort>();
         foreach (var (item, i) in CniJson.Array(json, "portMappings", Path).Select((item, i) => (item, i)))
         {
-            var place = FormattableString.Invariant($"{Path}portMappings[{i}]");
-            var port = PortOf(item, place);
+            var location = FormattableString.Invariant($"{Path}portMappings[{i}]");
+            var port = PortOf(item, location);
             if (ports.Contains(port))
                 continue;
             if (ports.FirstOrDefault(port.Overlaps) is { } other)
-                throw CniJson.Wrong(place, item, $"another host port than {other}, which is already mapped to port {other.ContainerPort}");
+                throw CniJson.Invalid(location, item, $"another host port than {other}, which is already mapped to port {other.ContainerPort}");
             ports.Add(port);
         }
         return new RuntimeConfig(ports.ToImmutable(), BandwidthOf(json, shapesIngress));
     }
 
-    private static HostPort PortOf(JsonElement json, string place)
+    private static HostPort PortOf(JsonElement json, string location)
     {
         if (json.ValueKind != JsonValueKind.Object)
-            throw CniJson.Wrong(place, json, "an object with hostPort and containerPort");
-        var protocol = CniJson.String(json, "protocol", place + ".").ToLowerInvariant();
+            throw CniJson.Invalid(location, json, "an object with hostPort and containerPort");
+        var protocol = CniJson.String(json, "protocol", location + ".").ToLowerInvariant();
         if (protocol is not ("" or "tcp" or "udp" or "sctp"))
-            throw CniJson.Wrong(place + ".protocol", json.GetProperty("protocol"), "tcp, udp or sctp");
+            throw CniJson.Invalid(location + ".protocol", json.GetProperty("protocol"), "tcp, udp or sctp");
         IpAddress? address = null;
-        if (CniJson.String(json, "hostIP", place + ".") is { Length: > 0 } text)
+        if (CniJson.String(json, "hostIP", location + ".") is { Length: > 0 } text)
         {
             address = IpAddress.TryParse(text, null, out var parsed)
                 ? parsed
-                : throw CniJson.Wrong(place + ".hostIP", json.GetProperty("hostIP"), "an IP address of the node, or absent for all of them");
+                : throw CniJson.Invalid(location + ".hostIP", json.GetProperty("hostIP"), "an IP address of the node, or absent for all of them");
         }
         return new HostPort(Number("hostPort"), Number("containerPort"), protocol.Length == 0 ? "tcp" : protocol, address);
 
         int Number(string name) =>
-            CniJson.Int(json, name, 1, 65535, place + ".") ?? throw new CniJsonException($"{place}.{name}", null, "a port from 1 to 65535");
+            CniJson.Int(json, name, 1, 65535, location + ".") ?? throw new CniJsonException($"{location}.{name}", null, "a port from 1 to 65535");
     }
 
     private static Bandwidth? BandwidthOf(JsonElement json, bool shapesIngress)
@@ -66,20 +66,20 @@ internal static class RuntimeConfigReader
 
     private static RateLimit? LimitOf(JsonElement json, string direction)
     {
-        const string Place = Path + "bandwidth.";
+        const string BandwidthPath = Path + "bandwidth.";
         var (rate, burst) = (Bits(direction + "Rate", 1000), Bits(direction + "Burst", 1));
         if (rate == 0)
-            return burst == 0 ? null : throw new CniJsonException(Place + direction + "Rate", null, $"given with {direction}Burst, in bits per second");
+            return burst == 0 ? null : throw new CniJsonException(BandwidthPath + direction + "Rate", null, $"given with {direction}Burst, in bits per second");
         // The default burst is a tenth of a second at the full rate.
         return new RateLimit(rate, Math.Max(burst == 0 || burst >= NoBurst ? rate / 10 : burst, MinBurstBits));
 
-        long Bits(string name, int least)
+        long Bits(string name, int min)
         {
             if (CniJson.Member(json, name) is not { } member)
                 return 0;
-            return member.ValueKind == JsonValueKind.Number && member.TryGetInt64(out var bits) && (bits == 0 || bits >= least && bits <= MaxBits)
+            return member.ValueKind == JsonValueKind.Number && member.TryGetInt64(out var bits) && (bits == 0 || bits >= min && bits <= MaxBits)
                 ? bits
-                : throw CniJson.Wrong(Place + name, member, FormattableString.Invariant($"0, or a number of bits from {least} to {MaxBits}"));
+                : throw CniJson.Invalid(BandwidthPath + name, member, FormattableString.Invariant($"0, or a number of bits from {min} to {MaxBits}"));
         }
     }
 

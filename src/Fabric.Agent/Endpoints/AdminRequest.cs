@@ -18,17 +18,17 @@ public sealed record AdminRequest(HttpContext Context, CancellationToken Aborted
     /// <returns>Null if the parameter is missing.</returns>
     /// <exception cref="AdminException">Its value is not a time.</exception>
     public DateTimeOffset? TimeOf(string name, DateTimeOffset now) => this[name] is not { } text ? null
-        : EventBound.TryParse(text, now, out var bound) && bound.Time is { } given ? given
+        : EventBound.TryParse(text, now, out var bound) && bound.Time is { } parsed ? parsed
         : throw new AdminException(400, $"'{text}' is not a time", name, text, "a time, as for /v1/events");
 
     /// <exception cref="AdminException">The request has another parameter.</exception>
-    public void AllowOnly(params ImmutableArray<string> known)
+    public void AllowOnly(params ImmutableArray<string> allowed)
     {
-        if (Query.FirstOrDefault(q => !known.Contains(q.Key)) is not { Key: { } name } extra)
+        if (Query.FirstOrDefault(q => !allowed.Contains(q.Key)) is not { Key: { } name } extra)
             return;
-        var message = known.Length > 1 ? $"there is no parameter '{name}'; there are {string.Join(", ", known)}"
-            : $"{Context.Request.Path.Value} takes {(known is [var only] ? $"only '{only}'" : "no parameters")}; remove '{name}'";
-        throw new AdminException(400, message, name, extra.Value.ToString(), known);
+        var message = allowed.Length > 1 ? $"there is no parameter '{name}'; there are {string.Join(", ", allowed)}"
+            : $"{Context.Request.Path.Value} takes {(allowed is [var only] ? $"only '{only}'" : "no parameters")}; remove '{name}'";
+        throw new AdminException(400, message, name, extra.Value.ToString(), allowed);
     }
 
     /// <summary>Writes a value as one line of JSON, and flushes it.</summary>

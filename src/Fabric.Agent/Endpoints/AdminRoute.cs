@@ -34,7 +34,7 @@ public sealed record AdminRoute(string Path, Func<AdminRequest, Task> Handle, pa
     public bool ChecksParameters { get; init; }
 
     /// <summary>Whether other agents keep the request open indefinitely.</summary>
-    public bool IsLasting { get; init; }
+    public bool IsSubscription { get; init; }
 
     /// <summary>Selects the requests that this route handles instead of another route with the same path.</summary>
     public Predicate<AdminRequest>? When { get; init; }

@@ -15,7 +15,7 @@ public sealed class AdminServer(IEnumerable<IAdminRoutes> sources, NodeReader re
     private HttpSocket? _socket;
 
     /// <summary>Serves other agents' requests with the same handler as the local socket.</summary>
-    public RemoteRequestHandler Questions => new(HandleAsync, GetRoute);
+    public RemoteRequestHandler RemoteHandler => new(HandleAsync, GetRoute);
 
     // Built at the first request, so that the agent's start does not wait for it.
     private ILookup<string, AdminRoute> Routes => field ??= sources.SelectMany(s => s.Routes).OrderBy(r => r.When is null).ToLookup(r => r.Path);
@@ -41,19 +41,19 @@ public sealed class AdminServer(IEnumerable<IAdminRoutes> sources, NodeReader re
     {
         var (path, isGet) = (context.Request.Path.Value ?? "", HttpMethods.IsGet(context.Request.Method));
         var routes = Routes[isGet ? RemoteRequestHandler.Parse(path)?.Path ?? path : path];
-        return routes.All(route => isGet ? !route.IsLasting : route.IsDryRun)
+        return routes.All(route => isGet ? !route.IsSubscription : route.IsDryRun)
             ? HandleAsync(context)
             : RefuseAsync(context, new AdminException(403, "your access is read-only: this needs the right to exec into an agent's pod"));
     }
 
     private async Task HandleAsync(HttpContext context)
     {
-        using var ended = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted, _stopping.Token);
+        using var aborted = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted, _stopping.Token);
         try
         {
-            await DispatchAsync(new AdminRequest(context, ended.Token));
+            await DispatchAsync(new AdminRequest(context, aborted.Token));
         }
-        catch (OperationCanceledException) when (ended.IsCancellationRequested)
+        catch (OperationCanceledException) when (aborted.IsCancellationRequested)
         {
             // The client disconnected, or the agent is stopping.
             context.Abort();
@@ -82,14 +82,14 @@ public sealed class AdminServer(IEnumerable<IAdminRoutes> sources, NodeReader re
     private Task DispatchAsync(AdminRequest request)
     {
         var (context, path) = (request.Context, request.Context.Request.Path.Value ?? "");
-        if (RemoteRequestHandler.Parse(path) is var (node, there) && GetRoute(there) is { } remote)
+        if (RemoteRequestHandler.Parse(path) is var (node, remotePath) && GetRoute(remotePath) is { } remote)
             return ForwardAsync(request, node, remote);
         if (Routes[path].FirstOrDefault(r => r.When?.Invoke(request) != false) is not { } route)
         {
-            var all = Routes.Select(r => r.Key).Order(StringComparer.Ordinal).ToList();
-            throw new AdminException(404, $"there is no '{path}'; there are {string.Join(", ", all)}", null, null, [.. all]);
+            var paths = Routes.Select(r => r.Key).Order(StringComparer.Ordinal).ToList();
+            throw new AdminException(404, $"there is no '{path}'; there are {string.Join(", ", paths)}", null, null, [.. paths]);
         }
-        DemandMethod(context, route.Method, $"{context.Request.Method} is not allowed: {path} accepts only {route.Method}");
+        RequireMethod(context, route.Method, $"{context.Request.Method} is not allowed: {path} accepts only {route.Method}");
         if (!route.ChecksParameters)
             request.AllowOnly(route.Parameters);
         context.Response.ContentType = route.ContentType;
@@ -98,8 +98,8 @@ public sealed class AdminServer(IEnumerable<IAdminRoutes> sources, NodeReader re
 
     private async Task ForwardAsync(AdminRequest request, string node, AdminRoute route)
     {
-        DemandMethod(request.Context, HttpMethods.Get, "only GET is forwarded to another node: send this request to that node's own agent");
-        if (NodeName.Fault(node) is { } fault)
+        RequireMethod(request.Context, HttpMethods.Get, "only GET is forwarded to another node: send this request to that node's own agent");
+        if (NodeName.Validate(node) is { } fault)
             throw new AdminException(400, fault, "node", node);
         if (remoting is null)
             throw new AdminException(503, "other nodes can't be queried through this agent: it runs with --remoting-address off", "node", node);
@@ -109,7 +109,7 @@ public sealed class AdminServer(IEnumerable<IAdminRoutes> sources, NodeReader re
             var members = (await reader.ReadAsync(request.Aborted)).Cluster?.Members ?? [];
             var underlay = members.FirstOrDefault(m => m.Node.Value == node && !m.IsFormer)?.UnderlayAddresses.FirstOrDefault();
             response.ContentType = request.Query.ContainsKey("watch") ? AdminRoute.JsonLines : route.ContentType;
-            await remoting.AskAsync(new NodeName(node), underlay?.ToNet(), route.Path + request.Context.Request.QueryString,
+            await remoting.QueryAsync(new NodeName(node), underlay?.ToNet(), route.Path + request.Context.Request.QueryString,
                 status => response.StatusCode = status, response.Body, request.Aborted);
         }
         catch (IOException e) when (!response.HasStarted)
@@ -118,12 +118,12 @@ public sealed class AdminServer(IEnumerable<IAdminRoutes> sources, NodeReader re
         }
     }
 
-    private static void DemandMethod(HttpContext context, string method, string otherwise)
+    private static void RequireMethod(HttpContext context, string method, string errorMessage)
     {
         if (HttpMethods.Equals(context.Request.Method, method))
             return;
         context.Response.Headers.Allow = method;
-        throw new AdminException(405, otherwise, null, null, method);
+        throw new AdminException(405, errorMessage, null, null, method);
     }
 
     private Task FailAsync(HttpContext context, int status, Exception failure, string message)

@@ -12,7 +12,7 @@ using Fabric.Messages;
 namespace Fabric.Agent.Endpoints;
 
 /// <summary>A snapshot of the node, taken on the event loop. Immutable: any thread may read it at any time.</summary>
-/// <param name="Programmed">The flows that Open vSwitch has confirmed.</param>
+/// <param name="ProgrammedFlows">The flows that Open vSwitch has confirmed.</param>
 /// <param name="Paths">The BFD status of the path to each peer; empty if BFD is off.</param>
 /// <param name="Actors">The entities' actors.</param>
 /// <param name="ActorRestarts">How often they have failed and recovered since the agent's start.</param>
@@ -22,10 +22,10 @@ public sealed record AgentStatus(
     Readiness Readiness,
     NodeState State,
     bool SwitchConnected,
-    bool SwitchInStep,
+    bool SwitchInSync,
     string? SwitchVersion,
     long ReconciledOrdering,
-    ImmutableArray<PlannedFlow> Programmed,
+    ImmutableArray<PlannedFlow> ProgrammedFlows,
     ImmutableSortedDictionary<NodeName, BfdStatus> Paths,
     ImmutableArray<EntityStatus> Actors,
     int ActorRestarts,
@@ -64,7 +64,7 @@ public sealed record AgentStatus(
     public IEnumerable<EntityStatus> ActorsStopped => Actors.Where(a => a.StoppedBecause is not null);
 
     /// <summary>The data that is also available for past moments. Responses about both the present and the past are built from it.</summary>
-    public StateAt Now => new(At, Identity.Node, State);
+    public TimestampedState CurrentState => new(At, Identity.Node, State);
 
     /// <summary>Adds problems to <see cref="Conditions"/>; null entries are skipped.</summary>
     public AgentStatus WithConditions(params IEnumerable<string?> messages) => this with { Conditions = [.. Conditions, .. messages.OfType<string>()] };

@@ -24,13 +24,13 @@ public sealed class EventStream(INodeJournal journal, EventCatalog catalog, Even
             var past = new EventReader(journal, query, filter).ReadAsync(through, cancellationToken);
             await using var events = past.GetAsyncEnumerator(cancellationToken);
             // The first event decides whether the response is a success or an error, so it is read before the headers are sent.
-            var any = await events.MoveNextAsync();
+            var hasEvent = await events.MoveNextAsync();
             response.ContentType = "application/x-ndjson";
             await response.StartAsync(cancellationToken);
-            while (any)
+            while (hasEvent)
             {
                 await WriteLineAsync(response.BodyWriter, events.Current, cancellationToken);
-                any = await events.MoveNextAsync();
+                hasEvent = await events.MoveNextAsync();
             }
             await response.BodyWriter.FlushAsync(cancellationToken);
             while (feed is not null && await feed.WaitToReadAsync(cancellationToken))

@@ -59,8 +59,8 @@ public sealed class HealthServer(EventLoop loop, LoopProbe probe, Func<bool> sta
             return (503, "recovering");
         try
         {
-            var now = await loop.RunAsync(() => Task.FromResult(readiness())).WaitAsync(LoopProbe.Deadline, time, cancellationToken);
-            return now.IsReady ? (200, "ready") : (503, $"{now.Code}: {now.Reason}");
+            var current = await loop.RunAsync(() => Task.FromResult(readiness())).WaitAsync(LoopProbe.Deadline, time, cancellationToken);
+            return current.IsReady ? (200, "ready") : (503, $"{current.Code}: {current.Reason}");
         }
         catch (TimeoutException)
         {

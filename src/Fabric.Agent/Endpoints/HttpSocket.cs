@@ -78,7 +78,7 @@ public sealed class HttpSocket : IAsyncDisposable
 
     private static void Http1(ListenOptions options) => options.Protocols = HttpProtocols.Http1;
 
-    private static async Task<HttpSocket> StartAsync(string where, Action<KestrelServerOptions> listen,
+    private static async Task<HttpSocket> StartAsync(string address, Action<KestrelServerOptions> listen,
         SocketTransportOptions transport, RequestDelegate handler, CancellationToken cancellationToken)
     {
         var options = new KestrelServerOptions { AddServerHeader = false };
@@ -99,7 +99,7 @@ public sealed class HttpSocket : IAsyncDisposable
         {
             server.Dispose();
             var isTaken = e.GetBaseException() is SocketException { SocketErrorCode: SocketError.AddressAlreadyInUse };
-            throw new HttpSocketException($"listen on {where}", e.Message, isTaken, e);
+            throw new HttpSocketException($"listen on {address}", e.Message, isTaken, e);
         }
         catch
         {

@@ -62,7 +62,7 @@ public sealed class MetricsServer(
     private async Task<byte[]> ScrapeAsync(CancellationToken cancellationToken)
     {
         var status = await TryReadAsync(() => reader.ReadAsync(cancellationToken).WaitAsync(LoopDeadline, time, cancellationToken));
-        var horizon = await TryReadAsync(async () => await journal.ReadHorizonAsync(cancellationToken));
+        var extent = await TryReadAsync(async () => await journal.ReadExtentAsync(cancellationToken));
         await _scraping.WaitAsync(cancellationToken);
         try
         {
@@ -74,8 +74,8 @@ public sealed class MetricsServer(
             metrics.Counter("fabric_netlink_messages_total", "Netlink messages sent, without those of libnftables.").IncTo(NetlinkSocket.SentMessages);
             metrics.Set("fabric_ready", "1 if a CNI ADD can be served.", status?.Readiness.IsReady == true);
             metrics.Set("fabric_event_loop_responding", "1 if the event loop answered this scrape; if 0, gauges have earlier values.", status is not null);
-            if (horizon is not null)
-                metrics.Set("fabric_journal_size_bytes", "The journal's size on disk.", horizon.SizeBytes);
+            if (extent is not null)
+                metrics.Set("fabric_journal_size_bytes", "The journal's size on disk.", extent.SizeBytes);
             if (status is not null)
                 await Task.WhenAll(sources.Select(source => CollectAsync(source, status)));
             return await metrics.ExportAsync(cancellationToken);

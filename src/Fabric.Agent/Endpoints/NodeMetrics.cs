@@ -55,11 +55,11 @@ public sealed class NodeMetrics(string version)
     }
 
     /// <param name="code">The CNI error code; 0 for success.</param>
-    public void CniAnswered(string command, int code, TimeSpan took)
+    public void CniAnswered(string command, int code, TimeSpan duration)
     {
         Counter("fabric_cni_requests_total", "CNI calls answered, by command and error code (0 is success).", "command", "code")
             .WithLabels(command, code.ToString(CultureInfo.InvariantCulture)).Inc();
-        CniSeconds.Observe(took.TotalSeconds);
+        CniSeconds.Observe(duration.TotalSeconds);
     }
 
     public void AppendUnknown() => AppendsUnknown.Inc();
@@ -70,7 +70,7 @@ public sealed class NodeMetrics(string version)
 
     public void PodEventDropped() => PodEventsDropped.Inc();
 
-    public void JournalIsWritable(bool isWritable) => _isJournalWritable = isWritable;
+    public void SetJournalWritable(bool isWritable) => _isJournalWritable = isWritable;
 
     /// <summary>All metrics in Prometheus' text format 0.0.4.</summary>
     public async Task<byte[]> ExportAsync(CancellationToken cancellationToken)

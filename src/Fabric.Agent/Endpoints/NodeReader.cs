@@ -23,14 +23,14 @@ public sealed class NodeReader(EventLoop loop, INodeView view, string journalPat
 
     /// <param name="at">The value of the parameter <c>at</c>.</param>
     /// <exception cref="AdminException">The value is not a moment that the journal covers.</exception>
-    public async Task<T> ReadPastAsync<T>(string at, Func<PastAnswers, Task<T>> read, CancellationToken cancellationToken)
+    public async Task<T> ReadPastAsync<T>(string at, Func<HistoricalResults, Task<T>> read, CancellationToken cancellationToken)
     {
         if (!EventBound.TryParse(at, time.GetUtcNow(), out var bound))
             throw new AdminException(400, "at must be an event's #ORDERING, a time like 10m ago, 02:55 or 2026-05-04 03:02, or RFC 3339", "at", at);
         try
         {
             await using var history = await NodeHistory.OpenAsync(journalPath, cancellationToken);
-            return await read(await PastAnswers.AtAsync(history, bound, cancellationToken));
+            return await read(await HistoricalResults.CreateAsync(history, bound, cancellationToken));
         }
         catch (HistoryException e)
         {

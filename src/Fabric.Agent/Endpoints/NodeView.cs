@@ -11,7 +11,7 @@ namespace Fabric.Agent.Endpoints;
 /// <param name="readiness">Whether ADD can be served.</param>
 /// <param name="sources">The features' status sources.</param>
 /// <param name="remoting">Null if remoting is off.</param>
-internal sealed class NodeView(AgentIdentity identity, NodeFold fold, Reconciler reconciler, GatewayReconciler gateway, ISwitch ovs, EntityHost host,
+internal sealed class NodeView(AgentIdentity identity, NodeProjection projection, Reconciler reconciler, GatewayReconciler gateway, ISwitch ovs, EntityHost host,
     Func<Readiness> readiness, UnderlayWatch underlay, ClusterLink cluster, IEnumerable<IStatusSource> sources, TimeProvider time,
         AgentRemoting? remoting = null)
     : INodeView
@@ -20,18 +20,18 @@ internal sealed class NodeView(AgentIdentity identity, NodeFold fold, Reconciler
 
     public ChangeSignal ClusterChanges => cluster.Changes;
 
-    public AgentStatus Read() => ReadBriefly() with { Programmed = [.. reconciler.Programmed.All], Actors = host.Entities() };
+    public AgentStatus Read() => ReadSummary() with { ProgrammedFlows = [.. reconciler.Programmed.All], Actors = host.Entities() };
 
     /// <summary>Reads the status without flows and actors, of which there are thousands.</summary>
-    public AgentStatus ReadBriefly() => _sources.Aggregate(
-        new AgentStatus(time.GetUtcNow(), identity, readiness(), fold.State, ovs.IsConnected, reconciler.IsInSync, ovs.Version, reconciler.ReconciledOrdering,
-            [], ovs.Paths, [], host.Restarts, cluster.Read())
+    public AgentStatus ReadSummary() => _sources.Aggregate(
+        new AgentStatus(time.GetUtcNow(), identity, readiness(), projection.State, ovs.IsConnected, reconciler.IsInSync, ovs.Version, reconciler.ReconciledOrdering,
+            [], ovs.BfdSessions, [], host.Restarts, cluster.Read())
         {
             UnderlayFault = underlay.Fault,
             Refusals = reconciler.Refusals,
-            ForeignRoutesWarning = gateway.ForeignRoutes,
+            ForeignRoutesWarning = gateway.ForeignRoutesWarning,
             Remoting = remoting?.Read(),
-        }.WithConditions(fold.Repeats.Faults),
+        }.WithConditions(projection.RepeatLimiter.Faults),
         (status, source) => source.AddTo(status));
 }
 

@@ -10,12 +10,12 @@ namespace Fabric.Agent.Endpoints;
 /// <summary>Reads an operation's parameters. <see cref="Fault"/> is the first error in them.</summary>
 public sealed class OperationParameters(IQueryCollection query)
 {
-    private readonly HashSet<string> _known = new(StringComparer.Ordinal);
+    private readonly HashSet<string> _knownNames = new(StringComparer.Ordinal);
     private AdminError? _fault;
 
     public string? Text(string name)
     {
-        _known.Add(name);
+        _knownNames.Add(name);
         if (query[name] is [_, _, ..])
             _fault ??= new AdminError($"'{name}' is given more than once", name, query[name].ToString(), []);
         return query[name] is [{ Length: > 0 } text] ? text : null;
@@ -29,10 +29,10 @@ public sealed class OperationParameters(IQueryCollection query)
         return text == "true";
     }
 
-    public Retention Retention(Retention usual)
+    public Retention Retention(Retention defaults)
     {
         var (keep, size) = (Text("keep"), Text("maxSize"));
-        var (age, bytes) = (usual.Age, usual.SizeBytes);
+        var (age, bytes) = (defaults.Age, defaults.SizeBytes);
         if (keep is not null && !Actors.Retention.TryParseAge(keep, out age))
             _fault ??= new AdminError($"'keep' must be {Actors.Retention.AgeRule}, not '{keep}'", "keep", keep, []);
         if (size is not null && !Actors.Retention.TryParseSize(size, out bytes))
@@ -43,7 +43,7 @@ public sealed class OperationParameters(IQueryCollection query)
     public NodeName Node()
     {
         var text = Text("node");
-        if (NodeName.Fault(text ?? "") is not { } fault)
+        if (NodeName.Validate(text ?? "") is not { } fault)
             return new NodeName(text!);
         _fault ??= new AdminError(text is null ? "'node' is required" : $"'node': {fault}", "node", text, []);
         return default;
@@ -62,7 +62,7 @@ public sealed class OperationParameters(IQueryCollection query)
     public NetworkName Network()
     {
         var text = Text("network");
-        if (NetworkName.Fault(text ?? "") is not { } fault)
+        if (NetworkName.Validate(text ?? "") is not { } fault)
             return new NetworkName(text!);
         _fault ??= new AdminError(text is null ? "'network' is required" : $"'network': {fault}", "network", text, []);
         return default;
@@ -132,7 +132,7 @@ public sealed class OperationParameters(IQueryCollection query)
     }
 
     public AdminError? Fault() => _fault
-        ?? (query.Keys.FirstOrDefault(k => !_known.Contains(k)) is { } unknown
-            ? new AdminError($"there is no parameter '{unknown}'", unknown, query[unknown].ToString(), [.. _known.Order(StringComparer.Ordinal)])
+        ?? (query.Keys.FirstOrDefault(k => !_knownNames.Contains(k)) is { } unknown
+            ? new AdminError($"there is no parameter '{unknown}'", unknown, query[unknown].ToString(), [.. _knownNames.Order(StringComparer.Ordinal)])
             : null);
 }

@@ -14,16 +14,16 @@ public sealed class OperationRoutes(EventLoop loop, NodeReader reader, IClusterO
 
     public IEnumerable<AdminRoute> Routes =>
     [
-        OfCluster(AdminPaths.DrainNode, p => p.Node(), (o, node, token) => o.DrainAsync(node, true, token)),
-        OfCluster(AdminPaths.UndrainNode, p => p.Node(), (o, node, token) => o.DrainAsync(node, false, token)),
-        OfCluster(AdminPaths.RemoveNode, p => (Node: p.Node(), Uid: p.Text("uid"), Force: p.Flag("force")),
+        ClusterRoute(AdminPaths.DrainNode, p => p.Node(), (o, node, token) => o.DrainAsync(node, true, token)),
+        ClusterRoute(AdminPaths.UndrainNode, p => p.Node(), (o, node, token) => o.DrainAsync(node, false, token)),
+        ClusterRoute(AdminPaths.RemoveNode, p => (Node: p.Node(), Uid: p.Text("uid"), Force: p.Flag("force")),
             (o, a, token) => o.RemoveAsync(a.Node, a.Uid, a.Force, token)),
-        OfCluster(AdminPaths.FinalizeUpgrade, p => p, (o, _, token) => o.FinalizeUpgradeAsync(token)),
-        OfCluster(AdminPaths.AddCidr, p => p.ClusterCidr(), (o, range, token) => o.AddCidrAsync(range, token)),
-        OfCluster(AdminPaths.CreateNetwork, p => (Name: p.Network(), Vni: p.Vni(), Subnets: p.Subnets(), IsRouted: p.Flag("routed")),
+        ClusterRoute(AdminPaths.FinalizeUpgrade, p => p, (o, _, token) => o.FinalizeUpgradeAsync(token)),
+        ClusterRoute(AdminPaths.AddCidr, p => p.ClusterCidr(), (o, range, token) => o.AddCidrAsync(range, token)),
+        ClusterRoute(AdminPaths.CreateNetwork, p => (Name: p.Network(), Vni: p.Vni(), Subnets: p.Subnets(), IsRouted: p.Flag("routed")),
             (o, a, token) => o.CreateNetworkAsync(a.Name, a.Vni, a.Subnets, a.IsRouted, token)),
-        OfCluster(AdminPaths.DeleteNetwork, p => p.Network(), (o, network, token) => o.DeleteNetworkAsync(network, token)),
-        Post(AdminPaths.CompactJournal, p => compaction is null ? null : p.Retention(compaction.Usual), CompactAsync),
+        ClusterRoute(AdminPaths.DeleteNetwork, p => p.Network(), (o, network, token) => o.DeleteNetworkAsync(network, token)),
+        Post(AdminPaths.CompactJournal, p => compaction is null ? null : p.Retention(compaction.DefaultRetention), CompactAsync),
     ];
 
     /// <param name="run">Called only if all parameters are valid; returns a description of the result.</param>
@@ -33,17 +33,17 @@ public sealed class OperationRoutes(EventLoop loop, NodeReader reader, IClusterO
         var arguments = parse(parameters);
         var done = parameters.Fault() is { } fault ? throw new AdminException(400, fault) : await run(arguments, request.Aborted);
         var node = (await reader.ReadAsync(request.Aborted)).Identity.Node;
-        await request.WriteAsync(new OperationAnswer(time.GetUtcNow(), node, done), AdminJson.Default.OperationAnswer);
+        await request.WriteAsync(new AdminOperationResult(time.GetUtcNow(), node, done), AdminJson.Default.AdminOperationResult);
     }) { Method = HttpMethods.Post, ChecksParameters = true };
 
-    private AdminRoute OfCluster<T>(
+    private AdminRoute ClusterRoute<T>(
         string path, Func<OperationParameters, T> parse, Func<IClusterOperations, T, CancellationToken, Task<OperationOutcome>> run) =>
         Post(path, parse, async (arguments, cancellationToken) =>
         {
             var cluster = operations ?? throw new AdminException(503, "this agent runs without a cluster store");
             return await OnLoopAsync(token => run(cluster, arguments, token), cancellationToken) switch
             {
-                OperationOutcome.Done done => done.What,
+                OperationOutcome.Done done => done.Message,
                 OperationOutcome.Refused refused =>
                     throw new AdminException(refused.Code is RejectionCode.UnknownNode or RejectionCode.UnknownNetwork ? 404 : 409, refused.Message),
                 OperationOutcome.Unavailable failed => throw new AdminException(503, $"outcome unknown: {failed.Reason}. It is safe to repeat the command"),
@@ -52,18 +52,18 @@ public sealed class OperationRoutes(EventLoop loop, NodeReader reader, IClusterO
         });
 
     /// <summary>Compacts without a deadline. The work continues if the client disconnects.</summary>
-    private async Task<string> CompactAsync(Retention? wanted, CancellationToken cancellationToken) => compaction is null || wanted is null
+    private async Task<string> CompactAsync(Retention? retention, CancellationToken cancellationToken) => compaction is null || retention is null
         ? throw new AdminException(503, "this agent's journal can't be compacted")
-        : (await loop.RunAsync(() => compaction.Run(wanted, CancellationToken.None)).WaitAsync(cancellationToken)).Describe();
+        : (await loop.RunAsync(() => compaction.Run(retention, CancellationToken.None)).WaitAsync(cancellationToken)).Describe();
 
     private async Task<OperationOutcome> OnLoopAsync(
         Func<CancellationToken, Task<OperationOutcome>> operation, CancellationToken cancellationToken)
     {
         using var timeout = new CancellationTokenSource(Deadline, time);
-        using var ended = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellationToken);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellationToken);
         try
         {
-            return await loop.RunAsync(() => operation(ended.Token)).WaitAsync(ended.Token);
+            return await loop.RunAsync(() => operation(linked.Token)).WaitAsync(linked.Token);
         }
         catch (OperationCanceledException) when (timeout.IsCancellationRequested)
         {
@@ -73,6 +73,6 @@ public sealed class OperationRoutes(EventLoop loop, NodeReader reader, IClusterO
 }
 
 /// <summary>The journal's compaction, for the admin socket.</summary>
-/// <param name="Usual">The retention that applies unless the request names another one.</param>
+/// <param name="DefaultRetention">The retention that applies unless the request names another one.</param>
 /// <param name="Run">Called on the event loop.</param>
-public sealed record JournalCompaction(Retention Usual, Func<Retention, CancellationToken, Task<CompactionReport>> Run);
+public sealed record JournalCompaction(Retention DefaultRetention, Func<Retention, CancellationToken, Task<CompactionReport>> Run);

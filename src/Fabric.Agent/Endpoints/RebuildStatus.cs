@@ -12,7 +12,7 @@ public sealed class RebuildStatus(ClusterLink link) : IStatusSource, IMetricSour
 
     public AgentStatus AddTo(AgentStatus status)
     {
-        if (link.Replicas?.Loss is { } loss)
+        if (link.Replicas?.DataLoss is { } loss)
             return status.WithObjectCondition(new NodeCondition(ConditionType, IsTrue: false, "Rebuilding", loss));
         var recent = Recent(status.At);
         if (recent.Count == 0)
@@ -26,11 +26,11 @@ public sealed class RebuildStatus(ClusterLink link) : IStatusSource, IMetricSour
             .WithObjectCondition(new NodeCondition(ConditionType, conflicts.Count == 0, conflicts.Count == 0 ? "Rebuilt" : "Conflict", message));
     }
 
-    public Task CollectAsync(NodeMetrics metrics, AgentStatus facts, CancellationToken cancellationToken)
+    public Task CollectAsync(NodeMetrics metrics, AgentStatus status, CancellationToken cancellationToken)
     {
-        var recent = Recent(facts.At);
+        var recent = Recent(status.At);
         metrics.Set("fabric_cluster_store_rebuilding", "1 while the cluster store lacks events that this node has seen.",
-            facts.ObjectConditions.Any(c => c is { Type: ConditionType, Reason: "Rebuilding" }));
+            status.ObjectConditions.Any(c => c is { Type: ConditionType, Reason: "Rebuilding" }));
         metrics.Set("fabric_cluster_streams_rebuilt", "Cluster streams that were rebuilt from the nodes in the last hour.", recent.Count);
         metrics.Set("fabric_cluster_rebuild_conflicts", "Ranges that had two owners in those rebuilds.", recent.Sum(r => r.Value.Conflicts.Length));
         return Task.CompletedTask;

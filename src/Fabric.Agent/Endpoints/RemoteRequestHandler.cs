@@ -6,9 +6,9 @@ using Microsoft.AspNetCore.Http.Features;
 namespace Fabric.Agent.Endpoints;
 
 /// <summary>Requests between agents. They use the admin socket's routes: <c>GET /v1/nodes/NAME/ports</c> here is <c>GET /v1/ports</c> on that node.</summary>
-/// <param name="answer">Answers a request to this agent's own admin socket.</param>
-/// <param name="find">The GET route of a path; null if there is none.</param>
-public sealed class RemoteRequestHandler(Func<HttpContext, Task> answer, Func<string, AdminRoute?> find) : IRemoteRequestHandler
+/// <param name="handleLocally">Answers a request to this agent's own admin socket.</param>
+/// <param name="findRoute">The GET route of a path; null if there is none.</param>
+public sealed class RemoteRequestHandler(Func<HttpContext, Task> handleLocally, Func<string, AdminRoute?> findRoute) : IRemoteRequestHandler
 {
     /// <summary>Splits a path into the node's name and the path on that node; null if it names no node.</summary>
     public static (string Node, string Path)? Parse(string path) =>
@@ -17,10 +17,10 @@ public sealed class RemoteRequestHandler(Func<HttpContext, Task> answer, Func<st
             : null;
 
     /// <summary>Answers another agent. Mutating requests are refused: they are available only on the node's own admin socket.</summary>
-    public async Task AnswerAsync(string request, Action<int> setStatus, Stream answerTo, CancellationToken cancellationToken)
+    public async Task HandleAsync(string request, Action<int> setStatus, Stream answerTo, CancellationToken cancellationToken)
     {
         var path = PathOf(request);
-        if (find(path) is null)
+        if (findRoute(path) is null)
         {
             setStatus(404);
             return;
@@ -31,15 +31,15 @@ public sealed class RemoteRequestHandler(Func<HttpContext, Task> answer, Func<st
         context.Request.Method = HttpMethods.Get;
         context.Request.Path = path;
         context.Request.QueryString = new QueryString(request[path.Length..]);
-        await using var body = new BeginningStream(answerTo, () => setStatus(context.Response.StatusCode));
+        await using var body = new FirstWriteCallbackStream(answerTo, () => setStatus(context.Response.StatusCode));
         context.Response.Body = body;
-        await answer(context);
+        await handleLocally(context);
         await context.Response.BodyWriter.FlushAsync(cancellationToken);
         if (lifetime.IsAborted)
             throw new IOException("the response was truncated");
     }
 
-    public bool IsSubscription(string request) => request.Contains('?', StringComparison.Ordinal) && find(PathOf(request)) is { IsLasting: true };
+    public bool IsSubscription(string request) => request.Contains('?', StringComparison.Ordinal) && findRoute(PathOf(request)) is { IsSubscription: true };
 
     private static string PathOf(string target) => target.IndexOf('?', StringComparison.Ordinal) is >= 0 and var end ? target[..end] : target;
 

@@ -13,8 +13,8 @@ public sealed class StateRoutes(NodeReader reader, INodeJournal journal) : IAdmi
     [
         new(AdminPaths.Status, StatusAsync),
         new(AdminPaths.Members, MembersAsync) { ChecksParameters = true },
-        new(AdminPaths.Networks, async r => await r.WriteAsync(NodeAnswers.Networks(await reader.ReadAsync(r.Aborted)), AdminJson.Default.NetworksAnswer)),
-        new(AdminPaths.Actors, async r => await r.WriteAsync(NodeAnswers.Actors(await reader.ReadAsync(r.Aborted)), AdminJson.Default.ActorsAnswer)),
+        new(AdminPaths.Networks, async r => await r.WriteAsync(NodeResults.Networks(await reader.ReadAsync(r.Aborted)), AdminJson.Default.NetworksResult)),
+        new(AdminPaths.Actors, async r => await r.WriteAsync(NodeResults.Actors(await reader.ReadAsync(r.Aborted)), AdminJson.Default.ActorsResult)),
         new(AdminPaths.Mesh, MeshAsync, "network"),
         new(AdminPaths.Ports, PortsAsync, "of"),
         new(AdminPaths.Ips, IpsAsync),
@@ -23,17 +23,17 @@ public sealed class StateRoutes(NodeReader reader, INodeJournal journal) : IAdmi
 
     private async Task StatusAsync(AdminRequest request)
     {
-        JournalAnswer answer;
+        JournalRangeInfo answer;
         try
         {
-            answer = JournalAnswers.Of(reader.JournalPath, await journal.ReadHorizonAsync(request.Aborted));
+            answer = JournalResults.Of(reader.JournalPath, await journal.ReadExtentAsync(request.Aborted));
         }
         catch (JournalException e)
         {
             // The status is requested when something is wrong, so it must not depend on a readable journal.
-            answer = JournalAnswers.Of(reader.JournalPath, e);
+            answer = JournalResults.Of(reader.JournalPath, e);
         }
-        await request.WriteAsync(NodeAnswers.Status(await reader.ReadAsync(request.Aborted), answer), AdminJson.Default.StatusAnswer);
+        await request.WriteAsync(NodeResults.Status(await reader.ReadAsync(request.Aborted), answer), AdminJson.Default.StatusResult);
     }
 
     /// <summary>With <c>watch=true</c>, writes a line now and one after each change, until the client disconnects. A burst of changes gives one line.</summary>
@@ -47,7 +47,7 @@ public sealed class StateRoutes(NodeReader reader, INodeJournal journal) : IAdmi
         while (true)
         {
             var seen = reader.ClusterChanges.Count;
-            await request.WriteAsync(NodeAnswers.Members(await reader.ReadAsync(request.Aborted)), AdminJson.Default.MembersAnswer);
+            await request.WriteAsync(NodeResults.Members(await reader.ReadAsync(request.Aborted)), AdminJson.Default.MembersResult);
             if (!isWatch)
                 return;
             await reader.ClusterChanges.WaitAsync(seen, request.Aborted);
@@ -60,30 +60,30 @@ public sealed class StateRoutes(NodeReader reader, INodeJournal journal) : IAdmi
         var networks = status.State.Networks;
         NetworkEvent.NetworkJoined? network = null;
         if (request["network"] is { } name && (!NetworkName.TryParse(name, null, out var wanted) || !networks.TryGetValue(wanted, out network)))
-            throw new AdminException(404, PeerAnswers.NotInNetworkMessage(name, networks.Keys), "network", name, [.. networks.Keys.Select(n => n.Value)]);
-        var since = await _times.TunnelsAsync(status.State, network?.Network, request.Aborted);
-        await request.WriteAsync(NodeAnswers.Mesh(status, since, network), AdminJson.Default.MeshAnswer);
+            throw new AdminException(404, PeerResults.NotInNetworkMessage(name, networks.Keys), "network", name, [.. networks.Keys.Select(n => n.Value)]);
+        var since = await _times.ReadTunnelTimesAsync(status.State, network?.Network, request.Aborted);
+        await request.WriteAsync(NodeResults.Mesh(status, since, network), AdminJson.Default.MeshResult);
     }
 
     private async Task PortsAsync(AdminRequest request)
     {
         var status = await reader.ReadAsync(request.Aborted);
-        var answer = PortAnswers.Ports(status.Now, await _times.PortsAsync(status.State, request.Aborted));
+        var answer = PortResults.Ports(status.CurrentState, await _times.ReadPortTimesAsync(status.State, request.Aborted));
         if (request["of"] is { } name)
-            answer = answer with { Ports = [.. answer.Ports.Where(p => p.IsCalled(name))] };
-        await request.WriteAsync(answer, AdminJson.Default.PortsAnswer);
+            answer = answer with { Ports = [.. answer.Ports.Where(p => p.MatchesName(name))] };
+        await request.WriteAsync(answer, AdminJson.Default.PortsResult);
     }
 
     private async Task IpsAsync(AdminRequest request)
     {
         var status = await reader.ReadAsync(request.Aborted);
-        await request.WriteAsync(PortAnswers.Ips(status.Now, await _times.PortsAsync(status.State, request.Aborted)), AdminJson.Default.IpsAnswer);
+        await request.WriteAsync(PortResults.Ips(status.CurrentState, await _times.ReadPortTimesAsync(status.State, request.Aborted)), AdminJson.Default.IpsResult);
     }
 
     private async Task FlowsAsync(AdminRequest request)
     {
         var status = await reader.ReadAsync(request.Aborted);
-        var answer = await FlowAnswers.FlowsAsync(status.Now, status.Programmed.Select(f => f.Text.Text), journal, request.Aborted);
-        await request.WriteAsync(answer, AdminJson.Default.FlowsAnswer);
+        var answer = await FlowResults.BuildAsync(status.CurrentState, status.ProgrammedFlows.Select(f => f.Text.Text), journal, request.Aborted);
+        await request.WriteAsync(answer, AdminJson.Default.FlowsResult);
     }
 }

@@ -37,7 +37,7 @@ public abstract class AgentFeature : IOptionSource
     public virtual IFlowSource? NewFlowSource(NodeOptions options) => null;
 
     /// <summary>Its nftables rules, routes and settings.</summary>
-    public virtual HostFeature? NewHostSetup(NodeOptions options) => null;
+    public virtual HostSetupFactory? NewHostSetup(NodeOptions options) => null;
 
     /// <summary>Registers the parts that access the host only through registered services. The simulation runs them too.</summary>
     public virtual void AddServices(IServiceCollection services, NodeOptions options)

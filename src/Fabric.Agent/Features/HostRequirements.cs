@@ -24,9 +24,9 @@ public sealed record HostRequirements
         HostRequirements[] all = [.. AgentFeature.All.Select(feature => feature.RequirementsOf(options))];
         return new HostRequirements
         {
-            KernelModules = [.. all.SelectMany(one => one.KernelModules)],
-            UdpPorts = [.. all.SelectMany(one => one.UdpPorts)],
-            PodDevices = [.. all.SelectMany(one => one.PodDevices)],
+            KernelModules = [.. all.SelectMany(feature => feature.KernelModules)],
+            UdpPorts = [.. all.SelectMany(feature => feature.UdpPorts)],
+            PodDevices = [.. all.SelectMany(feature => feature.PodDevices)],
         };
     }
 }

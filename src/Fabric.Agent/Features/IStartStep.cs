@@ -9,18 +9,18 @@ namespace Fabric.Agent.Features;
 public interface IStartStep : IContribution
 {
     /// <summary>Locates the Kubernetes API, with the features' adjustments. The uninstaller uses it too.</summary>
-    static KubernetesTarget Locate(KubernetesTarget place, RawOptions raw, TimeProvider time) =>
-        InstalledFeatures.Of<IStartStep>().Aggregate(place, (known, step) => step.Adjust(known, raw, time));
+    static KubernetesTarget LocateApi(KubernetesTarget target, RawOptions raw, TimeProvider time) =>
+        InstalledFeatures.Of<IStartStep>().Aggregate(target, (adjusted, step) => step.AdjustApiTarget(adjusted, raw, time));
 
-    KubernetesTarget Adjust(KubernetesTarget place, RawOptions raw, TimeProvider time) => place;
+    KubernetesTarget AdjustApiTarget(KubernetesTarget target, RawOptions raw, TimeProvider time) => target;
 
-    /// <summary>Whether <see cref="CompleteAsync"/> needs the Kubernetes API.</summary>
+    /// <summary>Whether <see cref="ResolveOptionsAsync"/> needs the Kubernetes API.</summary>
     bool UsesApi(RawOptions raw) => false;
 
     /// <summary>Sets options from the cluster's configuration.</summary>
     /// <returns>An action to run once the options are validated. It may refuse the start with an <see cref="AgentException"/>.</returns>
     /// <exception cref="AgentException">The agent must not start.</exception>
-    Task<Action<NodeOptions>?> CompleteAsync(StartContext start, CancellationToken cancellationToken) => Task.FromResult<Action<NodeOptions>?>(null);
+    Task<Action<NodeOptions>?> ResolveOptionsAsync(StartContext start, CancellationToken cancellationToken) => Task.FromResult<Action<NodeOptions>?>(null);
 }
 
 /// <summary>The inputs of a startup step, and the sinks for its messages.</summary>

@@ -25,12 +25,12 @@ public sealed class InterfaceStatusWriter(IKubernetesApi api, IKnownPods pods, F
 
     private async Task<bool> TryWriteAsync(CancellationToken cancellationToken)
     {
-        foreach (var (pod, annotations) in Missing().ToList())
+        foreach (var (pod, annotations) in PendingPatches().ToList())
         {
             // The patch fails for another pod of the same name, which has a different uid, and for a pod that Multus has updated meanwhile.
             var metadata = new JsonObject { ["uid"] = pod.Uid, ["annotations"] = annotations };
-            if (annotations.ContainsKey(InterfaceAnnotations.StatusKey) && pod.Version.Length > 0)
-                metadata["resourceVersion"] = pod.Version;
+            if (annotations.ContainsKey(InterfaceAnnotations.StatusKey) && pod.ResourceVersion.Length > 0)
+                metadata["resourceVersion"] = pod.ResourceVersion;
             var patch = new JsonObject { ["metadata"] = metadata };
             try
             {
@@ -52,36 +52,36 @@ public sealed class InterfaceStatusWriter(IKubernetesApi api, IKnownPods pods, F
         return true;
     }
 
-    private IEnumerable<(PodSummary Pod, JsonObject Notes)> Missing()
+    private IEnumerable<(PodSummary Pod, JsonObject Notes)> PendingPatches()
     {
         var ports = state().Ports;
         foreach (var secondaries in ports.Values.Where(p => p is { Stage: PortStage.Ready, Request.MadeWith: not null })
                      .GroupBy(p => p.Request!.Attachment with { IfName = p.Request.MadeWith!.Value }))
         {
-            if (ports.GetValueOrDefault(secondaries.Key) is { Stage: PortStage.Ready, Request.Pod: { } pod } first
-                && pods.Find(pod.Namespace, pod.Name) is { Annotations.Interfaces: { } requested } known && known.IsFor(pod)
-                && AnnotationsOf(requested, first, [.. secondaries]) is { Count: > 0 } annotations)
-                yield return (known, annotations);
+            if (ports.GetValueOrDefault(secondaries.Key) is { Stage: PortStage.Ready, Request.Pod: { } pod } primary
+                && pods.Find(pod.Namespace, pod.Name) is { Annotations.Interfaces: { } requested } summary && summary.IsFor(pod)
+                && AnnotationsOf(requested, primary, [.. secondaries]) is { Count: > 0 } annotations)
+                yield return (summary, annotations);
         }
     }
 
     /// <summary>The annotations that differ from their desired values.</summary>
-    private static JsonObject AnnotationsOf(InterfaceAnnotations requested, PortState first, PortState[] secondaries)
+    private static JsonObject AnnotationsOf(InterfaceAnnotations requested, PortState primary, PortState[] secondaries)
     {
         var annotations = new JsonObject();
-        if (Text(requested, first, secondaries) is var text && text != requested.Note)
-            annotations[requested.NoteKey] = text;
-        if (NetworkStatus.Of(requested.Status, first, secondaries) is { } status)
+        if (ResultText(requested, primary, secondaries) is var text && text != requested.Result)
+            annotations[requested.ResultKey] = text;
+        if (NetworkStatus.Of(requested.Status, primary, secondaries) is { } status)
             annotations[InterfaceAnnotations.StatusKey] = status;
         return annotations;
     }
 
-    private static string Text(InterfaceAnnotations requested, PortState first, IEnumerable<PortState> secondaries)
+    private static string ResultText(InterfaceAnnotations requested, PortState primary, IEnumerable<PortState> secondaries)
     {
         var list = new JsonArray([.. secondaries.Select(p => Entry(p, p.Request!.Attachment.IfName.Value, isSecondary: true))]);
         // ONAP's plugin never created the pod's primary interface.
         if (requested.Key == InterfaceAnnotations.NfnKey)
-            list.Add((JsonNode)Entry(first, "*", isSecondary: false));
+            list.Add((JsonNode)Entry(primary, "*", isSecondary: false));
         return list.ToJsonString();
     }
 

@@ -16,11 +16,11 @@ public sealed class KnownNamespaces(IKubernetesApi api, TimeProvider time, ILogg
 
     private readonly ChangeSignal _needed = new();
 
-    public bool BeginsAtOnce => true;
+    public bool StartsBeforeRecovery => true;
 
     public ChangeSignal Changed => _namespaces.Changed;
 
-    public bool AreListed => _namespaces.HasSynced;
+    public bool IsCacheSynced => _namespaces.HasSynced;
 
     /// <summary>Starts the watch. It keeps running, because a deleted object that needed it is often recreated.</summary>
     public void Start() => _needed.Raise();

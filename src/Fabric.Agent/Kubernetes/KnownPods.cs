@@ -22,20 +22,20 @@ public sealed class KnownPods : IKnownPods
             OnChanged = (key, summary) =>
             {
                 if (summary is null)
-                    Gone?.Invoke(key.Namespace!, key.Name);
+                    Deleted?.Invoke(key.Namespace!, key.Name);
             },
         };
 
     public Action<PodSummary>? Changed { get; set; }
 
     /// <summary>Called on the loop with the namespace and name of each deleted pod.</summary>
-    public Action<string, string>? Gone { get; set; }
+    public Action<string, string>? Deleted { get; set; }
 
     /// <summary>Raised on the loop with the metadata of each pod that is new or has changed.</summary>
     public event Action<ObjectMeta>? Received;
 
     /// <summary>Raised when <see cref="All"/> has changed.</summary>
-    public ChangeSignal Synced => _pods.Changed;
+    public ChangeSignal CacheChanged => _pods.Changed;
 
     /// <summary>All pods of this node; null until the watch has synced.</summary>
     public IEnumerable<PodSummary>? All => _pods.HasSynced ? _pods.Objects.Values : null;
@@ -76,7 +76,7 @@ public sealed record PodSummary(string Namespace, string Name, string Uid, strin
     public bool HasPodNetwork { get; init; }
 
     /// <summary>Changes with every change of the object.</summary>
-    public string Version { get; init; } = "";
+    public string ResourceVersion { get; init; } = "";
 
     /// <summary>Whether its containers have terminated permanently.</summary>
     public bool HasEnded { get; init; }
@@ -87,10 +87,10 @@ public sealed record PodSummary(string Namespace, string Name, string Uid, strin
     public OwnerReference? Controller { get; init; }
 
     /// <summary>Its annotations with the prefix <c>fabric.cni.dev/</c>, for features.</summary>
-    private ImmutableArray<KeyValuePair<string, string>> OwnAnnotations { get; init; } = [];
+    private ImmutableArray<KeyValuePair<string, string>> FabricAnnotations { get; init; } = [];
 
     /// <summary>The pod's data for network policies; null in tests that don't need it.</summary>
-    public PodInfo? Seen { get; init; }
+    public PodInfo? PolicyInfo { get; init; }
 
     public static PodSummary Of(PodObject pod)
     {
@@ -98,23 +98,23 @@ public sealed record PodSummary(string Namespace, string Name, string Uid, strin
         return new PodSummary(metadata.Namespace ?? "", metadata.Name ?? "", metadata.Uid ?? "",
             annotations?.GetValueOrDefault(MirrorKey), PodAnnotations.Of(annotations))
         {
-            Version = metadata.ResourceVersion ?? "",
+            ResourceVersion = metadata.ResourceVersion ?? "",
             HasPodNetwork = pod.Spec?.HostNetwork != true && pod.Status is { Phase: "Running", PodIP.Length: > 0 } && metadata.DeletionTimestamp is null,
-            HasEnded = PodInfoReader.HasEnded(pod),
+            HasEnded = PodInfoReader.IsTerminated(pod),
             IsTerminating = metadata.DeletionTimestamp is not null,
             Controller = metadata.OwnerReferences?.FirstOrDefault(owner => owner.Controller == true),
-            OwnAnnotations = [.. annotations?.Where(entry => entry.Key.StartsWith("fabric.cni.dev/", StringComparison.Ordinal)) ?? []],
-            Seen = PodInfoReader.Read(pod),
+            FabricAnnotations = [.. annotations?.Where(entry => entry.Key.StartsWith("fabric.cni.dev/", StringComparison.Ordinal)) ?? []],
+            PolicyInfo = PodInfoReader.Read(pod),
         };
     }
 
     /// <summary>One of Fabric's annotations. An empty one counts as missing.</summary>
-    public string? Annotation(string key) => OwnAnnotations.FirstOrDefault(entry => entry.Key == key).Value?.Trim() is [_, ..] text ? text : null;
+    public string? Annotation(string key) => FabricAnnotations.FirstOrDefault(entry => entry.Key == key).Value?.Trim() is [_, ..] text ? text : null;
 
     /// <summary>The summary of a container's pod that does not exist in the API.</summary>
-    public static PodSummary Without(PodRef pod) => new(pod.Namespace, pod.Name, pod.Uid, null, PodAnnotations.None)
+    public static PodSummary Placeholder(PodRef pod) => new(pod.Namespace, pod.Name, pod.Uid, null, PodAnnotations.None)
     {
-        Seen = new PodInfo(pod.Namespace, pod.Name, ImmutableSortedDictionary.Create<string, string>(StringComparer.Ordinal), [], []),
+        PolicyInfo = new PodInfo(pod.Namespace, pod.Name, ImmutableSortedDictionary.Create<string, string>(StringComparer.Ordinal), [], []),
     };
 
     /// <summary>Whether this is exactly that pod, and not an earlier or later one of the same name. If the runtime gives no uid, the name is enough.</summary>

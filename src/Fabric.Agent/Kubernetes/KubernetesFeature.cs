@@ -17,27 +17,27 @@ internal static class KubernetesFeature
     public static IServiceCollection AddKubernetes(this IServiceCollection services) => services
         .AddPart(s =>
         {
-            var link = s.Make<KubernetesLink>();
-            s.GetRequiredService<UnderlayWatch>().Named = () => link.NamedAddresses;
+            var link = s.Create<KubernetesLink>();
+            s.GetRequiredService<UnderlayWatch>().GetNodeAddresses = () => link.NodeObjectAddresses;
             return link;
         })
-        .AddSingleton<IKubernetesPart>(s => s.GetRequiredService<KubernetesLink>())
+        .AddSingleton<IKubernetesLink>(s => s.GetRequiredService<KubernetesLink>())
         .AddSingleton<Func<INetworkObjects>>(s => () =>
             new KubernetesNetworkObjects(s.GetRequiredService<IKubernetesApi>(), s.GetRequiredService<TimeProvider>(), s.GetLogger<KubernetesNetworkObjects>()))
-        .AddSingleton(s => s.GetRequiredService<KubernetesLink>().Annotations)
-        .AddSingleton(s => s.GetRequiredService<KubernetesLink>().Calls)
-        .AddSingleton(s => s.GetRequiredService<KubernetesLink>().Own)
+        .AddSingleton(s => s.GetRequiredService<KubernetesLink>().AnnotationReader)
+        .AddSingleton(s => s.GetRequiredService<KubernetesLink>().CallObserver)
+        .AddSingleton(s => s.GetRequiredService<KubernetesLink>().OwnNode)
         .AddSingleton(s => s.GetRequiredService<KubernetesLink>().Pods)
         .AddPart(s =>
         {
             var pods = s.GetRequiredService<KnownPods>();
-            return new PodsLeftBehind(() => pods.All, s.GetLogger<PodsLeftBehind>());
-        }).AddStatus<PodsLeftBehind>()
+            return new UnmanagedPods(() => pods.All, s.GetLogger<UnmanagedPods>());
+        }).AddStatus<UnmanagedPods>()
         .AddPart<KubernetesReports>().AddPart<KnownNamespaces>()
-        .AddSingleton(RefusableKind.Of(PodObject.Resource)).AddSingleton(RefusableKind.Of(NetworkObject.Resource))
+        .AddSingleton(FlowOwnerKind.Of(PodObject.Resource)).AddSingleton(FlowOwnerKind.Of(NetworkObject.Resource))
         .AddPart(s =>
         {
             var reconciler = s.GetRequiredService<Reconciler>();
-            return s.Make<RefusalEvents>(s.GetRequiredService<NodeOptions>().NodeName, (Func<ImmutableArray<FlowRefusal>>)(() => reconciler.Refusals));
+            return s.Create<FlowRefusalEvents>(s.GetRequiredService<NodeOptions>().NodeName, (Func<ImmutableArray<FlowRefusal>>)(() => reconciler.Refusals));
         });
 }

@@ -15,12 +15,12 @@ namespace Fabric.Agent.Kubernetes;
 
 /// <summary>This node's side of Kubernetes: its Node object, its pods with their annotations, and Events on them.</summary>
 /// <remarks>Lives on the event loop. Forwarding and attaching need nothing from here, so it simply waits while the API is unreachable.</remarks>
-public sealed class KubernetesLink : IKubernetesPart, IAgentPart
+public sealed class KubernetesLink : IKubernetesLink, IAgentPart
 {
     private readonly IKubernetesApi _api;
     private readonly TimeProvider _time;
     private readonly ILoggerFactory _loggers;
-    private readonly OwnNode _own;
+    private readonly OwnNode _ownNode;
     private readonly KnownPods _pods;
     private readonly PodEvents _events;
     private readonly PodAnnotationReader _annotations;
@@ -31,7 +31,7 @@ public sealed class KubernetesLink : IKubernetesPart, IAgentPart
     {
         (_api, _time, _loggers) = (api, time, loggers);
         var name = node.Options.NodeName;
-        _own = new OwnNode(api, name, time, loggers.CreateLogger<OwnNode>(), jitter);
+        _ownNode = new OwnNode(api, name, time, loggers.CreateLogger<OwnNode>(), jitter);
         _pods = new KnownPods(api, name, time, loggers.CreateLogger<KnownPods>(), jitter);
         _events = new PodEvents(api, name, time, loggers.CreateLogger<PodEvents>(), metrics);
         _annotations = new PodAnnotationReader(
@@ -39,16 +39,16 @@ public sealed class KubernetesLink : IKubernetesPart, IAgentPart
         _annotations.Start();
     }
 
-    public bool BeginsAtOnce => true;
+    public bool StartsBeforeRecovery => true;
 
     /// <summary>The ADD step that reads pod annotations.</summary>
-    public IAddStep Annotations => _annotations;
+    public IAddStep AnnotationReader => _annotations;
 
     /// <inheritdoc cref="PodAnnotationReader.Find"/>
     public PodSummary? FindPod(PodRef pod) => _annotations.Find(pod);
 
     /// <summary>This node's Node object.</summary>
-    public OwnNode Own => _own;
+    public OwnNode OwnNode => _ownNode;
 
     /// <summary>The pods of this node.</summary>
     public KnownPods Pods => _pods;
@@ -57,17 +57,17 @@ public sealed class KubernetesLink : IKubernetesPart, IAgentPart
     public void Report(PodRef pod, string reason, string message) => _events.Report(pod, reason, message);
 
     /// <summary>Reports failed CNI calls as Events on pods. It must receive the outcome of each ADD and DEL.</summary>
-    public IPodCallObserver Calls => _events;
+    public IPodCallObserver CallObserver => _events;
 
-    public string? Fault => _own.Fault;
+    public string? Fault => _ownNode.Fault;
 
     /// <summary>The addresses that the Node object currently lists; empty while the object does not exist.</summary>
-    public ImmutableArray<IpAddress> NamedAddresses => _own.Current is { } node ? NodeAddresses.Of(node) : [];
+    public ImmutableArray<IpAddress> NodeObjectAddresses => _ownNode.Current is { } node ? NodeAddresses.Of(node) : [];
 
-    public async Task<string?> ObjectUidAsync(CancellationToken cancellationToken)
+    public async Task<string?> WaitForNodeUidAsync(CancellationToken cancellationToken)
     {
-        await _own.Changed.UntilAsync(() => Fault is not null || _own.Current is not null, cancellationToken);
-        return Fault is null ? _own.Current!.Metadata.Uid : null;
+        await _ownNode.Changed.UntilAsync(() => Fault is not null || _ownNode.Current is not null, cancellationToken);
+        return Fault is null ? _ownNode.Current!.Metadata.Uid : null;
     }
 
     public Task<string?> ReadClusterUidAsync(CancellationToken cancellationToken) => ClusterUid.ReadAsync(_api, cancellationToken);
@@ -76,5 +76,5 @@ public sealed class KubernetesLink : IKubernetesPart, IAgentPart
 
     /// <summary>Follows the API's objects until cancelled.</summary>
     public Task RunAsync(CancellationToken cancellationToken) =>
-        TaskGroup.RunAsync(groupToken => [_own.RunAsync(groupToken), _pods.RunAsync(groupToken), _events.RunAsync(groupToken)], cancellationToken);
+        TaskGroup.RunAsync(groupToken => [_ownNode.RunAsync(groupToken), _pods.RunAsync(groupToken), _events.RunAsync(groupToken)], cancellationToken);
 }

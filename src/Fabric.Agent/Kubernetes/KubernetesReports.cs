@@ -15,16 +15,16 @@ namespace Fabric.Agent.Kubernetes;
 internal sealed class KubernetesReports(IKubernetesApi api, KubernetesLink link, NodeParameters node, Func<Readiness> readiness, NodeView view,
     Reconciler reconciler, Func<NodeState> state, TimeProvider time, ILoggerFactory loggers, Func<double> jitter) : IAgentPart
 {
-    public bool BeginsAtOnce => true;
+    public bool StartsBeforeRecovery => true;
 
     public async Task RunAsync(CancellationToken cancellationToken)
     {
         var options = node.Options;
         await TaskGroup.RunAsync(groupToken =>
         [
-            new NodeObjectReconciler(api, link.Own, options.NodeName, options.StartupTaint, readiness, () => reconciler.Outage, time,
+            new NodeObjectReconciler(api, link.OwnNode, options.NodeName, options.StartupTaint, readiness, () => reconciler.OutageReason, time,
                 loggers.CreateLogger<NodeObjectReconciler>()).RunAsync(groupToken),
-            new NodeNetworkReporter(api, link.Own, node, view.ReadBriefly, time, loggers.CreateLogger<NodeNetworkReporter>(), jitter).RunAsync(groupToken),
+            new NodeNetworkReporter(api, link.OwnNode, node, view.ReadSummary, time, loggers.CreateLogger<NodeNetworkReporter>(), jitter).RunAsync(groupToken),
             new InterfaceStatusWriter(api, link.Pods, state, time, loggers.CreateLogger<InterfaceStatusWriter>()).RunAsync(groupToken),
         ], cancellationToken);
     }

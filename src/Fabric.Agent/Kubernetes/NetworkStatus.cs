@@ -13,15 +13,15 @@ namespace Fabric.Agent.Kubernetes;
 internal static class NetworkStatus
 {
     /// <summary>The annotation's text for a pod whose secondary interfaces Fabric has created.</summary>
-    /// <param name="present">The annotation's current value; null if it is missing.</param>
+    /// <param name="current">The annotation's current value; null if it is missing.</param>
     /// <returns>Null if no write is needed: the annotation is up to date, or another program has written it.</returns>
-    public static string? Of(string? present, PortState first, IReadOnlyCollection<PortState> further)
+    public static string? Of(string? current, PortState primary, IReadOnlyCollection<PortState> secondaries)
     {
         // Multus can be absent only if the runtime itself calls Fabric for the pod's primary interface.
-        if (first.Request!.Attachment.IfName.Value != PodAnnotations.Interface || present is not null && !ListsAll(present, [first, .. further]))
+        if (primary.Request!.Attachment.IfName.Value != PodAnnotations.PrimaryInterface || current is not null && !ListsAll(current, [primary, .. secondaries]))
             return null;
-        var text = new JsonArray([Entry(first, isDefault: true), .. further.Select(p => Entry(p, isDefault: false))]).ToJsonString();
-        return text == present ? null : text;
+        var text = new JsonArray([Entry(primary, isDefault: true), .. secondaries.Select(p => Entry(p, isDefault: false))]).ToJsonString();
+        return text == current ? null : text;
     }
 
     /// <summary>Whether a text lists all these interfaces. Multus lists only the interfaces that it requested itself.</summary>

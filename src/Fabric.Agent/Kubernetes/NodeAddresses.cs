@@ -21,20 +21,20 @@ public static class NodeAddresses
     ];
 
     /// <summary>Gets the Node's addresses from the API, and selects the tunnel endpoints.</summary>
-    /// <param name="isOwn">Whether an interface of this host has the address.</param>
+    /// <param name="isLocal">Whether an interface of this host has the address.</param>
     /// <param name="hasFallback">Whether the agent can start without an answer. If not, it waits for the API server.</param>
     /// <returns>Empty if there are none, or if the API does not answer in time; the reason is reported.</returns>
-    public static async Task<ImmutableArray<IpAddress>> FindAsync(IKubernetesApi api, NodeName node, Func<IpAddress, bool> isOwn,
+    public static async Task<ImmutableArray<IpAddress>> FindAsync(IKubernetesApi api, NodeName node, Func<IpAddress, bool> isLocal,
         bool hasFallback, ILogger log, TimeProvider time, CancellationToken cancellationToken)
     {
         using var timeout = new CancellationTokenSource(ApiTimeout, time);
-        using var both = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellationToken);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellationToken);
         try
         {
             var found = hasFallback
-                ? await api.GetAsync(NodeObject.Resource, null, node.Value, both.Token)
+                ? await api.GetAsync(NodeObject.Resource, null, node.Value, linked.Token)
                 : await WaitForNodeAsync(api, node, log, time, cancellationToken);
-            var addresses = Underlay.Choose(Of(found), isOwn);
+            var addresses = Underlay.ChooseVteps(Of(found), isLocal);
             if (addresses.IsEmpty)
                 log.LogWarning("Node {Node} has no InternalIP that is an address of this machine", node);
             return addresses;

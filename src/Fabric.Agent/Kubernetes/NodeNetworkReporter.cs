@@ -19,14 +19,14 @@ namespace Fabric.Agent.Kubernetes;
 /// </remarks>
 /// <param name="jitter">As in <see cref="OwnNode"/>.</param>
 public sealed class NodeNetworkReporter(
-    IKubernetesApi api, OwnNode own, NodeParameters node, Func<AgentStatus> facts, TimeProvider time, ILogger<NodeNetworkReporter> log,
+    IKubernetesApi api, OwnNode ownNode, NodeParameters node, Func<AgentStatus> readStatus, TimeProvider time, ILogger<NodeNetworkReporter> log,
     Func<double>? jitter = null)
 {
     /// <summary>The token bucket's size: this many condition transitions are written without delay, because users and programs wait for them.</summary>
     private const int Burst = 5;
 
     /// <summary>Other changes wait for this time after the last write.</summary>
-    public static TimeSpan WriteEvery { get; } = TimeSpan.FromSeconds(30);
+    public static TimeSpan WriteInterval { get; } = TimeSpan.FromSeconds(30);
 
     /// <summary>The shorter interval is below the DaemonSet's minReadySeconds, so that a finished rollout shows ready nodes.</summary>
     private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(2), PollIntervalUntilReady = TimeSpan.FromSeconds(0.5);
@@ -74,25 +74,25 @@ public sealed class NodeNetworkReporter(
 
     private async Task ReportAsync(CancellationToken cancellationToken)
     {
-        await own.WaitAsync(cancellationToken);
-        var (credit, writtenAt) = ((double)Burst, time.GetTimestamp());
+        await ownNode.WaitAsync(cancellationToken);
+        var (tokens, writtenAt) = ((double)Burst, time.GetTimestamp());
         while (true)
         {
             // The watch may deliver the absence mark again after it has been overwritten.
             var mark = _stored.Objects.Values.FirstOrDefault(o => AgentAbsence.IsSetOn(o) && o.Metadata.ResourceVersion != _handledMarkVersion);
-            var now = facts();
-            var status = NodeNetworkReport.Of(now, node, mark?.Status ?? _written);
-            var earned = time.GetElapsedTime(writtenAt) / WriteEvery;
-            var isDue = _written is null || (credit + earned >= 1 && !StatusesOf(status).SequenceEqual(StatusesOf(_written)))
-                || (earned >= 1 && (mark is not null || IsOutdated() || !NodeNetworkReport.SaysTheSame(status, _written)));
+            var agent = readStatus();
+            var status = NodeNetworkReport.Of(agent, node, mark?.Status ?? _written);
+            var newTokens = time.GetElapsedTime(writtenAt) / WriteInterval;
+            var isDue = _written is null || (tokens + newTokens >= 1 && !StatusesOf(status).SequenceEqual(StatusesOf(_written)))
+                || (newTokens >= 1 && (mark is not null || IsOutdated() || !NodeNetworkReport.AreEquivalent(status, _written)));
             if (!isDue)
             {
-                await Task.Delay(now.Readiness.IsReady ? PollInterval : PollIntervalUntilReady, time, cancellationToken);
+                await Task.Delay(agent.Readiness.IsReady ? PollInterval : PollIntervalUntilReady, time, cancellationToken);
             }
             else if (await TryWriteAsync(status, cancellationToken))
             {
                 _handledMarkVersion = mark?.Metadata.ResourceVersion ?? _handledMarkVersion;
-                (credit, writtenAt) = (Math.Min(Burst, credit + earned) - 1, time.GetTimestamp());
+                (tokens, writtenAt) = (Math.Min(Burst, tokens + newTokens) - 1, time.GetTimestamp());
             }
             else
             {
@@ -152,7 +152,7 @@ public sealed class NodeNetworkReporter(
 
     private async Task CreateAsync(CancellationToken cancellationToken)
     {
-        var owner = await own.WaitAsync(cancellationToken);
+        var owner = await ownNode.WaitAsync(cancellationToken);
         try
         {
             await api.CreateAsync(NodeNetworkObject.Resource, new NodeNetworkObject(new ObjectMeta(

@@ -14,7 +14,7 @@ namespace Fabric.Agent.Kubernetes;
 /// <remarks>Lives on the event loop.</remarks>
 /// <param name="outage">Why the node can't forward; null if it can.</param>
 public sealed class NodeObjectReconciler(
-    IKubernetesApi api, OwnNode own, NodeName node, string? startupTaint, Func<Readiness> readiness, Func<string?> outage, TimeProvider time,
+    IKubernetesApi api, OwnNode ownNode, NodeName node, string? startupTaint, Func<Readiness> readiness, Func<string?> outage, TimeProvider time,
     ILogger<NodeObjectReconciler> log)
 {
     private const string Condition = "NetworkUnavailable", Up = "FabricIsUp", Down = "FabricIsDown";
@@ -29,17 +29,17 @@ public sealed class NodeObjectReconciler(
     /// <summary>Removes the condition from a Node object when Fabric is uninstalled. A condition set by another network plugin stays.</summary>
     /// <returns>Whether the condition existed.</returns>
     /// <exception cref="KubernetesException">The condition may still exist.</exception>
-    public static async Task<bool> RemoveAsync(IKubernetesApi api, NodeName node, CancellationToken cancellationToken)
+    public static async Task<bool> RemoveConditionAsync(IKubernetesApi api, NodeName node, CancellationToken cancellationToken)
     {
-        var seen = await api.GetAsync(NodeObject.Resource, null, node.Value, cancellationToken);
-        var at = seen.Status?.Conditions?.ToList().FindIndex(c => c is { Type: Condition, Reason: Up or Down }) ?? -1;
-        if (at < 0)
+        var nodeObject = await api.GetAsync(NodeObject.Resource, null, node.Value, cancellationToken);
+        var index = nodeObject.Status?.Conditions?.ToList().FindIndex(c => c is { Type: Condition, Reason: Up or Down }) ?? -1;
+        if (index < 0)
             return false;
         // The kubelet may have put another condition at this index since; the test operation then makes the patch fail.
         var patch = new JsonArray(
-            new JsonObject { ["op"] = "test", ["path"] = $"/status/conditions/{at}/reason", ["value"] = seen.Status!.Conditions!.Value[at].Reason },
-            new JsonObject { ["op"] = "remove", ["path"] = $"/status/conditions/{at}" });
-        await api.PatchAsync(NodeObject.Resource, null, node.Value, new ApiPatch.Operations(Encode(patch)), "status", cancellationToken);
+            new JsonObject { ["op"] = "test", ["path"] = $"/status/conditions/{index}/reason", ["value"] = nodeObject.Status!.Conditions!.Value[index].Reason },
+            new JsonObject { ["op"] = "remove", ["path"] = $"/status/conditions/{index}" });
+        await api.PatchAsync(NodeObject.Resource, null, node.Value, new ApiPatch.JsonPatchOperations(Encode(patch)), "status", cancellationToken);
         return true;
     }
 
@@ -52,9 +52,9 @@ public sealed class NodeObjectReconciler(
             var cause = outage();
             forwardedAt = cause is null ? time.GetTimestamp() : forwardedAt;
             var isOverdue = time.GetElapsedTime(forwardedAt) >= OutageGrace;
-            if (own.Current is not { } current || ChangesFor(current, cause, isOverdue) is not { Count: > 0 } changes)
+            if (ownNode.Current is not { } current || ChangesFor(current, cause, isOverdue) is not { Count: > 0 } changes)
                 await Task.Delay(PollInterval, time, cancellationToken);
-            else if (await TryAsync(changes, cancellationToken))
+            else if (await TryPatchAsync(changes, cancellationToken))
                 await Task.Delay(_backoff.Reset(), time, cancellationToken); // Avoids a hot loop if another controller reverts the change.
             else
                 await Task.Delay(_backoff.Next(), time, cancellationToken);
@@ -63,29 +63,29 @@ public sealed class NodeObjectReconciler(
 
     private List<(ApiPatch Patch, string? Subresource, string What)> ChangesFor(NodeObject current, string? cause, bool isOverdue)
     {
-        var (changes, now) = (new List<(ApiPatch, string?, string)>(), readiness());
+        var (changes, nodeReadiness) = (new List<(ApiPatch, string?, string)>(), readiness());
         var condition = current.Status?.Conditions?.FirstOrDefault(c => c.Type == Condition);
         // If another plugin has set the condition, Fabric may have no pods here. Override it only if existing pods are affected.
-        if (isOverdue && condition?.Status != "True" && (condition?.Reason == Up || now.Code == (int)CniErrorCode.NotAvailableAndImpaired))
-            changes.Add((new ApiPatch.Strategic(ConditionPatch("True", Down, cause!)), "status", $"{Condition} is True: {cause}"));
-        if (now.IsReady ? condition?.Status != "False" : cause is null && condition?.Reason == Down)
-            changes.Add((new ApiPatch.Strategic(ConditionPatch("False", Up, "Fabric attaches pods on this node")), "status", $"{Condition} is False"));
+        if (isOverdue && condition?.Status != "True" && (condition?.Reason == Up || nodeReadiness.Code == (int)CniErrorCode.NotAvailableAndImpaired))
+            changes.Add((new ApiPatch.StrategicMergePatch(ConditionPatch("True", Down, cause!)), "status", $"{Condition} is True: {cause}"));
+        if (nodeReadiness.IsReady ? condition?.Status != "False" : cause is null && condition?.Reason == Down)
+            changes.Add((new ApiPatch.StrategicMergePatch(ConditionPatch("False", Up, "Fabric attaches pods on this node")), "status", $"{Condition} is False"));
         // Remove one taint at a time: the next pass sees the new indexes of the others.
-        if (now.IsReady && startupTaint is not null && current.Spec?.Taints is { } taints
-            && taints.Select((t, i) => (Taint: t, Index: i)).FirstOrDefault(t => t.Taint.Key == startupTaint) is { Taint: { } taint } at)
-            changes.Add((new ApiPatch.Operations(TaintPatch(at.Index)), null, $"taint {taint.Key}:{taint.Effect} removed"));
+        if (nodeReadiness.IsReady && startupTaint is not null && current.Spec?.Taints is { } taints
+            && taints.Select((t, i) => (Taint: t, Index: i)).FirstOrDefault(t => t.Taint.Key == startupTaint) is { Taint: { } taint } match)
+            changes.Add((new ApiPatch.JsonPatchOperations(TaintPatch(match.Index)), null, $"taint {taint.Key}:{taint.Effect} removed"));
         return changes;
     }
 
-    private async Task<bool> TryAsync(
+    private async Task<bool> TryPatchAsync(
         List<(ApiPatch Patch, string? Subresource, string What)> changes, CancellationToken cancellationToken)
     {
         try
         {
-            foreach (var (patch, subresource, what) in changes)
+            foreach (var (patch, subresource, description) in changes)
             {
                 await api.PatchAsync(NodeObject.Resource, null, node.Value, patch, subresource, cancellationToken);
-                log.LogInformation("updated Node {Node}: {Change}", node, what);
+                log.LogInformation("updated Node {Node}: {Change}", node, description);
             }
             return true;
         }
@@ -98,7 +98,7 @@ public sealed class NodeObjectReconciler(
 
     private byte[] ConditionPatch(string status, string reason, string message)
     {
-        var now = WholeSeconds.Text(time.GetUtcNow());
+        var now = KubernetesTimeConverter.Format(time.GetUtcNow());
         return Encode(new JsonObject
         {
             ["status"] = new JsonObject

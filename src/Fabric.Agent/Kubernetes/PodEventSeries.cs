@@ -35,14 +35,14 @@ internal sealed class PodEventSeries(PodRef pod, string reason, DateTimeOffset f
     public int Count { get; private set; }
 
     /// <summary>The count that the API server has confirmed.</summary>
-    public int Written { get; private set; }
+    public int WrittenCount { get; private set; }
 
     public bool Exists { get; set; }
 
     /// <summary>The monotonic time before which the series must not be written.</summary>
     public TimeSpan NotBefore { get; private set; }
 
-    public bool IsWritten => Exists && Written == Count;
+    public bool IsWritten => Exists && WrittenCount == Count;
 
     public void Add(string message, DateTimeOffset at)
     {
@@ -52,20 +52,20 @@ internal sealed class PodEventSeries(PodRef pod, string reason, DateTimeOffset f
     }
 
     /// <summary>Continues an existing object, created by an earlier agent or by a request of unknown outcome.</summary>
-    public void Continue(EventObject there)
+    public void MergeExisting(EventObject existing)
     {
         Exists = true;
         // The API keeps whole seconds.
-        if (there.Message == Message && there.LastTimestamp?.ToUnixTimeSeconds() == LastAt.ToUnixTimeSeconds())
+        if (existing.Message == Message && existing.LastTimestamp?.ToUnixTimeSeconds() == LastAt.ToUnixTimeSeconds())
             return;
-        Count += there.Count;
-        FirstAt = there.FirstTimestamp is { } first && first < FirstAt ? first : FirstAt;
+        Count += existing.Count;
+        FirstAt = existing.FirstTimestamp is { } first && first < FirstAt ? first : FirstAt;
     }
 
-    public void Wrote(int count, TimeSpan now)
+    public void MarkWritten(int count, TimeSpan now)
     {
         Exists = true;
-        Written = count;
+        WrittenCount = count;
         NotBefore = now + _interval.Next();
     }
 

@@ -17,8 +17,8 @@ internal sealed class PodEventWriter(IKubernetesApi api, NodeName node, TimeProv
         {
             try
             {
-                await api.PatchAsync(EventObject.Resource, series.Pod.Namespace, series.Name, ChangeOf(series), null, cancellationToken);
-                series.Wrote(count, time.GetElapsedTime(0));
+                await api.PatchAsync(EventObject.Resource, series.Pod.Namespace, series.Name, PatchOf(series), null, cancellationToken);
+                series.MarkWritten(count, time.GetElapsedTime(0));
             }
             catch (KubernetesException e) when (e.Fault == ApiFault.NotFound)
             {
@@ -30,22 +30,22 @@ internal sealed class PodEventWriter(IKubernetesApi api, NodeName node, TimeProv
         try
         {
             await api.CreateAsync(EventObject.Resource, series.ToObject(node), cancellationToken);
-            series.Wrote(count, time.GetElapsedTime(0));
+            series.MarkWritten(count, time.GetElapsedTime(0));
         }
         catch (KubernetesException e) when (e.Fault == ApiFault.AlreadyExists)
         {
-            series.Continue(await api.GetAsync(EventObject.Resource, series.Pod.Namespace, series.Name, cancellationToken));
+            series.MergeExisting(await api.GetAsync(EventObject.Resource, series.Pod.Namespace, series.Name, cancellationToken));
         }
     }
 
-    private static ApiPatch ChangeOf(PodEventSeries series)
+    private static ApiPatch PatchOf(PodEventSeries series)
     {
         var buffer = new ArrayBufferWriter<byte>(512);
         using (var json = new Utf8JsonWriter(buffer))
         {
             json.WriteStartObject();
             json.WriteNumber("count", series.Count);
-            json.WriteString("lastTimestamp", WholeSeconds.Text(series.LastAt));
+            json.WriteString("lastTimestamp", KubernetesTimeConverter.Format(series.LastAt));
             json.WriteString("message", series.Message);
             json.WriteEndObject();
         }

@@ -30,21 +30,21 @@ public sealed class PodEvents(IKubernetesApi api, NodeName node, TimeProvider ti
 
     private readonly Channel<PodCall> _calls = Channel.CreateBounded<PodCall>(
         new BoundedChannelOptions(MaxQueued) { FullMode = BoundedChannelFullMode.DropOldest, SingleReader = true },
-        dropped => Dropped(metrics, dropped));
+        dropped => CountDropped(metrics, dropped));
 
     private readonly PodFailures _failures = new();
     private readonly OrderedDictionary<(PodRef Pod, string Reason), PodEventSeries> _series = [];
     private readonly PodEventWriter _writer = new(api, node, time);
     private readonly AsyncSignal _wake = new();
     private readonly Backoff _backoff = new(MaxBackoff);
-    private volatile bool _wantsSuccess;
+    private volatile bool _queuesSuccesses;
     private TimeSpan _notBefore;
     private string? _fault;
 
     /// <inheritdoc/>
     public void Answered(PodCall call)
     {
-        if (call.Code != 0 || _wantsSuccess || _calls.Reader.Count > 0)
+        if (call.Code != 0 || _queuesSuccesses || _calls.Reader.Count > 0)
             _calls.Writer.TryWrite(call);
     }
 
@@ -61,7 +61,7 @@ public sealed class PodEvents(IKubernetesApi api, NodeName node, TimeProvider ti
             _series.RemoveAt(0);
         }
         _series.Add(key, series);
-        series.Add($"{KubectlCommands.In(message, node)} (node {node})", time.GetUtcNow());
+        series.Add($"{KubectlCommands.Rewrite(message, node)} (node {node})", time.GetUtcNow());
         _wake.Set();
     }
 
@@ -74,13 +74,13 @@ public sealed class PodEvents(IKubernetesApi api, NodeName node, TimeProvider ti
         while (await _calls.Reader.WaitToReadAsync(cancellationToken))
         {
             // Until the earlier failures are evaluated, a success may clear one of them, so it must not be skipped.
-            _wantsSuccess = true;
+            _queuesSuccesses = true;
             while (_calls.Reader.TryRead(out var call))
             {
-                if (_failures.Judge(call, Now()) is var (reason, message))
+                if (_failures.Evaluate(call, Now()) is var (reason, message))
                     Report(call.Pod, reason, $"{message}; fabric events --correlation {call.Correlation} shows the details");
             }
-            _wantsSuccess = _failures.Any;
+            _queuesSuccesses = _failures.HasFailures;
         }
     }
 
@@ -131,7 +131,7 @@ public sealed class PodEvents(IKubernetesApi api, NodeName node, TimeProvider ti
         }
     }
 
-    private static void Dropped(NodeMetrics? metrics, PodCall dropped)
+    private static void CountDropped(NodeMetrics? metrics, PodCall dropped)
     {
         if (dropped.Code != 0)
             metrics?.PodEventDropped();

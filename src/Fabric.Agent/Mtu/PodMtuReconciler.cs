@@ -9,7 +9,7 @@ namespace Fabric.Agent.Mtu;
 
 /// <summary>Gives running pods a new MTU. A pod whose configuration asks for another MTU keeps it.</summary>
 /// <remarks>Lives on the event loop.</remarks>
-public sealed class PodMtuReconciler(IKernel kernel, LinkReconciler links, NodeFold fold, IEntityHost host, ILogger<PodMtuReconciler> log)
+public sealed class PodMtuReconciler(IKernel kernel, LinkReconciler links, NodeProjection projection, IEntityHost host, ILogger<PodMtuReconciler> log)
 {
     private static readonly TimeSpan WriteTimeout = TimeSpan.FromSeconds(10);
 
@@ -38,7 +38,7 @@ public sealed class PodMtuReconciler(IKernel kernel, LinkReconciler links, NodeF
         }
         return AffectedPorts().All(port => port.Request!.MtuBytes == toBytes);
 
-        IEnumerable<PortState> AffectedPorts() => fold.State.Ports.Values.Where(port =>
+        IEnumerable<PortState> AffectedPorts() => projection.State.Ports.Values.Where(port =>
             port is { Stage: PortStage.Requested or PortStage.Plumbing or PortStage.Ready, IsOrphaned: false }
             && port.Request is { UserBridge: null } request && isAffected(request) && (request.MtuBytes == fromBytes || request.MtuBytes == toBytes));
     }
@@ -46,7 +46,7 @@ public sealed class PodMtuReconciler(IKernel kernel, LinkReconciler links, NodeF
     private async Task ChangeAsync(PortState port, int fromBytes, int toBytes, CancellationToken cancellationToken)
     {
         var attachment = port.Request!.Attachment;
-        links.Changing.Add(attachment);
+        links.UpdatesInProgress.Add(attachment);
         try
         {
             var answer = await host.AskAsync(Port.Id(attachment), new ChangeMtu(port.Attempt, toBytes), new AskContext(CorrelationId.None, WriteTimeout));
@@ -56,7 +56,7 @@ public sealed class PodMtuReconciler(IKernel kernel, LinkReconciler links, NodeF
         }
         finally
         {
-            links.Changing.Remove(attachment);
+            links.UpdatesInProgress.Remove(attachment);
         }
     }
 }

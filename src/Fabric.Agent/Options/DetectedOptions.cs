@@ -9,35 +9,35 @@ public sealed class DetectedOptions(RawOptions raw, Action<string> report)
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
 
-    private readonly RememberedValue<Dictionary<string, DetectedOption>> _last = new(
+    private readonly FileCachedValue<Dictionary<string, DetectedOption>> _last = new(
         Path.Combine(raw.Text("state-dir")!, "detected-options.json"), DetectedOptionsJson.Default.DictionaryStringDetectedOption,
             "the detected CIDRs", report);
 
-    public static IEnumerable<string> WantedBy(RawOptions raw) => ClusterCidrDetector.Options.Where(name => raw.Text(name) == ClusterCidrDetector.Auto);
+    public static IEnumerable<string> AutoOptionsOf(RawOptions raw) => ClusterCidrDetector.Options.Where(name => raw.Text(name) == ClusterCidrDetector.Auto);
 
     /// <summary>Sets each option that the cluster has a value for, or had one for at an earlier start.</summary>
     /// <returns>Why the API server could not be queried; null if it answered.</returns>
     public async Task<string?> ApplyAsync(IKubernetesReader api, TimeProvider time, CancellationToken cancellationToken)
     {
-        var known = _last.TryRead(out var remembered) ? remembered : [];
+        var detected = _last.TryRead(out var cached) ? cached : [];
         string? fault = null;
         using var deadline = new CancellationTokenSource(Timeout, time);
         // Without remembered values the agent can't start, so it waits as long as the client does.
-        using var both = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, WantedBy(raw).All(known.ContainsKey) ? deadline.Token : default);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, AutoOptionsOf(raw).All(detected.ContainsKey) ? deadline.Token : default);
         try
         {
-            foreach (var (name, option) in await new ClusterCidrDetector(api).DetectAsync(both.Token))
-                known[name] = option;
-            _last.Write(known);
+            foreach (var (name, option) in await new ClusterCidrDetector(api).DetectAsync(linked.Token))
+                detected[name] = option;
+            _last.Write(detected);
         }
         catch (Exception e) when (e is KubernetesException || e is OperationCanceledException && !cancellationToken.IsCancellationRequested)
         {
             fault = e is KubernetesException ? e.Message : $"no answer within {Timeout.TotalSeconds:0} s";
         }
-        foreach (var name in WantedBy(raw).Where(known.ContainsKey).ToList())
+        foreach (var name in AutoOptionsOf(raw).Where(detected.ContainsKey).ToList())
         {
-            raw.Set(name, known[name].Value, $"{name} (detected from {known[name].Source})");
-            report($"{name} is {known[name].Value}, from {known[name].Source}{(fault is null ? "" : " at an earlier start")}");
+            raw.Set(name, detected[name].Value, $"{name} (detected from {detected[name].Source})");
+            report($"{name} is {detected[name].Value}, from {detected[name].Source}{(fault is null ? "" : " at an earlier start")}");
         }
         return fault;
     }

@@ -6,11 +6,11 @@ namespace Fabric.Agent.Options;
 public static class NodeOptionSpecs
 {
     /// <summary>The core's options, then each feature's.</summary>
-    public static IReadOnlyList<OptionSpec> All { get; } = [.. OfCore(), .. InstalledFeatures.Of<IOptionSource>().SelectMany(feature => feature.Options)];
+    public static IReadOnlyList<OptionSpec> All { get; } = [.. CoreOptions(), .. InstalledFeatures.Of<IOptionSource>().SelectMany(feature => feature.Options)];
 
-    public static OptionSpec Named(string name) => All.First(o => o.Name == name);
+    public static OptionSpec Get(string name) => All.First(o => o.Name == name);
 
-    private static OptionSpec[] OfCore() =>
+    private static OptionSpec[] CoreOptions() =>
     [
         new("node-name", "NAME", "This node's name, unique in the cluster.", null, "the host's name") { IsForUninstall = true },
         new("state-dir", "DIR", "The directory for this node's journal, uid and lock. Each agent needs its own.", "/var/lib/fabric")

@@ -14,7 +14,7 @@ public sealed record NodeOptions
     /// <summary>The default TCP port for remoting.</summary>
     public const int RemotingPort = 9442;
 
-    private ImmutableDictionary<Type, object> OfFeatures { get; init; } = ImmutableDictionary<Type, object>.Empty;
+    private ImmutableDictionary<Type, object> FeatureOptions { get; init; } = ImmutableDictionary<Type, object>.Empty;
 
     public required NodeName NodeName { get; init; }
 
@@ -95,7 +95,7 @@ public sealed record NodeOptions
     /// <summary>Null: <see cref="RemotingPort"/> of the underlay address.</summary>
     public required IPEndPoint? RemotingAddress { get; init; }
 
-    public required int ClusterSeats { get; init; }
+    public required int MemberSlots { get; init; }
 
     public required TimeSpan LeaseDuration { get; init; }
 
@@ -129,13 +129,13 @@ public sealed record NodeOptions
     public bool NeedsTunnelChecksums { get; init; }
 
     /// <summary>The additional encapsulation around the overlay's packets; null if there is none.</summary>
-    public IEncapsulation? OuterEncapsulation => OfFeatures.Values.OfType<IEncapsulation>().SingleOrDefault(outer => outer.IsOn);
+    public IEncapsulation? OuterEncapsulation => FeatureOptions.Values.OfType<IEncapsulation>().SingleOrDefault(outer => outer.IsOn);
 
     /// <summary>A feature's options.</summary>
-    public T Of<T>()
-        where T : class => (T)OfFeatures[typeof(T)];
+    public T Get<T>()
+        where T : class => (T)FeatureOptions[typeof(T)];
 
     /// <summary>These options, with a feature's added or replaced.</summary>
     public NodeOptions With<T>(T feature)
-        where T : class => this with { OfFeatures = OfFeatures.SetItem(typeof(T), feature) };
+        where T : class => this with { FeatureOptions = FeatureOptions.SetItem(typeof(T), feature) };
 }

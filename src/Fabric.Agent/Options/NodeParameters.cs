@@ -24,7 +24,7 @@ public sealed record NodeParameters(
     public bool SetsTunnelSource { get; init; }
 
     /// <summary>The event catalog, snapshot interval and retention of the cluster's streams.</summary>
-    public StreamRules Streams { get; init; } = StreamRules.Default;
+    public ClusterStreamSettings Streams { get; init; } = ClusterStreamSettings.Default;
 
     /// <summary>The default network: one for each cluster.</summary>
     public string Network => Options.ClusterName;

@@ -53,13 +53,13 @@ public sealed class OptionValues(RawOptions raw, ICollection<string> errors)
         return addresses.ToImmutable();
     }
 
-    public int Number(string name, int least, int most)
+    public int Number(string name, int min, int max)
     {
         var text = raw.Text(name)!;
-        if (int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) && number >= least && number <= most)
+        if (int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) && number >= min && number <= max)
             return number;
-        errors.Add($"{raw.Source(name)}: '{text}' is not a number from {least} to {most}");
-        return least;
+        errors.Add($"{raw.Source(name)}: '{text}' is not a number from {min} to {max}");
+        return min;
     }
 
     public string OneOf(string name, params string[] choices)
@@ -74,7 +74,7 @@ public sealed class OptionValues(RawOptions raw, ICollection<string> errors)
     public InterfaceName Interface(string name)
     {
         var text = raw.Text(name)!;
-        if (InterfaceName.Fault(text) is not { } fault)
+        if (InterfaceName.Validate(text) is not { } fault)
             return new InterfaceName(text);
         errors.Add($"{raw.Source(name)}: {fault}");
         return new InterfaceName("invalid");
@@ -119,14 +119,14 @@ public sealed class OptionValues(RawOptions raw, ICollection<string> errors)
     public Retention RetentionOf(string name)
     {
         var (age, size) = (raw.Text($"{name}-retention")!, raw.Text($"{name}-size")!);
-        if (!Retention.TryParseAge(age, out var oldest) || oldest < TimeSpan.FromMinutes(1))
+        if (!Retention.TryParseAge(age, out var maxAge) || maxAge < TimeSpan.FromMinutes(1))
             errors.Add($"{raw.Source($"{name}-retention")}: '{age}' must be {Retention.AgeRule}, and at least a minute");
-        if (!Retention.TryParseSize(size, out var largest) || largest < 1 << 20)
+        if (!Retention.TryParseSize(size, out var maxBytes) || maxBytes < 1 << 20)
             errors.Add($"{raw.Source($"{name}-size")}: '{size}' must be {Retention.SizeRule}, and at least 1MiB");
-        return new Retention(oldest, largest);
+        return new Retention(maxAge, maxBytes);
     }
 
-    public TimeSpan Duration(string name, TimeSpan least, TimeSpan most)
+    public TimeSpan Duration(string name, TimeSpan min, TimeSpan max)
     {
         var text = raw.Text(name)!;
         var unit = text.EndsWith("ms", StringComparison.Ordinal) ? "ms" : text.Length > 0 ? text[^1..] : "";
@@ -135,10 +135,10 @@ public sealed class OptionValues(RawOptions raw, ICollection<string> errors)
             && double.TryParse(text.AsSpan(0, text.Length - unit.Length), NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var number))
         {
             // Compare as numbers: a TimeSpan can't hold more than about ten million days.
-            if (number * seconds >= least.TotalSeconds && number * seconds <= most.TotalSeconds)
+            if (number * seconds >= min.TotalSeconds && number * seconds <= max.TotalSeconds)
                 return TimeSpan.FromSeconds(number * seconds);
         }
-        errors.Add($"{raw.Source(name)}: '{text}' is not a time from {least.TotalSeconds:0}s to {most.TotalSeconds:0}s, like 500ms, 10s or 5m");
-        return least;
+        errors.Add($"{raw.Source(name)}: '{text}' is not a time from {min.TotalSeconds:0}s to {max.TotalSeconds:0}s, like 500ms, 10s or 5m");
+        return min;
     }
 }

@@ -15,12 +15,12 @@ public sealed record OverlaySettings(OverlayKind Kind, int Port, Vni Vni)
     public IEnumerable<string> ChangesFrom(OverlaySettings before)
     {
         if (Kind != before.Kind)
-            yield return $"overlay={Names.Of(Kind)}";
+            yield return $"overlay={EnumNames.Of(Kind)}";
         if (Port != before.Port && (Kind == before.Kind || Port != DefaultPort(Kind)))
             yield return $"overlay-port={Port}";
         if (Vni != before.Vni)
             yield return $"vni={Vni}";
     }
 
-    public override string ToString() => $"{Names.Of(Kind)}{(Port > 0 ? $" port {Port}" : "")} with VNI {Vni}";
+    public override string ToString() => $"{EnumNames.Of(Kind)}{(Port > 0 ? $" port {Port}" : "")} with VNI {Vni}";
 }

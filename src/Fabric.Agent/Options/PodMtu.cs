@@ -22,30 +22,30 @@ public sealed class PodMtu(NodeOptions options, ImmutableArray<IpAddress> vteps)
     public const int MinIpv6Bytes = 1280;
 
     /// <summary>Describes the encapsulation of a pod's packet.</summary>
-    public string Encapsulation => Names.Of(options.Overlay) + (options.OuterEncapsulation is { } outer ? $" and {outer.Name}" : "");
+    public string Encapsulation => EnumNames.Of(options.Overlay) + (options.OuterEncapsulation is { } outer ? $" and {outer.Name}" : "");
 
     private int OverlayBytes => (vteps.Any(a => a.IsV6) ? 20 : 0) + (options.Overlay == OverlayKind.Gre ? 42 : 50);
 
     /// <summary>The largest pod packet that fits a path with the tunnel's encapsulation only.</summary>
-    public int InTunnel(int pathMtuBytes) => pathMtuBytes - OverlayBytes;
+    public int TunnelMtu(int pathMtuBytes) => pathMtuBytes - OverlayBytes;
 
     /// <summary>The same with the outer encapsulation too, if there is one.</summary>
-    public int Through(int pathMtuBytes) => InTunnel(options.OuterEncapsulation?.MaxPayloadBytes(pathMtuBytes, vteps) ?? pathMtuBytes);
+    public int EffectiveMtu(int pathMtuBytes) => TunnelMtu(options.OuterEncapsulation?.MaxPayloadBytes(pathMtuBytes, vteps) ?? pathMtuBytes);
 
     /// <summary>The size of a pod's packet after the tunnel's encapsulation.</summary>
     public int TunnelPacketBytes(int podBytes) => podBytes + OverlayBytes;
 
     /// <summary>The MTU of pods whose packets are not encapsulated.</summary>
-    public int Direct(int tunnelMtuBytes) => options.MtuBytes ?? TunnelPacketBytes(tunnelMtuBytes);
+    public int DirectMtu(int tunnelMtuBytes) => options.MtuBytes ?? TunnelPacketBytes(tunnelMtuBytes);
 
     /// <summary>By how much the tunnel's MTU must be lowered for an outer encapsulation. An MTU set in the options already fits.</summary>
-    public int ReserveFor(IEncapsulation outer, int tunnelMtuBytes, bool hasIpv6Pods)
+    public int ReservedBytesFor(IEncapsulation outer, int tunnelMtuBytes, bool hasIpv6Pods)
     {
-        var fitting = InTunnel(outer.MaxPayloadBytes(TunnelPacketBytes(tunnelMtuBytes), vteps));
+        var fitting = TunnelMtu(outer.MaxPayloadBytes(TunnelPacketBytes(tunnelMtuBytes), vteps));
         return options.MtuBytes is not null ? 0 : Math.Max(0, tunnelMtuBytes - (hasIpv6Pods ? Math.Max(fitting, MinIpv6Bytes) : fitting));
     }
 
     /// <summary>The MTUs of a pod that is attached now: for the tunnel, and on the default network if the node routes that directly.</summary>
-    public (int Tunneled, int? Direct) OfNewPod(int tunnelMtuBytes, BridgeEvent.BridgeConfigured? bridge) =>
+    public (int Tunneled, int? Direct) ForNewPod(int tunnelMtuBytes, BridgeEvent.BridgeConfigured? bridge) =>
         (tunnelMtuBytes - (bridge?.ReservedBytes ?? 0), options.RoutesDirectly ? bridge?.DirectMtuBytes : null);
 }

@@ -15,10 +15,10 @@ public sealed class RawOptions
         ParseResult parsed, IReadOnlyDictionary<string, Option<string?>> flags, string? file, ICollection<string> errors, bool refusesUnknown)
     {
         var environment = Environment.GetEnvironmentVariables().Cast<DictionaryEntry>().ToDictionary(e => (string)e.Key, e => (string)e.Value!);
-        var given = flags.Where(f => parsed.GetValue(f.Value) is not null).ToDictionary(f => f.Key, f => parsed.GetValue(f.Value)!);
+        var flagValues = flags.Where(f => parsed.GetValue(f.Value) is not null).ToDictionary(f => f.Key, f => parsed.GetValue(f.Value)!);
         file ??= environment.GetValueOrDefault("FABRIC_CONFIG");
         var yaml = file is null ? new Dictionary<string, string>() : YamlOptions.Read(file, errors);
-        return Merge(given, environment, yaml, file ?? "", refusesUnknown ? errors : []);
+        return Merge(flagValues, environment, yaml, file ?? "", refusesUnknown ? errors : []);
     }
 
     /// <summary>Merges flags over environment over YAML over defaults. Unknown keys are errors: a typo must not go unnoticed.</summary>
@@ -34,11 +34,11 @@ public sealed class RawOptions
         foreach (var spec in NodeOptionSpecs.All)
         {
             if (flags.TryGetValue(spec.Name, out var flag))
-                raw._values[spec.Name] = (Keyword(spec.Value, flag), spec.Flag, false);
+                raw._values[spec.Name] = (NormalizeKeyword(spec.Value, flag), spec.Flag, false);
             else if (environment.TryGetValue(spec.Variable, out var variable))
-                raw._values[spec.Name] = (Keyword(spec.Value, variable), spec.Variable, false);
+                raw._values[spec.Name] = (NormalizeKeyword(spec.Value, variable), spec.Variable, false);
             else if (yaml.TryGetValue(spec.Name, out var key))
-                raw._values[spec.Name] = (Keyword(spec.Value, key), $"{spec.Name} in {yamlPath}", false);
+                raw._values[spec.Name] = (NormalizeKeyword(spec.Value, key), $"{spec.Name} in {yamlPath}", false);
             else if (spec.Default is { } byDefault)
                 raw._values[spec.Name] = (byDefault, $"{spec.Flag} (default)", true);
         }
@@ -55,16 +55,16 @@ public sealed class RawOptions
 
     /// <summary>Where the value came from, for messages.</summary>
     public string Source(string name) =>
-        _values.TryGetValue(name, out var value) ? value.Source : NodeOptionSpecs.Named(name).Flag;
+        _values.TryGetValue(name, out var value) ? value.Source : NodeOptionSpecs.Get(name).Flag;
 
     /// <summary>Whether the option was not set explicitly.</summary>
     public bool IsDefault(string name) => !_values.TryGetValue(name, out var value) || value.IsDefault;
 
     public void Set(string name, string text, string source) =>
-        _values[name] = (Keyword(NodeOptionSpecs.Named(name).Value, text), source, false);
+        _values[name] = (NormalizeKeyword(NodeOptionSpecs.Get(name).Value, text), source, false);
 
     /// <summary>Normalizes a keyword in any letter case to the option's spelling. Any other text is returned unchanged.</summary>
     /// <param name="syntax">As in the help: keywords in lower case and placeholders in upper case, separated by bars.</param>
-    private static string Keyword(string syntax, string text) =>
+    private static string NormalizeKeyword(string syntax, string text) =>
         syntax.Split('|').FirstOrDefault(word => !word.Any(char.IsAsciiLetterUpper) && word.Equals(text, StringComparison.OrdinalIgnoreCase)) ?? text;
 }

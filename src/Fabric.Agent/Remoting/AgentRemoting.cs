@@ -17,9 +17,9 @@ namespace Fabric.Agent.Remoting;
 /// may read it.
 /// </remarks>
 /// <param name="placement">Receives the agents that are eligible to run the singletons.</param>
-/// <param name="heard">Receives the agents that are reachable.</param>
+/// <param name="reachable">Receives the agents that are reachable.</param>
 /// <param name="changes">Raised when the result of <see cref="Read"/> changes.</param>
-public sealed class AgentRemoting(NodeOptions options, IPEndPoint address, SingletonPlacement placement, ReachableAgents heard, ChangeSignal changes,
+public sealed class AgentRemoting(NodeOptions options, IPEndPoint address, SingletonPlacement placement, ReachableAgents reachable, ChangeSignal changes,
     TimeProvider time, ILogger<AgentRemoting> log)
 {
     private static readonly TimeSpan ReopenDelay = TimeSpan.FromSeconds(5);
@@ -42,7 +42,7 @@ public sealed class AgentRemoting(NodeOptions options, IPEndPoint address, Singl
     /// <summary>The time that an agent gets to rejoin with a new actor system, before lost contact is reported as a fault.</summary>
     private static readonly TimeSpan RejoinTimeout = TimeSpan.FromSeconds(15);
 
-    private readonly Contact _contact = new(time);
+    private readonly ContactTracker _contact = new(time);
     private readonly AssociationLog _associations = new(text => log.LogInformation("remoting: {Event}", text), time);
     private volatile AgentCluster? _cluster;
     private volatile string? _lastError;
@@ -55,32 +55,32 @@ public sealed class AgentRemoting(NodeOptions options, IPEndPoint address, Singl
 
     /// <summary>Whether this agent would become the leader if the present one failed.</summary>
     public bool IsSuccessorOf(NodeName leader) =>
-        _cluster is { Status.IsUp: true } cluster && cluster.Candidates.FirstOrDefault(node => node != leader.Value) == options.NodeName.Value;
+        _cluster is { Status.IsUp: true } cluster && cluster.LeaderCandidates.FirstOrDefault(node => node != leader.Value) == options.NodeName.Value;
 
     public RemotingStatus Read()
     {
         var cluster = _cluster;
         return new RemotingStatus(address, cluster?.Status.Slot, cluster?.Status.IsUp == true, Fault(cluster), cluster?.Members ?? [])
         {
-            Waiting = cluster?.Status.Waiting ?? [],
+            WaitingToRejoin = cluster?.Status.Partitioned ?? [],
             Unreachable = cluster is null ? [] : UnreachableIn(cluster),
-            IsHeard = _cluster?.IsReachable == true,
-            Refusals = _cluster?.Counters.Refusals ?? ImmutableSortedDictionary<Refusal, long>.Empty,
+            IsReachable = _cluster?.IsReachable == true,
+            Refusals = _cluster?.Counters.Refusals ?? ImmutableSortedDictionary<ConnectionRefusal, long>.Empty,
         };
     }
 
     /// <summary>Participates in the Akka cluster, and returns when this agent has left it.</summary>
-    /// <param name="answers">Handles the other agents' requests.</param>
+    /// <param name="handler">Handles the other agents' requests.</param>
     /// <param name="leave">Triggers a graceful leave, which takes seconds.</param>
     /// <param name="cancellationToken">Stops it within a second.</param>
-    public async Task RunAsync(IRemoteRequestHandler answers, CancellationToken leave, CancellationToken cancellationToken)
+    public async Task RunAsync(IRemoteRequestHandler handler, CancellationToken leave, CancellationToken cancellationToken)
     {
         using var stopping = CancellationTokenSource.CreateLinkedTokenSource(leave, cancellationToken);
         while (!stopping.IsCancellationRequested)
         {
             try
             {
-                await ParticipateAsync(answers, stopping.Token, cancellationToken);
+                await ParticipateAsync(handler, stopping.Token, cancellationToken);
             }
             catch (OperationCanceledException) when (stopping.IsCancellationRequested)
             {
@@ -106,54 +106,54 @@ public sealed class AgentRemoting(NodeOptions options, IPEndPoint address, Singl
     /// <param name="underlay">
     /// The node's underlay address; null if unknown. A cluster client is not a member, so it is contacted there, on the same port as this agent's.
     /// </param>
-    /// <param name="begin">Called once before the first byte is written, with the HTTP status code.</param>
+    /// <param name="onStatus">Called once before the first byte is written, with the HTTP status code.</param>
     /// <exception cref="IOException">The agent can't be contacted, or does not answer; the message is for the operator.</exception>
-    public async Task AskAsync(
-        NodeName node, IPAddress? underlay, string question, Action<int> begin, Stream answer, CancellationToken cancellationToken)
+    public async Task QueryAsync(
+        NodeName node, IPAddress? underlay, string request, Action<int> onStatus, Stream response, CancellationToken cancellationToken)
     {
         if (_cluster is not { Status: { System: { } system } status } cluster)
-            throw new IOException($"this agent is not connected to the others{((_cluster?.JoinFault ?? _lastError) is { } why ? $": {why}" : "")}");
+            throw new IOException($"this agent is not connected to the others{((_cluster?.JoinFault ?? _lastError) is { } reason ? $": {reason}" : "")}");
         if (UnreachableIn(cluster).Contains(node.Value))
             throw new IOException($"node {node}'s agent does not answer {options.NodeName}; 'fabric members' shows whether other nodes reach it");
         // While member slots are free, each running agent has one, so an agent without a slot is stopped.
-        var isStopped = status.IsUp && cluster.Members.Length + status.NonMembers.Length < options.ClusterSeats && !status.NonMembers.Contains(node.Value);
+        var isStopped = status.IsUp && cluster.Members.Length + status.NonMembers.Length < options.MemberSlots && !status.NonMembers.Contains(node.Value);
         var target = cluster.Members.FirstOrDefault(m => m.Node == node.Value)?.Address;
         if (target is null && !isStopped)
             target = status.AddressOf(node.Value) ?? (underlay is null ? null : AgentCluster.AddressOf(new IPEndPoint(underlay, address.Port)));
         if (target is null)
             throw new IOException($"node {node}'s agent is not in the cluster of agents; 'fabric members' shows which are");
-        await RemoteRequest.CopyAsync(system, target, question, begin, answer, cancellationToken);
+        await RemoteRequest.SendAsync(system, target, request, onStatus, response, cancellationToken);
     }
 
     /// <summary>
     /// Sends a request to the leader. A cluster client sends it to a member instead, which relays its own data, so that no agent has to serve thousands of
     /// others.
     /// </summary>
-    /// <param name="question">Builds the request. Its argument is whether the request goes to the leader.</param>
+    /// <param name="request">Builds the request. Its argument is whether the request goes to the leader.</param>
     /// <exception cref="IOException">No agent can be contacted, or the agent does not answer; the message is for the operator.</exception>
-    public async Task AskLeaderAsync(
-        NodeName? holder, Func<bool, string> question, Action<int> begin, Stream answer, CancellationToken cancellationToken)
+    public async Task QueryLeaderAsync(
+        NodeName? leader, Func<bool, string> request, Action<int> onStatus, Stream response, CancellationToken cancellationToken)
     {
         if (_cluster is not { Status: { System: { } system } status } cluster)
             throw new IOException("this agent is not connected to the others");
         var isMember = !status.IsClient;
-        var target = isMember ? cluster.Members.FirstOrDefault(m => m.Node == holder?.Value)?.Address : cluster.Contacts.Current;
+        var target = isMember ? cluster.Members.FirstOrDefault(m => m.Node == leader?.Value)?.Address : cluster.Contacts.Current;
         if (target is null)
             throw new IOException("no leader is known; 'fabric members' shows the state of the agents");
         using var abort = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        var watching = isMember ? CancelWhenUnreachableAsync(cluster, holder!.Value, abort) : Task.CompletedTask;
+        var watching = isMember ? CancelWhenUnreachableAsync(cluster, leader!.Value, abort) : Task.CompletedTask;
         try
         {
-            await RemoteRequest.CopyAsync(system, target, question(isMember), Begin, answer, abort.Token);
+            await RemoteRequest.SendAsync(system, target, request(isMember), OnStatus, response, abort.Token);
         }
         catch (IOException)
         {
-            cluster.Contacts.Unreachable(target);
+            cluster.Contacts.RecordUnreachable(target);
             throw;
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
-            throw new IOException($"node {holder}'s agent does not answer any more");
+            throw new IOException($"node {leader}'s agent does not answer any more");
         }
         finally
         {
@@ -161,13 +161,13 @@ public sealed class AgentRemoting(NodeOptions options, IPEndPoint address, Singl
             await watching;
         }
 
-        void Begin(int code)
+        void OnStatus(int code)
         {
             if (code == (int)HttpStatusCode.OK)
-                cluster.Contacts.Served();
+                cluster.Contacts.RecordSuccess();
             else
-                cluster.Contacts.Refused(target);
-            begin(code);
+                cluster.Contacts.RecordRefusal(target);
+            onStatus(code);
         }
     }
 
@@ -194,29 +194,29 @@ public sealed class AgentRemoting(NodeOptions options, IPEndPoint address, Singl
     }
 
     /// <param name="leave">Also cancelled by <paramref name="cancellationToken"/>.</param>
-    private async Task ParticipateAsync(IRemoteRequestHandler answers, CancellationToken leave, CancellationToken cancellationToken)
+    private async Task ParticipateAsync(IRemoteRequestHandler handler, CancellationToken leave, CancellationToken cancellationToken)
     {
         await using var store = options.ClusterStore.Open(options.ClusterName, time);
-        using var api = options.ClusterStore is ClusterStoreUri.Kubernetes kubernetes ? KubernetesApi.Open(kubernetes.Place, time) : null;
+        using var api = options.ClusterStore is ClusterStoreUri.Kubernetes kubernetes ? KubernetesApi.Open(kubernetes.Target, time) : null;
         ISharedRecord authority = api is null
-            ? new StoredAuthority(store)
-            : new AuthoritySecret(api, ((ClusterStoreUri.Kubernetes)options.ClusterStore).Place.Namespace);
+            ? new AuthorityLease(store)
+            : new AuthoritySecret(api, ((ClusterStoreUri.Kubernetes)options.ClusterStore).Target.Namespace);
         var certificates = await AgentCertificates.OpenAsync(
             authority, options.NodeName.Value, address.Address, new CertificateTimes(), time, Report, leave);
         var cluster = new AgentCluster(new AgentClusterOptions(options.NodeName.Value, address)
         {
-            MemberSlots = options.ClusterSeats,
+            MemberSlots = options.MemberSlots,
             Associations = _associations,
             System = new ClusterSystemOptions
             {
-                RequestHandler = answers,
+                RequestHandler = handler,
                 Log = Log,
             },
         }, store, certificates, time, Report);
         using var scope = new CancellationTokenSource();
         _lastError = null;
         _cluster = cluster;
-        var work = TaskGroup.RunAsync([certificates.RunAsync(scope.Token), ForwardAsync(cluster, leave, scope.Token), cluster.RunAsync(leave)], scope);
+        var work = TaskGroup.RunAsync([certificates.RunAsync(scope.Token), PublishStatusAsync(cluster, leave, scope.Token), cluster.RunAsync(leave)], scope);
         try
         {
             await work.WaitAsync(leave);
@@ -231,23 +231,23 @@ public sealed class AgentRemoting(NodeOptions options, IPEndPoint address, Singl
             await scope.CancelAsync();
             _cluster = null;
             if (!leave.IsCancellationRequested)
-                placement.Propose([]);
-            heard.Update(isSelfReachable: false, null);
+                placement.SetCandidates([]);
+            reachable.Update(isSelfReachable: false, null);
             changes.Raise();
         }
     }
 
-    private async Task ForwardAsync(AgentCluster cluster, CancellationToken leave, CancellationToken cancellationToken)
+    private async Task PublishStatusAsync(AgentCluster cluster, CancellationToken leave, CancellationToken cancellationToken)
     {
         while (true)
         {
             var seen = cluster.StatusChanged.Count;
             // A leaving agent eventually sees no candidates. It must not take that as its turn to become the leader.
-            if (!leave.IsCancellationRequested || !cluster.Candidates.IsEmpty)
+            if (!leave.IsCancellationRequested || !cluster.LeaderCandidates.IsEmpty)
             {
-                _contact.Note(HasContact(cluster));
-                placement.Propose(cluster.Candidates, cluster.IsConnectedClient);
-                heard.Update(cluster.IsReachable, cluster.ReachableNodes);
+                _contact.Update(HasContact(cluster));
+                placement.SetCandidates(cluster.LeaderCandidates, cluster.IsConnectedClient);
+                reachable.Update(cluster.IsReachable, cluster.ReachableNodes);
                 changes.Raise();
             }
             await cluster.StatusChanged.WaitAsync(seen, cancellationToken);
@@ -258,7 +258,7 @@ public sealed class AgentRemoting(NodeOptions options, IPEndPoint address, Singl
     private static bool HasContact(AgentCluster cluster) => cluster.IsReachable && (cluster.ReachableNodes?.Count != 1 || cluster.Status.NonMembers.IsEmpty);
 
     private ImmutableArray<string> UnreachableIn(AgentCluster cluster) =>
-        AgentObservation.DisconnectedFrom(options.NodeName.Value, [.. cluster.Members, .. cluster.Status.Waiting]);
+        AgentObservation.DisconnectedFrom(options.NodeName.Value, [.. cluster.Members, .. cluster.Status.Partitioned]);
 
     /// <summary>Why there is no contact with other agents. An agent that is joining gets a grace period.</summary>
     private string? Fault(AgentCluster? cluster)
@@ -268,16 +268,16 @@ public sealed class AgentRemoting(NodeOptions options, IPEndPoint address, Singl
         var (unreachable, status) = (UnreachableIn(cluster), cluster.Status);
         var isOverdue = _contact.LostFor >= (_contact.HadContact ? RejoinTimeout : JoinTimeout);
         // A single dead agent is a fault of its own node. An agent that is waiting to rejoin is running, so the path to it is broken.
-        var isPartitioned = !unreachable.IsEmpty && (_contact.LostFor is not null || !status.Waiting.IsEmpty);
+        var isPartitioned = !unreachable.IsEmpty && (_contact.LostFor is not null || !status.Partitioned.IsEmpty);
         if (!isOverdue && !isPartitioned)
             return null;
         var missingNodes = unreachable.IsEmpty && status.IsUp ? status.NonMembers : unreachable;
         return RemotingFault.Describe(missingNodes, cluster.JoinFault, cluster.CertificateFault, address.Port);
     }
 
-    private void Report(string what)
+    private void Report(string message)
     {
-        log.LogInformation("remoting: {Event}", what);
+        log.LogInformation("remoting: {Event}", message);
         changes.Raise();
     }
 

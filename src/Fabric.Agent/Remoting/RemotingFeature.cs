@@ -16,8 +16,8 @@ internal static class RemotingFeature
         .AddSingleton(s =>
         {
             var (options, node) = (s.GetRequiredService<NodeOptions>(), s.GetRequiredService<NodeParameters>());
-            return s.Make<AgentRemoting>(options.RemotingAddress ?? new IPEndPoint(node.Vteps[0].ToNet(), NodeOptions.RemotingPort),
+            return s.Create<AgentRemoting>(options.RemotingAddress ?? new IPEndPoint(node.Vteps[0].ToNet(), NodeOptions.RemotingPort),
                 s.GetRequiredService<ClusterLink>().Changes);
         })
-        .AddPart(s => s.Make<ObservationRecorder>(s.GetRequiredService<ClusterLink>().Changes, s.GetRequiredService<NodeOptions>().ClusterName));
+        .AddPart(s => s.Create<ObservationRecorder>(s.GetRequiredService<ClusterLink>().Changes, s.GetRequiredService<NodeOptions>().ClusterName));
 }

@@ -19,18 +19,18 @@ internal sealed class AgentChecks(Kubectl kubectl, KubectlReader api)
 
     private static readonly TimeSpan s_timeout = TimeSpan.FromSeconds(60), s_pollInterval = TimeSpan.FromSeconds(2);
 
-    private readonly ConcurrentDictionary<string, StatusAnswer> _answers = [];
+    private readonly ConcurrentDictionary<string, StatusResult> _statuses = [];
     private readonly HashSet<string> _ready = [];
 
     public bool IsReady(string node) => _ready.Contains(node);
 
     /// <summary>The remoting address of a node's agent; null if remoting is off or the agent has not reported it.</summary>
-    public IPEndPoint? AddressOf(string node) => IPEndPoint.TryParse(_answers.GetValueOrDefault(node)?.Remoting?.Address ?? "", out var address) ? address : null;
+    public IPEndPoint? AddressOf(string node) => IPEndPoint.TryParse(_statuses.GetValueOrDefault(node)?.Remoting?.Address ?? "", out var address) ? address : null;
 
     /// <param name="checksOptions">Whether to check the running agents' options. An upgrade may be about to correct them.</param>
-    public async Task<List<CheckResult>> RunAsync(IReadOnlyCollection<ClusterNode> all, bool checksOptions, CancellationToken cancellationToken)
+    public async Task<List<CheckResult>> RunAsync(IReadOnlyCollection<ClusterNode> allNodes, bool checksOptions, CancellationToken cancellationToken)
     {
-        ClusterNode[] nodes = [.. all.Where(node => node is { Agent: not null, IsSilent: false })];
+        ClusterNode[] nodes = [.. allNodes.Where(node => node is { AgentPod: not null, IsKubeletUnresponsive: false })];
         if (await WaitAsync(nodes, cancellationToken) is not { } reported)
             return nodes.Length == 0 ? [] : [CheckResult.Skip(Name, "the API server does not serve NodeNetworks")];
         var errors = new ConcurrentDictionary<string, string>();
@@ -38,18 +38,18 @@ internal sealed class AgentChecks(Kubectl kubectl, KubectlReader api)
         await Parallel.ForEachAsync(nodes, parallel, async (node, token) =>
         {
             // The exit code also says whether the node is ready.
-            var (_, output, error) = await kubectl.TryAsync(node.InAgent("fabric", "status", "--output", "json"), token);
+            var (_, output, error) = await kubectl.TryRunAsync(node.AgentExecArgs("fabric", "status", "--output", "json"), token);
             if (output.StartsWith('{'))
-                _answers[node.Name] = JsonSerializer.Deserialize(output, AdminJson.Default.StatusAnswer)!;
+                _statuses[node.Name] = JsonSerializer.Deserialize(output, AdminJson.Default.StatusResult)!;
             else
                 errors[node.Name] = error.Split('\n')[0];
         });
         List<CheckResult> results = [.. nodes.Select(node =>
-            Evaluate(node, reported.GetValueOrDefault(node.Name), _answers.GetValueOrDefault(node.Name), errors.GetValueOrDefault(node.Name)))];
+            Evaluate(node, reported.GetValueOrDefault(node.Name), _statuses.GetValueOrDefault(node.Name), errors.GetValueOrDefault(node.Name)))];
         _ready.UnionWith(results.Where(result => result.Status != CheckStatus.Failed).Select(result => result.Node!));
         results.AddRange(
-            from node in all
-            where node is { Agent: null, IsSilent: false } && ConditionOf(reported.GetValueOrDefault(node.Name), "Ready")?.Status == "True"
+            from node in allNodes
+            where node is { AgentPod: null, IsKubeletUnresponsive: false } && ConditionOf(reported.GetValueOrDefault(node.Name), "Ready")?.Status == "True"
             select CheckResult.Warn(Name, "the node has no agent pod, so its NodeNetwork is out of date",
                 $"kubectl describe -n {AgentPods.Namespace} daemonset/fabric-node") with { Node = node.Name });
         results.AddRange(
@@ -57,10 +57,10 @@ internal sealed class AgentChecks(Kubectl kubectl, KubectlReader api)
             let accepted = ConditionOf(reported.GetValueOrDefault(node.Name), "OptionsAccepted")
             where checksOptions && accepted?.Status == "False"
             select CheckResult.Fail("options", $"{accepted.Message}", null) with { Node = node.Name });
-        return [.. results, .. _ready.Order(StringComparer.Ordinal).SelectMany(node => OfFeatures(node, reported[node]!))];
+        return [.. results, .. _ready.Order(StringComparer.Ordinal).SelectMany(node => FeatureResults(node, reported[node]!))];
     }
 
-    private static IEnumerable<CheckResult> OfFeatures(string node, NodeNetworkStatus status) =>
+    private static IEnumerable<CheckResult> FeatureResults(string node, NodeNetworkStatus status) =>
         from condition in status.Conditions
         join check in InstalledFeatures.Of<IConditionCheck>() on condition.Type equals check.ConditionType
         select check.Evaluate(node, condition.Status == "True", $"{condition.Message}") with { Node = node };
@@ -68,9 +68,9 @@ internal sealed class AgentChecks(Kubectl kubectl, KubectlReader api)
     private static ObjectCondition? ConditionOf(NodeNetworkStatus? status, string type) => status?.Conditions.FirstOrDefault(c => c.Type == type);
 
     /// <param name="error">Why there is no <paramref name="answer"/>.</param>
-    private static CheckResult Evaluate(ClusterNode node, NodeNetworkStatus? reported, StatusAnswer? answer, string? error)
+    private static CheckResult Evaluate(ClusterNode node, NodeNetworkStatus? reported, StatusResult? answer, string? error)
     {
-        var (logs, ready) = ($"kubectl logs -n {AgentPods.Namespace} {node.Agent}", ConditionOf(reported, "Ready"));
+        var (logs, ready) = ($"kubectl logs -n {AgentPods.Namespace} {node.AgentPod}", ConditionOf(reported, "Ready"));
         var result = answer switch
         {
             null => CheckResult.Fail(Name, $"the agent does not answer: {error}", logs),
@@ -113,7 +113,7 @@ internal sealed class AgentChecks(Kubectl kubectl, KubectlReader api)
             if (nodes.All(node => ConditionOf(statuses.GetValueOrDefault(node.Name), "Ready")?.Status == "True") || waited >= s_timeout)
                 return statuses;
             if (waited == TimeSpan.Zero)
-                ProgressLine.Interrupt($"Waiting up to {s_timeout.TotalSeconds:0} s for agents that are not ready");
+                ProgressLine.WriteMessage($"Waiting up to {s_timeout.TotalSeconds:0} s for agents that are not ready");
             await Task.Delay(s_pollInterval, cancellationToken);
         }
     }

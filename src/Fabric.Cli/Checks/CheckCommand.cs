@@ -35,19 +35,19 @@ internal sealed class CheckCommand(CommonOptions common, Kubectl kubectl)
         Description = "How long a test pod may take to start", HelpName = "SECONDS", DefaultValueFactory = _ => 60, Recursive = true,
     };
 
-    public Command Make(Action<Command, string[]> examples)
+    public Command Create(Action<Command, string[]> examples)
     {
         var upgrade = new Command("upgrade",
             $"""
             Lets a new image replay each node's journal, and lists the flows and verdicts that it would change. Nothing is upgraded.
 
-            Exit code {ExitCode.Wrong}: the new version refuses the options or a journal, or would cut a connection.
+            Exit code {ExitCode.Failure}: the new version refuses the options or a journal, or would cut a connection.
             """);
         upgrade.SetAction((parsed, cancellationToken) => RunAsync(parsed, isUpgrade: true, cancellationToken));
         var check = new Command(Name,
             $"""
             Checks whether a cluster can run Fabric. Once Fabric is installed, it also sends packets between test pods.
-            Exit code {ExitCode.Wrong}: a check failed.
+            Exit code {ExitCode.Failure}: a check failed.
 
             It runs on your machine, and takes kubectl's connection options such as --context. It deletes its pods when it ends.
             """)
@@ -65,29 +65,29 @@ internal sealed class CheckCommand(CommonOptions common, Kubectl kubectl)
         if (parsed.GetValue(_timeout) is < 1 or > 900)
             throw new CommandException(ExitCode.Usage, $"--pod-timeout {parsed.GetValue(_timeout)}: give 1 to 900 seconds");
         var api = new KubectlReader(kubectl);
-        var installation = await InstallationAsync(parsed, isUpgrade, cancellationToken);
-        var named = common.NodesIn(parsed, _nodes);
-        var all = await ClusterNode.ListAsync(api, named, cancellationToken);
-        var nodes = named.Length > 0 || parsed.GetValue(common.AllNodes) ? all : Sample(all);
-        ProgressLine.Interrupt($"Checking {(nodes.Length < all.Length ? $"{nodes.Length} of " : "")}{all.Length} {(all.Length == 1 ? "node" : "nodes")} with {installation.Image}");
+        var installation = await ReadInstallationAsync(parsed, isUpgrade, cancellationToken);
+        var nodeNames = common.GetNodeNames(parsed, _nodes);
+        var all = await ClusterNode.ListAsync(api, nodeNames, cancellationToken);
+        var nodes = nodeNames.Length > 0 || parsed.GetValue(common.AllNodes) ? all : Sample(all);
+        ProgressLine.WriteMessage($"Checking {(nodes.Length < all.Length ? $"{nodes.Length} of " : "")}{all.Length} {(all.Length == 1 ? "node" : "nodes")} with {installation.Image}");
         var agents = new AgentChecks(kubectl, api);
         (installation, var results) = await new ClusterChecks(kubectl, api).RunAsync(installation, nodes, cancellationToken);
-        var sizing = new SizingChecks(named.Length == 0 ? all : await ClusterNode.ListAsync(api, [], cancellationToken));
-        results.AddRange(sizing.Resources(installation.Resources));
+        var sizing = new SizingChecks(nodeNames.Length == 0 ? all : await ClusterNode.ListAsync(api, [], cancellationToken));
+        results.AddRange(sizing.CheckResources(installation.Resources));
         results.AddRange(await agents.RunAsync(nodes, checksOptions: !isUpgrade, cancellationToken));
         var run = new CheckRun(kubectl, installation, TimeSpan.FromSeconds(parsed.GetValue(_timeout)), cancellationToken);
         var upgrade = new UpgradeChecks(run);
         // Without CIDRs the options are incomplete.
         if (!installation.Options.ContainsValue(ClusterChecks.Undetected))
         {
-            foreach (var group in Groups([.. nodes.Where(node => !node.IsSilent)]))
+            foreach (var group in Groups([.. nodes.Where(node => !node.IsKubeletUnresponsive)]))
                 results.AddRange(isUpgrade ? await upgrade.RunAsync(group) : await CheckAsync(run, agents, sizing, group));
         }
         var report = new CheckReport(installation.IsInstalled, installation.Image!, [.. nodes.Select(node => node.Name)], [.. results],
             isUpgrade ? upgrade.Changes : null);
-        await Answer.WriteAsync(common, parsed, report, () => DiagnosticsJson.Default.CheckReport,
+        await ResultPrinter.WriteAsync(common, parsed, report, () => DiagnosticsJson.Default.CheckReport,
             (r, output) => CheckView.Write(r, installation.UsesHelm, parsed.GetValue(common.Verbose), output));
-        return report.Passed ? ExitCode.Ok : ExitCode.Wrong;
+        return report.Passed ? ExitCode.Ok : ExitCode.Failure;
     }
 
     private static async Task<List<CheckResult>> CheckAsync(CheckRun run, AgentChecks agents, SizingChecks sizing, ClusterNode[] group)
@@ -98,7 +98,7 @@ internal sealed class CheckCommand(CommonOptions common, Kubectl kubectl)
         return [.. (await Task.WhenAll(onNodes, betweenPods)).SelectMany(results => results)];
     }
 
-    private async Task<Installation> InstallationAsync(ParseResult parsed, bool isUpgrade, CancellationToken cancellationToken)
+    private async Task<Installation> ReadInstallationAsync(ParseResult parsed, bool isUpgrade, CancellationToken cancellationToken)
     {
         var files = parsed.GetValue(_values) ?? [];
         if (isUpgrade && files.Length == 0 && parsed.GetValue(_image) is null)
@@ -128,5 +128,5 @@ internal sealed class CheckCommand(CommonOptions common, Kubectl kubectl)
 /// <summary>The context that all checks of one run share.</summary>
 internal sealed record CheckRun(Kubectl Kubectl, Installation Installation, TimeSpan PodTimeout, CancellationToken Interrupted)
 {
-    public string Token { get; } = $"fabric-check-{Guid.NewGuid():N}";
+    public string ProbeToken { get; } = $"fabric-check-{Guid.NewGuid():N}";
 }

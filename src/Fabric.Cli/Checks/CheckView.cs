@@ -54,7 +54,7 @@ internal static class CheckView
 
     private static string NodesOf(IEnumerable<CheckResult> results) => results.Select(result => result.Node).OfType<string>().Distinct().ToList() switch
     {
-        { Count: <= 3 } few => Words.List(few),
+        { Count: <= 3 } few => Humanize.List(few),
         var many => $"{many[0]} and {many.Count - 1} more",
     };
 }

@@ -25,29 +25,29 @@ internal sealed class ClusterChecks(Kubectl kubectl, KubectlReader api)
         Installation installation, ImmutableArray<ClusterNode> nodes, CancellationToken cancellationToken)
     {
         var versions = VersionChecks.RunAsync(api, nodes, usesHelm: installation.UsesHelm, cancellationToken);
-        var (detecting, others) = (new ClusterCidrDetector(api).DetectAsync(cancellationToken), InstalledObjectsAsync(installation, cancellationToken));
+        var (detecting, others) = (new ClusterCidrDetector(api).DetectAsync(cancellationToken), CheckInstalledObjectsAsync(installation, cancellationToken));
         await Task.WhenAll(versions, detecting, others);
         var (results, detected) = (await versions, await detecting);
         foreach (var name in ClusterCidrDetector.Options)
         {
-            var (given, found) = (installation.Options.GetValueOrDefault(name), detected.GetValueOrDefault(name));
-            if (string.Equals(given, ClusterCidrDetector.Auto, StringComparison.OrdinalIgnoreCase))
+            var (configured, found) = (installation.Options.GetValueOrDefault(name), detected.GetValueOrDefault(name));
+            if (string.Equals(configured, ClusterCidrDetector.Auto, StringComparison.OrdinalIgnoreCase))
             {
                 installation = installation with { Options = installation.Options.SetItem(name, found?.Value ?? Undetected) };
                 results.Add(found is null ? CheckResult.Fail(name, "the option is auto, but its value can't be detected in this cluster", RemedyFor(name))
                     : CheckResult.Pass(name, $"{found.Value}, from {found.Source}"));
             }
-            else if (name == "service-cidr" && given is not null && found is not null)
+            else if (name == "service-cidr" && configured is not null && found is not null)
             {
-                results.Add(Covers(given, found.Value.Split(',')) ? CheckResult.Pass(name, given)
-                    : CheckResult.Fail(name, $"it is {given}, but Services have addresses of {found.Value}",
+                results.Add(Covers(configured, found.Value.Split(',')) ? CheckResult.Pass(name, configured)
+                    : CheckResult.Fail(name, $"it is {configured}, but Services have addresses of {found.Value}",
                         $"set options.{name} to auto, or to {found.Value}"));
             }
         }
         if (installation.Options.GetValueOrDefault("pod-cidr-source") == "kubernetes"
             && installation.Options.GetValueOrDefault("cluster-cidr") is { } pods and not Undetected)
-            results.AddRange(nodes.Select(node => PodCidrs(node, pods) with { Node = node.Name }));
-        results.AddRange(nodes.Where(node => node.IsSilent).Select(node =>
+            results.AddRange(nodes.Select(node => CheckPodCidrs(node, pods) with { Node = node.Name }));
+        results.AddRange(nodes.Where(node => node.IsKubeletUnresponsive).Select(node =>
             CheckResult.Fail("kubelet", "the kubelet has stopped reporting, so the node is not checked",
                 "start the node, or delete its Node object") with { Node = node.Name }));
         results.AddRange(installation.OutdatedPods.Select(pods => CheckResult.Warn("outdated-pods",
@@ -55,22 +55,22 @@ internal sealed class ClusterChecks(Kubectl kubectl, KubectlReader api)
         return (installation, [.. results, .. await others]);
     }
 
-    private static string RemedyFor(string option) => $"set options.{option} to {ClusterCidrDetector.ValueFor(option)}";
+    private static string RemedyFor(string option) => $"set options.{option} to {ClusterCidrDetector.HintFor(option)}";
 
-    private static CheckResult PodCidrs(ClusterNode node, string clusterCidr) => node.Object.Spec?.PodCIDRs switch
+    private static CheckResult CheckPodCidrs(ClusterNode node, string clusterCidr) => node.Object.Spec?.PodCIDRs switch
     {
         null or [] => CheckResult.Fail("pod-cidrs", "the Node has no spec.podCIDRs",
             "run kube-controller-manager with --allocate-node-cidrs, or set options.pod-cidr-source=fabric"),
         { } blocks when Covers(clusterCidr, blocks) => CheckResult.Pass("pod-cidrs", $"inside {clusterCidr}"),
         { } blocks =>
-            CheckResult.Fail("pod-cidrs", $"{Words.List(blocks)} is outside cluster-cidr {clusterCidr}", RemedyFor("cluster-cidr")),
+            CheckResult.Fail("pod-cidrs", $"{Humanize.List(blocks)} is outside cluster-cidr {clusterCidr}", RemedyFor("cluster-cidr")),
     };
 
     private static bool Covers(string outer, IEnumerable<string> inner) => inner.All(text => Cidr.TryParse(text, null, out var cidr)
         && outer.Split(',', StringSplitOptions.TrimEntries).Any(o => Cidr.TryParse(o, null, out var wide) && wide.Contains(cidr)));
 
     /// <summary>Reports the missing CustomResourceDefinitions that every release needs.</summary>
-    internal static CheckResult[] Definitions(IReadOnlyDictionary<string, string> options, IEnumerable<string?> present)
+    internal static CheckResult[] CheckDefinitions(IReadOnlyDictionary<string, string> options, IEnumerable<string?> present)
     {
         string[] store = options.GetValueOrDefault("cluster-store", "").StartsWith("kubernetes", StringComparison.Ordinal)
             ? ["journals", "journalsegments", "journalsnapshots"] : [];
@@ -79,14 +79,14 @@ internal sealed class ClusterChecks(Kubectl kubectl, KubectlReader api)
             : [CheckResult.Fail("custom-resources", $"CustomResourceDefinitions are missing: {missing}", "run helm upgrade, or apply Fabric's manifest again")];
     }
 
-    private async Task<CheckResult[]> InstalledObjectsAsync(Installation installation, CancellationToken cancellationToken)
+    private async Task<CheckResult[]> CheckInstalledObjectsAsync(Installation installation, CancellationToken cancellationToken)
     {
         var names = (await kubectl.ReadAsync(["get", "daemonsets,customresourcedefinitions", "-A", "-o", "name"], cancellationToken)).Split('\n')
             .Select(Path.GetFileName).ToList();
-        return [.. installation.IsInstalled ? Definitions(installation.Options, names) : [], .. await OtherPluginsAsync(names, cancellationToken)];
+        return [.. installation.IsInstalled ? CheckDefinitions(installation.Options, names) : [], .. await CheckOtherPluginsAsync(names, cancellationToken)];
     }
 
-    private async Task<CheckResult[]> OtherPluginsAsync(List<string?> names, CancellationToken cancellationToken)
+    private async Task<CheckResult[]> CheckOtherPluginsAsync(List<string?> names, CancellationToken cancellationToken)
     {
         const string Name = "other-plugins";
         List<CheckResult> results = [.. names.Intersect(s_otherPlugins).Select(name =>

@@ -23,8 +23,8 @@ internal sealed class ControlPathChecks(CheckRun run)
         var server = await ApiServerAsync();
         ControlHost[] agents = [.. hosts.Where(host => host.Agent is not null)];
         var results = await Task.WhenAll(hosts.Select(host =>
-            SendAsync(host, server, agents.Length > 1 && Array.IndexOf(agents, host) is >= 0 and var at ? agents[(at + 1) % agents.Length] : null)));
-        return results.SelectMany(own => own);
+            SendAsync(host, server, agents.Length > 1 && Array.IndexOf(agents, host) is >= 0 and var index ? agents[(index + 1) % agents.Length] : null)));
+        return results.SelectMany(hostResults => hostResults);
     }
 
     public static CheckResult AgentPortResult(string? error, int port, string target) => error is null
@@ -38,8 +38,8 @@ internal sealed class ControlPathChecks(CheckRun run)
         if (options.GetValueOrDefault("kubernetes", "auto") is not ("auto" or "in-cluster")
             || options.GetValueOrDefault("cluster-store", "").Contains("kubeconfig=", StringComparison.Ordinal))
             return null;
-        if (run.Installation.ApiServer is { } own)
-            return own;
+        if (run.Installation.ApiServer is { } configured)
+            return configured;
         var service = await new KubectlReader(run.Kubectl).GetAsync(ServiceObject.Resource, "default", "kubernetes", run.Interrupted);
         return service.Spec is { ClusterIPs: [var address, ..], Ports: [{ Port: { } port }, ..] } ? new ApiServerAddress(address, $"{port}") : null;
     }
@@ -58,7 +58,7 @@ internal sealed class ControlPathChecks(CheckRun run)
             probes.Add((AgentPort, Probe.Connect($"{agent.Address}", agent.Port), error => AgentPortResult(error, agent.Port, $"{next.Node} ({agent.Address})")));
         if (probes.Count == 0)
             return [];
-        await using var session = new ProbeSession(run.Kubectl, from.Pod, run.Token);
+        await using var session = new ProbeSession(run.Kubectl, from.Pod, run.ProbeToken);
         return probes.Zip(await session.SendAsync(probes.Select(sent => sent.Probe), run.Interrupted), (sent, result) =>
             (result.IsConnectOnly ? sent.Result(result.Error) : CheckResult.Skip(sent.Check, "this check needs a newer image")) with { Node = from.Node });
     }

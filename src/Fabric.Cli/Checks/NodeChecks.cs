@@ -10,22 +10,22 @@ internal sealed class NodeChecks(CheckRun run, AgentChecks agents, SizingChecks 
     public async Task<List<CheckResult>> RunAsync(ClusterNode[] nodes)
     {
         await using var objects = TemporaryObjects.Privileged(run.Kubectl, run.Installation, run.Interrupted);
-        var pods = await objects.StartAsync([], [.. nodes.Select(node => ("host", PodSpecs.OnHost(run.Installation, node.Name)))], run.PodTimeout);
+        var pods = await objects.StartAsync([], [.. nodes.Select(node => ("host", PodSpecs.HostNetwork(run.Installation, node.Name)))], run.PodTimeout);
         var reports = await Task.WhenAll(nodes.Select((node, i) => InspectAsync(node, pods[i], nodes)));
         List<CheckResult> results =
-            [.. nodes.SelectMany((node, i) => reports[i].Results.Concat(sizing.Neighbors(reports[i])).Select(result => result with { Node = node.Name }))];
+            [.. nodes.SelectMany((node, i) => reports[i].Results.Concat(sizing.CheckNeighborTables(reports[i])).Select(result => result with { Node = node.Name }))];
         results.AddRange(await new ControlPathChecks(run).RunAsync(
             [.. nodes.Zip(pods, (node, pod) => new ControlHost(node.Name, pod, agents.AddressOf(node.Name))).Where(host => host.Pod.Fault is null)]));
         // The ports are already in use by an agent, or by the plugin that is being migrated from.
         if (run.Installation.Options.Any(o => o is { Key: "flannel-peers" or "k-vswitch-peers" } && o.Value.Equals("on", StringComparison.OrdinalIgnoreCase)))
             return results;
-        var unused = nodes.Index().Where(n => n.Item.Agent is null && reports[n.Index].Underlay is not null);
+        var withoutAgent = nodes.Index().Where(n => n.Item.AgentPod is null && reports[n.Index].Underlay is not null);
         return [.. results,
-            .. await new UnderlayChecks(run).RunAsync([.. unused.Select(n => new UnderlayHost(n.Item.Name, pods[n.Index], reports[n.Index].Underlay!))])];
+            .. await new UnderlayChecks(run).RunAsync([.. withoutAgent.Select(n => new UnderlayHost(n.Item.Name, pods[n.Index], reports[n.Index].Underlay!))])];
     }
 
     /// <summary>The result for a <c>fabric-node</c> that has printed no report.</summary>
-    public static CheckResult Refusal(string check, int exitCode, string error) => CheckResult.Fail(exitCode == ExitCode.Usage ? "options" : check,
+    public static CheckResult CommandFailure(string check, int exitCode, string error) => CheckResult.Fail(exitCode == ExitCode.Usage ? "options" : check,
         string.Join("; ", error.Split('\n').Where(line => !line.StartsWith("command terminated", StringComparison.Ordinal)))
             .Replace("fabric-node: ", "", StringComparison.Ordinal).Replace(" in /dev/stdin", "", StringComparison.Ordinal)
                 .Replace("/dev/stdin: ", "", StringComparison.Ordinal),
@@ -34,15 +34,15 @@ internal sealed class NodeChecks(CheckRun run, AgentChecks agents, SizingChecks 
     private async Task<NodeReport> InspectAsync(ClusterNode node, TemporaryPod pod, ClusterNode[] group)
     {
         if (pod.Fault is not null)
-            return new([CheckResult.Fail("host-pods", $"the pod that inspects the node does not run: {pod.Fault}", node.Describe)], null);
+            return new([CheckResult.Fail("host-pods", $"the pod that inspects the node does not run: {pod.Fault}", node.DescribeCommand)], null);
         string[] command =
         [
             "fabric-node", "check", "--config", "/dev/stdin", "--host", PodSpecs.HostRoot, .. node.Addresses.Select(a => $"--node-address={a}"),
             .. group.Where(other => other != node).SelectMany(other => other.Addresses).Select(a => $"--peer-address={a}"),
-            .. run.Installation.HasOvsPods && node.Agent is null ? ["--installs-ovs"] : Array.Empty<string>(),
+            .. run.Installation.HasOvsPods && node.AgentPod is null ? ["--installs-ovs"] : Array.Empty<string>(),
         ];
-        var (exitCode, output, error) = await run.Kubectl.TryAsync(pod.Exec(command), run.Interrupted, run.Installation.ConfigurationFor(node.Name));
+        var (exitCode, output, error) = await run.Kubectl.TryRunAsync(pod.ExecArgs(command), run.Interrupted, run.Installation.ConfigurationFor(node.Name));
         return output.StartsWith('{')
-            ? JsonSerializer.Deserialize(output, CheckJson.Default.NodeReport)! : new NodeReport([Refusal("host-pods", exitCode, error)], null);
+            ? JsonSerializer.Deserialize(output, CheckJson.Default.NodeReport)! : new NodeReport([CommandFailure("host-pods", exitCode, error)], null);
     }
 }

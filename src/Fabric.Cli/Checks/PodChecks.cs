@@ -20,18 +20,18 @@ internal sealed class PodChecks(CheckRun run)
         var dns = DnsServiceAsync();
         var pods = await objects.StartAsync(
             [
-                objects.New("v1", "Service", Service, ServiceSpec()),
-                .. PolicySpecs().Select(policy => objects.New("networking.k8s.io/v1", "NetworkPolicy", policy.Key, policy.Value!.DeepClone())),
+                objects.NewManifest("v1", "Service", Service, ServiceSpec()),
+                .. PolicySpecs().Select(policy => objects.NewManifest("networking.k8s.io/v1", "NetworkPolicy", policy.Key, policy.Value!.DeepClone())),
             ],
             [.. nodes.SelectMany(node => ((string[])["open", "isolated"]).Select(role => (role, PodSpecs.Restricted(run.Installation, node.Name))))],
                 run.PodTimeout);
-        var pairs = nodes.Zip(pods.Chunk(2), (node, own) => (Node: node, Open: own[0], Isolated: own[1], Fault: own[0].Fault ?? own[1].Fault)).ToList();
+        var pairs = nodes.Zip(pods.Chunk(2), (node, batch) => (Node: node, Open: batch[0], Isolated: batch[1], Fault: batch[0].Fault ?? batch[1].Fault)).ToList();
         var results = pairs.ConvertAll(pair => pair.Fault is null
             ? new CheckResult(Pods, pair.Node.Name, CheckStatus.Passed, "start under Pod Security restricted")
-            : new CheckResult(Pods, pair.Node.Name, CheckStatus.Failed, $"a test pod does not run: {pair.Fault}", pair.Node.Describe));
+            : new CheckResult(Pods, pair.Node.Name, CheckStatus.Failed, $"a test pod does not run: {pair.Fault}", pair.Node.DescribeCommand));
         var running = pairs.Where(pair => pair.Fault is null).ToList();
         var sessions =
-            running.SelectMany(pair => new[] { pair.Open, pair.Isolated }).ToDictionary(pod => pod, pod => new ProbeSession(run.Kubectl, pod, run.Token));
+            running.SelectMany(pair => new[] { pair.Open, pair.Isolated }).ToDictionary(pod => pod, pod => new ProbeSession(run.Kubectl, pod, run.ProbeToken));
         try
         {
             var listening = Task.WhenAll(sessions.Values.Select(session => session.ListenAsync(PodProbes.Listeners, run.Interrupted)));
@@ -42,11 +42,11 @@ internal sealed class PodChecks(CheckRun run)
                 [.. (service.Spec?.ClusterIPs ?? []).Select(ip => IpAddress.Parse(ip))], await dns is null ? null : $"{Service}.{objects.Namespace}.svc",
                 hasPolicies: !"off".Equals(run.Installation.Options.GetValueOrDefault("network-policy"), StringComparison.OrdinalIgnoreCase),
                 isRouted: !"tunnel".Equals(run.Installation.Options.GetValueOrDefault("routing-mode", "tunnel"), StringComparison.OrdinalIgnoreCase));
-            var sent = await Task.WhenAll(plan.All().GroupBy(probe => probe.Source).Select(async own =>
-                own.Zip(await sessions[own.Key].SendAsync(own.Select(probe => probe.Probe), run.Interrupted))));
+            var sent = await Task.WhenAll(plan.All().GroupBy(probe => probe.Source).Select(async batch =>
+                batch.Zip(await sessions[batch.Key].SendAsync(batch.Select(probe => probe.Probe), run.Interrupted))));
             // Fetch the journals after probing, so that they include the policy and endpoints that applied to the probes.
             await using var traces = await PodTraces.FetchAsync(run, [.. running.Select(pair => pair.Node)]);
-            var diagnosis = new PodDiagnosis(run.Installation.Options, [.. sent.SelectMany(own => own)]) { DnsServers = await ReadyEndpointsAsync(await dns) };
+            var diagnosis = new PodDiagnosis(run.Installation.Options, [.. sent.SelectMany(batch => batch)]) { DnsServers = await ReadyEndpointsAsync(await dns) };
             return [.. results, .. await diagnosis.ExplainAsync(traces.TraceAsync), .. plan.Skipped, .. traces.Results];
         }
         finally
@@ -63,7 +63,7 @@ internal sealed class PodChecks(CheckRun run)
     /// <returns>Each endpoint's node name, or its address if it has none.</returns>
     private async Task<string[]> ReadyEndpointsAsync(string? service) => service is null ? [] :
     [
-        .. (await _api.ListAsync(EndpointSliceObject.Resource, new ObjectQuery("kube-system", $"{EndpointSliceObject.ServiceName}={service}"), 0, null, null,
+        .. (await _api.ListAsync(EndpointSliceObject.Resource, new ObjectQuery("kube-system", $"{EndpointSliceObject.ServiceNameLabel}={service}"), 0, null, null,
                 run.Interrupted)).Items.SelectMany(slice => slice.Endpoints ?? []).Where(endpoint => endpoint.Conditions?.Ready != false)
             .Select(endpoint => endpoint.NodeName ?? endpoint.Addresses?.FirstOrDefault()).OfType<string>().Distinct(),
     ];

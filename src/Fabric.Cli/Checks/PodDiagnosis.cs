@@ -36,7 +36,7 @@ internal sealed class PodDiagnosis(IReadOnlyDictionary<string, string> options, 
             return trace is null || trace.IsAnswered == (result.Error is null) ? CheckResult.Pass(check, Summary(sent))
                 : CheckResult.Warn(check, $"{packet} {(trace.IsAnswered ? "got no reply" : "got a reply")}, but the trace says: {trace.Verdict}", verify);
         }
-        if (trace?.Overruling is { } rule && trace.IsAnswered == (result.Error is null))
+        if (trace?.OverridingPolicy is { } rule && trace.IsAnswered == (result.Error is null))
             return CheckResult.Skip(check, $"{rule} {(trace.IsAnswered ? "accepts all" : "denies")} traffic of the test pods");
         if (probe.Kind == ProbeKind.TcpDenied)
             return CheckResult.Fail(check,
@@ -46,12 +46,12 @@ internal sealed class PodDiagnosis(IReadOnlyDictionary<string, string> options, 
                 $"kubectl fabric --node {sent.Node} policies; kubectl fabric --node {sent.Node} status");
         if (probe.Kind == ProbeKind.Dns && DnsServers.Count == 0)
             return CheckResult.Fail(check, "the cluster's DNS Service has no ready endpoint", $"start CoreDNS: kubectl get pods {DnsPods}");
-        if (CauseOf(sent) is { } cause)
+        if (FailedPrerequisiteOf(sent) is { } cause)
             return CheckResult.Skip(check, $"this check needs {cause}");
         var lost = $"{packet}: {result.Error}";
         if (probe.Kind == ProbeKind.Dns)
         {
-            return CheckResult.Fail(check, $"{lost}, although DNS is ready on {Words.List(DnsServers.Take(3))}",
+            return CheckResult.Fail(check, $"{lost}, although DNS is ready on {Humanize.List(DnsServers.Take(3))}",
                 $"check these nodes too (--nodes), and the policies of kube-system; kubectl logs {DnsPods}");
         }
         if (trace is null)
@@ -69,9 +69,9 @@ internal sealed class PodDiagnosis(IReadOnlyDictionary<string, string> options, 
     }
 
     /// <summary>The more basic check whose failure explains this one's, so that one fault is reported once.</summary>
-    private string? CauseOf(PodProbe sent)
+    private string? FailedPrerequisiteOf(PodProbe sent)
     {
-        string[] needs = sent.Check switch
+        string[] prerequisites = sent.Check switch
         {
             PodProbes.SameNode or PodProbes.AcrossNodes => [],
             PodProbes.Fragments => [PodProbes.SameNode, PodProbes.AcrossNodes, PodProbes.FullMtu],
@@ -79,8 +79,8 @@ internal sealed class PodDiagnosis(IReadOnlyDictionary<string, string> options, 
             _ => [PodProbes.SameNode, PodProbes.AcrossNodes],
         };
         // A Service's endpoints, such as CoreDNS, may be on any node.
-        return needs.FirstOrDefault(need => probes.Any(p => p.Sent.Check == need && p.Result.Error is not null
-            && (p.Sent.Node == sent.Node || (sent.Peer is null && need == PodProbes.AcrossNodes))));
+        return prerequisites.FirstOrDefault(prerequisite => probes.Any(p => p.Sent.Check == prerequisite && p.Result.Error is not null
+            && (p.Sent.Node == sent.Node || (sent.Peer is null && prerequisite == PodProbes.AcrossNodes))));
     }
 
     private static string Describe(PodProbe sent) => sent.Probe.Kind == ProbeKind.Dns ? $"the {sent.Probe.Address.Family} query for {sent.Probe.Name}"

@@ -38,33 +38,33 @@ internal sealed class PodProbes(ImmutableArray<TestNode> nodes, ImmutableArray<I
         }
     }
 
-    public IEnumerable<PodProbe> All() => nodes.SelectMany((node, i) => From(node, nodes[(i + 1) % nodes.Length]));
+    public IEnumerable<PodProbe> All() => nodes.SelectMany((node, i) => ProbesFrom(node, nodes[(i + 1) % nodes.Length]));
 
-    private IEnumerable<PodProbe> From(TestNode node, TestNode next)
+    private IEnumerable<PodProbe> ProbesFrom(TestNode node, TestNode next)
     {
-        PodProbe To(string check, TestNode? peer, Probe probe) => new(check, node.Name, check == Policies ? node.Open : node.Isolated, peer?.Name, probe);
+        PodProbe NewProbe(string check, TestNode? peer, Probe probe) => new(check, node.Name, check == Policies ? node.Open : node.Isolated, peer?.Name, probe);
 
         foreach (var address in node.Open.Addresses)
-            yield return To(SameNode, node, new Probe(ProbeKind.Tcp, address, Port));
+            yield return NewProbe(SameNode, node, new Probe(ProbeKind.Tcp, address, Port));
         var mtu = Math.Min(node.Mtu, next.Mtu);
         foreach (var address in next.Open.Addresses)
         {
             if (next != node)
-                yield return To(AcrossNodes, next, new Probe(ProbeKind.Tcp, address, Port));
-            yield return To(FullMtu, next, new Probe(ProbeKind.UdpWhole, address, Port, mtu, FollowsPathMtu: isRouted));
-            yield return To(Fragments, next, new Probe(ProbeKind.Udp, address, Port, Math.Min(mtu * 5 / 2, 60_000)));
+                yield return NewProbe(AcrossNodes, next, new Probe(ProbeKind.Tcp, address, Port));
+            yield return NewProbe(FullMtu, next, new Probe(ProbeKind.UdpWhole, address, Port, mtu, FollowsPathMtu: isRouted));
+            yield return NewProbe(Fragments, next, new Probe(ProbeKind.Udp, address, Port, Math.Min(mtu * 5 / 2, 60_000)));
         }
         foreach (var address in clusterIps)
         {
-            yield return To(Services, null, new Probe(ProbeKind.Tcp, address, Port));
-            yield return To(Services, null, new Probe(ProbeKind.Udp, address, Port));
+            yield return NewProbe(Services, null, new Probe(ProbeKind.Tcp, address, Port));
+            yield return NewProbe(Services, null, new Probe(ProbeKind.Udp, address, Port));
             if (serviceName is not null)
-                yield return To(Dns, null, new Probe(ProbeKind.Dns, address, 0, Name: serviceName));
+                yield return NewProbe(Dns, null, new Probe(ProbeKind.Dns, address, 0, Name: serviceName));
         }
         foreach (var address in hasPolicies ? next.Isolated.Addresses : [])
         {
-            yield return To(Policies, next, new Probe(ProbeKind.Tcp, address, Port));
-            yield return To(Policies, next, new Probe(ProbeKind.TcpDenied, address, DeniedPort));
+            yield return NewProbe(Policies, next, new Probe(ProbeKind.Tcp, address, Port));
+            yield return NewProbe(Policies, next, new Probe(ProbeKind.TcpDenied, address, DeniedPort));
         }
     }
 }

@@ -8,8 +8,8 @@ namespace Fabric.Cli;
 
 /// <summary>The result of tracing a probe through the flows.</summary>
 /// <param name="EndsAtHost">Whether the bridge hands it to the host, as it does for a Service that kube-proxy serves.</param>
-/// <param name="Overruling">The cluster-wide policy that overrides the check's own policies, or null.</param>
-internal sealed record ProbeTrace(bool IsAnswered, bool EndsAtHost, string Verdict, string? Overruling = null);
+/// <param name="OverridingPolicy">The cluster-wide policy that overrides the check's own policies, or null.</param>
+internal sealed record ProbeTrace(bool IsAnswered, bool EndsAtHost, string Verdict, string? OverridingPolicy = null);
 
 /// <summary>
 /// Traces probes as <c>fabric trace</c> does. The journals come through kubectl, because the network between the agents may be what is broken.
@@ -17,7 +17,7 @@ internal sealed record ProbeTrace(bool IsAnswered, bool EndsAtHost, string Verdi
 internal sealed class PodTraces : IAsyncDisposable
 {
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("fabric-check-");
-    private readonly PacketEvaluator _evaluator = PacketEvaluator.OfRecordedFlows();
+    private readonly PacketEvaluator _evaluator = PacketEvaluator.ForRecordedFlows();
     private readonly CheckRun _run;
     private JournalSet? _journals;
 
@@ -33,7 +33,7 @@ internal sealed class PodTraces : IAsyncDisposable
         {
             var journals = await JournalSet.OpenAsync(await Task.WhenAll(nodes.Select(traces.FetchAsync)), run.Interrupted);
             traces._journals = journals;
-            await journals.GoToAsync(null, run.Interrupted);
+            await journals.LoadStateAtAsync(null, run.Interrupted);
         }
         catch (Exception e) when (e is CommandException or HistoryException or JournalException)
         {
@@ -54,10 +54,10 @@ internal sealed class PodTraces : IAsyncDisposable
         var probe = sent.Probe;
         if (Results.Count > 0 || probe.Kind == ProbeKind.Dns)
             return null;
-        var query = new PacketQuery(new PacketEnd($"{sent.Source.Namespace}/{sent.Source.Name}", null), new PacketEnd(null, probe.Address),
+        var query = new PacketQuery(new PacketEndpoint($"{sent.Source.Namespace}/{sent.Source.Name}", null), new PacketEndpoint(null, probe.Address),
             probe.Kind is ProbeKind.Udp or ProbeKind.UdpWhole ? PacketProtocol.Udp : PacketProtocol.Tcp, (ushort)probe.Port, IsEstablished: false);
-        var exchange = await _evaluator.AskAsync(_journals!.Nodes, query, _run.Interrupted);
-        return new ProbeTrace(exchange.IsAnswered, exchange.Packet?.End is PacketOutcome.ToHost, exchange.ToString(),
+        var exchange = await _evaluator.TraceAsync(_journals!.Nodes, query, _run.Interrupted);
+        return new ProbeTrace(exchange.IsAnswered, exchange.Packet?.Outcome is PacketOutcome.ToHost, exchange.ToString(),
             ITraceStep.All.Select(step => step.FindOverride(exchange)).OfType<string>().FirstOrDefault());
     }
 
@@ -73,7 +73,7 @@ internal sealed class PodTraces : IAsyncDisposable
     {
         var bundle = Path.Combine(_folder.FullName, node.Name + JournalBundle.Extension);
         // An export needs at least one event, and this range includes the test pods' attachments.
-        await _run.Kubectl.SaveAsync(node.InAgent("fabric", "journal", "export", "-", $"--since={_run.PodTimeout.TotalSeconds + 300:0}s"), bundle,
+        await _run.Kubectl.SaveAsync(node.AgentExecArgs("fabric", "journal", "export", "-", $"--since={_run.PodTimeout.TotalSeconds + 300:0}s"), bundle,
             _run.Interrupted);
         return await JournalBundle.UnpackAsync(bundle, Path.Combine(_folder.FullName, node.Name), _run.Interrupted);
     }

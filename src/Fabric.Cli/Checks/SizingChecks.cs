@@ -6,8 +6,8 @@ namespace Fabric.Cli;
 
 /// <summary>Whether the agents' resources and the nodes' settings fit the cluster's size (docs/reference/large-clusters.md).</summary>
 /// <remarks>Passing checks are not reported.</remarks>
-/// <param name="all">All nodes of the cluster, also those that are not checked.</param>
-internal sealed class SizingChecks(ImmutableArray<ClusterNode> all)
+/// <param name="allNodes">All nodes of the cluster, also those that are not checked.</param>
+internal sealed class SizingChecks(ImmutableArray<ClusterNode> allNodes)
 {
     private const string ManualPage = "docs/reference/large-clusters.md";
     private const long Mebi = 1 << 20;
@@ -21,27 +21,27 @@ internal sealed class SizingChecks(ImmutableArray<ClusterNode> all)
     /// <summary>The leader's peak memory use, as a multiple of its memory request.</summary>
     public static int LimitFactor => 2;
 
-    public IEnumerable<CheckResult> Resources(AgentResources resources)
+    public IEnumerable<CheckResult> CheckResources(AgentResources resources)
     {
         const string Name = "agent-resources";
-        var size = Sizes.FirstOrDefault(size => all.Length <= size.Nodes) ?? Sizes[^1];
-        if (all.Length > size.Nodes)
-            yield return CheckResult.Warn(Name, $"the cluster has {all.Length} nodes, and Fabric is measured with up to {size.Nodes}", $"see {ManualPage}");
+        var size = Sizes.FirstOrDefault(size => allNodes.Length <= size.Nodes) ?? Sizes[^1];
+        if (allNodes.Length > size.Nodes)
+            yield return CheckResult.Warn(Name, $"the cluster has {allNodes.Length} nodes, and Fabric is measured with up to {size.Nodes}", $"see {ManualPage}");
         if (resources.Cpu * 1000 < size.Millicores || resources.MemoryBytes < size.MemoryMiB * Mebi)
         {
-            yield return CheckResult.Warn(Name, $"the agents request less CPU or memory than {all.Length} nodes need",
+            yield return CheckResult.Warn(Name, $"the agents request less CPU or memory than {allNodes.Length} nodes need",
                 $"set agent.resources.requests to cpu: {size.Millicores}m and memory: {size.MemoryMiB}Mi ({ManualPage})");
         }
         if (resources.MemoryLimitBytes < LimitFactor * size.MemoryMiB * Mebi)
         {
-            yield return CheckResult.Warn(Name, $"the leader of {all.Length} nodes may exceed the agents' memory limit",
+            yield return CheckResult.Warn(Name, $"the leader of {allNodes.Length} nodes may exceed the agents' memory limit",
                 $"remove agent.resources.limits.memory, or set it to {LimitFactor * size.MemoryMiB}Mi ({ManualPage})");
         }
     }
 
-    public IEnumerable<CheckResult> Neighbors(NodeReport report) =>
+    public IEnumerable<CheckResult> CheckNeighborTables(NodeReport report) =>
         from table in report.NeighborTables ?? []
-        let nodes = all.Count(node => node.Addresses.Any(table.Subnet.Contains))
+        let nodes = allNodes.Count(node => node.Addresses.Any(table.Subnet.Contains))
         where nodes + ReservedNeighbors > table.Limit
         let needed = BitOperations.RoundUpToPowerOf2((uint)(nodes + ReservedNeighbors))
         select CheckResult.Warn("neighbor-table", $"{nodes} nodes are in {table.Subnet}, and the kernel's neighbor table holds {table.Limit} entries",

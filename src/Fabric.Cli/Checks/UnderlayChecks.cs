@@ -13,7 +13,7 @@ internal sealed class UnderlayChecks(CheckRun run)
 
     public async Task<List<CheckResult>> RunAsync(UnderlayHost[] hosts)
     {
-        var sessions = hosts.Select(host => new ProbeSession(run.Kubectl, host.Pod, run.Token)).ToList();
+        var sessions = hosts.Select(host => new ProbeSession(run.Kubectl, host.Pod, run.ProbeToken)).ToList();
         try
         {
             var ports = await Task.WhenAll(hosts.Select((host, i) => ListenAsync(host, sessions[i])));
@@ -34,7 +34,7 @@ internal sealed class UnderlayChecks(CheckRun run)
         // With several NICs, a reply from the wildcard address could have a source address other than the request's destination.
         Listener[] listeners =
         [
-            .. InstalledFeatures.Of<UdpPortSet>().SelectMany(set => set.Ports.Of(underlay) ?? []).Prepend(underlay.OverlayPort)
+            .. InstalledFeatures.Of<UdpPortSet>().SelectMany(set => set.Ports.ReadFrom(underlay) ?? []).Prepend(underlay.OverlayPort)
                 .SelectMany(_ => underlay.Addresses, (port, address) => new Listener(IsUdp: true, port, address))
                 .Concat(underlay.OtherPorts.Prepend(underlay.AgentPort).Select(port => new Listener(IsUdp: false, port))).Where(listener => listener.Port > 0),
         ];
@@ -48,12 +48,12 @@ internal sealed class UnderlayChecks(CheckRun run)
 
     private async Task<IEnumerable<CheckResult>> SendAsync(UnderlayHost from, ProbeSession session, UnderlayHost to)
     {
-        var (own, peer) = (from.Underlay, to.Underlay);
+        var (local, peer) = (from.Underlay, to.Underlay);
         // The agent tunnels over the first family that both nodes have.
-        if (peer.Addresses.Where(a => own.Addresses.Any(o => o.IsV6 == a.IsV6)).ToList() is not [var address, ..])
+        if (peer.Addresses.Where(a => local.Addresses.Any(o => o.IsV6 == a.IsV6)).ToList() is not [var address, ..])
             return [new(OverlayPort, from.Node, CheckStatus.Failed, $"the node has no IP family in common with {to.Node}",
                 "give all nodes an address of one family")];
-        var size = Math.Min(own.PacketBytes, peer.PacketBytes);
+        var size = Math.Min(local.PacketBytes, peer.PacketBytes);
         Probe[] probes = [new(ProbeKind.Tcp, address, peer.AgentPort), new(ProbeKind.UdpWhole, address, peer.OverlayPort, size)];
         probes = [.. probes.Where(probe => probe.Port > 0)];
         var results = probes.Zip(await session.SendAsync(probes, run.Interrupted)).ToDictionary(sent => sent.First.Kind, sent => sent.Second);
@@ -68,7 +68,7 @@ internal sealed class UnderlayChecks(CheckRun run)
                 : CheckResult.Pass(OverlayPort, $"UDP {peer.OverlayPort} is open between nodes"),
             udp is { LargestBytes: { } largest }
                 ? CheckResult.Fail(PathMtu, $"packets to {target} are lost above {largest} bytes, and tunnels send {size}",
-                    $"raise the underlay's MTU, or set options.mtu={largest - own.OverheadBytes}")
+                    $"raise the underlay's MTU, or set options.mtu={largest - local.OverheadBytes}")
                 : udp is { Error: null } ? CheckResult.Pass(PathMtu, $"{size} bytes pass between nodes")
                 : CheckResult.Skip(PathMtu, "this check needs the overlay port"),
             tcp is null ? CheckResult.Skip(ControlPathChecks.AgentPort, "remoting-address is off")
@@ -76,7 +76,7 @@ internal sealed class UnderlayChecks(CheckRun run)
         ];
         foreach (var set in InstalledFeatures.Of<UdpPortSet>())
         {
-            if (set.Ports.Of(peer) is [_, ..] ports)
+            if (set.Ports.ReadFrom(peer) is [_, ..] ports)
                 found.Add(await SendToPortsAsync(session, set.CheckName, address, ports, target));
         }
         return found.Select(result => result with { Node = from.Node });
@@ -85,8 +85,8 @@ internal sealed class UnderlayChecks(CheckRun run)
     private async Task<CheckResult> SendToPortsAsync(ProbeSession session, string name, IpAddress address, int[] ports, string target)
     {
         var results = await session.SendAsync([.. ports.Select(port => new Probe(ProbeKind.Udp, address, port))], run.Interrupted);
-        var (all, blocked) = ($"{ports[0]} to {ports[^1]}", string.Join(", ", ports.Zip(results).Where(p => p.Second.Error is not null).Select(p => p.First)));
-        return blocked.Length == 0 ? CheckResult.Pass(name, $"UDP {all} are open between nodes")
-            : CheckResult.Fail(name, $"UDP port {blocked} of {target} is blocked", $"allow UDP ports {all} between all nodes");
+        var (portRange, blocked) = ($"{ports[0]} to {ports[^1]}", string.Join(", ", ports.Zip(results).Where(p => p.Second.Error is not null).Select(p => p.First)));
+        return blocked.Length == 0 ? CheckResult.Pass(name, $"UDP {portRange} are open between nodes")
+            : CheckResult.Fail(name, $"UDP port {blocked} of {target} is blocked", $"allow UDP ports {portRange} between all nodes");
     }
 }

@@ -12,11 +12,11 @@ internal sealed class UpgradeChecks(CheckRun run)
 
     public async Task<List<CheckResult>> RunAsync(ClusterNode[] group)
     {
-        ClusterNode[] nodes = [.. group.Where(node => node.Agent is not null)];
+        ClusterNode[] nodes = [.. group.Where(node => node.AgentPod is not null)];
         if (nodes.Length == 0)
             return [];
         await using var objects = TemporaryObjects.Privileged(run.Kubectl, run.Installation, run.Interrupted);
-        var pods = await objects.StartAsync([], [.. nodes.Select(node => ("host", PodSpecs.OnHost(run.Installation, node.Name)))], run.PodTimeout);
+        var pods = await objects.StartAsync([], [.. nodes.Select(node => ("host", PodSpecs.HostNetwork(run.Installation, node.Name)))], run.PodTimeout);
         var results = new List<CheckResult>();
         foreach (var (node, (report, fault)) in nodes.Zip(await Task.WhenAll(nodes.Zip(pods, ReplayAsync))))
         {
@@ -31,10 +31,10 @@ internal sealed class UpgradeChecks(CheckRun run)
     {
         if (pod.Fault is not null)
             return (null, CheckResult.Fail(Replay, $"the new image does not run: {pod.Fault}", null));
-        var (exitCode, output, error) = await run.Kubectl.TryAsync(
-            pod.Exec("fabric-node", "dry-run", "--config", "/dev/stdin", "--host", PodSpecs.HostRoot), run.Interrupted,
+        var (exitCode, output, error) = await run.Kubectl.TryRunAsync(
+            pod.ExecArgs("fabric-node", "dry-run", "--config", "/dev/stdin", "--host", PodSpecs.HostRoot), run.Interrupted,
                 run.Installation.ConfigurationFor(node.Name));
-        return exitCode == 0 ? (JsonSerializer.Deserialize(output, CheckJson.Default.DryRunReport), null) : (null, NodeChecks.Refusal(Replay, exitCode, error));
+        return exitCode == 0 ? (JsonSerializer.Deserialize(output, CheckJson.Default.DryRunReport), null) : (null, NodeChecks.CommandFailure(Replay, exitCode, error));
     }
 
     private static CheckResult[] ResultsOf(DryRunReport report)

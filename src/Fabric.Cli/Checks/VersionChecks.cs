@@ -20,16 +20,16 @@ internal static partial class VersionChecks
         var helm = usesHelm ? ReadHelmAsync(cancellationToken) : Task.FromResult<string?>(null);
         return
         [
-            Kubernetes((await api.ReadAsync("/version", cancellationToken)).GetProperty("gitVersion").GetString()!),
-            .. await helm is { } version ? [Helm(version)] : Array.Empty<CheckResult>(),
+            CheckKubernetes((await api.ReadAsync("/version", cancellationToken)).GetProperty("gitVersion").GetString()!),
+            .. await helm is { } version ? [CheckHelm(version)] : Array.Empty<CheckResult>(),
             .. from node in nodes
                let runtime = node.Object.Status?.NodeInfo?.ContainerRuntimeVersion
                where runtime is { Length: > 0 }
-               select Runtime(runtime) with { Node = node.Name },
+               select CheckRuntime(runtime) with { Node = node.Name },
         ];
     }
 
-    public static CheckResult Kubernetes(string text)
+    public static CheckResult CheckKubernetes(string text)
     {
         const string Name = "kubernetes";
         if (Parse(text) is not { } version)
@@ -42,7 +42,7 @@ internal static partial class VersionChecks
     }
 
     /// <param name="text">As a Node reports it: <c>containerd://2.1.4</c>.</param>
-    public static CheckResult Runtime(string text)
+    public static CheckResult CheckRuntime(string text)
     {
         const string Name = "container-runtime";
         var shown = text.Replace("://", " ", StringComparison.Ordinal);
@@ -52,7 +52,7 @@ internal static partial class VersionChecks
             : CheckResult.Pass(Name, shown);
     }
 
-    public static CheckResult Helm(string text) => Parse(text) is { } version && version < s_minHelm
+    public static CheckResult CheckHelm(string text) => Parse(text) is { } version && version < s_minHelm
         ? CheckResult.Warn("helm", $"{text} lacks flags that the manual uses", $"install Helm {s_minHelm} or later") : CheckResult.Pass("helm", text);
 
     private static Version? Parse(string text) => Version.TryParse(Number().Match(text).Value, out var version) ? version : null;

@@ -8,10 +8,10 @@ internal sealed record AgentResources(decimal Cpu, decimal MemoryBytes, decimal?
 {
     /// <summary>Applies a container's or the chart's <c>resources</c>.</summary>
     /// <exception cref="FormatException">A value is not a valid quantity.</exception>
-    public AgentResources With(JsonNode? resources) => new(
-        Quantity(resources?["requests"]?["cpu"]) ?? Cpu, Quantity(resources?["requests"]?["memory"]) ?? MemoryBytes,
-        Quantity(resources?["limits"]?["memory"]) ?? MemoryLimitBytes);
+    public AgentResources WithOverrides(JsonNode? resources) => new(
+        ParseQuantity(resources?["requests"]?["cpu"]) ?? Cpu, ParseQuantity(resources?["requests"]?["memory"]) ?? MemoryBytes,
+        ParseQuantity(resources?["limits"]?["memory"]) ?? MemoryLimitBytes);
 
-    private static decimal? Quantity(JsonNode? value) => value is null ? null
+    private static decimal? ParseQuantity(JsonNode? value) => value is null ? null
         : ResourceQuantity.Parse(value.ToString()) ?? throw new FormatException($"'{value}' in the agent's resources is not a quantity such as 100m or 250Mi");
 }

@@ -6,21 +6,21 @@ using Fabric.Messages;
 namespace Fabric.Cli;
 
 /// <summary>A Linux node of the cluster.</summary>
-/// <param name="Agent">The name of its agent's pod; null if it has none.</param>
-internal sealed record ClusterNode(NodeObject Object, string? Agent)
+/// <param name="AgentPod">The name of its agent's pod; null if it has none.</param>
+internal sealed record ClusterNode(NodeObject Object, string? AgentPod)
 {
     public string Name => Object.Metadata.Name!;
 
     public ImmutableArray<IpAddress> Addresses => (Object with
     {
         Status = new NodeStatus([.. (Object.Status?.Addresses ?? []).Where(a => a.Type == "InternalIP")]),
-    }).AddressesOfNode();
+    }).IpAddresses();
 
     /// <summary>Whether the kubelet has stopped posting status. A node without a network plugin is NotReady too, but its kubelet still reports.</summary>
-    public bool IsSilent => !(Object.Status?.Conditions ?? []).Any(c => c is { Type: "Ready", Status: not "Unknown" });
+    public bool IsKubeletUnresponsive => !(Object.Status?.Conditions ?? []).Any(c => c is { Type: "Ready", Status: not "Unknown" });
 
     /// <summary>The command that shows why pods don't start on the node.</summary>
-    public string Describe => $"kubectl describe node {Name}";
+    public string DescribeCommand => $"kubectl describe node {Name}";
 
     /// <param name="names">The nodes to list; empty for all.</param>
     /// <exception cref="CommandException">A name does not match any Linux node.</exception>
@@ -38,5 +38,5 @@ internal sealed record ClusterNode(NodeObject Object, string? Agent)
     }
 
     /// <summary>kubectl's arguments to run a command in the agent's container.</summary>
-    public string[] InAgent(params string[] command) => ["exec", "-n", AgentPods.Namespace, Agent!, "-c", "fabric-node", "--", .. command];
+    public string[] AgentExecArgs(params string[] command) => ["exec", "-n", AgentPods.Namespace, AgentPod!, "-c", "fabric-node", "--", .. command];
 }

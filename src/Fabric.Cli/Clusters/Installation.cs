@@ -15,7 +15,7 @@ namespace Fabric.Cli;
 internal sealed record Installation(string? Image, ImmutableArray<string> PullSecrets, ImmutableSortedDictionary<string, string> Options)
 {
     /// <summary>The chart's defaults, as far as checks depend on them.</summary>
-    private static readonly Installation s_chart =
+    private static readonly Installation s_chartDefaults =
         new(null, [], ClusterCidrDetector.Options.ToImmutableSortedDictionary(name => name, _ => ClusterCidrDetector.Auto)
         .Add("cluster-store", "kubernetes:").Add("kubernetes", "in-cluster").Add("metrics-address", ":9441"));
 
@@ -46,7 +46,7 @@ internal sealed record Installation(string? Image, ImmutableArray<string> PullSe
         var objects = found.Length == 0 ? [] : JsonNode.Parse(found)!["items"]!.AsArray().ToDictionary(o => $"{o!["kind"]}/{o["metadata"]!["name"]}");
         var apiServer = ApiServerOf(objects.GetValueOrDefault("ConfigMap/fabric-api-server")?["data"], null, defaultPort: "443");
         if (objects.GetValueOrDefault("DaemonSet/fabric-node")?["spec"]!["template"]!["spec"] is not { } pod)
-            return s_chart with { ApiServer = apiServer };
+            return s_chartDefaults with { ApiServer = apiServer };
         var agent = pod["containers"]!.AsArray().FirstOrDefault(c => (string?)c!["name"] == "fabric-node") ?? pod["containers"]![0]!;
         var options = Merge(ImmutableSortedDictionary<string, string>.Empty,
             ParseYaml("the ConfigMap fabric-node", (string?)objects.GetValueOrDefault("ConfigMap/fabric-node")?["data"]?["fabric.yaml"] ?? ""));
@@ -59,7 +59,7 @@ internal sealed record Installation(string? Image, ImmutableArray<string> PullSe
         return new Installation((string)agent["image"]!, NamesIn(pod["imagePullSecrets"]), options)
         {
             IsInstalled = true, HasOvsPods = objects.ContainsKey("DaemonSet/fabric-ovs"), ApiServer = apiServer,
-            Resources = new AgentResources(0, 0, null).With(agent["resources"]),
+            Resources = new AgentResources(0, 0, null).WithOverrides(agent["resources"]),
             UsesHelm = (string?)objects["DaemonSet/fabric-node"]!["metadata"]!["labels"]?["app.kubernetes.io/managed-by"] == "Helm",
             OutdatedPods =
             [
@@ -84,7 +84,7 @@ internal sealed record Installation(string? Image, ImmutableArray<string> PullSe
                 Image = values?["image"] is { } image ? ImageOf(image) : Image,
                 PullSecrets = values?["imagePullSecrets"] is { } secrets ? NamesIn(secrets) : PullSecrets,
                 Options = Merge(Options, values?["options"]),
-                Resources = Resources.With(values?["agent"]?["resources"]),
+                Resources = Resources.WithOverrides(values?["agent"]?["resources"]),
                 HasOvsPods = (bool?)values?["ovs"]?["enabled"] ?? HasOvsPods,
                 ApiServer = ApiServerOf(values?["apiServer"], ApiServer, defaultPort: "6443"),
             };

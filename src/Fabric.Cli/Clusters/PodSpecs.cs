@@ -14,7 +14,7 @@ internal static class PodSpecs
         """);
 
     /// <summary>A pod on the host network that can read the node's files and its nftables rules, and connect to Open vSwitch.</summary>
-    public static JsonObject OnHost(Installation installation, string node)
+    public static JsonObject HostNetwork(Installation installation, string node)
     {
         var spec = Spec(installation, node, """
             {"capabilities": {"drop": ["ALL"], "add": ["NET_ADMIN", "DAC_OVERRIDE"]}, "seLinuxOptions": {"type": "spc_t"}}

@@ -16,7 +16,7 @@ namespace Fabric.Cli;
 internal sealed record TemporaryPod(string Namespace, string Name, ImmutableArray<IpAddress> Addresses, string? Fault)
 {
     /// <summary>kubectl's arguments to run a command in it.</summary>
-    public string[] Exec(params IEnumerable<string> command) => ["exec", "-i", "-n", Namespace, Name, "--", .. command];
+    public string[] ExecArgs(params IEnumerable<string> command) => ["exec", "-i", "-n", Namespace, Name, "--", .. command];
 }
 
 /// <summary>The objects that one run of a command creates in one namespace. Disposing deletes them, also after Ctrl-C.</summary>
@@ -27,92 +27,92 @@ internal sealed class TemporaryObjects : IAsyncDisposable
     private static readonly TimeSpan s_pollInterval = TimeSpan.FromMilliseconds(500);
 
     /// <summary>The kubelet retries after these errors, but they rarely resolve without intervention.</summary>
-    private static readonly string[] s_finalReasons =
+    private static readonly string[] s_fatalWaitingReasons =
         ["ErrImagePull", "ImagePullBackOff", "InvalidImageName", "CreateContainerConfigError", "CreateContainerError"];
 
-    private readonly string _run = $"{CheckObjects.Prefix}{RandomNumberGenerator.GetHexString(6, lowercase: true)}";
+    private readonly string _runName = $"{CheckObjects.Prefix}{RandomNumberGenerator.GetHexString(6, lowercase: true)}";
     private readonly Kubectl _kubectl;
     private readonly Installation _installation;
     private readonly string? _podSecurity;
     private readonly CancellationToken _interrupted;
-    private bool _isUsed;
+    private bool _needsCleanup;
 
     /// <param name="podSecurity">The Pod Security level for a new namespace; null to use Fabric's own namespace.</param>
     private TemporaryObjects(Kubectl kubectl, Installation installation, string? podSecurity, CancellationToken interrupted) =>
         (_kubectl, _installation, _podSecurity, _interrupted) = (kubectl, installation, podSecurity, interrupted);
 
-    public string Namespace => _podSecurity is null ? AgentPods.Namespace : _run;
+    public string Namespace => _podSecurity is null ? AgentPods.Namespace : _runName;
 
     /// <summary>For <see cref="PodSpecs.Restricted"/>.</summary>
     public static TemporaryObjects Restricted(Kubectl kubectl, Installation installation, CancellationToken interrupted) =>
         new(kubectl, installation, "restricted", interrupted);
 
-    /// <summary>For <see cref="PodSpecs.OnHost"/>. A cluster that runs the agents already admits such pods in their namespace.</summary>
+    /// <summary>For <see cref="PodSpecs.HostNetwork"/>. A cluster that runs the agents already admits such pods in their namespace.</summary>
     public static TemporaryObjects Privileged(Kubectl kubectl, Installation installation, CancellationToken interrupted) =>
         new(kubectl, installation, installation.IsInstalled ? null : "privileged", interrupted);
 
-    public JsonObject New(string apiVersion, string kind, string name, JsonNode? spec = null, string role = "")
+    public JsonObject NewManifest(string apiVersion, string kind, string name, JsonNode? spec = null, string role = "")
     {
-        var made = new JsonObject
+        var manifest = new JsonObject
         {
             ["apiVersion"] = apiVersion,
             ["kind"] = kind,
-            ["metadata"] = new JsonObject { ["name"] = name, ["namespace"] = Namespace, ["labels"] = new JsonObject { [RunLabel] = _run, [RoleLabel] = role } },
+            ["metadata"] = new JsonObject { ["name"] = name, ["namespace"] = Namespace, ["labels"] = new JsonObject { [RunLabel] = _runName, [RoleLabel] = role } },
         };
         if (spec is not null)
-            made["spec"] = spec;
-        return made;
+            manifest["spec"] = spec;
+        return manifest;
     }
 
     /// <summary>Creates other objects and then pods, and waits until each pod runs or can't. Call it once.</summary>
     /// <returns>The pods in the order given.</returns>
     /// <exception cref="CommandException">The API server refuses an object.</exception>
-    public async Task<TemporaryPod[]> StartAsync(IEnumerable<JsonObject> others, IReadOnlyList<(string Role, JsonObject Spec)> pods, TimeSpan timeout)
+    public async Task<TemporaryPod[]> StartAsync(IEnumerable<JsonObject> otherObjects, IReadOnlyList<(string Role, JsonObject Spec)> pods, TimeSpan timeout)
     {
-        string[] names = [.. pods.Select((pod, i) => $"{_run}-{pod.Role}-{i}")];
+        string[] names = [.. pods.Select((pod, i) => $"{_runName}-{pod.Role}-{i}")];
         foreach (var (_, spec) in pods)
-            spec["serviceAccountName"] = _run;
+            spec["serviceAccountName"] = _runName;
         // A new namespace gets its default service account only after a while.
         var items = new JsonArray(
-            [.. await NamespaceAsync(), New("v1", "ServiceAccount", _run), .. others,
-                .. pods.Select((pod, i) => New("v1", "Pod", names[i], pod.Spec, pod.Role))]);
-        _isUsed = true;
+            [.. await BuildNamespaceObjectsAsync(), NewManifest("v1", "ServiceAccount", _runName), .. otherObjects,
+                .. pods.Select((pod, i) => NewManifest("v1", "Pod", names[i], pod.Spec, pod.Role))]);
+        _needsCleanup = true;
         await _kubectl.ReadAsync(["create", "--validate=false", "-f", "-"], _interrupted,
             new JsonObject { ["apiVersion"] = "v1", ["kind"] = "List", ["items"] = items }.ToJsonString());
         var began = Stopwatch.GetTimestamp();
         while (true)
         {
             await Task.Delay(s_pollInterval, _interrupted);
-            var list = JsonNode.Parse(await _kubectl.ReadAsync(["get", "pods", "-n", Namespace, "-l", $"{RunLabel}={_run}", "-o", "json"], _interrupted))!;
+            var list = JsonNode.Parse(await _kubectl.ReadAsync(["get", "pods", "-n", Namespace, "-l", $"{RunLabel}={_runName}", "-o", "json"], _interrupted))!;
             var statuses = list["items"]!.AsArray().ToDictionary(pod => (string)pod!["metadata"]!["name"]!, pod => pod!["status"]);
-            var seen = names.Select(name => Read(name, statuses.GetValueOrDefault(name))).ToList();
-            if (!seen.Contains(null) || Stopwatch.GetElapsedTime(began) > timeout)
-                return await Task.WhenAll(seen.Select(async (pod, i) => pod ?? await TimedOutAsync(names[i], (string)pods[i].Spec["nodeName"]!, timeout)));
+            var observed = names.Select(name => ParsePodStatus(name, statuses.GetValueOrDefault(name))).ToList();
+            if (!observed.Contains(null) || Stopwatch.GetElapsedTime(began) > timeout)
+                return await Task.WhenAll(observed.Select(async (pod, i) => pod ?? await DiagnoseTimeoutAsync(names[i], (string)pods[i].Spec["nodeName"]!, timeout)));
         }
     }
 
     public async ValueTask DisposeAsync()
     {
-        if (!_isUsed)
+        if (!_needsCleanup)
             return;
-        string[] objects = _podSecurity is null ? ["pods,serviceaccounts", "-n", Namespace, "-l", $"{RunLabel}={_run}"] : ["namespace", Namespace];
+        string[] objects = _podSecurity is null ? ["pods,serviceaccounts", "-n", Namespace, "-l", $"{RunLabel}={_runName}"] : ["namespace", Namespace];
         // The cluster finishes the deletion by itself, and a node that is down would keep this command waiting.
-        if (await _kubectl.TryAsync(["delete", .. objects, "--ignore-not-found", "--wait=false"], CancellationToken.None) is (not 0, _, var error))
-            ProgressLine.Interrupt($"fabric: the temporary objects could not be deleted: {error}\nRun: kubectl delete {string.Join(' ', objects)}");
+        if (await _kubectl.TryRunAsync(["delete", .. objects, "--ignore-not-found", "--wait=false"], CancellationToken.None) is (not 0, _, var error))
+            ProgressLine.WriteMessage($"fabric: the temporary objects could not be deleted: {error}\nRun: kubectl delete {string.Join(' ', objects)}");
     }
 
     /// <summary>A new namespace, with copies of the Secrets that the image needs.</summary>
-    private async Task<List<JsonObject>> NamespaceAsync()
+    private async Task<List<JsonObject>> BuildNamespaceObjectsAsync()
     {
         if (_podSecurity is null)
             return [];
-        List<JsonObject> objects = [New("v1", "Namespace", Namespace)];
+        List<JsonObject> objects = [NewManifest("v1", "Namespace", Namespace)];
         objects[0]["metadata"]!["labels"]!["pod-security.kubernetes.io/enforce"] = _podSecurity;
         foreach (var name in _installation.PullSecrets)
         {
-            if (await _kubectl.TryAsync(["get", "-n", AgentPods.Namespace, "-o", "json", "--", $"secret/{name}"], _interrupted) is not (0, var json, _))
+            if (await _kubectl.TryRunAsync(["get", "-n", AgentPods.Namespace, "-o", "json", "--", $"secret/{name}"], _interrupted) is not (0, var json, _))
                 continue;
-            var (secret, copy) = (JsonNode.Parse(json)!, New("v1", "Secret", name));
+            var (secret, copy) = (JsonNode.Parse(json)!, NewManifest("v1", "Secret", name));
             (copy["type"], copy["data"]) = (secret["type"]?.DeepClone(), secret["data"]?.DeepClone());
             objects.Add(copy);
         }
@@ -120,7 +120,7 @@ internal sealed class TemporaryObjects : IAsyncDisposable
     }
 
     /// <returns>Null while it is starting.</returns>
-    private TemporaryPod? Read(string name, JsonNode? status)
+    private TemporaryPod? ParsePodStatus(string name, JsonNode? status)
     {
         var state = status?["containerStatuses"]?[0]?["state"];
         if ((string?)status?["phase"] == "Running" && status["podIPs"] is JsonArray addresses)
@@ -128,17 +128,17 @@ internal sealed class TemporaryObjects : IAsyncDisposable
         var fault = status is null ? "it was deleted"
             : state?["terminated"] is { } end ? $"{_installation.Image} ended with exit code {end["exitCode"]}; it may be a release without fabric check"
             : (string?)status["phase"] == "Failed" ? $"{status["reason"]}: {status["message"]}"
-            : state?["waiting"] is { } waiting && s_finalReasons.Contains((string?)waiting["reason"]) ? $"{waiting["reason"]}: {waiting["message"]}"
+            : state?["waiting"] is { } waiting && s_fatalWaitingReasons.Contains((string?)waiting["reason"]) ? $"{waiting["reason"]}: {waiting["message"]}"
             : null;
         return fault is null ? null : new TemporaryPod(Namespace, name, [], fault);
     }
 
-    private async Task<TemporaryPod> TimedOutAsync(string name, string node, TimeSpan timeout)
+    private async Task<TemporaryPod> DiagnoseTimeoutAsync(string name, string node, TimeSpan timeout)
     {
         var api = new KubectlReader(_kubectl);
         var nodes = await api.ListAsync(NodeObject.Resource, new ObjectQuery(FieldSelector: $"metadata.name={node}"), 0, null, null, _interrupted);
         var ready = nodes.Items.SelectMany(found => found.Status?.Conditions ?? []).FirstOrDefault(c => c.Type == "Ready");
-        var (_, warning, _) = await _kubectl.TryAsync(
+        var (_, warning, _) = await _kubectl.TryRunAsync(
             ["get", "events", "-n", Namespace, "--field-selector", $"involvedObject.name={name},type=Warning", "-o", "jsonpath={.items[-1:].message}"],
                 _interrupted);
         string?[] causes = [ready?.Status == "True" ? null : $"the Node is NotReady: {ready?.Message}", warning.Length > 0 ? warning.Split('\n')[0] : null];

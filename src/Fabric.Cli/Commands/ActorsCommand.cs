@@ -10,7 +10,7 @@ namespace Fabric.Cli;
 /// <summary><c>fabric actors [PATH]</c></summary>
 internal static class ActorsCommand
 {
-    public static Command Make(CommonOptions common)
+    public static Command Create(CommonOptions common)
     {
         var path = new Argument<string?>("PATH")
         {
@@ -21,28 +21,28 @@ internal static class ActorsCommand
         command.SetAction(async (parsed, cancellationToken) =>
         {
             using var agent = common.Connect(parsed);
-            var (_, answer) = await agent.GetAsync(AdminPaths.Actors, AdminJson.Default.ActorsAnswer, cancellationToken);
-            if (parsed.GetValue(path) is { Length: > 0 } wanted)
+            var (_, answer) = await agent.GetAsync(AdminPaths.Actors, AdminJson.Default.ActorsResult, cancellationToken);
+            if (parsed.GetValue(path) is { Length: > 0 } root)
             {
-                answer = answer with { Actors = [.. answer.Actors.Where(a => IsBelow(a, wanted.TrimEnd('/')))] };
+                answer = answer with { Actors = [.. answer.Actors.Where(a => IsInSubtree(a, root.TrimEnd('/')))] };
                 if (answer.Actors.IsEmpty)
                 {
-                    throw new CommandException(ExitCode.Wrong,
-                        $"no actor '{wanted}' is in memory on {answer.Node}; 'fabric actors' lists those that are. Idle actors stop after two minutes");
+                    throw new CommandException(ExitCode.Failure,
+                        $"no actor '{root}' is in memory on {answer.Node}; 'fabric actors' lists those that are. Idle actors stop after two minutes");
                 }
             }
-            await using var output = AnswerStream.Buffered();
+            await using var output = StdoutStream.Buffered();
             if (common.IsJson(parsed))
-                output.Write($"{JsonSerializer.Serialize(answer, AdminJson.Default.ActorsAnswer)}\n");
+                output.Write($"{JsonSerializer.Serialize(answer, AdminJson.Default.ActorsResult)}\n");
             else
-                Tables.Actors(answer, output);
+                Tables.WriteActors(answer, output);
             return ExitCode.Ok;
         });
         return command;
     }
 
     // Also accept the names that the table shows, in which container ids are shortened.
-    private static bool IsBelow(ActorEntry actor, string wanted) =>
-        new[] { actor.Path, actor.PersistenceId.Value, Words.ShortIds(actor.Path), Words.ShortIds(actor.PersistenceId.Value) }
-            .Any(name => name == wanted || name.StartsWith($"{wanted}/", StringComparison.Ordinal));
+    private static bool IsInSubtree(ActorEntry actor, string root) =>
+        new[] { actor.Path, actor.PersistenceId.Value, Humanize.ShortIds(actor.Path), Humanize.ShortIds(actor.PersistenceId.Value) }
+            .Any(name => name == root || name.StartsWith($"{root}/", StringComparison.Ordinal));
 }

@@ -22,9 +22,9 @@ internal sealed class DiffCommand(CommonOptions common)
     private readonly Option<string?> _node = new("--node") { Description = "Show only this other node and the flows to its pods", HelpName = "NAME" };
     private readonly Option<bool> _flows = new("--flows") { Description = "Show only flows" };
 
-    public static Command Make(CommonOptions common) => new DiffCommand(common).Make();
+    public static Command Create(CommonOptions common) => new DiffCommand(common).Create();
 
-    private Command Make()
+    private Command Create()
     {
         var command = new Command("diff", "Shows what changed between two moments, and why.")
         {
@@ -37,17 +37,17 @@ internal sealed class DiffCommand(CommonOptions common)
     private async Task<int> RunAsync(ParseResult parsed, CancellationToken cancellationToken)
     {
         var now = DateTimeOffset.UtcNow;
-        var from = HistoryOptions.Bound(parsed.GetValue(_from), _from.Name, now)!;
-        var to = HistoryOptions.Bound(parsed.GetValue(_to), _to.Name, now);
+        var from = HistoryOptions.ParseBound(parsed.GetValue(_from), _from.Name, now)!;
+        var to = HistoryOptions.ParseBound(parsed.GetValue(_to), _to.Name, now);
         NodeName? node = parsed.GetValue(_node) is not { } name ? null
-            : NodeName.TryParse(name, null, out var known) ? known
-            : throw new CommandException(ExitCode.Usage, $"--node '{name}' is not a valid node name: {NodeName.Fault(name)}");
+            : NodeName.TryParse(name, null, out var nodeName) ? nodeName
+            : throw new CommandException(ExitCode.Usage, $"--node '{name}' is not a valid node name: {NodeName.Validate(name)}");
         await using var history = await _history.OpenOneAsync(parsed, cancellationToken);
-        var answer = await NodeDifference.BetweenAsync(
+        var answer = await NodeDifference.ComputeAsync(
             history, from, to, new DiffScope(parsed.GetValue(_pod), node, parsed.GetValue(_flows)), cancellationToken);
-        await using var output = AnswerStream.Buffered();
+        await using var output = StdoutStream.Buffered();
         if (common.IsJson(parsed))
-            output.Write($"{JsonSerializer.Serialize(answer, AdminJson.Default.DiffAnswer)}\n");
+            output.Write($"{JsonSerializer.Serialize(answer, AdminJson.Default.DiffResult)}\n");
         else
             DiffView.Write(answer, output, now);
         return ExitCode.Ok;

@@ -11,7 +11,7 @@ namespace Fabric.Cli;
 /// <summary><c>fabric events</c>: prints events from an agent, from journal files, or from the cluster's archive of journals.</summary>
 internal sealed class EventsCommand(CommonOptions common)
 {
-    private const int ShownLimit = 100;
+    private const int DefaultLimit = 100;
 
     private readonly Option<string?> _pod = new("--pod") { Description = "Show one pod's events", HelpName = "NAMESPACE/NAME" };
     private readonly Option<string?> _container = new("--container")
@@ -41,14 +41,14 @@ internal sealed class EventsCommand(CommonOptions common)
     {
         Description = $"Show this many of the newest events, 1 to {EventQuery.MaxLimit}",
         HelpName = "N",
-        DefaultValueFactory = _ => ShownLimit,
+        DefaultValueFactory = _ => DefaultLimit,
     };
     private readonly Option<bool> _follow = new("--follow", "-f") { Description = "Show new events as they happen, until Ctrl-C" };
     private readonly HistoryOptions _history = new();
 
-    public static Command Make(CommonOptions common) => new EventsCommand(common).Make();
+    public static Command Create(CommonOptions common) => new EventsCommand(common).Create();
 
-    private Command Make()
+    private Command Create()
     {
         var command = new Command("events",
             "Shows this node's events: time, milliseconds since the request's previous event, entity, event.")
@@ -62,20 +62,20 @@ internal sealed class EventsCommand(CommonOptions common)
     private async Task<int> RunAsync(ParseResult parsed, CancellationToken cancellationToken)
     {
         var now = DateTimeOffset.UtcNow;
-        var query = Query(parsed, now);
+        var query = ParseQuery(parsed, now);
         // New events may take arbitrarily long, so a progress line would be misleading.
         if (query.Follow)
             ProgressLine.End();
-        await using var output = AnswerStream.Buffered();
+        await using var output = StdoutStream.Buffered();
         if (parsed.GetValue(_history.Journals) is { Length: > 0 } journals)
         {
             if (query.Follow)
                 throw new CommandException(ExitCode.Usage, "--follow needs the agent: it can't follow a journal file");
-            await ReadAsync(journals, query, parsed, output, now, cancellationToken);
+            await PrintJournalsAsync(journals, query, parsed, output, now, cancellationToken);
             return ExitCode.Ok;
         }
         if (parsed.GetValue(common.AllNodes))
-            return await AskAllAsync(query, parsed, output, now, cancellationToken);
+            return await QueryAllNodesAsync(query, parsed, output, now, cancellationToken);
         using var localAgent = common.Connect(parsed);
         var node = await FindNodeAsync(localAgent, query, cancellationToken);
         if (node is { } other && !query.Follow && await TryReadArchiveAsync(localAgent, other, query, parsed, output, now, cancellationToken))
@@ -84,25 +84,25 @@ internal sealed class EventsCommand(CommonOptions common)
         var agent = remote ?? localAgent;
         await using var answer = agent.GetLinesAsync(AdminPaths.Events + EventQueryText.Format(query), cancellationToken)
             .GetAsyncEnumerator(cancellationToken);
-        bool any;
+        bool hasLine;
         try
         {
-            any = await answer.MoveNextAsync();
+            hasLine = await answer.MoveNextAsync();
         }
-        catch (CommandException e) when (e.ExitCode == ExitCode.Unreachable && !query.Follow && _history.PathsIn(parsed).All(File.Exists))
+        catch (CommandException e) when (e.ExitCode == ExitCode.Unreachable && !query.Follow && _history.GetPathsOrDefault(parsed).All(File.Exists))
         {
-            var local = _history.PathsIn(parsed);
-            ProgressLine.Interrupt($"fabric: {e.Message.Split('\n')[0]}; reading {string.Join(", ", local)} instead");
-            await ReadAsync(local, query, parsed, output, now, cancellationToken);
+            var local = _history.GetPathsOrDefault(parsed);
+            ProgressLine.WriteMessage($"fabric: {e.Message.Split('\n')[0]}; reading {string.Join(", ", local)} instead");
+            await PrintJournalsAsync(local, query, parsed, output, now, cancellationToken);
             return ExitCode.Ok;
         }
-        var lines = Lines(parsed, output, now, hasNodes: false);
-        for (; any; any = await answer.MoveNextAsync())
+        var lines = CreatePrinter(parsed, output, now, hasNodes: false);
+        for (; hasLine; hasLine = await answer.MoveNextAsync())
         {
             if (common.IsJson(parsed))
                 output.Write($"{answer.Current}\n");
             else
-                lines.Write(AgentClient.Read(answer.Current, AdminJson.Default.EventEntry));
+                lines.Write(AgentClient.Deserialize(answer.Current, AdminJson.Default.EventEntry));
             if (query.Follow)
                 await output.FlushAsync(cancellationToken);
         }
@@ -112,8 +112,8 @@ internal sealed class EventsCommand(CommonOptions common)
     /// <summary>Finds the remote node that has the pod, container or request; null to query the local node.</summary>
     private static async Task<NodeName?> FindNodeAsync(AgentClient agent, EventQuery query, CancellationToken cancellationToken)
     {
-        var subject = query.Correlation is { } request ? Subject.Of(request)
-            : (query.Pod ?? query.Container) is { } name ? Subject.Of(name)
+        var subject = query.Correlation is { } request ? QuerySubject.Of(request)
+            : (query.Pod ?? query.Container) is { } name ? QuerySubject.Of(name)
             : null;
         return subject is null ? null : await subject.FindNodeAsync(agent, cancellationToken);
     }
@@ -138,18 +138,18 @@ internal sealed class EventsCommand(CommonOptions common)
     }
 
     /// <summary>Merges the events of all nodes. Agents that don't respond are reported and skipped.</summary>
-    private async Task<int> AskAllAsync(EventQuery query, ParseResult parsed, StreamWriter output, DateTimeOffset now, CancellationToken cancellationToken)
+    private async Task<int> QueryAllNodesAsync(EventQuery query, ParseResult parsed, StreamWriter output, DateTimeOffset now, CancellationToken cancellationToken)
     {
         if (query.Follow)
             throw new CommandException(ExitCode.Usage, "--follow supports only one node: omit --all-nodes");
-        using var agent = common.Connect(parsed, asksAll: true);
+        using var agent = common.Connect(parsed, allowAllNodes: true);
         var unreachable = new List<(NodeName Node, string Fault)>();
         using var history = await ClusterHistory.OpenAsync(agent, RangeOf(query), cancellationToken);
         var nodes = await history.ListNodesAsync();
         var restored = await NodeQuery.ForEachAsync(nodes, history.RestoreAsync, cancellationToken);
         FetchedJournals.ReportGaps(history.Gaps);
-        var events = nodes.Zip(restored, (node, own) =>
-            own is null ? EventsOfAsync(node) : EventsOf(own, query, cancellationToken).Select(entry => entry with { Node = node }));
+        var events = nodes.Zip(restored, (node, archived) =>
+            archived is null ? EventsOfAsync(node) : EventsOf(archived, query, cancellationToken).Select(entry => entry with { Node = node }));
         await WriteAsync([.. events], query, parsed, output, now, cancellationToken);
         await output.FlushAsync(cancellationToken);
         foreach (var (node, fault) in unreachable)
@@ -158,7 +158,7 @@ internal sealed class EventsCommand(CommonOptions common)
 
         async IAsyncEnumerable<EventEntry> EventsOfAsync(NodeName node)
         {
-            await using var lines = agent.GetLinesAsync(AgentClient.On(node, AdminPaths.Events) + EventQueryText.Format(query), cancellationToken)
+            await using var lines = agent.GetLinesAsync(AgentClient.ProxyPath(node, AdminPaths.Events) + EventQueryText.Format(query), cancellationToken)
                 .GetAsyncEnumerator(cancellationToken);
             while (true)
             {
@@ -172,12 +172,12 @@ internal sealed class EventsCommand(CommonOptions common)
                     unreachable.Add((node, e.Message));
                     yield break;
                 }
-                yield return AgentClient.Read(lines.Current, AdminJson.Default.EventEntry) with { Node = node };
+                yield return AgentClient.Deserialize(lines.Current, AdminJson.Default.EventEntry) with { Node = node };
             }
         }
     }
 
-    private Task ReadAsync(
+    private Task PrintJournalsAsync(
         string[] journals, EventQuery query, ParseResult parsed, StreamWriter output, DateTimeOffset now, CancellationToken cancellationToken) =>
         WriteAsync([.. journals.Select(j => JournalFile.ReadAsync(j, query, cancellationToken))], query, parsed, output, now, cancellationToken);
 
@@ -187,7 +187,7 @@ internal sealed class EventsCommand(CommonOptions common)
     {
         if (nodes.Length > 1 && (query.Since?.Ordering ?? query.Until?.Ordering) is not null)
             throw new CommandException(ExitCode.Usage, "event numbers differ between journals: with several journals, give --since and --until as times");
-        var lines = Lines(parsed, output, now, nodes.Length > 1);
+        var lines = CreatePrinter(parsed, output, now, nodes.Length > 1);
         var events = MergedEvents.MergeAsync(nodes, query.Limit, cancellationToken);
         await foreach (var entry in events)
         {
@@ -198,16 +198,16 @@ internal sealed class EventsCommand(CommonOptions common)
         }
     }
 
-    private EventLines Lines(ParseResult parsed, TextWriter output, DateTimeOffset now, bool hasNodes) =>
+    private EventPrinter CreatePrinter(ParseResult parsed, TextWriter output, DateTimeOffset now, bool hasNodes) =>
         new(output, parsed.GetValue(common.Verbose), hasNodes, now);
 
-    private EventQuery Query(ParseResult parsed, DateTimeOffset now)
+    private EventQuery ParseQuery(ParseResult parsed, DateTimeOffset now)
     {
-        var given = new List<KeyValuePair<string, string>>();
+        var parameters = new List<KeyValuePair<string, string>>();
         void Add(string name, string? value)
         {
             if (value is not null)
-                given.Add(new(name, value));
+                parameters.Add(new(name, value));
         }
 
         foreach (var option in new[] { _pod, _container, _node, _entity, _correlation, _kind, _since, _until })
@@ -215,7 +215,7 @@ internal sealed class EventsCommand(CommonOptions common)
         Add("limit", $"{parsed.GetValue(_limit)}");
         Add("follow", parsed.GetValue(_follow) ? "true" : null);
         Add("payload", parsed.GetValue(common.Verbose) || common.IsJson(parsed) ? "true" : null);
-        var (query, error) = EventQueryText.Parse(given, now, TimeZoneInfo.Local);
+        var (query, error) = EventQueryText.Parse(parameters, now, TimeZoneInfo.Local);
         return query ?? throw new CommandException(ExitCode.Usage, $"{error!.Error}\nSee: fabric events --help");
     }
 }

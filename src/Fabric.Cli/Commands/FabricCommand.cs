@@ -19,16 +19,16 @@ internal static class FabricCommand
     /// <summary>The time that an interrupted command gets to delete its temporary files. It allows for a busy machine.</summary>
     private static readonly TimeSpan s_exitTimeout = TimeSpan.FromSeconds(10);
 
-    /// <param name="page">Serves the web UI; null to delegate to a separate program (<see cref="UiCommand"/>).</param>
-    public static async Task<int> RunAsync(string[] args, Func<UiRequest, CancellationToken, Task<int>>? page = null)
+    /// <param name="serveUi">Serves the web UI; null to delegate to a separate program (<see cref="UiCommand"/>).</param>
+    public static async Task<int> RunAsync(string[] args, Func<UiRequest, CancellationToken, Task<int>>? serveUi = null)
     {
         try
         {
             if (TeamScope.FromEnvironment() is { } team)
                 return await TeamCommand.RunAsync(args, team);
-            if (Kubectl.From(args) is (var kubectl, var others) && UsesKubectl(others))
-                return await InvokeAsync(others, page, kubectl);
-            return KubectlPlugin.IsCalled() ? await KubectlPlugin.RunAsync(args, page) : await InvokeAsync(args, page);
+            if (Kubectl.FromArgs(args) is (var kubectl, var fabricArgs) && UsesKubectl(fabricArgs))
+                return await InvokeAsync(fabricArgs, serveUi, kubectl);
+            return KubectlPlugin.IsInvokedAsPlugin() ? await KubectlPlugin.RunAsync(args, serveUi) : await InvokeAsync(args, serveUi);
         }
         catch (CommandException e)
         {
@@ -38,13 +38,13 @@ internal static class FabricCommand
         catch (Exception e) when (e is HistoryException or JournalException or KubernetesException)
         {
             await Console.Error.WriteLineAsync($"fabric: {e.Message}");
-            return e is HistoryException { IsOvsUnavailable: true } ? ExitCode.Unreachable : ExitCode.Wrong;
+            return e is HistoryException { IsOvsUnavailable: true } ? ExitCode.Unreachable : ExitCode.Failure;
         }
         catch (OperationCanceledException)
         {
             return ExitCode.Interrupted;
         }
-        catch (IOException e) when (e.HResult == AnswerStream.BrokenPipe)
+        catch (IOException e) when (e.HResult == StdoutStream.BrokenPipe)
         {
             // The reader closed the pipe because it had enough, as in fabric events | head.
             return ExitCode.Ok;
@@ -52,7 +52,7 @@ internal static class FabricCommand
         catch (IOException e)
         {
             await Console.Error.WriteLineAsync($"fabric: {e.Message}");
-            return ExitCode.Wrong;
+            return ExitCode.Failure;
         }
     }
 
@@ -61,8 +61,8 @@ internal static class FabricCommand
         args.FirstOrDefault(a => !a.StartsWith('-') && a is not ("json" or "table")) is { } name
         && (name is CheckCommand.Name or SupportBundleCommand.Name || InstalledFeatures.Of<IKubectlCommand>().Any(feature => feature.RunsLocally(name)));
 
-    public static Task<int> InvokeAsync(string[] args, Func<UiRequest, CancellationToken, Task<int>>? page, Kubectl? kubectl = null) =>
-        InvokeAsync(Root(page, kubectl).Parse(args));
+    public static Task<int> InvokeAsync(string[] args, Func<UiRequest, CancellationToken, Task<int>>? serveUi, Kubectl? kubectl = null) =>
+        InvokeAsync(BuildRoot(serveUi, kubectl).Parse(args));
 
     public static async Task<int> InvokeAsync(ParseResult parsed)
     {
@@ -86,10 +86,10 @@ internal static class FabricCommand
         }
     }
 
-    internal static RootCommand Root(Func<UiRequest, CancellationToken, Task<int>>? page = null, Kubectl? kubectl = null) =>
-        Tree(new CommonOptions(), page, kubectl ?? new Kubectl([])).Root;
+    internal static RootCommand BuildRoot(Func<UiRequest, CancellationToken, Task<int>>? serveUi = null, Kubectl? kubectl = null) =>
+        BuildTree(new CommonOptions(), serveUi, kubectl ?? new Kubectl([])).Root;
 
-    internal static CommandTree Tree(CommonOptions common, Func<UiRequest, CancellationToken, Task<int>>? page, Kubectl kubectl)
+    internal static CommandTree BuildTree(CommonOptions common, Func<UiRequest, CancellationToken, Task<int>>? serveUi, Kubectl kubectl)
     {
         var root = new RootCommand(
             """
@@ -108,58 +108,58 @@ internal static class FabricCommand
         root.Directives.Add(new CompletionDirective());
         var tree = new CommandTree(root, common, kubectl);
 
-        tree.Add(CommandGroup.State, Answer(common, "status", "Shows a summary of the node's state. Exit code 1: the node is not ready.",
-            AdminPaths.Status, () => AdminJson.Default.StatusAnswer,
-            StatusView.Write, s => s.Readiness.Ready ? ExitCode.Ok : ExitCode.Wrong),
+        tree.Add(CommandGroup.State, CreateQuery(common, "status", "Shows a summary of the node's state. Exit code 1: the node is not ready.",
+            AdminPaths.Status, () => AdminJson.Default.StatusResult,
+            StatusView.Write, s => s.Readiness.Ready ? ExitCode.Ok : ExitCode.Failure),
             "fabric status", "fabric status --all-nodes");
-        tree.Add(CommandGroup.State, MembersCommand.Make(common), "fabric members", "fabric members --watch", "fabric members --at 02:55");
-        tree.Add(CommandGroup.State, MeshCommand.Make(common), "fabric mesh", "fabric mesh --network blue", "fabric mesh --at 02:55");
-        tree.Add(CommandGroup.State, PortsCommand.Make(common), "fabric ports --verbose", "fabric ports --node node-b", "fabric ports --at 02:55", "fabric ports --at -10m --journal node-a.db");
-        tree.Add(CommandGroup.State, IpsCommand.Make(common), "fabric ips", "fabric ips -o json | jq '.pools[] | {pool, used, free}'", "fabric ips --at 02:55");
-        tree.Add(CommandGroup.State, FlowsCommand.Make(common), "fabric flows | grep web-0", "fabric flows --at '#1234' | ovs-ofctl add-flows br-scratch -");
-        tree.Add(CommandGroup.State, ActorsCommand.Make(common), "fabric actors", "fabric actors port/4f1d3f3b0c5e/eth0", "fabric actors -o json | jq '.actors[] | select(.restarts > 0)'");
-        tree.Add(CommandGroup.History, DiffCommand.Make(common), "fabric diff 02:50 02:55", "fabric diff 10m --pod default/web-0",
+        tree.Add(CommandGroup.State, MembersCommand.Create(common), "fabric members", "fabric members --watch", "fabric members --at 02:55");
+        tree.Add(CommandGroup.State, MeshCommand.Create(common), "fabric mesh", "fabric mesh --network blue", "fabric mesh --at 02:55");
+        tree.Add(CommandGroup.State, PortsCommand.Create(common), "fabric ports --verbose", "fabric ports --node node-b", "fabric ports --at 02:55", "fabric ports --at -10m --journal node-a.db");
+        tree.Add(CommandGroup.State, IpsCommand.Create(common), "fabric ips", "fabric ips -o json | jq '.pools[] | {pool, used, free}'", "fabric ips --at 02:55");
+        tree.Add(CommandGroup.State, FlowsCommand.Create(common), "fabric flows | grep web-0", "fabric flows --at '#1234' | ovs-ofctl add-flows br-scratch -");
+        tree.Add(CommandGroup.State, ActorsCommand.Create(common), "fabric actors", "fabric actors port/4f1d3f3b0c5e/eth0", "fabric actors -o json | jq '.actors[] | select(.restarts > 0)'");
+        tree.Add(CommandGroup.History, DiffCommand.Create(common), "fabric diff 02:50 02:55", "fabric diff 10m --pod default/web-0",
             "fabric diff '#1200' '#1234' --flows");
-        tree.Add(CommandGroup.History, EventsCommand.Make(common), "fabric events --pod default/web-0", "fabric events --since 10m --follow",
+        tree.Add(CommandGroup.History, EventsCommand.Create(common), "fabric events --pod default/web-0", "fabric events --since 10m --follow",
             "fabric events --node node-c", "fabric events --all-nodes --since 10m",
             "fabric events --journal /var/lib/fabric/journal.db --kind node -v");
-        tree.Add(CommandGroup.History, JournalCommand.Make(common, tree.SetExamples));
-        tree.Add(CommandGroup.Troubleshooting, VerifyCommand.Make(common), "fabric verify", "fabric verify -o json | jq '.differences[] | {what, subject, because}'");
-        tree.Add(CommandGroup.History, ReplayCommand.Make(common), "fabric replay --from -10m", "fabric replay --until 02:55 --step",
+        tree.Add(CommandGroup.History, JournalCommand.Create(common, tree.SetExamples));
+        tree.Add(CommandGroup.Troubleshooting, VerifyCommand.Create(common), "fabric verify", "fabric verify -o json | jq '.differences[] | {what, subject, because}'");
+        tree.Add(CommandGroup.History, ReplayCommand.Create(common), "fabric replay --from -10m", "fabric replay --until 02:55 --step",
             "fabric replay --until 02:55 --into ovs");
-        tree.Add(CommandGroup.History, ExplainCommand.Make(common, tree.SetExamples));
-        tree.Add(CommandGroup.History, IpCommand.Make(common, tree.SetExamples));
-        tree.Add(CommandGroup.History, TimelineCommand.Make(common), "fabric timeline default/web-0", "fabric timeline --correlation 3f0c2c1e5a77");
-        tree.Add(CommandGroup.Connections, TraceCommand.Make(common), "fabric trace default/web-0 default/db-0 --port 5432", "fabric trace default/web-0 192.0.2.53 --proto udp --port 53",
+        tree.Add(CommandGroup.History, ExplainCommand.Create(common, tree.SetExamples));
+        tree.Add(CommandGroup.History, IpCommand.Create(common, tree.SetExamples));
+        tree.Add(CommandGroup.History, TimelineCommand.Create(common), "fabric timeline default/web-0", "fabric timeline --correlation 3f0c2c1e5a77");
+        tree.Add(CommandGroup.Connections, TraceCommand.Create(common), "fabric trace default/web-0 default/db-0 --port 5432", "fabric trace default/web-0 192.0.2.53 --proto udp --port 53",
             "fabric trace default/web-0 default/db-0 --at 02:55 --journal node-a.db --journal node-b.db");
-        tree.Add(CommandGroup.Connections, UiCommand.Make(common, page), "fabric ui", "fabric ui --journal night.fabric-journal.gz", "fabric ui --journal node-a.db --journal node-b.db");
-        tree.Add(CommandGroup.Troubleshooting, new CheckCommand(common, kubectl).Make(tree.SetExamples));
-        tree.Add(CommandGroup.Troubleshooting, new SupportBundleCommand(common, kubectl).Make(), "fabric support-bundle", "fabric support-bundle incident.tar.gz --since 2h --redact",
+        tree.Add(CommandGroup.Connections, UiCommand.Create(common, serveUi), "fabric ui", "fabric ui --journal night.fabric-journal.gz", "fabric ui --journal node-a.db --journal node-b.db");
+        tree.Add(CommandGroup.Troubleshooting, new CheckCommand(common, kubectl).Create(tree.SetExamples));
+        tree.Add(CommandGroup.Troubleshooting, new SupportBundleCommand(common, kubectl).Create(), "fabric support-bundle", "fabric support-bundle incident.tar.gz --since 2h --redact",
             "fabric support-bundle --local");
-        tree.Add(CommandGroup.Other, RelayCommand.Make(common));
-        tree.Add(CommandGroup.Other, ProbeCommand.Make());
+        tree.Add(CommandGroup.Other, RelayCommand.Create(common));
+        tree.Add(CommandGroup.Other, ProbeCommand.Create());
         var operations = new OperationCommands(tree);
-        tree.Add(CommandGroup.Administration, operations.Node());
-        tree.Add(CommandGroup.Administration, operations.Upgrade());
-        tree.Add(CommandGroup.Administration, operations.Cidr());
-        tree.Add(CommandGroup.Administration, operations.Network(Answer(common, "list", "Lists the virtual networks.",
-            AdminPaths.Networks, () => AdminJson.Default.NetworksAnswer, Tables.Networks)));
+        tree.Add(CommandGroup.Administration, operations.NodeCommand());
+        tree.Add(CommandGroup.Administration, operations.UpgradeCommand());
+        tree.Add(CommandGroup.Administration, operations.CidrCommand());
+        tree.Add(CommandGroup.Administration, operations.NetworkCommand(CreateQuery(common, "list", "Lists the virtual networks.",
+            AdminPaths.Networks, () => AdminJson.Default.NetworksResult, Tables.WriteNetworks)));
         foreach (var feature in InstalledFeatures.Of<ICommandSource>())
             feature.AddTo(tree);
         var version = new Command("version", "Shows the version of this command. fabric status shows the agent's.");
-        version.SetAction(_ => Console.Out.Write($"{ThisVersion.Text}\n"));
+        version.SetAction(_ => Console.Out.Write($"{BuildVersion.Text}\n"));
         tree.Add(CommandGroup.Other, version, "fabric version");
         var help = root.Options.OfType<HelpOption>().Single();
         help.Action = new HelpWithExamples((HelpAction)help.Action!, tree);
         return tree;
     }
 
-    private static Command Answer<T>(CommonOptions common, string name, string description, string path,
+    private static Command CreateQuery<T>(CommonOptions common, string name, string description, string path,
         Func<JsonTypeInfo<T>> json, Action<T, TextWriter> write, Func<T, int>? exitCode = null)
     {
         var command = new Command(name, description);
         command.SetAction((parsed, cancellationToken) =>
-            NodeQuery.AskAsync(common, parsed, path, json(), write, exitCode, cancellationToken));
+            NodeQuery.QueryAndPrintAsync(common, parsed, path, json(), write, exitCode, cancellationToken));
         return command;
     }
 

@@ -7,11 +7,11 @@ namespace Fabric.Cli;
 /// <summary><c>fabric flows</c>: lists the OpenFlow rules, from the agent or, for a past time, from the journal.</summary>
 internal static class FlowsCommand
 {
-    public static Command Make(CommonOptions common) => new StateCommand<FlowsAnswer>(common, AdminPaths.Flows, () => AdminJson.Default.FlowsAnswer,
+    public static Command Create(CommonOptions common) => new StateCommand<FlowsResult>(common, AdminPaths.Flows, () => AdminJson.Default.FlowsResult,
             (past, _, cancellationToken) => past.FlowsAsync(cancellationToken),
-            (answer, _, output) => Tables.Flows(answer, output))
+            (answer, _, output) => Tables.WriteFlows(answer, output))
         {
-            Remark = "# ",
+            CommentPrefix = "# ",
         }
-        .Make("flows", "Lists the flows on the bridge and why each is there. ovs-ofctl add-flows accepts the output.");
+        .Create("flows", "Lists the flows on the bridge and why each is there. ovs-ofctl add-flows accepts the output.");
 }

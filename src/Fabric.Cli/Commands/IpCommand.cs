@@ -11,56 +11,56 @@ namespace Fabric.Cli;
 /// <summary><c>fabric ip history ADDRESS</c></summary>
 internal static class IpCommand
 {
-    public static Command Make(CommonOptions common, Action<Command, string[]> example)
+    public static Command Create(CommonOptions common, Action<Command, string[]> setExamples)
     {
         var options = new HistoryOptions();
-        var query = new PastQuestion(common, options);
+        var query = new JournalQueryRunner(common, options);
         var argument = new Argument<string>("address") { HelpName = "ADDRESS", Description = "A pod's address" };
         var history = new Command("history", "Lists the pods that have had an address, when, and why each released it.") { argument };
-        query.AddTo(history, hasMoment: false);
+        query.AddTo(history, hasAtOption: false);
         history.SetAction(async (parsed, cancellationToken) =>
         {
-            var address = Address(parsed.GetValue(argument)!);
-            if (await OfSeveralNodesAsync(common, options, parsed, address, cancellationToken) is { } owners)
+            var address = ParseAddress(parsed.GetValue(argument)!);
+            if (await QuerySeveralNodesAsync(common, options, parsed, address, cancellationToken) is { } owners)
             {
-                await Answer.WriteAsync(common, parsed, owners, () => DiagnosticsJson.Default.AddressHeld, WriteOfCluster);
+                await ResultPrinter.WriteAsync(common, parsed, owners, () => DiagnosticsJson.Default.IpHistoryResult, WriteClusterResult);
                 return ExitCode.Ok;
             }
-            await query.AnswerAsync(parsed,
-                async (journal, moment) => new AddressHeld(
-                    address, await new AddressHistory(journal).OfAsync(address, cancellationToken), PastAnswers.AsOf(journal, moment)),
-                () => DiagnosticsJson.Default.AddressHeld, Write, cancellationToken, Subject.Of(parsed.GetValue(argument)!));
+            await query.RunAsync(parsed,
+                async (journal, moment) => new IpHistoryResult(
+                    address, await new AddressHistory(journal).ListAllocationsAsync(address, cancellationToken), HistoricalResults.AsOf(journal, moment)),
+                () => DiagnosticsJson.Default.IpHistoryResult, Write, cancellationToken, QuerySubject.Of(parsed.GetValue(argument)!));
             return ExitCode.Ok;
         });
-        example(history, ["fabric ip history 10.244.1.3", "fabric ip history 10.244.1.3 --all-nodes"]);
+        setExamples(history, ["fabric ip history 10.244.1.3", "fabric ip history 10.244.1.3 --all-nodes"]);
         return new Command("ip", "Shows the history of an address.") { history };
     }
 
     /// <exception cref="CommandException">The text is not an IP address.</exception>
-    public static IpAddress Address(string text) => IpAddress.TryParse(text, null, out var address)
+    public static IpAddress ParseAddress(string text) => IpAddress.TryParse(text, null, out var address)
         ? address
         : throw new CommandException(ExitCode.Usage, $"'{text}' is not an IPv4 or IPv6 address");
 
     /// <returns>Null if the caller should query a single node's journal instead.</returns>
-    private static async Task<AddressHeld?> OfSeveralNodesAsync(
+    private static async Task<IpHistoryResult?> QuerySeveralNodesAsync(
         CommonOptions common, HistoryOptions options, ParseResult parsed, IpAddress address, CancellationToken cancellationToken)
     {
         if (parsed.GetValue(options.Journals) is not [_, ..] && parsed.GetValue(common.Node) is null
-            && await OfClusterAsync(parsed.GetValue(common.AdminSocket)!, parsed, address, cancellationToken) is { } found)
+            && await QueryClusterAsync(parsed.GetValue(common.AdminSocket)!, parsed, address, cancellationToken) is { } found)
             return found;
-        return parsed.GetValue(common.AllNodes) || options.NamedIn(parsed) is [_, _, ..]
-            ? await AddressQuestion.OfJournalsAsync(address, await options.FindAsync(parsed, AddressQuestion.Range.Since, cancellationToken), cancellationToken)
+        return parsed.GetValue(common.AllNodes) || options.GetExplicitPaths(parsed) is [_, _, ..]
+            ? await IpHistoryQuery.SearchJournalsAsync(address, await options.FindAsync(parsed, IpHistoryQuery.FullRange.Since, cancellationToken), cancellationToken)
             : null;
     }
 
-    private static async Task<AddressHeld?> OfClusterAsync(string socket, ParseResult parsed, IpAddress address, CancellationToken cancellationToken)
+    private static async Task<IpHistoryResult?> QueryClusterAsync(string socket, ParseResult parsed, IpAddress address, CancellationToken cancellationToken)
     {
         try
         {
             using var agent = new AgentClient(socket);
-            using var history = await ClusterHistory.OpenAsync(agent, AddressQuestion.Range, cancellationToken);
-            var ownJournal = await HistoryOptions.FindAgentJournalAsync(parsed, cancellationToken);
-            var answer = await AddressQuestion.OfClusterAsync(address, ownJournal, agent, history, cancellationToken);
+            using var history = await ClusterHistory.OpenAsync(agent, IpHistoryQuery.FullRange, cancellationToken);
+            var localJournal = await HistoryOptions.FindAgentJournalAsync(parsed, cancellationToken);
+            var answer = await IpHistoryQuery.SearchClusterAsync(address, localJournal, agent, history, cancellationToken);
             FetchedJournals.ReportGaps(history.Gaps);
             return answer;
         }
@@ -71,7 +71,7 @@ internal static class IpCommand
         }
     }
 
-    private static void WriteOfCluster(AddressHeld owners, TextWriter output)
+    private static void WriteClusterResult(IpHistoryResult owners, TextWriter output)
     {
         if (owners.Holders.IsEmpty)
             output.Write($"no pod got or released {owners.Address} in the recorded history; fabric explain ip {owners.Address} shows its current use\n");
@@ -79,7 +79,7 @@ internal static class IpCommand
             new CauseView(output, DateTimeOffset.UtcNow).Write(owners);
     }
 
-    private static void Write(AddressHeld a, TextWriter output, DateTimeOffset now)
+    private static void Write(IpHistoryResult a, TextWriter output, DateTimeOffset now)
     {
         if (a.Holders.IsEmpty)
             output.Write($"no pod of this node held {a.Address} in the recorded history; fabric explain ip {a.Address} shows its current use\n");

@@ -16,7 +16,7 @@ internal sealed partial class JournalCommand
     /// <summary>A busy agent needs a minute or two to drop a million events.</summary>
     private static readonly TimeSpan CompactTimeout = TimeSpan.FromMinutes(10);
 
-    private Command Compact()
+    private Command CreateCompact()
     {
         var keep = new Option<string?>("--keep")
         {
@@ -34,62 +34,62 @@ internal sealed partial class JournalCommand
         command.SetAction(async (parsed, cancellationToken) =>
         {
             var (age, bytes) = (parsed.GetValue(keep), parsed.GetValue(size));
-            var (oldest, largest) = (Retention.Default.Age, Retention.Default.SizeBytes);
-            if (age is not null && !Retention.TryParseAge(age, out oldest))
+            var (maxAge, maxBytes) = (Retention.Default.Age, Retention.Default.SizeBytes);
+            if (age is not null && !Retention.TryParseAge(age, out maxAge))
                 throw new CommandException(ExitCode.Usage, $"--keep '{age}' must be {Retention.AgeRule}");
-            if (bytes is not null && !Retention.TryParseSize(bytes, out largest))
+            if (bytes is not null && !Retention.TryParseSize(bytes, out maxBytes))
                 throw new CommandException(ExitCode.Usage, $"--max-size '{bytes}' must be {Retention.SizeRule}");
             HistoryOptions.RequireLocalNode(parsed);
             var path = Path.GetFullPath(await _history.FindOneAsync(parsed, cancellationToken));
-            using var owner = TryLock(path, out var held);
-            var answer = owner is null
-                ? await AskAgentAsync(parsed, path, held, $"?keep={age}&maxSize={bytes}", cancellationToken)
-                : await CompactAsync(path, new Retention(oldest, largest), cancellationToken);
-            await Answer.WriteAsync(common, parsed, answer, () => AdminJson.Default.OperationAnswer,
+            using var fileLock = TryLock(path, out var lockError);
+            var answer = fileLock is null
+                ? await CompactViaAgentAsync(parsed, path, lockError, $"?keep={age}&maxSize={bytes}", cancellationToken)
+                : await CompactAsync(path, new Retention(maxAge, maxBytes), cancellationToken);
+            await ResultPrinter.WriteAsync(common, parsed, answer, () => AdminJson.Default.AdminOperationResult,
                 (a, output) => output.Write($"{a.Done}\n"));
             return ExitCode.Ok;
         });
-        examples(command, ["fabric journal compact --keep 3d --max-size 200MiB"]);
+        setExamples(command, ["fabric journal compact --keep 3d --max-size 200MiB"]);
         return command;
     }
 
     /// <summary>Only one process may write a journal. If that is an agent, it must do the compaction.</summary>
-    private async Task<OperationAnswer> AskAgentAsync(
-        ParseResult parsed, string path, string held, string query, CancellationToken cancellationToken)
+    private async Task<AdminOperationResult> CompactViaAgentAsync(
+        ParseResult parsed, string path, string lockError, string query, CancellationToken cancellationToken)
     {
         using var agent = common.Connect(parsed);
-        var (_, status) = await agent.GetAsync(AdminPaths.Status, AdminJson.Default.StatusAnswer, cancellationToken);
+        var (_, status) = await agent.GetAsync(AdminPaths.Status, AdminJson.Default.StatusResult, cancellationToken);
         if (status.Journal.Path != path)
         {
-            throw new CommandException(ExitCode.Wrong,
-                $"{held}, and the agent at {parsed.GetValue(common.AdminSocket)} writes {status.Journal.Path}: set --admin-socket to the lock holder's");
+            throw new CommandException(ExitCode.Failure,
+                $"{lockError}, and the agent at {parsed.GetValue(common.AdminSocket)} writes {status.Journal.Path}: set --admin-socket to the lock holder's");
         }
         return (await agent.PostAsync(
-            AdminPaths.CompactJournal + query, AdminJson.Default.OperationAnswer, cancellationToken, CompactTimeout)).Answer;
+            AdminPaths.CompactJournal + query, AdminJson.Default.AdminOperationResult, cancellationToken, CompactTimeout)).Answer;
     }
 
-    private static async Task<OperationAnswer> CompactAsync(string path, Retention retention, CancellationToken cancellationToken)
+    private static async Task<AdminOperationResult> CompactAsync(string path, Retention retention, CancellationToken cancellationToken)
     {
         NodeState state;
         string node;
         await using (var history = await NodeHistory.OpenAsync(path, cancellationToken))
         {
-            var past = await history.StateAsync((EventBound?)null, cancellationToken);
-            if (past.StoppedAt is { } stop)
+            var past = await history.StateAtAsync((EventBound?)null, cancellationToken);
+            if (past.StopReason is { } stop)
                 throw new HistoryException($"{stop}: compact with the version that wrote it, or a newer one");
             (state, node) = (past.State, await NodeNameAsync(history, cancellationToken));
         }
         await using var journal = SqliteNodeJournal.Open(path);
         await journal.SaveSnapshotAsync(NodeStateSnapshot.Of(state), cancellationToken);
         var now = DateTimeOffset.UtcNow;
-        var report = await journal.CompactAsync(retention, state.Ordering, LiveTexts.Of(state), now, cancellationToken);
-        return new OperationAnswer(now, new NodeName(node), report.Describe());
+        var report = await journal.CompactAsync(retention, state.Ordering, ReferencedTextIds.Of(state), now, cancellationToken);
+        return new AdminOperationResult(now, new NodeName(node), report.Describe());
     }
 
-    /// <returns>Null if a running process holds the lock; <paramref name="held"/> then identifies it.</returns>
-    private static FileLock? TryLock(string path, out string held)
+    /// <returns>Null if a running process holds the lock; <paramref name="lockError"/> then identifies it.</returns>
+    private static FileLock? TryLock(string path, out string lockError)
     {
-        held = "";
+        lockError = "";
         if (!File.Exists(path))
             throw new HistoryException($"there is no journal at {path}; name one with --journal");
         try
@@ -98,12 +98,12 @@ internal sealed partial class JournalCommand
         }
         catch (SystemCallException e) when (e.IsTransient)
         {
-            held = e.Message;
+            lockError = e.Message;
             return null;
         }
         catch (SystemCallException e)
         {
-            throw new CommandException(ExitCode.Wrong, e.Message, e);
+            throw new CommandException(ExitCode.Failure, e.Message, e);
         }
     }
 }

@@ -9,41 +9,41 @@ using Fabric.Messages;
 namespace Fabric.Cli;
 
 /// <summary><c>fabric journal info|check|export|import|compact</c></summary>
-internal sealed partial class JournalCommand(CommonOptions common, Action<Command, string[]> examples)
+internal sealed partial class JournalCommand(CommonOptions common, Action<Command, string[]> setExamples)
 {
     private const string StandardOutput = "-";
 
     private readonly HistoryOptions _history = new();
 
-    public static Command Make(CommonOptions common, Action<Command, string[]> examples) => new JournalCommand(common, examples).Make();
+    public static Command Create(CommonOptions common, Action<Command, string[]> setExamples) => new JournalCommand(common, setExamples).Create();
 
-    private Command Make()
+    private Command Create()
     {
         var journal = new Command("journal", "Inspects, checks, copies and compacts the node's journal.")
         {
-            Info(), Check(), Export(), Import(), Compact(),
+            CreateInfo(), CreateCheck(), CreateExport(), CreateImport(), CreateCompact(),
         };
-        examples(journal, ["fabric journal info", "fabric journal export --since -2h --redact"]);
+        setExamples(journal, ["fabric journal info", "fabric journal export --since -2h --redact"]);
         return journal;
     }
 
-    private Command Info()
+    private Command CreateInfo()
     {
         var command = new Command("info", "Shows the journal's size, time span, gaps and retention, and its events by day and kind.") { _history.Journals };
         command.SetAction(async (parsed, cancellationToken) =>
         {
             await using var history = await _history.OpenOneAsync(parsed, cancellationToken);
             var summary = await history.SummarizeAsync(cancellationToken);
-            var info = new JournalInfo(history.Path, summary, await history.GapsAsync(cancellationToken));
-            await Answer.WriteAsync(common, parsed, info, () => DiagnosticsJson.Default.JournalInfo,
-                (i, output) => JournalView.Info(i, DateTimeOffset.UtcNow, output));
+            var info = new JournalInfo(history.Path, summary, await history.ListGapsAsync(cancellationToken));
+            await ResultPrinter.WriteAsync(common, parsed, info, () => DiagnosticsJson.Default.JournalInfo,
+                (i, output) => JournalView.WriteInfo(i, DateTimeOffset.UtcNow, output));
             return ExitCode.Ok;
         });
-        examples(command, ["fabric journal info", "fabric journal info --journal /tmp/node-b/journal.db -o json | jq .journal.days"]);
+        setExamples(command, ["fabric journal info", "fabric journal info --journal /tmp/node-b/journal.db -o json | jq .journal.days"]);
         return command;
     }
 
-    private Command Check()
+    private Command CreateCheck()
     {
         var command = new Command("check", "Checks every record's checksum, and lists damaged records. Exit code 1: damage was found.")
         {
@@ -57,15 +57,15 @@ internal sealed partial class JournalCommand(CommonOptions common, Action<Comman
             if (!File.Exists(path))
                 throw new HistoryException($"there is no journal at {path}; name one with --journal");
             var (events, findings) = JournalCheck.Run(path, cancellationToken);
-            await Answer.WriteAsync(common, parsed, new JournalVerdict(path, findings.IsEmpty, events, findings),
-                () => DiagnosticsJson.Default.JournalVerdict, JournalView.Verdict);
-            return findings.IsEmpty ? ExitCode.Ok : ExitCode.Wrong;
+            await ResultPrinter.WriteAsync(common, parsed, new JournalCheckResult(path, findings.IsEmpty, events, findings),
+                () => DiagnosticsJson.Default.JournalCheckResult, JournalView.WriteCheckResult);
+            return findings.IsEmpty ? ExitCode.Ok : ExitCode.Failure;
         });
-        examples(command, ["fabric journal check", "fabric journal check --journal journal.db.damaged-20260504T030201000Z"]);
+        setExamples(command, ["fabric journal check", "fabric journal check --journal journal.db.damaged-20260504T030201000Z"]);
         return command;
     }
 
-    private Command Export()
+    private Command CreateExport()
     {
         var bundle = new Argument<string?>("BUNDLE")
         {
@@ -89,8 +89,8 @@ internal sealed partial class JournalCommand(CommonOptions common, Action<Comman
         command.SetAction(async (parsed, cancellationToken) =>
         {
             var now = DateTimeOffset.UtcNow;
-            var from = HistoryOptions.Bound(parsed.GetValue(since), "--since", now);
-            var to = HistoryOptions.Bound(parsed.GetValue(until), "--until", now);
+            var from = HistoryOptions.ParseBound(parsed.GetValue(since), "--since", now);
+            var to = HistoryOptions.ParseBound(parsed.GetValue(until), "--until", now);
             var isRedacted = parsed.GetValue(redact) || parsed.GetValue(secret) is not null;
             await using var history = await _history.OpenOneAsync(parsed, cancellationToken);
             var redaction = isRedacted ? Redaction.WithKey(parsed.GetValue(secret)) : null;
@@ -99,14 +99,14 @@ internal sealed partial class JournalCommand(CommonOptions common, Action<Comman
             var file = parsed.GetValue(bundle) ?? $"{(isRedacted ? "node" : await NodeNameAsync(history, cancellationToken))}-"
                 + $"{now:yyyyMMdd'T'HHmmss'Z'}{JournalBundle.Extension}";
             var (first, last, missing) = await JournalBundle.ExportAsync(history, file, from, to, redaction, cancellationToken);
-            SayMissing(missing);
-            await Answer.WriteAsync(common, parsed, new BundleMade(file, new FileInfo(file).Length, first, last, isRedacted),
-                () => DiagnosticsJson.Default.BundleMade, (made, output) => output.Write(
-                    $"{made.Bundle}: events #{made.FirstOrdering} to #{made.LastOrdering}{(made.IsRedacted ? ", redacted" : "")}, "
-                    + $"{Words.Bytes(made.SizeBytes)}\nto read it on another machine: fabric journal import {Path.GetFileName(made.Bundle)} DIR\n"));
+            ReportMissing(missing);
+            await ResultPrinter.WriteAsync(common, parsed, new JournalExportResult(file, new FileInfo(file).Length, first, last, isRedacted),
+                () => DiagnosticsJson.Default.JournalExportResult, (exported, output) => output.Write(
+                    $"{exported.Bundle}: events #{exported.FirstOrdering} to #{exported.LastOrdering}{(exported.IsRedacted ? ", redacted" : "")}, "
+                    + $"{Humanize.Bytes(exported.SizeBytes)}\nto read it on another machine: fabric journal import {Path.GetFileName(exported.Bundle)} DIR\n"));
             return ExitCode.Ok;
         });
-        examples(command, ["fabric journal export incident.gz --since 02:30 --until 03:15 --redact", "kubectl fabric journal export - >incident.gz"]);
+        setExamples(command, ["fabric journal export incident.gz --since 02:30 --until 03:15 --redact", "kubectl fabric journal export - >incident.gz"]);
         return command;
     }
 
@@ -117,10 +117,10 @@ internal sealed partial class JournalCommand(CommonOptions common, Action<Comman
         try
         {
             var file = Path.Combine(folder.FullName, "bundle");
-            SayMissing((await JournalBundle.ExportAsync(history, file, since, until, redaction, cancellationToken)).Missing);
-            await using var made = File.OpenRead(file);
+            ReportMissing((await JournalBundle.ExportAsync(history, file, since, until, redaction, cancellationToken)).Missing);
+            await using var exported = File.OpenRead(file);
             await using var output = Console.OpenStandardOutput();
-            await made.CopyToAsync(output, cancellationToken);
+            await exported.CopyToAsync(output, cancellationToken);
             return ExitCode.Ok;
         }
         finally
@@ -129,7 +129,7 @@ internal sealed partial class JournalCommand(CommonOptions common, Action<Comman
         }
     }
 
-    private Command Import()
+    private Command CreateImport()
     {
         var bundle = new Argument<string>("BUNDLE") { Description = "A file that fabric journal export has written" };
         var folder = new Argument<string>("DIR") { Description = "The folder for the journal; it is created if it does not exist" };
@@ -138,28 +138,28 @@ internal sealed partial class JournalCommand(CommonOptions common, Action<Comman
         {
             var path = await JournalBundle.UnpackAsync(parsed.GetValue(bundle)!, parsed.GetValue(folder)!, cancellationToken);
             var (_, findings) = JournalCheck.Run(path, cancellationToken);
-            await Answer.WriteAsync(common, parsed, new BundleOpened(path, findings), () => DiagnosticsJson.Default.BundleOpened, (opened, output) =>
+            await ResultPrinter.WriteAsync(common, parsed, new JournalImportResult(path, findings), () => DiagnosticsJson.Default.JournalImportResult, (imported, output) =>
             {
-                if (!opened.Findings.IsEmpty)
-                    JournalView.Findings(opened.Path, opened.Findings, output);
-                output.Write($"export {HistoryOptions.JournalVariable}={Path.GetFullPath(opened.Path)}   # or --journal with each command\n");
+                if (!imported.Findings.IsEmpty)
+                    JournalView.WriteFindings(imported.Path, imported.Findings, output);
+                output.Write($"export {HistoryOptions.JournalVariable}={Path.GetFullPath(imported.Path)}   # or --journal with each command\n");
             });
-            return findings.IsEmpty ? ExitCode.Ok : ExitCode.Wrong;
+            return findings.IsEmpty ? ExitCode.Ok : ExitCode.Failure;
         });
-        examples(command, [$"fabric journal import incident{JournalBundle.Extension} /tmp/incident"]);
+        setExamples(command, [$"fabric journal import incident{JournalBundle.Extension} /tmp/incident"]);
         return command;
     }
 
     private static async Task<string> NodeNameAsync(NodeHistory history, CancellationToken cancellationToken)
     {
-        await foreach (var e in history.EventsAsync(history.Horizon.LastOrdering, history.Horizon.LastOrdering, cancellationToken))
+        await foreach (var e in history.ReadEventsAsync(history.Extent.LastOrdering, history.Extent.LastOrdering, cancellationToken))
             return e.Envelope.CommitId.Writer;
         return "node";
     }
 
-    private static void SayMissing(IEnumerable<string> missing)
+    private static void ReportMissing(IEnumerable<string> missing)
     {
-        foreach (var sentence in missing)
-            ProgressLine.Interrupt($"fabric: {sentence}");
+        foreach (var warning in missing)
+            ProgressLine.WriteMessage($"fabric: {warning}");
     }
 }

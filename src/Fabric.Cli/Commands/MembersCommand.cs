@@ -11,7 +11,7 @@ namespace Fabric.Cli;
 internal sealed class MembersCommand
 {
     private readonly CommonOptions _common;
-    private readonly StateCommand<MembersAnswer> _once;
+    private readonly StateCommand<MembersResult> _query;
     private readonly Option<bool> _watch = new("--watch", "-w") { Description = "Show the table again whenever it changes, until Ctrl-C" };
     private readonly Option<bool> _all = new("--all", "-a")
     {
@@ -21,36 +21,36 @@ internal sealed class MembersCommand
     private MembersCommand(CommonOptions common)
     {
         _common = common;
-        _once = new StateCommand<MembersAnswer>(common, AdminPaths.Members, () => AdminJson.Default.MembersAnswer,
+        _query = new StateCommand<MembersResult>(common, AdminPaths.Members, () => AdminJson.Default.MembersResult,
             (past, _, cancellationToken) => past.MembersAsync(cancellationToken), Write);
     }
 
-    public static Command Make(CommonOptions common)
+    public static Command Create(CommonOptions common)
     {
         var members = new MembersCommand(common);
-        var command = members._once.Make("members", "Lists the cluster's nodes and their states.", members._watch, members._all);
+        var command = members._query.Create("members", "Lists the cluster's nodes and their states.", members._watch, members._all);
         command.SetAction((parsed, cancellationToken) => parsed.GetValue(members._watch)
             ? members.WatchAsync(parsed, cancellationToken)
-            : members._once.RunAsync(parsed, cancellationToken));
+            : members._query.RunAsync(parsed, cancellationToken));
         return command;
     }
 
     private async Task<int> WatchAsync(ParseResult parsed, CancellationToken cancellationToken)
     {
-        if (_once.IsHistorical(parsed))
+        if (_query.IsHistorical(parsed))
             throw new CommandException(ExitCode.Usage, "--watch shows changes as they happen: leave out --at and --journal");
         using var agent = _common.Connect(parsed);
-        await using var output = AnswerStream.Buffered();
-        var shown = "";
+        await using var output = StdoutStream.Buffered();
+        var lastKey = "";
         await foreach (var line in agent.GetLinesAsync($"{AdminPaths.Members}?watch=true", cancellationToken))
         {
-            var answer = AgentClient.Read(line, AdminJson.Default.MembersAnswer);
+            var answer = AgentClient.Deserialize(line, AdminJson.Default.MembersResult);
             // Compare only what describes the members: the times of contact change all the time.
             var key = string.Join('\n', answer.Members.Select(m =>
                 $"{m.Node} {m.NodeUid} {m.Incarnation} {m.State} {m.Since} {m.IsSingleton} {m.IsDrained} {string.Join(',', m.PodCidrs)} "
                 + $"{m.Agent?.Status} {string.Join(',', m.Agent?.UnreachableFrom ?? [])}"))
                 + answer.Cluster?.Reachable;
-            if (key == shown)
+            if (key == lastKey)
                 continue;
             if (_common.IsJson(parsed))
             {
@@ -58,16 +58,16 @@ internal sealed class MembersCommand
             }
             else
             {
-                if (shown.Length > 0)
-                    output.Write($"\n{Words.Time(answer.At, answer.At)}\n");
+                if (lastKey.Length > 0)
+                    output.Write($"\n{Humanize.Time(answer.At, answer.At)}\n");
                 Write(answer, parsed, output);
             }
-            shown = key;
+            lastKey = key;
             await output.FlushAsync(cancellationToken);
         }
         return ExitCode.Ok;
     }
 
-    private void Write(MembersAnswer answer, ParseResult parsed, TextWriter output) =>
-        Tables.Members(answer, parsed.GetValue(_common.Verbose), parsed.GetValue(_all), output);
+    private void Write(MembersResult answer, ParseResult parsed, TextWriter output) =>
+        Tables.WriteMembers(answer, parsed.GetValue(_common.Verbose), parsed.GetValue(_all), output);
 }

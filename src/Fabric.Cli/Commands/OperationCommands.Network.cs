@@ -10,18 +10,18 @@ internal sealed partial class OperationCommands
 {
     private readonly Argument<string> _network = new("NAME") { Description = "The network's name, as in the key network of a CNI configuration" };
 
-    public Command Network(Command list)
+    public Command NetworkCommand(Command list)
     {
         tree.SetExamples(list, ["fabric network list", "fabric network list -o json | jq '.networks[].vni'"]);
-        var delete = OperationCommand.Make(tree, "delete", "Deletes a virtual network that has no pods.", AdminPaths.DeleteNetwork,
+        var delete = OperationCommand.Create(tree, "delete", "Deletes a virtual network that has no pods.", AdminPaths.DeleteNetwork,
             parsed => [("network", parsed.GetValue(_network))], "fabric network delete blue");
         delete.Add(_network);
-        var network = new Command("network", "Creates, lists and deletes virtual networks.") { Create(), list, delete };
+        var network = new Command("network", "Creates, lists and deletes virtual networks.") { NetworkCreateCommand(), list, delete };
         tree.SetExamples(network, ["fabric network create blue --subnet 10.9.0.0/16", "fabric network list", "fabric network delete blue"]);
         return network;
     }
 
-    private Command Create()
+    private Command NetworkCreateCommand()
     {
         var subnet = new Option<string>("--subnet")
         {
@@ -40,7 +40,7 @@ internal sealed partial class OperationCommands
             Description = "The size of each node's block. Default: 26, and 120 for IPv6", HelpName = "N[,N6]",
         };
         var routed = new Option<bool>("--routed") { Description = "Route between this and all other routed networks. Default: isolated" };
-        var create = OperationCommand.Make(tree, "create", "Creates a virtual network. It can't be changed afterwards.", AdminPaths.CreateNetwork,
+        var create = OperationCommand.Create(tree, "create", "Creates a virtual network. It can't be changed afterwards.", AdminPaths.CreateNetwork,
             parsed =>
             [
                 ("network", parsed.GetValue(_network)), ("subnet", parsed.GetValue(subnet)), ("gateway", parsed.GetValue(gateway)),

@@ -32,11 +32,11 @@ internal sealed class PacketOptions
     }
 
     /// <exception cref="CommandException">The arguments don't describe a valid packet.</exception>
-    public PacketQuery Question(ParseResult parsed)
+    public PacketQuery ParseQuery(ParseResult parsed)
     {
         if (parsed.GetValue(_new) && parsed.GetValue(_established))
             throw new CommandException(ExitCode.Usage, "--new and --established exclude each other");
-        return PacketDescription.Of(parsed.GetValue(_source)!, parsed.GetValue(_target)!, parsed.GetValue(_protocol), parsed.GetValue(_port),
+        return PacketDescription.Parse(parsed.GetValue(_source)!, parsed.GetValue(_target)!, parsed.GetValue(_protocol), parsed.GetValue(_port),
             parsed.GetValue(_established));
     }
 }

@@ -10,7 +10,7 @@ internal static class RelayCommand
 {
     public const string Name = "relay";
 
-    public static Command Make(CommonOptions common)
+    public static Command Create(CommonOptions common)
     {
         var command = new Command(Name, "Connects standard input and output to the agent's admin socket.") { Hidden = true };
         command.SetAction(async (parsed, cancellationToken) =>
@@ -20,7 +20,7 @@ internal static class RelayCommand
             {
                 await using var input = Console.OpenStandardInput();
                 await using var output = Console.OpenStandardOutput();
-                await AdminRelay.JoinAsync(socket, input, output, cancellationToken);
+                await AdminRelay.RelayAsync(socket, input, output, cancellationToken);
                 return ExitCode.Ok;
             }
             catch (SocketException e)

@@ -31,9 +31,9 @@ internal sealed class ReplayCommand(CommonOptions common)
 
     private readonly Option<string?> _end = new("--end") { Description = "Stop the private Open vSwitch in this folder and delete the folder", HelpName = "DIR" };
 
-    public static Command Make(CommonOptions common) => new ReplayCommand(common).Make();
+    public static Command Create(CommonOptions common) => new ReplayCommand(common).Create();
 
-    private Command Make()
+    private Command Create()
     {
         _into.AcceptOnlyFromAmong("ovs");
         var command = new Command("replay", "Replays the journal event by event, and shows what each event changed.")
@@ -47,20 +47,20 @@ internal sealed class ReplayCommand(CommonOptions common)
     private async Task<int> RunAsync(ParseResult parsed, CancellationToken cancellationToken)
     {
         if (parsed.GetValue(_end) is { } folder)
-            return End(folder);
+            return StopScratchSwitch(folder);
         var now = DateTimeOffset.UtcNow;
-        var from = HistoryOptions.Bound(parsed.GetValue(_from), "--from", now);
-        var until = HistoryOptions.Bound(parsed.GetValue(_until), "--until", now);
+        var from = HistoryOptions.ParseBound(parsed.GetValue(_from), "--from", now);
+        var until = HistoryOptions.ParseBound(parsed.GetValue(_until), "--until", now);
         await using var history = await _history.OpenOneAsync(parsed, cancellationToken);
         if (parsed.GetValue(_into) is not null)
         {
-            var made = await PastSwitch.MakeAsync(history, await history.StateAsync(until, cancellationToken), cancellationToken);
-            await Answer.WriteAsync(common, parsed, made, () => DiagnosticsJson.Default.ScratchMade,
-                (m, output) => ReplayView.Scratch(m, now, output));
+            var scratch = await ReplaySwitch.StartAsync(history, await history.StateAtAsync(until, cancellationToken), cancellationToken);
+            await ResultPrinter.WriteAsync(common, parsed, scratch, () => DiagnosticsJson.Default.ScratchSwitchInfo,
+                (m, output) => ReplayView.WriteScratchSwitch(m, now, output));
             return ExitCode.Ok;
         }
-        var last = until is null ? history.Horizon.LastOrdering : (await history.MomentAsync(until, cancellationToken)).Ordering;
-        await using var output = AnswerStream.Buffered();
+        var last = until is null ? history.Extent.LastOrdering : (await history.FindMomentAsync(until, cancellationToken)).Ordering;
+        await using var output = StdoutStream.Buffered();
         await ReplayAsync(parsed, history, from, last, now, output, cancellationToken);
         return ExitCode.Ok;
     }
@@ -69,7 +69,7 @@ internal sealed class ReplayCommand(CommonOptions common)
         StreamWriter output, CancellationToken cancellationToken)
     {
         var (isJson, step) = (common.IsJson(parsed), parsed.GetValue(_step));
-        var state = await Replay.StartAsync(history, from, cancellationToken);
+        var state = await Replay.InitialStateAsync(history, from, cancellationToken);
         var (events, skip) = (0L, 0L);
         await foreach (var replayed in Replay.RunAsync(history, state, last, cancellationToken))
         {
@@ -83,7 +83,7 @@ internal sealed class ReplayCommand(CommonOptions common)
             }
             else
             {
-                ReplayView.Step(replayed, now, output);
+                ReplayView.WriteStep(replayed, now, output);
             }
             if (!step)
                 continue;
@@ -96,7 +96,7 @@ internal sealed class ReplayCommand(CommonOptions common)
         if (isJson)
             output.Write($"{JsonSerializer.Serialize(summary, DiagnosticsJson.Default.ReplaySummary)}\n");
         else
-            ReplayView.Summary(summary, now, output);
+            ReplayView.WriteSummary(summary, now, output);
     }
 
     /// <returns>How many events to advance until one is shown again; null to end.</returns>
@@ -118,7 +118,7 @@ internal sealed class ReplayCommand(CommonOptions common)
         }
     }
 
-    private static int End(string folder)
+    private static int StopScratchSwitch(string folder)
     {
         try
         {

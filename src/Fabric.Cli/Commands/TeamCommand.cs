@@ -15,7 +15,7 @@ internal static class TeamCommand
     {
         try
         {
-            var tree = FabricCommand.Tree(new CommonOptions { Team = team }, null, new Kubectl([]));
+            var tree = FabricCommand.BuildTree(new CommonOptions { Team = team }, null, new Kubectl([]));
             tree.Root.Directives.Clear();
             // Disable response files: the parser would expand @FILE from the server's file system.
             var parsed = tree.Root.Parse(args, new ParserConfiguration { ResponseFileTokenReplacer = null });
@@ -25,7 +25,7 @@ internal static class TeamCommand
         catch (Exception e) when (e is not (CommandException or OperationCanceledException))
         {
             await File.AppendAllTextAsync(Path.Combine(Path.GetTempPath(), TeamScope.ErrorFile), $"{e}\n");
-            throw new CommandException(ExitCode.Wrong, e is OutOfMemoryException
+            throw new CommandException(ExitCode.Failure, e is OutOfMemoryException
                 ? "the query needs too much memory: choose a shorter time range"
                 : "the query failed; ask a cluster administrator to check the server's log", e);
         }

@@ -10,7 +10,7 @@ namespace Fabric.Cli;
 /// <summary><c>fabric timeline POD</c></summary>
 internal sealed class TimelineCommand(CommonOptions common)
 {
-    private readonly PastQuestion _pastQuery = new(common);
+    private readonly JournalQueryRunner _journalQuery = new(common);
     private readonly Argument<string?> _pod = new("pod")
     {
         HelpName = "POD|ID", Description = "A pod (NAMESPACE/NAME), or a container's id", Arity = ArgumentArity.ZeroOrOne,
@@ -21,13 +21,13 @@ internal sealed class TimelineCommand(CommonOptions common)
         HelpName = "ID",
     };
 
-    public static Command Make(CommonOptions common) => new TimelineCommand(common).Make();
+    public static Command Create(CommonOptions common) => new TimelineCommand(common).Create();
 
-    private Command Make()
+    private Command Create()
     {
         var command = new Command("timeline",
             "Shows how long each step of attaching and detaching a pod took.") { _pod, _correlation };
-        _pastQuery.AddTo(command, hasMoment: false);
+        _journalQuery.AddTo(command, hasAtOption: false);
         command.SetAction(RunAsync);
         return command;
     }
@@ -38,11 +38,11 @@ internal sealed class TimelineCommand(CommonOptions common)
         var correlation = parsed.GetValue(_correlation) is { Length: > 0 } id ? new CorrelationId(id) : (CorrelationId?)null;
         if (pod is null == correlation is null)
             throw new CommandException(ExitCode.Usage, "name either a pod or a request: fabric timeline default/web-0, or --correlation ID");
-        await _pastQuery.AnswerAsync(parsed, async (history, moment) => new TimelineShown(pod ?? correlation!.Value.Value, correlation is { } request
-            ? await TimelineQuestion.OfRequestAsync(history, request, cancellationToken)
-            : await TimelineQuestion.OfPodAsync(history, pod!, cancellationToken), PastAnswers.AsOf(history, moment)),
-            () => DiagnosticsJson.Default.TimelineShown, (a, output, now) => new TimelineView(output, now).Write(a), cancellationToken,
-            correlation is null ? Subject.Of(pod!) : Subject.Of(correlation.Value));
+        await _journalQuery.RunAsync(parsed, async (history, moment) => new PodTimelineResult(pod ?? correlation!.Value.Value, correlation is { } request
+            ? await TimelineQuery.ForRequestAsync(history, request, cancellationToken)
+            : await TimelineQuery.ForPodAsync(history, pod!, cancellationToken), HistoricalResults.AsOf(history, moment)),
+            () => DiagnosticsJson.Default.PodTimelineResult, (a, output, now) => new TimelineView(output, now).Write(a), cancellationToken,
+            correlation is null ? QuerySubject.Of(pod!) : QuerySubject.Of(correlation.Value));
         return ExitCode.Ok;
     }
 }

@@ -15,10 +15,10 @@ internal sealed class TraceCommand
     private readonly PacketOptions _packet = new();
     private readonly SwitchOptions _switch = new();
 
-    public static Command Make(CommonOptions common)
+    public static Command Create(CommonOptions common)
     {
         var trace = new TraceCommand();
-        return trace.Make("trace",
+        return trace.Create("trace",
             """
             Follows a packet and its reply through each flow table and node, and names the flow that decides. Exit code 1: no reply arrives.
 
@@ -26,25 +26,25 @@ internal sealed class TraceCommand
             private Open vSwitch, which is removed afterwards. No packet is sent.
             """, async (parsed, cancellationToken) =>
             {
-                var answer = await trace.AnswerAsync(parsed, cancellationToken);
-                await Answer.WriteAsync(common, parsed, answer, () => DiagnosticsJson.Default.TraceAnswer,
+                var answer = await trace.TraceAsync(parsed, cancellationToken);
+                await ResultPrinter.WriteAsync(common, parsed, answer, () => DiagnosticsJson.Default.TraceResult,
                     (a, output) => TraceView.Write(a, parsed.GetValue(common.Verbose), parsed.GetValue(common.AllNodes), output));
-                return answer.IsAnswered ? ExitCode.Ok : ExitCode.Wrong;
+                return answer.IsAnswered ? ExitCode.Ok : ExitCode.Failure;
             });
     }
 
-    public static Command MakeExplainDrop(CommonOptions common)
+    public static Command CreateExplainDrop(CommonOptions common)
     {
         var trace = new TraceCommand();
-        return trace.Make("drop", "Shows which flow drops a packet or its reply, and why that flow is there.", async (parsed, cancellationToken) =>
+        return trace.Create("drop", "Shows which flow drops a packet or its reply, and why that flow is there.", async (parsed, cancellationToken) =>
         {
-            await Answer.WriteAsync(common, parsed, await trace.AnswerAsync(parsed, cancellationToken), () => DiagnosticsJson.Default.TraceAnswer,
-                (a, output) => TraceView.WriteEnd(a, parsed.GetValue(common.AllNodes), output));
+            await ResultPrinter.WriteAsync(common, parsed, await trace.TraceAsync(parsed, cancellationToken), () => DiagnosticsJson.Default.TraceResult,
+                (a, output) => TraceView.WriteVerdict(a, parsed.GetValue(common.AllNodes), output));
             return ExitCode.Ok;
         });
     }
 
-    private Command Make(string name, string description, Func<ParseResult, CancellationToken, Task<int>> run)
+    private Command Create(string name, string description, Func<ParseResult, CancellationToken, Task<int>> run)
     {
         var command = new Command(name, description) { _history.At, _history.Journals, _switch.RunDirectory };
         _packet.AddTo(command);
@@ -55,15 +55,15 @@ internal sealed class TraceCommand
     /// <summary>Also replays the journals to the requested time, so that the private Open vSwitch for a past trace can start concurrently.</summary>
     private async Task<PacketEvaluator> CreateEvaluatorAsync(ParseResult parsed, JournalSet journals, EventBound? at, CancellationToken cancellationToken)
     {
-        if (!_history.AreIn(parsed) && !FetchedJournals.Exist)
+        if (!_history.AreSpecified(parsed) && !FetchedJournals.AreInUse)
         {
-            await journals.GoToAsync(at, cancellationToken);
+            await journals.LoadStateAtAsync(at, cancellationToken);
             return PacketEvaluator.ForLiveSwitch(journals.Nodes[0].Name, parsed.GetValue(_switch.RunDirectory)!);
         }
-        var starting = PacketEvaluator.StartScratchSwitchAsync(ProgressLine.Interrupt, cancellationToken);
+        var starting = PacketEvaluator.StartScratchSwitchAsync(ProgressLine.WriteMessage, cancellationToken);
         try
         {
-            await journals.GoToAsync(at, cancellationToken);
+            await journals.LoadStateAtAsync(at, cancellationToken);
             return await starting;
         }
         catch
@@ -73,12 +73,12 @@ internal sealed class TraceCommand
         }
     }
 
-    private async Task<TraceAnswer> AnswerAsync(ParseResult parsed, CancellationToken cancellationToken)
+    private async Task<TraceResult> TraceAsync(ParseResult parsed, CancellationToken cancellationToken)
     {
-        var query = _packet.Question(parsed);
-        var at = HistoryOptions.Bound(parsed.GetValue(_history.At), _history.At.Name, DateTimeOffset.UtcNow);
-        await using var journals = await JournalSet.OpenAsync(await _history.FindAsync(parsed, cancellationToken, Subject.Of(query)), cancellationToken);
+        var query = _packet.ParseQuery(parsed);
+        var at = HistoryOptions.ParseBound(parsed.GetValue(_history.At), _history.At.Name, DateTimeOffset.UtcNow);
+        await using var journals = await JournalSet.OpenAsync(await _history.FindAsync(parsed, cancellationToken, QuerySubject.Of(query)), cancellationToken);
         await using var evaluator = await CreateEvaluatorAsync(parsed, journals, at, cancellationToken);
-        return await TraceQuestion.AskAsync(journals, query, evaluator, cancellationToken);
+        return await TraceQuery.RunAsync(journals, query, evaluator, cancellationToken);
     }
 }

@@ -11,7 +11,7 @@ namespace Fabric.Cli;
 /// The web UI is a separate program, fabric-ui, in the same directory. It needs ASP.NET Core, which would slow the startup of every other command. It
 /// replaces this process through exec, with the same arguments.
 /// </remarks>
-internal sealed class UiCommand(CommonOptions common, Func<UiRequest, CancellationToken, Task<int>>? page)
+internal sealed class UiCommand(CommonOptions common, Func<UiRequest, CancellationToken, Task<int>>? serveUi)
 {
     /// <summary>If this port is in use, a free one is chosen.</summary>
     public const int DefaultPort = 9444;
@@ -34,9 +34,9 @@ internal sealed class UiCommand(CommonOptions common, Func<UiRequest, Cancellati
         DefaultValueFactory = _ => "1d",
     };
 
-    public static Command Make(CommonOptions common, Func<UiRequest, CancellationToken, Task<int>>? page) => new UiCommand(common, page).Make();
+    public static Command Create(CommonOptions common, Func<UiRequest, CancellationToken, Task<int>>? serveUi) => new UiCommand(common, serveUi).Create();
 
-    private Command Make()
+    private Command Create()
     {
         var command = new Command(Name, "Serves the web UI on this machine's loopback address, until Ctrl-C.")
         {
@@ -50,12 +50,12 @@ internal sealed class UiCommand(CommonOptions common, Func<UiRequest, Cancellati
     {
         if (parsed.GetValue(_port) is < 1 or > ushort.MaxValue)
             throw new CommandException(ExitCode.Usage, $"--port {parsed.GetValue(_port)}: a port is a number from 1 to {ushort.MaxValue}");
-        var since = HistoryOptions.Bound(parsed.GetValue(_since), _since.Name, DateTimeOffset.UtcNow)!.Time
+        var since = HistoryOptions.ParseBound(parsed.GetValue(_since), _since.Name, DateTimeOffset.UtcNow)!.Time
             ?? throw new CommandException(ExitCode.Usage, $"--since {parsed.GetValue(_since)} is the number of an event in one journal: give a time");
-        return page is null
+        return serveUi is null
             ? throw ExecUiProgram()
-            : page(new UiRequest(parsed.GetValue(common.AdminSocket)!, parsed.GetValue(_history.Journals) is { Length: > 0 } given ? given : null,
-                _history.NamedIn(parsed) is [var named] ? named : null, since, parsed.GetValue(_port)), cancellationToken);
+            : serveUi(new UiRequest(parsed.GetValue(common.AdminSocket)!, parsed.GetValue(_history.Journals) is { Length: > 0 } given ? given : null,
+                _history.GetExplicitPaths(parsed) is [var named] ? named : null, since, parsed.GetValue(_port)), cancellationToken);
     }
 
     /// <returns>The error. On success, the method does not return.</returns>
@@ -65,7 +65,7 @@ internal sealed class UiCommand(CommonOptions common, Func<UiRequest, Cancellati
         // Preserve argv[0], because kubectl-fabric behaves differently from fabric.
         var arguments = File.ReadAllText("/proc/self/cmdline").Split('\0')[..^1];
         ProgressLine.End();
-        return new CommandException(ExitCode.Wrong, $"{program} can't be started: {ProcessImage.Replace(program, arguments)}");
+        return new CommandException(ExitCode.Failure, $"{program} can't be started: {ProcessImage.Replace(program, arguments)}");
     }
 }
 

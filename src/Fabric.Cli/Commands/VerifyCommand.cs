@@ -17,9 +17,9 @@ internal sealed class VerifyCommand(CommonOptions common)
 
     private readonly SwitchOptions _switch = new();
 
-    public static Command Make(CommonOptions common) => new VerifyCommand(common).Make();
+    public static Command Create(CommonOptions common) => new VerifyCommand(common).Create();
 
-    private Command Make()
+    private Command Create()
     {
         var command = new Command("verify",
             "Compares Open vSwitch and the kernel with the journal, and lists every difference. Exit code 1: they differ.")
@@ -28,26 +28,26 @@ internal sealed class VerifyCommand(CommonOptions common)
         };
         command.SetAction(async (parsed, cancellationToken) =>
         {
-            if (FetchedJournals.AreIn(parsed) || HistoryOptions.IsAgentRemote(parsed))
+            if (FetchedJournals.AreRequested(parsed) || HistoryOptions.IsAgentRemote(parsed))
             {
                 RejectLocalOptions(parsed);
-                return await NodeQuery.AskAsync(common, parsed, AdminPaths.Verification, AdminJson.Default.Verification,
-                    VerificationView.Write, Code, cancellationToken);
+                return await NodeQuery.QueryAndPrintAsync(common, parsed, AdminPaths.Verification, AdminJson.Default.Verification,
+                    VerificationView.Write, ExitCodeOf, cancellationToken);
             }
             var verifier = new Verifier(await _history.FindOneAsync(parsed, cancellationToken),
                 parsed.GetValue(_switch.Database)!, parsed.GetValue(_switch.RunDirectory)!, TimeProvider.System);
-            var found = await verifier.VerifyAsync(cancellationToken);
-            await using var output = AnswerStream.Buffered();
+            var verification = await verifier.VerifyAsync(cancellationToken);
+            await using var output = StdoutStream.Buffered();
             if (common.IsJson(parsed))
-                output.Write($"{JsonSerializer.Serialize(found, AdminJson.Default.Verification)}\n");
+                output.Write($"{JsonSerializer.Serialize(verification, AdminJson.Default.Verification)}\n");
             else
-                VerificationView.Write(found, output);
-            return Code(found);
+                VerificationView.Write(verification, output);
+            return ExitCodeOf(verification);
         });
         return command;
     }
 
-    private static int Code(Verification found) => found.Differences.IsEmpty ? ExitCode.Ok : ExitCode.Wrong;
+    private static int ExitCodeOf(Verification verification) => verification.Differences.IsEmpty ? ExitCode.Ok : ExitCode.Failure;
 
     /// <exception cref="CommandException">An option was given that applies only to the local machine.</exception>
     private void RejectLocalOptions(ParseResult parsed)

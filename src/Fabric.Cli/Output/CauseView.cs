@@ -7,59 +7,59 @@ internal sealed class CauseView(TextWriter output, DateTimeOffset now)
 {
     private const int MaxFlows = 10;
 
-    public void Write(FlowsExplained a)
+    public void Write(ExplainFlowResult result)
     {
-        foreach (var finding in a.Flows)
+        foreach (var finding in result.Flows)
         {
             foreach (var flow in finding.Flows.Take(MaxFlows))
                 output.Write($"{flow}\n");
             if (finding.Flows.Length > MaxFlows)
                 output.Write($"… and {finding.Flows.Length - MaxFlows} more flows\n");
-            if (a.Remark is null)
-                output.Write($"for {Words.ShortIds(finding.Words)}:\n");
+            if (result.Remark is null)
+                output.Write($"for {Humanize.ShortIds(finding.Words)}:\n");
             else
-                output.Write($"{Words.ShortIds(a.Remark)}:\n");
+                output.Write($"{Humanize.ShortIds(result.Remark)}:\n");
             CauseLines.Write(finding.Chain, now, output);
             output.Write("\n");
         }
-        if (a.Flows.IsEmpty)
-            output.Write($"{a.Remark}\n");
-        if (a.Others > 0)
-            output.Write($"Flows of {a.Others} other causes match too: give more of the match to see them.\n");
-        if (a.Drift is { } drift)
-            output.Write($"found on the bridge as drift: {CauseLines.Of(drift, now)}\n");
+        if (result.Flows.IsEmpty)
+            output.Write($"{result.Remark}\n");
+        if (result.Others > 0)
+            output.Write($"Flows of {result.Others} other causes match too: give more of the match to see them.\n");
+        if (result.Drift is { } drift)
+            output.Write($"found on the bridge as drift: {CauseLines.Format(drift, now)}\n");
     }
 
-    public void Write(PortsExplained a)
+    public void Write(ExplainPortResult result)
     {
-        foreach (var port in a.Ports)
+        foreach (var port in result.Ports)
         {
-            output.Write($"{Words.ShortIds(port.Text)}\n");
+            output.Write($"{Humanize.ShortIds(port.Text)}\n");
             CauseLines.Write(port.Chain, now, output);
         }
     }
 
-    public void Write(AddressExplained a)
+    public void Write(ExplainAddressResult result)
     {
-        foreach (var finding in a.Findings)
+        foreach (var finding in result.Findings)
         {
-            output.Write($"{Words.ShortIds(finding.Text)}\n");
+            output.Write($"{Humanize.ShortIds(finding.Text)}\n");
             CauseLines.Write(finding.Chain, now, output);
         }
     }
 
-    public void Write(AddressHeld a)
+    public void Write(IpHistoryResult result)
     {
-        var hasNodes = a.Holders.Any(h => h.Node is not null);
+        var hasNodes = result.Holders.Any(h => h.Node is not null);
         var table = new Table(["FROM", "TO", "POD", .. hasNodes ? ["NODE"] : Array.Empty<string>(), "OWNER", "POOL", "RELEASED BECAUSE"]);
-        foreach (var h in a.Holders)
+        foreach (var h in result.Holders)
         {
-            table.Add([h.From is null ? "before the oldest event" : Words.Time(h.From, now), h.To is null ? "still" : Words.Time(h.To, now),
+            table.Add([h.From is null ? "before the oldest event" : Humanize.Time(h.From, now), h.To is null ? "still" : Humanize.Time(h.To, now),
                 h.Pod is { } pod ? $"{pod.Namespace}/{pod.Name}" : null, .. hasNodes ? [$"{h.Node}"] : Array.Empty<string>(),
-                Words.ShortIds(h.Attachment.ToString()), h.Pool.Key, h.Why is { } why ? Words.ShortIds(why) : null]);
+                Humanize.ShortIds(h.Attachment.ToString()), h.Pool.Key, h.Why is { } why ? Humanize.ShortIds(why) : null]);
         }
         table.Write(output);
-        foreach (var early in a.Holders.Where(h => h.EndedRest))
-            output.Write($"{Words.ShortIds(early.Attachment.ToString())} got it soon after its release, because no other address was free\n");
+        foreach (var early in result.Holders.Where(h => h.EndedRest))
+            output.Write($"{Humanize.ShortIds(early.Attachment.ToString())} got it soon after its release, because no other address was free\n");
     }
 }

@@ -6,16 +6,16 @@ namespace Fabric.Cli;
 /// <summary>Shows what changed, grouped by cause: + is new, - is gone, ~ is changed.</summary>
 internal static class DiffView
 {
-    public static void Write(DiffAnswer answer, TextWriter output, DateTimeOffset now)
+    public static void Write(DiffResult answer, TextWriter output, DateTimeOffset now)
     {
         foreach (var group in answer.Groups)
         {
             output.Write(group.Cause is { } c
-                ? $"{Words.Time(c.Time, now)}  {Words.ShortIds(c.Text)}{(c.ObjectRef is { } o ? $" ({o})" : "")}\n"
+                ? $"{Humanize.Time(c.Time, now)}  {Humanize.ShortIds(c.Text)}{(c.ObjectRef is { } o ? $" ({o})" : "")}\n"
                 : "the journal names no cause for these changes\n");
             foreach (var change in group.Changes)
             {
-                output.Write($"  {Sign(change)} {What(change)}\n");
+                output.Write($"  {Sign(change)} {Describe(change)}\n");
             }
         }
         if (answer.Groups.IsEmpty)
@@ -29,9 +29,9 @@ internal static class DiffView
     }
 
     // A flow's text stays as it is, so that ovs-ofctl accepts it.
-    private static string What(ChangeEntry change) => change.Name.Length == 0
+    private static string Describe(ChangeEntry change) => change.Name.Length == 0
         ? change.Text
-        : Words.ShortIds($"{change.Kind} {change.Name}{(change.Text.Length > 0 ? $": {change.Text}" : "")}");
+        : Humanize.ShortIds($"{change.Kind} {change.Name}{(change.Text.Length > 0 ? $": {change.Text}" : "")}");
 
     private static char Sign(ChangeEntry change) => change.Change switch
     {

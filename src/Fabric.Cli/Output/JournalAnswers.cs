@@ -8,10 +8,10 @@ namespace Fabric.Cli;
 internal sealed record JournalInfo(string Path, JournalSummary Journal, ImmutableArray<HistoryGap> Gaps);
 
 /// <summary>The result of <c>fabric journal check</c>.</summary>
-internal sealed record JournalVerdict(string Path, bool IsIntact, long Events, ImmutableArray<JournalFinding> Findings);
+internal sealed record JournalCheckResult(string Path, bool IsIntact, long Events, ImmutableArray<JournalFinding> Findings);
 
 /// <summary>The result of <c>fabric journal export</c>.</summary>
-internal sealed record BundleMade(string Bundle, long SizeBytes, long FirstOrdering, long LastOrdering, bool IsRedacted);
+internal sealed record JournalExportResult(string Bundle, long SizeBytes, long FirstOrdering, long LastOrdering, bool IsRedacted);
 
 /// <summary>The result of <c>fabric journal import</c>.</summary>
-internal sealed record BundleOpened(string Path, ImmutableArray<JournalFinding> Findings);
+internal sealed record JournalImportResult(string Path, ImmutableArray<JournalFinding> Findings);

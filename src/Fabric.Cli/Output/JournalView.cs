@@ -8,25 +8,25 @@ namespace Fabric.Cli;
 /// <summary>Prints the results of <c>fabric journal</c> as text.</summary>
 internal static class JournalView
 {
-    public static void Info(JournalInfo info, DateTimeOffset now, TextWriter output)
+    public static void WriteInfo(JournalInfo info, DateTimeOffset now, TextWriter output)
     {
         void Line(string name, string value) => output.Write($"{name,-11}{value}\n");
-        string Time(DateTimeOffset? time) => Words.Time(time, now);
+        string Time(DateTimeOffset? time) => Humanize.Time(time, now);
 
         var (journal, horizon) = (info.Journal, info.Journal.Horizon);
-        Line("journal", $"{info.Path}, format {journal.Format}, {Words.Bytes(horizon.SizeBytes)} ({Words.Bytes(journal.FreeBytes)} free), "
-            + $"log {Words.Bytes(journal.LogBytes)}");
+        Line("journal", $"{info.Path}, format {journal.Format}, {Humanize.Bytes(horizon.SizeBytes)} ({Humanize.Bytes(journal.FreeBytes)} free), "
+            + $"log {Humanize.Bytes(journal.LogBytes)}");
         Line("events", $"{journal.Kinds.Sum(k => k.Events)}, #{horizon.FirstOrdering} to #{horizon.LastOrdering}, "
             + $"{Time(horizon.FirstTime)} to {Time(horizon.LastTime)}");
         Line("horizon", horizon.DroppedThrough == 0 ? "nothing was ever dropped" : $"nothing is missing after #{horizon.DroppedThrough}");
         Line("states", (journal.StatesFrom is { } from ? $"every state from #{from} on can be rebuilt" : "none can be rebuilt")
             + $"; {journal.States.Length} state snapshots");
         Line("streams", $"{journal.Streams}, with {journal.StreamSnapshots} snapshots; {journal.Texts} texts");
-        Line("retention", journal.Retention is { } keep
-            ? $"{Words.Duration(keep.Age)}, {Words.Bytes(keep.SizeBytes)}; compacted {Time(journal.CompactedAt)}"
+        Line("retention", journal.Retention is { } retention
+            ? $"{Humanize.Duration(retention.Age)}, {Humanize.Bytes(retention.SizeBytes)}; compacted {Time(journal.CompactedAt)}"
             : "not compacted yet");
-        if (journal.Uncovered is { } held)
-            Line("held by", $"{held.Stream} since #{held.Ordering}, {Time(held.Time)}: no snapshot covers that, so compaction keeps it");
+        if (journal.Uncovered is { } uncovered)
+            Line("held by", $"{uncovered.Stream} since #{uncovered.Ordering}, {Time(uncovered.Time)}: no snapshot covers that, so compaction keeps it");
         if (info.Gaps.IsEmpty)
             Line("gaps", "none");
         foreach (var gap in info.Gaps)
@@ -34,7 +34,7 @@ internal static class JournalView
         output.Write("\n");
         var days = new Table("DAY (UTC)", "EVENTS", "SIZE");
         foreach (var day in journal.Days)
-            days.Add(day.Day.ToString("yyyy-MM-dd", CultureInfo.InvariantCulture), $"{day.Events}", Words.Bytes(day.Bytes));
+            days.Add(day.Day.ToString("yyyy-MM-dd", CultureInfo.InvariantCulture), $"{day.Events}", Humanize.Bytes(day.Bytes));
         days.Write(output);
         output.Write("\n");
         var kinds = new Table("EVENT", "COUNT");
@@ -43,22 +43,22 @@ internal static class JournalView
         kinds.Write(output);
     }
 
-    public static void Verdict(JournalVerdict verdict, TextWriter output)
+    public static void WriteCheckResult(JournalCheckResult verdict, TextWriter output)
     {
         if (verdict.IsIntact)
             output.Write($"{verdict.Path} is intact: {verdict.Events} events\n");
         else
-            Findings(verdict.Path, verdict.Findings, output);
+            WriteFindings(verdict.Path, verdict.Findings, output);
     }
 
     /// <summary>One line for each finding, with the last intact state snapshot before it.</summary>
-    public static void Findings(string path, ImmutableArray<JournalFinding> findings, TextWriter output)
+    public static void WriteFindings(string path, ImmutableArray<JournalFinding> findings, TextWriter output)
     {
         output.Write($"{path} is damaged: {findings.Length} findings\n");
         var table = new Table("TABLE", "ROW", "EVENT", "STREAM", "NUMBER", "LAST STATE BEFORE", "FINDING");
         foreach (var f in findings)
         {
-            table.Add(f.Table, $"{f.Row}", f.Ordering is { } o ? $"#{o}" : null, f.Stream is { } stream ? Words.ShortIds(stream.Value) : null,
+            table.Add(f.Table, $"{f.Row}", f.Ordering is { } o ? $"#{o}" : null, f.Stream is { } stream ? Humanize.ShortIds(stream.Value) : null,
                 $"{f.SequenceNr}", f.StateBefore is { } state ? $"#{state}" : null, f.What);
         }
         table.Write(output);

@@ -20,28 +20,28 @@ internal sealed record ReplaySummary(
 
 /// <summary>A past flow table in a private Open vSwitch.</summary>
 /// <param name="Commands">Example commands that dump the flows, list the ports and trace a packet.</param>
-internal sealed record ScratchMade(
+internal sealed record ScratchSwitchInfo(
     string Folder, string Bridge, long Ordering, DateTimeOffset Time, int Ports, int Flows, ImmutableArray<int> Pids,
     ImmutableArray<string> Commands);
 
 /// <summary>Prints the results of <c>fabric replay</c> as text.</summary>
 internal static class ReplayView
 {
-    public static void Step(ReplayedEvent replayed, DateTimeOffset now, TextWriter output)
+    public static void WriteStep(ReplayedEvent replayed, DateTimeOffset now, TextWriter output)
     {
         var e = replayed.Event.Envelope;
-        output.Write($"#{e.Ordering} {Words.Time(e.Hlc.Time, now)}  {Words.ShortIds($"{e.Stream}: {replayed.Event.Event.Describe()}")}\n");
+        output.Write($"#{e.Ordering} {Humanize.Time(e.Hlc.Time, now)}  {Humanize.ShortIds($"{e.Stream}: {replayed.Event.Event.Describe()}")}\n");
         foreach (var change in replayed.Changes)
-            output.Write($"    {Words.ShortIds(change)}\n");
+            output.Write($"    {Humanize.ShortIds(change)}\n");
     }
 
-    public static void Summary(ReplaySummary s, DateTimeOffset now, TextWriter output) => output.Write(
-        $"\nafter {s.Events} events, at #{s.Ordering} {Words.Time(s.Time, now)}: {s.Ports} ports ({s.ReadyPorts} ready), "
+    public static void WriteSummary(ReplaySummary s, DateTimeOffset now, TextWriter output) => output.Write(
+        $"\nafter {s.Events} events, at #{s.Ordering} {Humanize.Time(s.Time, now)}: {s.Ports} ports ({s.ReadyPorts} ready), "
         + $"{s.Addresses} addresses held, {s.Tunnels} tunnels, {s.Flows} flows\n{(s.StoppedAt is { } stop ? $"{stop}\n" : "")}");
 
-    public static void Scratch(ScratchMade s, DateTimeOffset now, TextWriter output)
+    public static void WriteScratchSwitch(ScratchSwitchInfo s, DateTimeOffset now, TextWriter output)
     {
-        output.Write($"{s.Bridge} as event #{s.Ordering} left it, {Words.Time(s.Time, now)}: "
+        output.Write($"{s.Bridge} as event #{s.Ordering} left it, {Humanize.Time(s.Time, now)}: "
             + $"{s.Flows} flows, {s.Ports} ports, in {s.Folder}\n\n");
         foreach (var command in s.Commands)
             output.Write($"{command}\n");

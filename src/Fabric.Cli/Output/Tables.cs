@@ -8,7 +8,7 @@ namespace Fabric.Cli;
 internal static class Tables
 {
     /// <param name="all">Whether to include removed members that no longer have a pod CIDR.</param>
-    public static void Members(MembersAnswer a, bool verbose, bool all, TextWriter output)
+    public static void WriteMembers(MembersResult a, bool verbose, bool all, TextWriter output)
     {
         // Akka membership is available only for the current state, and not with --remoting-address off.
         var hasAgents = a.Members.Any(m => m.Agent is not null);
@@ -19,9 +19,9 @@ internal static class Tables
         foreach (var m in a.Members.Where(m => all || !m.IsFormer || !m.PodCidrs.IsEmpty))
         {
             var name = m.IsSingleton ? $"{m.Node} *" : m.IsFormer ? $"{m.Node} ({m.NodeUid})" : m.Node.Value;
-            var since = Words.Time(m.Since, a.At);
-            var (underlay, pods) = (Words.List(m.UnderlayAddresses), Words.List(m.PodCidrs));
-            string[] agent = hasAgents ? [Agent(m.Agent, a.At, verbose)] : [];
+            var since = Humanize.Time(m.Since, a.At);
+            var (underlay, pods) = (Humanize.List(m.UnderlayAddresses), Humanize.List(m.PodCidrs));
+            string[] agent = hasAgents ? [DescribeAgent(m.Agent, a.At, verbose)] : [];
             // Agents notice a failure before the lease expires.
             var (state, reason) = m is { State: "up", Agent: { Status: not "waiting", UnreachableFrom.IsEmpty: false } }
                 ? ("suspect", "its agent is unreachable, but its lease has not expired") : (m.State, m.Reason);
@@ -32,18 +32,18 @@ internal static class Tables
         }
         table.Write(output);
         output.Write(a.AsOf is null
-            ? $"as seen by {a.Node}; * runs the cluster's singletons\nstore: {Words.Cluster(a.Cluster, a.At)}\n"
+            ? $"as seen by {a.Node}; * runs the cluster's singletons\nstore: {Humanize.StoreStatus(a.Cluster, a.At)}\n"
             : $"as seen by {a.Node}; * ran the cluster's singletons\n");
     }
 
     /// <summary>Describes an agent's Akka membership, which often shows a failure before the lease expires.</summary>
-    private static string Agent(AgentEntry? agent, DateTimeOffset at, bool verbose) => agent is null ? "-"
+    private static string DescribeAgent(AgentEntry? agent, DateTimeOffset at, bool verbose) => agent is null ? "-"
         : (agent.UnreachableFrom.IsEmpty
             ? agent.Status
-            : $"unreachable from {string.Join(", ", agent.UnreachableFrom)} since {Words.Time(agent.Since, at)}")
+            : $"unreachable from {string.Join(", ", agent.UnreachableFrom)} since {Humanize.Time(agent.Since, at)}")
             + (verbose ? $", member slot {agent.Seat}{(agent.IsControl ? " (control)" : "")}" : "");
 
-    public static void Networks(NetworksAnswer a, TextWriter output)
+    public static void WriteNetworks(NetworksResult a, TextWriter output)
     {
         var table = new Table("NETWORK", "VNI", "SUBNET", "GATEWAY", "BLOCKS", "CLAIMED", "NODES");
         foreach (var n in a.Networks)
@@ -52,33 +52,33 @@ internal static class Tables
             {
                 var all = s.Blocks == long.MaxValue ? "2^63 or more" : s.Blocks.ToString(CultureInfo.InvariantCulture);
                 table.Add(n.Network.Value, n.Vni.ToString(), s.Cidr.ToString(), $"{s.Gateway}{(n.IsRouted ? " (routed)" : "")}",
-                    $"{s.Used}/{all} of /{s.BlockPrefixLength}", $"{s.Claimed}", Words.List(n.Nodes));
+                    $"{s.Used}/{all} of /{s.BlockPrefixLength}", $"{s.Claimed}", Humanize.List(n.Nodes));
             }
         }
         table.Write(output);
-        output.Write($"as seen by {a.Node}; store: {Words.Cluster(a.Cluster, a.At)}\n");
+        output.Write($"as seen by {a.Node}; store: {Humanize.StoreStatus(a.Cluster, a.At)}\n");
     }
 
-    public static void Mesh(MeshAnswer a, TextWriter output)
+    public static void WriteMesh(MeshResult a, TextWriter output)
     {
-        output.Write($"{a.Node}: VTEP {Words.List(a.Vteps)}, pods {Words.List(a.PodCidrs)}, "
+        output.Write($"{a.Node}: VTEP {Humanize.List(a.Vteps)}, pods {Humanize.List(a.PodCidrs)}, "
             + $"{a.Overlay ?? "no overlay yet"}{(a.Vni is { } vni ? $" VNI {vni}" : "")}\n");
         var features = InstalledFeatures.Of<IMeshView>();
-        var (isWatched, columns) = (a.Peers.Any(p => p.Bfd is not null), features.Select(f => f.ColumnOf(a)).OfType<TableColumn<PeerEntry>>().ToList());
-        var table = new Table(["PEER", "VTEP", "POD CIDRS", "STATE", .. columns.Select(c => c.Header), .. If(isWatched, "BFD"), "SINCE"]);
+        var (hasBfd, columns) = (a.Peers.Any(p => p.Bfd is not null), features.Select(f => f.ColumnOf(a)).OfType<TableColumn<PeerEntry>>().ToList());
+        var table = new Table(["PEER", "VTEP", "POD CIDRS", "STATE", .. columns.Select(c => c.Header), .. CellIf(hasBfd, "BFD"), "SINCE"]);
         foreach (var p in a.Peers)
         {
-            table.Add([p.Peer.Value, Words.List(p.Vteps), Words.List(p.PodCidrs), p.State, .. columns.Select(c => c.Cell(p)), .. If(isWatched, p.Bfd ?? "-"),
-                Words.Time(p.Since, a.At)]);
+            table.Add([p.Peer.Value, Humanize.List(p.Vteps), Humanize.List(p.PodCidrs), p.State, .. columns.Select(c => c.Cell(p)), .. CellIf(hasBfd, p.Bfd ?? "-"),
+                Humanize.Time(p.Since, a.At)]);
         }
         table.Write(output);
         foreach (var feature in features)
             feature.WriteDetails(a, output);
 
-        static string[] If(bool isShown, string cell) => isShown ? [cell] : [];
+        static string[] CellIf(bool isShown, string cell) => isShown ? [cell] : [];
     }
 
-    public static void Ports(PortsAnswer a, bool verbose, TextWriter output)
+    public static void WritePorts(PortsResult a, bool verbose, TextWriter output)
     {
         var columns = InstalledFeatures.Of<IPortsView>().Select(f => f.ColumnOf(a)).OfType<TableColumn<PortEntry>>().ToList();
         var table = verbose
@@ -86,9 +86,9 @@ internal static class Tables
             : new Table("POD", "IF", "STAGE", "ADDRESSES", "OFPORT", "HOST IF", "SINCE");
         foreach (var p in a.Ports)
         {
-            var container = Words.ShortIds(p.Container.Value);
+            var container = Humanize.ShortIds(p.Container.Value);
             var stage = p.Retries > 0 ? $"{p.Stage} ({p.Retries} retries)" : p.Stage;
-            var (addresses, since) = (Words.List(p.Addresses), Words.Time(p.Since, a.At));
+            var (addresses, since) = (Humanize.List(p.Addresses), Humanize.Time(p.Since, a.At));
             var ofPort = p.UserBridge is { } bridge ? $"{bridge.OfPort} of {bridge.Bridge}" : p.OfPort?.ToString();
             if (verbose)
                 table.Add([p.Pod?.ToString(), container, p.IfName.Value, stage, addresses, ofPort, p.HostInterface?.Value, p.Mac?.ToString(),
@@ -104,7 +104,7 @@ internal static class Tables
         : port.VirtualNetwork is { } network ? $"{port.Network} ({network})"
         : port.Network?.Value;
 
-    public static void Ips(IpsAnswer a, TextWriter output)
+    public static void WriteIps(IpsResult a, TextWriter output)
     {
         var pools = new Table("POOL", "CIDR", "USED", "FREE", "QUARANTINED");
         foreach (var p in a.Pools)
@@ -115,12 +115,12 @@ internal static class Tables
         var addresses = new Table("ADDRESS", "STATE", "POD", "OWNER", "SINCE");
         foreach (var e in a.Pools.SelectMany(p => p.Addresses))
             addresses.Add(e.Address.ToString(), e.State == "resting" ? "quarantined" : e.State, e.Pod?.ToString(),
-                e.Holder is { } holder ? Words.ShortIds(holder.ToString()) : null, Words.Time(e.Since, a.At));
+                e.Holder is { } holder ? Humanize.ShortIds(holder.ToString()) : null, Humanize.Time(e.Since, a.At));
         addresses.Write(output);
     }
 
     /// <summary>Lists the actors below their parents.</summary>
-    public static void Actors(ActorsAnswer a, TextWriter output)
+    public static void WriteActors(ActorsResult a, TextWriter output)
     {
         var table = new Table("ACTOR", "STATE", "PERSISTENCE ID", "SEQUENCE NR", "MAILBOX", "RESTARTS", "LAST FAILURE");
         var parent = "";
@@ -129,31 +129,31 @@ internal static class Tables
             var end = actor.Path.LastIndexOf('/');
             if (actor.Path[..end] != parent)
                 table.Add(parent = actor.Path[..end], "alive");
-            table.Add($"  {Words.ShortIds(actor.Path[(end + 1)..])}", actor.State, Words.ShortIds(actor.PersistenceId.Value), $"{actor.SequenceNr}",
+            table.Add($"  {Humanize.ShortIds(actor.Path[(end + 1)..])}", actor.State, Humanize.ShortIds(actor.PersistenceId.Value), $"{actor.SequenceNr}",
                 $"{actor.MailboxDepth}", $"{actor.Restarts}",
-                actor.StoppedBecause ?? (actor.LastFailure is { } f ? $"{Words.Time(f.At, a.At)} {f.Reason}" : null));
+                actor.StoppedBecause ?? (actor.LastFailure is { } f ? $"{Humanize.Time(f.At, a.At)} {f.Reason}" : null));
         }
         table.Write(output);
     }
 
     /// <summary>One flow per line as ovs-ofctl accepts it, with the cause in a comment.</summary>
-    public static void Flows(FlowsAnswer a, TextWriter output)
+    public static void WriteFlows(FlowsResult a, TextWriter output)
     {
-        var owner = "";
+        var lastHeading = "";
         foreach (var f in a.Flows)
         {
             var table = $"# table {f.Table}";
-            if (table != owner)
-                output.Write($"{owner = table}\n");
+            if (table != lastHeading)
+                output.Write($"{lastHeading = table}\n");
             var match = f.Match.Length > 0 ? $",{f.Match}" : "";
-            var cause = f.ForeignSince is { } since ? $"foreign, found {Words.Time(since, a.At)}" : f.Cause;
+            var cause = f.ForeignSince is { } since ? $"foreign, found {Humanize.Time(since, a.At)}" : f.Cause;
             output.Write($"cookie={f.Cookie},table={f.Table},priority={f.Priority}{match},actions={f.Actions}   # {cause}\n");
         }
         foreach (var flow in a.Drift?.MissingFlows ?? [])
             output.Write($"# missing: {flow}\n");
         if (a.Drift is { } drift)
         {
-            output.Write($"# drift found {Words.Time(drift.FoundAt, a.At)} and not repaired: {drift.Foreign} foreign flows, "
+            output.Write($"# drift found {Humanize.Time(drift.FoundAt, a.At)} and not repaired: {drift.Foreign} foreign flows, "
                 + $"{drift.Missing} missing; at most 20 of each are known\n");
         }
         output.Write($"# {a.Flows.Length} flows on {a.Bridge ?? "no bridge yet"}\n");

@@ -9,31 +9,31 @@ internal sealed class TimelineView(TextWriter output, DateTimeOffset now)
 {
     private const int BarWidth = 24;
 
-    public void Write(TimelineShown a)
+    public void Write(PodTimelineResult a)
     {
-        var shown = "";
+        var lastHeading = "";
         foreach (var run in a.Runs)
         {
-            var heading = $"{(run.Pod is { } pod ? $"{pod}, uid {pod.Uid}, " : "")}{Words.ShortIds(run.Attachment.ToString())}";
-            if (heading != shown)
-                output.Write($"{shown = heading}\n");
+            var heading = $"{(run.Pod is { } pod ? $"{pod}, uid {pod.Uid}, " : "")}{Humanize.ShortIds(run.Attachment.ToString())}";
+            if (heading != lastHeading)
+                output.Write($"{lastHeading = heading}\n");
             Write(run);
         }
     }
 
-    private void Write(TimelineRun run)
+    private void Write(TimelineAttempt run)
     {
         var end = run.Failure is { } failure ? $", FAILED: {failure}" : run.IsOver ? "" : ", not finished";
-        output.Write($"  {run.Operation} at {Words.Time(run.Began, now)}, {Milliseconds(run.Milliseconds)}, request {run.Correlation}{end}\n");
+        output.Write($"  {run.Operation} at {Humanize.Time(run.Began, now)}, {Milliseconds(run.Milliseconds)}, request {run.Correlation}{end}\n");
         foreach (var stage in run.Stages)
         {
             output.Write($"    {Milliseconds(stage.Milliseconds),10}  {Bar(run, stage)}  {stage.Name,-15}  "
-                + $"{Words.ShortIds(stage.Text)}\n");
+                + $"{Humanize.ShortIds(stage.Text)}\n");
         }
     }
 
     /// <summary>Marks the time since the previous stage as a part of the attempt's whole time.</summary>
-    private static string Bar(TimelineRun run, TimelineStage stage)
+    private static string Bar(TimelineAttempt run, TimelineStage stage)
     {
         if (run.Milliseconds <= 0)
             return new string('.', BarWidth);

@@ -8,24 +8,24 @@ namespace Fabric.Cli;
 internal static class TraceView
 {
     /// <summary>A node's journal knows only the address blocks of other nodes' pods, not the pods themselves.</summary>
-    private const string ElsewhereHint = "  to find a pod of another node, add --all-nodes, or --journal FILE for each node\n";
+    private const string RemotePodHint = "  to find a pod of another node, add --all-nodes, or --journal FILE for each node\n";
 
     /// <param name="hasAllNodes">Whether the journals of all nodes were read.</param>
-    public static void Write(TraceAnswer a, bool verbose, bool hasAllNodes, TextWriter output)
+    public static void Write(TraceResult a, bool verbose, bool hasAllNodes, TextWriter output)
     {
         var now = DateTimeOffset.UtcNow;
         output.Write($"{a.Question}\nevaluated by {a.Evaluator}; "
-            + $"{string.Join(", ", a.Nodes.Select(n => $"{n.Node} at {Words.Time(n.Time, now)}, #{n.Ordering}"))}\n");
+            + $"{string.Join(", ", a.Nodes.Select(n => $"{n.Node} at {Humanize.Time(n.Time, now)}, #{n.Ordering}"))}\n");
         foreach (var node in a.Nodes.Where(n => n.Gap is not null))
-            output.Write($"{node.Node} recorded nothing from {Words.Time(node.Gap!.From, now)} to {Words.Time(node.Gap.To, now)}: {node.Gap.Reason}\n");
-        Journey("the packet", a.Packet, verbose, output);
-        Journey("the answer", a.Answer, verbose, output);
+            output.Write($"{node.Node} recorded nothing from {Humanize.Time(node.Gap!.From, now)} to {Humanize.Time(node.Gap.To, now)}: {node.Gap.Reason}\n");
+        WriteHops("the packet", a.Packet, verbose, output);
+        WriteHops("the answer", a.Answer, verbose, output);
         output.Write("\n");
-        WriteEnd(a, hasAllNodes, output);
+        WriteVerdict(a, hasAllNodes, output);
     }
 
     /// <summary>Prints the verdict. If the packet or its reply was dropped, also prints the responsible flow and its cause.</summary>
-    public static void WriteEnd(TraceAnswer a, bool hasAllNodes, TextWriter output)
+    public static void WriteVerdict(TraceResult a, bool hasAllNodes, TextWriter output)
     {
         if (a is { Address: { } address, Packet: not null })
             output.Write($"{address}\n");
@@ -37,9 +37,9 @@ internal static class TraceView
         foreach (var warning in a.Warnings)
             output.Write($"  ! {warning}\n");
         if (a is { Packet: null, Service: null, Address: null } && !hasAllNodes)
-            output.Write(ElsewhereHint);
-        if (a is { Packet: null, Cause: { } nowhere })
-            CauseLines.Write(nowhere, DateTimeOffset.UtcNow, output);
+            output.Write(RemotePodHint);
+        if (a is { Packet: null, Cause: { } untracedCause })
+            CauseLines.Write(untracedCause, DateTimeOffset.UtcNow, output);
         foreach (var feature in InstalledFeatures.Of<ITraceView>())
             feature.WriteDetails(a, output);
         if (a.IsAnswered || (a.HasArrived ? a.Answer : a.Packet)?.Hops[^1].Steps[^1] is not { Flow: { } flow } last)
@@ -49,12 +49,12 @@ internal static class TraceView
             CauseLines.Write(cause, DateTimeOffset.UtcNow, output);
     }
 
-    private static void Journey(string what, TracedJourney? journey, bool verbose, TextWriter output)
+    private static void WriteHops(string heading, TracedPath? path, bool verbose, TextWriter output)
     {
-        if (journey is null)
+        if (path is null)
             return;
-        output.Write($"\n{what}\n");
-        foreach (var hop in journey.Hops)
+        output.Write($"\n{heading}\n");
+        foreach (var hop in path.Hops)
         {
             output.Write($"  {hop.Node}: from {hop.In}\n");
             foreach (var step in hop.Steps)

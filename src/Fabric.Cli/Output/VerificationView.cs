@@ -10,13 +10,13 @@ internal static class VerificationView
     {
         foreach (var d in v.Differences)
         {
-            output.Write($"{d.What}{(d.Subject.Length > 0 ? $": {Words.ShortIds(d.Subject)}" : "")}\n");
+            output.Write($"{d.What}{(d.Subject.Length > 0 ? $": {Humanize.ShortIds(d.Subject)}" : "")}\n");
             if (d.Wanted is not null)
                 output.Write($"  should be  {d.Wanted}\n");
             if (d.Found is not null)
                 output.Write($"  is         {d.Found}\n");
             output.Write(d.Because is { } e
-                ? $"  because    #{e.Ordering} {Words.Time(e.Time, v.At)} {Words.ShortIds($"{e.Stream}: {e.Text}")}\n"
+                ? $"  because    #{e.Ordering} {Humanize.Time(e.Time, v.At)} {Humanize.ShortIds($"{e.Stream}: {e.Text}")}\n"
                 : "  because    no event asks for it\n");
             if (d.Remedy is not null)
                 output.Write($"  → {d.Remedy}\n");

@@ -31,19 +31,19 @@ internal sealed class EchoServer : IDisposable
         }
         var bytes = Encoding.ASCII.GetBytes(token);
         var buffer = new byte[listener.IsUdp ? ushort.MaxValue : 0];
-        _ = RepeatAsync(() => listener.IsUdp ? EchoAsync(socket, buffer, bytes) : GreetAsync(socket, bytes));
+        _ = RepeatAsync(() => listener.IsUdp ? EchoAsync(socket, buffer, bytes) : SendTokenAsync(socket, bytes));
         return null;
     }
 
     public void Dispose() => _sockets.ForEach(socket => socket.Dispose());
 
-    private static async Task RepeatAsync(Func<Task> answer)
+    private static async Task RepeatAsync(Func<Task> serveOnce)
     {
         while (true)
         {
             try
             {
-                await answer();
+                await serveOnce();
             }
             catch (SocketException e) when (e.SocketErrorCode != SocketError.OperationAborted)
             {
@@ -63,7 +63,7 @@ internal sealed class EchoServer : IDisposable
             await socket.SendToAsync(buffer.AsMemory(0, received.ReceivedBytes), received.RemoteEndPoint);
     }
 
-    private static async Task GreetAsync(Socket socket, byte[] token)
+    private static async Task SendTokenAsync(Socket socket, byte[] token)
     {
         using var connection = await socket.AcceptAsync();
         await connection.SendAsync(token);

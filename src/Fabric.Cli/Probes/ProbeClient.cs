@@ -18,7 +18,7 @@ internal sealed class ProbeClient(string token, TimeSpan timeout)
     /// <summary>How many sizes one round of the search for the path MTU tries at once.</summary>
     private const int SizesPerRound = 16;
 
-    private static readonly TimeSpan s_attemptTimeout = TimeSpan.FromSeconds(2), s_pause = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan s_attemptTimeout = TimeSpan.FromSeconds(2), s_retryDelay = TimeSpan.FromMilliseconds(250);
 
     private readonly byte[] _token = Encoding.ASCII.GetBytes(token);
 
@@ -30,26 +30,26 @@ internal sealed class ProbeClient(string token, TimeSpan timeout)
         string? error;
         while ((error = await AttemptAsync(probe, cancellationToken)) is null == (probe.Kind == ProbeKind.TcpDenied)
             && Stopwatch.GetElapsedTime(began) < timeout)
-            await Task.Delay(s_pause, cancellationToken);
+            await Task.Delay(s_retryDelay, cancellationToken);
         return error is not null && probe.Kind == ProbeKind.UdpWhole
-            ? new ProbeResult(error, await LargestAsync(probe, cancellationToken)) : new ProbeResult(error, IsConnectOnly: probe.IsConnectOnly);
+            ? new ProbeResult(error, await FindPathMtuAsync(probe, cancellationToken)) : new ProbeResult(error, IsConnectOnly: probe.IsConnectOnly);
     }
 
     /// <returns>Null if not even a small packet gets a reply.</returns>
-    private async Task<int?> LargestAsync(Probe probe, CancellationToken cancellationToken)
+    private async Task<int?> FindPathMtuAsync(Probe probe, CancellationToken cancellationToken)
     {
-        var (passes, fails) = (HeaderBytes(probe) + _token.Length, probe.PacketBytes);
-        if (await AttemptAsync(probe with { PacketBytes = passes }, cancellationToken) is not null)
+        var (maxPassing, minFailing) = (HeaderBytes(probe) + _token.Length, probe.PacketBytes);
+        if (await AttemptAsync(probe with { PacketBytes = maxPassing }, cancellationToken) is not null)
             return null;
-        while (fails - passes > 1)
+        while (minFailing - maxPassing > 1)
         {
-            var (from, step) = (passes, (fails - passes + SizesPerRound - 1) / SizesPerRound);
-            int[] sizes = [.. Enumerable.Range(1, SizesPerRound).Select(i => from + i * step).Where(size => size < fails)];
+            var (from, step) = (maxPassing, (minFailing - maxPassing + SizesPerRound - 1) / SizesPerRound);
+            int[] sizes = [.. Enumerable.Range(1, SizesPerRound).Select(i => from + i * step).Where(size => size < minFailing)];
             var errors = await Task.WhenAll(sizes.Select(size => AttemptAsync(probe with { PacketBytes = size }, cancellationToken)));
-            passes = sizes.Where((_, i) => errors[i] is null).DefaultIfEmpty(from).Max();
-            fails = Math.Min(fails, passes + step);
+            maxPassing = sizes.Where((_, i) => errors[i] is null).DefaultIfEmpty(from).Max();
+            minFailing = Math.Min(minFailing, maxPassing + step);
         }
-        return passes;
+        return maxPassing;
     }
 
     /// <returns>Why there was no reply, or null.</returns>
@@ -117,7 +117,7 @@ internal sealed class ProbeClient(string token, TimeSpan timeout)
         while (!receiving.IsCompleted)
         {
             await socket.SendAsync(message, cancellationToken);
-            await Task.WhenAny(receiving, Task.Delay(s_pause, CancellationToken.None));
+            await Task.WhenAny(receiving, Task.Delay(s_retryDelay, CancellationToken.None));
         }
         var length = await receiving;
         return reply.AsSpan(0, length).SequenceEqual(message) ? null : "the reply differs from the request";

@@ -12,7 +12,7 @@ internal static class ProbeCommand
 
     private const string MtuFile = "/sys/class/net/eth0/mtu";
 
-    public static Command Make()
+    public static Command Create()
     {
         var idle = new Option<bool>("--idle") { Description = "Only keep the pod running" };
         var command = new Command(Name, "Sends and echoes test packets.") { idle };

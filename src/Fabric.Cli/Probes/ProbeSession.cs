@@ -17,21 +17,21 @@ internal sealed class ProbeSession : IAsyncDisposable
     public ProbeSession(Kubectl kubectl, TemporaryPod pod, string token)
     {
         (_pod, _token) = (pod, token);
-        _kubectl = kubectl.Start(pod.Exec("fabric", ProbeCommand.Name), redirected: true, hasInput: true, isQuiet: true);
+        _kubectl = kubectl.Start(pod.ExecArgs("fabric", ProbeCommand.Name), captureStdout: true, hasInput: true, captureStderr: true);
         _error = _kubectl.StandardError.ReadToEndAsync();
     }
 
     public Task<ProbeResponse> ListenAsync(IEnumerable<Listener> listeners, CancellationToken cancellationToken) =>
-        AskAsync(new ProbeRequest(_token, [.. listeners], []), cancellationToken);
+        ExchangeAsync(new ProbeRequest(_token, [.. listeners], []), cancellationToken);
 
     /// <summary>Sends all probes at once.</summary>
     public async Task<IReadOnlyList<ProbeResult>> SendAsync(IEnumerable<Probe> probes, CancellationToken cancellationToken) =>
-        (await AskAsync(new ProbeRequest(_token, [], [.. probes]), cancellationToken)).Results;
+        (await ExchangeAsync(new ProbeRequest(_token, [], [.. probes]), cancellationToken)).Results;
 
     /// <summary>Closes the probe's input first. Only killing kubectl would leave it running, and the next check would find the ports in use.</summary>
     public async ValueTask DisposeAsync()
     {
-        await Kubectl.WriteAsync(_kubectl, []);
+        await Kubectl.WriteStdinAsync(_kubectl, []);
         await Task.WhenAny(_kubectl.WaitForExitAsync(), Task.Delay(s_closeTimeout));
         _kubectl.Kill(entireProcessTree: true);
         _kubectl.Dispose();
@@ -40,7 +40,7 @@ internal sealed class ProbeSession : IAsyncDisposable
     public static Task CloseAsync(IEnumerable<ProbeSession> sessions) => Task.WhenAll(sessions.Select(session => session.DisposeAsync().AsTask()));
 
     /// <exception cref="CommandException">The pod does not answer.</exception>
-    private async Task<ProbeResponse> AskAsync(ProbeRequest request, CancellationToken cancellationToken)
+    private async Task<ProbeResponse> ExchangeAsync(ProbeRequest request, CancellationToken cancellationToken)
     {
         string fault;
         try

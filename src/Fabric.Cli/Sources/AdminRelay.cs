@@ -13,7 +13,7 @@ internal sealed class AdminRelay : IAsyncDisposable
     private readonly Socket _listener = new(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
     private readonly CancellationTokenSource _stop = new();
     private readonly Func<Process> _start;
-    private readonly Task _work;
+    private readonly Task _acceptLoop;
 
     /// <param name="start">Starts a process whose standard input and output are a connection to the other admin socket.</param>
     public AdminRelay(Func<Process> start)
@@ -22,42 +22,42 @@ internal sealed class AdminRelay : IAsyncDisposable
         // Only the owner can access the directory, which protects the socket.
         _listener.Bind(new UnixDomainSocketEndPoint(Path));
         _listener.Listen();
-        _work = AcceptAsync();
+        _acceptLoop = AcceptAsync();
     }
 
     public string Path => System.IO.Path.Combine(_folder.FullName, "admin.sock");
 
     /// <summary>Copies between the streams and a socket, until the peer closes the socket.</summary>
-    public static async Task JoinAsync(string socketPath, Stream input, Stream output, CancellationToken cancellationToken)
+    public static async Task RelayAsync(string socketPath, Stream input, Stream output, CancellationToken cancellationToken)
     {
         using var socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
         await socket.ConnectAsync(new UnixDomainSocketEndPoint(socketPath), cancellationToken);
-        await JoinAsync(socket, input, output, cancellationToken);
+        await RelayAsync(socket, input, output, cancellationToken);
     }
 
     public async ValueTask DisposeAsync()
     {
         await _stop.CancelAsync();
         _listener.Dispose();
-        await _work;
+        await _acceptLoop;
         _stop.Dispose();
         _folder.Delete(recursive: true);
     }
 
     private async Task AcceptAsync()
     {
-        var open = new List<Task>();
+        var connections = new List<Task>();
         try
         {
             while (true)
             {
-                open.RemoveAll(c => c.IsCompleted);
-                open.Add(ServeAsync(await _listener.AcceptAsync(_stop.Token)));
+                connections.RemoveAll(c => c.IsCompleted);
+                connections.Add(ServeAsync(await _listener.AcceptAsync(_stop.Token)));
             }
         }
         catch (OperationCanceledException)
         {
-            await Task.WhenAll(open);
+            await Task.WhenAll(connections);
         }
     }
 
@@ -72,14 +72,14 @@ internal sealed class AdminRelay : IAsyncDisposable
             }
             catch (CommandException e)
             {
-                ProgressLine.Interrupt($"fabric: {e.Message}");
+                ProgressLine.WriteMessage($"fabric: {e.Message}");
                 return;
             }
             using (process)
             {
                 try
                 {
-                    await JoinAsync(connection, process.StandardOutput.BaseStream, process.StandardInput.BaseStream, _stop.Token);
+                    await RelayAsync(connection, process.StandardOutput.BaseStream, process.StandardInput.BaseStream, _stop.Token);
                 }
                 finally
                 {
@@ -89,7 +89,7 @@ internal sealed class AdminRelay : IAsyncDisposable
         }
     }
 
-    private static async Task JoinAsync(Socket socket, Stream input, Stream output, CancellationToken cancellationToken)
+    private static async Task RelayAsync(Socket socket, Stream input, Stream output, CancellationToken cancellationToken)
     {
         await using var stream = new NetworkStream(socket);
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);

@@ -15,18 +15,18 @@ internal static class JournalFile
     {
         if (!File.Exists(path))
             throw new HistoryException($"there is no journal at {path}; name one with --journal");
-        await using var history = FeatureJournal.All.FirstOrDefault(journal => query.IsForJournalOf(journal.Events)) is not { } own
+        await using var history = FeatureJournal.All.FirstOrDefault(journal => query.IsForJournalOf(journal.Events)) is not { } featureJournal
             ? await NodeHistory.OpenAsync(path, cancellationToken)
-            : await own.OpenBesideAsync(path, cancellationToken) ?? throw new HistoryException($"there is no journal of {own.Title} beside {path}");
+            : await featureJournal.OpenSiblingAsync(path, cancellationToken) ?? throw new HistoryException($"there is no journal of {featureJournal.Title} beside {path}");
         var catalog = history.Events;
         var filter = new EventFilter(query, catalog);
         if (filter.FiltersByPod)
         {
             // If retention has dropped a pod's ADD event, only the state still maps the attachment to the pod.
-            foreach (var (attachment, port) in (await history.StateAsync((EventBound?)null, cancellationToken)).State.Ports)
+            foreach (var (attachment, port) in (await history.StateAtAsync((EventBound?)null, cancellationToken)).State.Ports)
                 filter.AddAttachment(attachment, port.Request?.Pod);
         }
-        await foreach (var e in new EventReader(history.Journal, query, filter).ReadAsync(history.Horizon.LastOrdering, cancellationToken))
+        await foreach (var e in new EventReader(history.Journal, query, filter).ReadAsync(history.Extent.LastOrdering, cancellationToken))
             yield return EventEntries.Of(e, catalog, query.Payload);
     }
 }

@@ -14,37 +14,37 @@ internal static class MergedEvents
         // Each journal that is being read may hold a connection to the agent.
         var newest = new Queue<EventEntry>();
         foreach (var batch in journals.Chunk(NodeQuery.MaxParallelRequests))
-            newest = await NewestAsync([newest.ToAsyncEnumerable(), .. batch], limit, cancellationToken);
+            newest = await MergeNewestAsync([newest.ToAsyncEnumerable(), .. batch], limit, cancellationToken);
         foreach (var entry in newest)
             yield return entry;
     }
 
-    private static async Task<Queue<EventEntry>> NewestAsync(IAsyncEnumerable<EventEntry>[] journals, int limit, CancellationToken cancellationToken)
+    private static async Task<Queue<EventEntry>> MergeNewestAsync(IAsyncEnumerable<EventEntry>[] journals, int limit, CancellationToken cancellationToken)
     {
         var newest = new Queue<EventEntry>();
         var heads = new PriorityQueue<IAsyncEnumerator<EventEntry>, (Hlc, NodeName, long)>();
         try
         {
             foreach (var journal in journals)
-                await NextAsync(heads, journal.GetAsyncEnumerator(cancellationToken));
+                await AdvanceAsync(heads, journal.GetAsyncEnumerator(cancellationToken));
             while (heads.TryPeek(out var head, out _))
             {
                 if (newest.Count == limit)
                     newest.Dequeue();
                 newest.Enqueue(head.Current);
                 heads.Dequeue();
-                await NextAsync(heads, head);
+                await AdvanceAsync(heads, head);
             }
         }
         finally
         {
-            foreach (var (left, _) in heads.UnorderedItems)
-                await left.DisposeAsync();
+            foreach (var (unfinished, _) in heads.UnorderedItems)
+                await unfinished.DisposeAsync();
         }
         return newest;
     }
 
-    private static async Task NextAsync(
+    private static async Task AdvanceAsync(
         PriorityQueue<IAsyncEnumerator<EventEntry>, (Hlc, NodeName, long)> heads, IAsyncEnumerator<EventEntry> journal)
     {
         var hasNext = false;

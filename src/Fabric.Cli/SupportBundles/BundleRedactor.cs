@@ -17,10 +17,10 @@ internal sealed class BundleRedactor(SupportBundle bundle, Redaction redaction)
     };
 
     /// <summary>Fields with free text, or with a name as part of a longer one, which no pseudonym would match.</summary>
-    private static readonly string[] s_dropped = ["annotations", "images", "generateName", "providerID"];
+    private static readonly string[] s_droppedFields = ["annotations", "images", "generateName", "providerID"];
 
     /// <summary>Fields whose members are labels.</summary>
-    private static readonly string[] s_labels = ["labels", "matchLabels", "nodeSelector", "selector"];
+    private static readonly string[] s_labelFields = ["labels", "matchLabels", "nodeSelector", "selector"];
 
     private static readonly JsonSerializerOptions s_indented = new() { WriteIndented = true };
 
@@ -35,17 +35,17 @@ internal sealed class BundleRedactor(SupportBundle bundle, Redaction redaction)
         foreach (var file in files.Where(file => Path.GetDirectoryName(file) == bundle.ClusterFolder))
             LearnHostNames(ReadJson(file));
         foreach (var file in files)
-            Learn(file);
+            LearnNames(file);
         foreach (var folder in bundle.NodeFolders)
             redaction.Learn("node", Path.GetFileName(folder));
-        foreach (var own in InstalledFeatures.Of<IBundleFile>())
+        foreach (var featureFile in InstalledFeatures.Of<IBundleFile>())
         {
-            foreach (var records in bundle.NodeFolders.Select(folder => Path.Combine(folder, own.Name)).Where(File.Exists))
-                RedactFile(own, records);
+            foreach (var records in bundle.NodeFolders.Select(folder => Path.Combine(folder, featureFile.Name)).Where(File.Exists))
+                RedactFile(featureFile, records);
         }
         foreach (var file in files)
         {
-            var redacted = Path.Combine(bundle.Scratch, "redacted");
+            var redacted = Path.Combine(bundle.ScratchFolder, "redacted");
             if (ReadJson(file) is { } json)
                 await File.WriteAllTextAsync(redacted, Redact(json)!.ToJsonString(s_indented), cancellationToken);
             else
@@ -58,12 +58,12 @@ internal sealed class BundleRedactor(SupportBundle bundle, Redaction redaction)
 
     private async Task RedactJournalAsync(string journal, CancellationToken cancellationToken)
     {
-        var folder = Path.Combine(bundle.Scratch, "journal");
-        var plain = Path.Combine(Directory.CreateDirectory(folder).FullName, SupportBundle.JournalFile);
-        File.Move(journal, plain);
+        var folder = Path.Combine(bundle.ScratchFolder, "journal");
+        var unredacted = Path.Combine(Directory.CreateDirectory(folder).FullName, SupportBundle.JournalFile);
+        File.Move(journal, unredacted);
         try
         {
-            await using var history = await NodeHistory.OpenAsync(await JournalBundle.UnpackAsync(plain, folder, cancellationToken), cancellationToken);
+            await using var history = await NodeHistory.OpenAsync(await JournalBundle.UnpackAsync(unredacted, folder, cancellationToken), cancellationToken);
             await JournalBundle.ExportAsync(history, journal, null, null, redaction, cancellationToken);
         }
         catch (Exception e) when (e is HistoryException or JournalException)
@@ -74,23 +74,23 @@ internal sealed class BundleRedactor(SupportBundle bundle, Redaction redaction)
         Directory.Delete(folder, recursive: true);
     }
 
-    private void RedactFile(IBundleFile own, string records)
+    private void RedactFile(IBundleFile featureFile, string records)
     {
-        var plain = Path.Combine(bundle.Scratch, own.Name);
-        File.Move(records, plain);
+        var unredacted = Path.Combine(bundle.ScratchFolder, featureFile.Name);
+        File.Move(records, unredacted);
         try
         {
-            own.Copy(plain, records, DateTimeOffset.UnixEpoch, redaction);
+            featureFile.Copy(unredacted, records, DateTimeOffset.UnixEpoch, redaction);
         }
         catch (JournalException e)
         {
-            bundle.ReportMissing(Path.GetFileName(Path.GetDirectoryName(records))!, $"its {own.Contents} can't be redacted, and are omitted: {e.Message}");
+            bundle.ReportMissing(Path.GetFileName(Path.GetDirectoryName(records))!, $"its {featureFile.Contents} can't be redacted, and are omitted: {e.Message}");
             bundle.WriteMissing();
         }
-        own.Delete(plain);
+        featureFile.Delete(unredacted);
     }
 
-    private void Learn(string file)
+    private void LearnNames(string file)
     {
         if (Path.GetFileName(file) == ClusterCollector.PodsFile)
         {
@@ -124,7 +124,7 @@ internal sealed class BundleRedactor(SupportBundle bundle, Redaction redaction)
     /// <param name="field">The name of the field that contains the JSON node or its list.</param>
     private JsonNode? Redact(JsonNode? node, string field = "") => node switch
     {
-        JsonObject members => new JsonObject(members.Where(m => !s_dropped.Contains(m.Key))
+        JsonObject members => new JsonObject(members.Where(m => !s_droppedFields.Contains(m.Key))
             .Select(m => KeyValuePair.Create(RedactKey(m.Key, field), RedactMember(m, members, field)))),
         JsonArray items => new JsonArray([.. items.Select(item => Redact(item, field))]),
         JsonValue value when value.TryGetValue(out string? text) => redaction.Redact(text),
@@ -133,7 +133,7 @@ internal sealed class BundleRedactor(SupportBundle bundle, Redaction redaction)
 
     private JsonNode? RedactMember(KeyValuePair<string, JsonNode?> member, JsonObject parent, string field)
     {
-        if (s_labels.Contains(field) && member.Value is JsonValue label)
+        if (s_labelFields.Contains(field) && member.Value is JsonValue label)
             return RedactLabel(member.Key, $"{label}");
 
         // A requirement in a label selector's matchExpressions.
@@ -145,7 +145,7 @@ internal sealed class BundleRedactor(SupportBundle bundle, Redaction redaction)
 
     /// <summary>Keeps keys made only of letters, which are API field names, except in labels and ConfigMap data, where users choose the keys.</summary>
     private string RedactKey(string key, string field) =>
-        key.All(char.IsAsciiLetter) && field != "data" && !s_labels.Contains(field) ? key : redaction.RedactIdentifier(key);
+        key.All(char.IsAsciiLetter) && field != "data" && !s_labelFields.Contains(field) ? key : redaction.RedactIdentifier(key);
 
     /// <summary>Some labels repeat the name of an object, and must still match it.</summary>
     private JsonNode RedactLabel(string key, string value) => key switch

@@ -18,56 +18,56 @@ internal sealed partial class ClusterCollector(Kubectl kubectl, SupportBundle bu
     /// <summary>One pod on each line, beginning with its namespace and name. Whole Pod objects may have secrets in their environment.</summary>
     public const string PodsFile = "pods.txt";
 
-    private static readonly string[] s_clusterWide =
+    private static readonly string[] s_clusterKinds =
     [
         "nodes", "namespaces", "services", "endpointslices", "servicecidrs", "network-attachment-definitions", "nodenetworks.fabric.cni.dev",
         "networks.fabric.cni.dev", .. InstalledFeatures.Of<IClusterObjects>().SelectMany(feature => feature.Resources),
     ];
 
-    private static readonly string[] s_ofFabric = ["daemonsets", "pods", "configmaps", "events"];
+    private static readonly string[] s_fabricKinds = ["daemonsets", "pods", "configmaps", "events"];
 
     private static readonly JsonSerializerOptions s_indented =
         new() { WriteIndented = true, Encoder = System.Text.Encodings.Web.JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
     private readonly ParallelOptions _parallel = new() { MaxDegreeOfParallelism = 8, CancellationToken = cancellationToken };
 
-    /// <param name="named">The nodes to collect from; empty for all.</param>
+    /// <param name="nodeNames">The nodes to collect from; empty for all.</param>
     /// <returns>Whether the files of every node were collected.</returns>
-    public async Task<bool> CollectAsync(string[] named)
+    public async Task<bool> CollectAsync(string[] nodeNames)
     {
         var api = new KubectlReader(kubectl);
         var installation = await Installation.ReadAsync(kubectl, cancellationToken);
         if (!installation.IsInstalled)
             throw new CommandException(ExitCode.Unreachable,
                 $"the cluster has no DaemonSet {AgentPods.Namespace}/fabric-node: choose another --context, or use --local on a node");
-        ClusterNode[] nodes = [.. (await ClusterNode.ListAsync(api, named, cancellationToken)).Where(node => node.Agent is not null)];
-        ProgressLine.Interrupt("Collecting objects and logs");
-        await ObjectsAsync();
+        ClusterNode[] nodes = [.. (await ClusterNode.ListAsync(api, nodeNames, cancellationToken)).Where(node => node.AgentPod is not null)];
+        ProgressLine.WriteMessage("Collecting objects and logs");
+        await CollectObjectsAsync();
         var pods = await api.ListAsync(ControlPlanePod.Resource, new ObjectQuery(AgentPods.Namespace), 0, null, null, cancellationToken);
         var logs = from pod in pods.Items
                    where nodes.Any(node => node.Name == pod.Spec?.NodeName)
                    from container in (pod.Spec!.Containers ?? []).Concat(pod.Spec.InitContainers ?? [])
                    select (Node: pod.Spec!.NodeName!, Pod: pod.Metadata.Name!, Container: container.Name!);
-        await Parallel.ForEachAsync(logs, _parallel, async (log, _) => await LogsAsync(log.Node, log.Pod, log.Container));
+        await Parallel.ForEachAsync(logs, _parallel, async (log, _) => await CollectLogsAsync(log.Node, log.Pod, log.Container));
         var (done, complete) = (0, 0);
         await Parallel.ForEachAsync(nodes, _parallel, async (node, _) =>
         {
-            if (await NodeAsync(node, installation))
+            if (await CollectNodeAsync(node, installation))
                 Interlocked.Increment(ref complete);
-            ProgressLine.Interrupt($"Collected {node.Name} ({Interlocked.Increment(ref done)} of {nodes.Length})");
+            ProgressLine.WriteMessage($"Collected {node.Name} ({Interlocked.Increment(ref done)} of {nodes.Length})");
         });
         return complete == nodes.Length;
     }
 
-    private async Task ObjectsAsync()
+    private async Task CollectObjectsAsync()
     {
         await TryAsync(PodsFile, () => kubectl.SaveAsync(["get", "pods", "-A", "-o", "wide"], Path.Combine(bundle.ClusterFolder, PodsFile), cancellationToken));
         await TryAsync("version", () => kubectl.SaveAsync(["get", "--raw", "/version"], Path.Combine(bundle.ClusterFolder, "version.json"), cancellationToken));
-        var kinds = s_clusterWide.Select(kind => (Kind: kind, Scope: "-A", File: kind))
-            .Concat(s_ofFabric.Select(kind => (Kind: kind, Scope: $"--namespace={AgentPods.Namespace}", File: $"fabric-{kind}")));
+        var kinds = s_clusterKinds.Select(kind => (Kind: kind, Scope: "-A", File: kind))
+            .Concat(s_fabricKinds.Select(kind => (Kind: kind, Scope: $"--namespace={AgentPods.Namespace}", File: $"fabric-{kind}")));
         await Parallel.ForEachAsync(kinds, _parallel, async (objects, _) =>
         {
-            var (exitCode, json, error) = await kubectl.TryAsync(["get", objects.Kind, objects.Scope, "-o", "json"], cancellationToken);
+            var (exitCode, json, error) = await kubectl.TryRunAsync(["get", objects.Kind, objects.Scope, "-o", "json"], cancellationToken);
             if (exitCode == 0)
                 await File.WriteAllTextAsync(Path.Combine(bundle.ClusterFolder, $"{objects.File}.json"), WithoutSecrets(json), cancellationToken);
             else if (!error.Contains("doesn't have a resource type", StringComparison.Ordinal))
@@ -87,35 +87,35 @@ internal sealed partial class ClusterCollector(Kubectl kubectl, SupportBundle bu
         return Password().Replace(list.ToJsonString(s_indented), "***");
     }
 
-    private async Task LogsAsync(string node, string pod, string container)
+    private async Task CollectLogsAsync(string node, string pod, string container)
     {
         string[] logs = ["logs", "-n", AgentPods.Namespace, pod, "-c", container, $"--since-time={since.UtcDateTime:yyyy-MM-dd'T'HH:mm:ss'Z'}"];
         var file = Path.Combine(bundle.FolderOf(node), container);
         await TryAsync($"{node}: the log of {container}", () => kubectl.SaveAsync(logs, $"{file}.log", cancellationToken));
         // Only a restarted container has a previous log.
-        if (await kubectl.TryAsync([.. logs, "--previous"], cancellationToken) is (0, var previous, _))
+        if (await kubectl.TryRunAsync([.. logs, "--previous"], cancellationToken) is (0, var previous, _))
             await File.WriteAllTextAsync($"{file}.previous.log", previous, cancellationToken);
     }
 
-    private Task<bool> NodeAsync(ClusterNode node, Installation installation) => TryAsync(node.Name, async () =>
+    private Task<bool> CollectNodeAsync(ClusterNode node, Installation installation) => TryAsync(node.Name, async () =>
     {
-        if (node.IsSilent)
+        if (node.IsKubeletUnresponsive)
             throw new CommandException(ExitCode.Unreachable, "its kubelet has stopped reporting");
-        var archive = Path.Combine(bundle.Scratch, $"{node.Name}.tar.gz");
+        var archive = Path.Combine(bundle.ScratchFolder, $"{node.Name}.tar.gz");
         string[] collect = ["fabric", SupportBundleCommand.Name, "-", "--local", $"--since={since:O}"];
         try
         {
-            await kubectl.SaveAsync(node.InAgent(collect), archive, cancellationToken);
+            await kubectl.SaveAsync(node.AgentExecArgs(collect), archive, cancellationToken);
         }
         catch (CommandException)
         {
             // A crash-looping agent has no container to exec into, but its journal matters most, so use a temporary pod.
             await using var objects = TemporaryObjects.Privileged(kubectl, installation, cancellationToken);
-            var pod = (await objects.StartAsync([], [("host", PodSpecs.OnHost(installation, node.Name))], TimeSpan.FromMinutes(1)))[0];
+            var pod = (await objects.StartAsync([], [("host", PodSpecs.HostNetwork(installation, node.Name))], TimeSpan.FromMinutes(1)))[0];
             if (pod.Fault is not null)
                 throw new CommandException(ExitCode.Unreachable, $"neither its agent nor a temporary pod runs: {pod.Fault}");
             const string Host = PodSpecs.HostRoot;
-            await kubectl.SaveAsync(pod.Exec([.. collect, $"--journal={Host}{HistoryOptions.DefaultJournal}", $"--admin-socket={Host}/run/fabric/admin.sock",
+            await kubectl.SaveAsync(pod.ExecArgs([.. collect, $"--journal={Host}{HistoryOptions.DefaultJournal}", $"--admin-socket={Host}/run/fabric/admin.sock",
                 $"--ovs-db=unix:{Host}/run/openvswitch/db.sock", $"--ovs-run-dir={Host}/run/openvswitch"]), archive, cancellationToken);
         }
         await SupportBundle.ExtractAsync(archive, (_, _) => bundle.FolderOf(node.Name), cancellationToken);
@@ -127,7 +127,7 @@ internal sealed partial class ClusterCollector(Kubectl kubectl, SupportBundle bu
         }
     });
 
-    private async Task<bool> TryAsync(string what, Func<Task> collect)
+    private async Task<bool> TryAsync(string itemName, Func<Task> collect)
     {
         try
         {
@@ -136,7 +136,7 @@ internal sealed partial class ClusterCollector(Kubectl kubectl, SupportBundle bu
         }
         catch (Exception e) when (e is CommandException or HistoryException)
         {
-            bundle.ReportMissing(what, e.Message);
+            bundle.ReportMissing(itemName, e.Message);
             return false;
         }
     }

@@ -28,12 +28,12 @@ internal sealed class NodeCollector(string journal, string adminSocket, string o
             await using var history = await NodeHistory.OpenAsync(journal, cancellationToken);
             await JournalBundle.ExportAsync(history, file, await JournalBundle.FindStartAsync(history, since, cancellationToken), null, null,
                 cancellationToken);
-            bridge = (await history.StateAsync((EventBound?)null, cancellationToken)).State.Bridge.Configured?.Bridge ?? bridge;
+            bridge = (await history.StateAtAsync((EventBound?)null, cancellationToken)).State.Bridge.Configured?.Bridge ?? bridge;
         });
-        foreach (var own in InstalledFeatures.Of<IBundleFile>())
+        foreach (var featureFile in InstalledFeatures.Of<IBundleFile>())
         {
-            if (Path.Combine(Path.GetDirectoryName(Path.GetFullPath(journal))!, own.Name) is var path && File.Exists(path))
-                await TryAsync(own.Name, file => Task.Run(() => own.Copy(path, file, since, redaction: null), cancellationToken));
+            if (Path.Combine(Path.GetDirectoryName(Path.GetFullPath(journal))!, featureFile.Name) is var path && File.Exists(path))
+                await TryAsync(featureFile.Name, file => Task.Run(() => featureFile.Copy(path, file, since, redaction: null), cancellationToken));
         }
         using var agent = new AgentClient(adminSocket);
         foreach (var path in (string[])[AdminPaths.Status, AdminPaths.Members, AdminPaths.Actors])
@@ -48,10 +48,10 @@ internal sealed class NodeCollector(string journal, string adminSocket, string o
                 cancellationToken);
             await File.WriteAllLinesAsync(Path.Combine(folder, "groups.txt"), live.Groups.Select(group => $"{group}"), cancellationToken);
             await File.WriteAllLinesAsync(Path.Combine(folder, "ovs-interfaces.txt"), live.Rows.Interfaces.Values.Select(i =>
-                $"{i.Name} ofport={i.OfPort} type={i.Type} mtu={i.Mtu} options={Words.List(i.Options.Select(o => $"{o.Key}={o.Value}"))} error={i.Error}"),
+                $"{i.Name} ofport={i.OfPort} type={i.Type} mtu={i.Mtu} options={Humanize.List(i.Options.Select(o => $"{o.Key}={o.Value}"))} error={i.Error}"),
                     cancellationToken);
         });
-        await TryAsync("network.txt", file => File.WriteAllLinesAsync(file, Network(), cancellationToken));
+        await TryAsync("network.txt", file => File.WriteAllLinesAsync(file, DumpHostNetwork(), cancellationToken));
         await TryAsync("nftables.txt", file =>
         {
             using var nft = Nftables.Open();
@@ -77,7 +77,7 @@ internal sealed class NodeCollector(string journal, string adminSocket, string o
     }
 
     /// <summary>Approximates the output of <c>ip</c> from netlink, because the image lacks that program.</summary>
-    private static List<string> Network()
+    private static List<string> DumpHostNetwork()
     {
         using var netlink = RouteNetlink.Open();
         var links = netlink.ListLinks();

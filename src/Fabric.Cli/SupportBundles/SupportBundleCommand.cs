@@ -9,7 +9,7 @@ using Fabric.History;
 namespace Fabric.Cli;
 
 /// <param name="Missing">What could not be collected, each with the reason.</param>
-internal sealed record SupportBundleMade(string Bundle, long SizeBytes, int Nodes, bool IsRedacted, ImmutableArray<string> Missing);
+internal sealed record SupportBundleResult(string Bundle, long SizeBytes, int Nodes, bool IsRedacted, ImmutableArray<string> Missing);
 
 /// <summary><c>fabric support-bundle</c></summary>
 internal sealed class SupportBundleCommand(CommonOptions common, Kubectl kubectl)
@@ -38,7 +38,7 @@ internal sealed class SupportBundleCommand(CommonOptions common, Kubectl kubectl
     private readonly Option<string?> _key =
         new("--redact-key") { Description = "Bundles with the same key have the same replacements. Keep the key secret", HelpName = "TEXT" };
 
-    public Command Make()
+    public Command Create()
     {
         var command = new Command(Name,
             """
@@ -56,7 +56,7 @@ internal sealed class SupportBundleCommand(CommonOptions common, Kubectl kubectl
     private async Task<int> RunAsync(ParseResult parsed, CancellationToken cancellationToken)
     {
         var now = DateTimeOffset.UtcNow;
-        var since = HistoryOptions.Bound(parsed.GetValue(_since), _since.Name, now)!.Time
+        var since = HistoryOptions.ParseBound(parsed.GetValue(_since), _since.Name, now)!.Time
             ?? throw new CommandException(ExitCode.Usage, $"--since {parsed.GetValue(_since)} is the number of an event in one journal: give a time");
         var file = parsed.GetValue(_file) ?? $"fabric-support-{now:yyyyMMdd'T'HHmmss'Z'}.tar.gz";
         if (file != StandardOutput && (Path.Exists(file) || !Directory.Exists(Path.GetDirectoryName(Path.GetFullPath(file)))))
@@ -65,13 +65,13 @@ internal sealed class SupportBundleCommand(CommonOptions common, Kubectl kubectl
         var isComplete = true;
         if (parsed.GetValue(_local))
         {
-            var machine = new NodeCollector(await _history.FindOneAsync(parsed, cancellationToken), parsed.GetValue(common.AdminSocket)!,
+            var collector = new NodeCollector(await _history.FindOneAsync(parsed, cancellationToken), parsed.GetValue(common.AdminSocket)!,
                 parsed.GetValue(_switch.Database)!, parsed.GetValue(_switch.RunDirectory)!);
-            await machine.CollectAsync(bundle, since, cancellationToken);
+            await collector.CollectAsync(bundle, since, cancellationToken);
         }
         else
         {
-            isComplete = await new ClusterCollector(kubectl, bundle, since, cancellationToken).CollectAsync(common.NodesIn(parsed, _nodes));
+            isComplete = await new ClusterCollector(kubectl, bundle, since, cancellationToken).CollectAsync(common.GetNodeNames(parsed, _nodes));
         }
         var redaction = parsed.GetValue(_redact) || parsed.GetValue(_key) is not null ? Redaction.WithKey(parsed.GetValue(_key)) : null;
         bundle.WriteMissing();
@@ -85,18 +85,18 @@ internal sealed class SupportBundleCommand(CommonOptions common, Kubectl kubectl
         else
         {
             await bundle.SaveAsync(file, cancellationToken);
-            var made = new SupportBundleMade(file, new FileInfo(file).Length, bundle.NodeFolders.Length, redaction is not null, bundle.Missing);
-            await Answer.WriteAsync(common, parsed, made, () => DiagnosticsJson.Default.SupportBundleMade, Write);
+            var result = new SupportBundleResult(file, new FileInfo(file).Length, bundle.NodeFolders.Length, redaction is not null, bundle.Missing);
+            await ResultPrinter.WriteAsync(common, parsed, result, () => DiagnosticsJson.Default.SupportBundleResult, Write);
         }
         return isComplete ? ExitCode.Ok : ExitCode.Unreachable;
     }
 
-    private static void Write(SupportBundleMade made, TextWriter output)
+    private static void Write(SupportBundleResult result, TextWriter output)
     {
-        foreach (var missing in made.Missing)
+        foreach (var missing in result.Missing)
             output.Write($"missing: {missing}\n");
         output.Write(
-            $"{made.Bundle}: {made.Nodes} {(made.Nodes == 1 ? "node" : "nodes")}{(made.IsRedacted ? ", redacted" : "")}, {Words.Bytes(made.SizeBytes)}\n");
-        output.Write($"to open it: fabric ui --journal {made.Bundle}\n");
+            $"{result.Bundle}: {result.Nodes} {(result.Nodes == 1 ? "node" : "nodes")}{(result.IsRedacted ? ", redacted" : "")}, {Humanize.Bytes(result.SizeBytes)}\n");
+        output.Write($"to open it: fabric ui --journal {result.Bundle}\n");
     }
 }

@@ -29,13 +29,13 @@ public sealed class AddressSpace(ImmutableArray<NetworkSubnet> subnets, IEnumera
     public Rejection? CheckClaim(IpAddress address, string? nodeUid)
     {
         if (subnets.FirstOrDefault(s => s.Cidr.Contains(address)) is not { } subnet)
-            return new Rejection(RejectionCode.AddressOutside, $"it is not in {string.Join(", ", subnets.Select(s => s.Cidr))}");
+            return new Rejection(RejectionCode.AddressOutOfRange, $"it is not in {string.Join(", ", subnets.Select(s => s.Cidr))}");
         if (subnet.IsReserved(address))
             return new Rejection(RejectionCode.AddressReserved, $"it is the gateway, excluded, or the first or last of {subnet.Cidr}");
         if (owners.Where(owner => owner.Block.Contains(address)).ToList() is [var (block, node), ..])
-            return new Rejection(RejectionCode.AddressHeld, $"it is in {block}, node {node}'s block");
+            return new Rejection(RejectionCode.AddressInUse, $"it is in {block}, node {node}'s block");
         return quarantined.FirstOrDefault(r => r.Key.Contains(address) && r.Value.Uid != nodeUid) is { Value: not null, Key: var released }
-            ? new Rejection(RejectionCode.AddressHeld, $"it is in {released}, which another node released and is still quarantined: try again later")
+            ? new Rejection(RejectionCode.AddressInUse, $"it is in {released}, which another node released and is still quarantined: try again later")
             : null;
     }
 
@@ -57,7 +57,7 @@ public sealed class AddressSpace(ImmutableArray<NetworkSubnet> subnets, IEnumera
     private IEnumerable<Cidr> UnusedBlocks(NetworkSubnet subnet)
     {
         var taken = owners.Select(owner => owner.Block).Concat(BlocksWith(subnet, claimed.Concat(quarantined.Keys.Select(block => block.Network)))).ToHashSet();
-        for (UInt128 i = 0; i < subnet.Blocks(); i++)
+        for (UInt128 i = 0; i < subnet.BlockCount(); i++)
         {
             var block = subnet.Cidr.Subnet(subnet.BlockPrefixLength, i);
             // Excluded ranges are skipped as a whole, so the search ends long before the end of an IPv6 subnet.
@@ -73,7 +73,7 @@ public sealed class AddressSpace(ImmutableArray<NetworkSubnet> subnets, IEnumera
         var assigned = owners.Where(owner => subnet.Cidr.Contains(owner.Block)).ToList();
         var released = quarantined.Keys.Count(block => IsBlockOf(subnet, block));
         var withClaims = BlocksWith(subnet, claimed).Except(quarantined.Keys).Except(assigned.Select(owner => owner.Block)).Count();
-        return string.Create(CultureInfo.InvariantCulture, $"no free /{subnet.BlockPrefixLength} in {subnet.Cidr}: {assigned.Count} of {subnet.Blocks()} blocks at ")
+        return string.Create(CultureInfo.InvariantCulture, $"no free /{subnet.BlockPrefixLength} in {subnet.Cidr}: {assigned.Count} of {subnet.BlockCount()} blocks at ")
             + (assigned.Count == 0 ? "no node" : ListNodes([.. assigned.Select(owner => owner.Node).Distinct().Order()]))
             + (released == 0 ? "" : string.Create(CultureInfo.InvariantCulture, $", {released} are quarantined"))
             + (withClaims == 0 ? "" : string.Create(CultureInfo.InvariantCulture, $", {withClaims} have claimed addresses"))

@@ -23,8 +23,8 @@ public sealed class ClusterEntities : IAsyncDisposable
     private readonly string _cluster;
     private readonly int _keepEvents;
     private readonly Func<bool> _mayRetry;
-    private readonly NodeOrigins _origins;
-    private readonly bool _readsFirst;
+    private readonly NodeEventOrigins _origins;
+    private readonly bool _refreshFirst;
     private readonly List<ClusterEntity> _shared;
     private readonly Dictionary<string, ClusterEntity> _features = new(StringComparer.Ordinal);
     private readonly SortedDictionary<PersistenceId, ClusterEntity<VtepMesh.State>> _meshes = [];
@@ -37,7 +37,7 @@ public sealed class ClusterEntities : IAsyncDisposable
     /// incarnations start again.
     /// </param>
     /// <param name="mayRetry">Called after a write conflict: whether this agent may retry the command. Null always retries.</param>
-    public ClusterEntities(EntityHost agentHost, string supervisor, IClusterStore store, string cluster, StreamRules rules, NodeRef writer, long incarnation,
+    public ClusterEntities(EntityHost agentHost, string supervisor, IClusterStore store, string cluster, ClusterStreamSettings rules, NodeRef writer, long incarnation,
         Func<bool>? mayRetry = null)
     {
         (_store, _cluster, _keepEvents, _mayRetry) = (store, cluster, rules.KeepEvents, mayRetry ?? (static () => true));
@@ -50,11 +50,11 @@ public sealed class ClusterEntities : IAsyncDisposable
         };
         _host = agentHost.StartSecondary(supervisor, rules.Catalog, options);
         // The leader need not read before each command, because it watches the streams.
-        _readsFirst = supervisor != Singletons;
-        Membership = new(_host, Fabric.Cluster.Membership.Id(cluster), _readsFirst, new Membership().Initial);
-        PodCidr = new(_host, Fabric.Cluster.PodCidr.Id(cluster), _readsFirst, new PodCidr().Initial);
+        _refreshFirst = supervisor != Singletons;
+        Membership = new(_host, Fabric.Cluster.Membership.Id(cluster), _refreshFirst, new Membership().Initial);
+        PodCidr = new(_host, Fabric.Cluster.PodCidr.Id(cluster), _refreshFirst, new PodCidr().Initial);
         _shared = [Membership, PodCidr];
-        _origins = new NodeOrigins(() => Membership.State);
+        _origins = new NodeEventOrigins(() => Membership.State);
         Register(new Membership(), members => members.EventLevel, _ => Membership);
         Register(new PodCidr(), _ => Membership.State.EventLevel, _ => PodCidr);
         Register(new VtepMesh(), _ => Membership.State.EventLevel, Mesh);
@@ -65,7 +65,7 @@ public sealed class ClusterEntities : IAsyncDisposable
     public ClusterEntity<PodCidr.State> PodCidr { get; }
 
     /// <summary>Called for each event that these actors have written.</summary>
-    internal event Action<PersistenceId, IEvent>? Written;
+    internal event Action<PersistenceId, IEvent>? EventWritten;
 
     /// <summary>The entities in use whose streams any agent may write.</summary>
     public IEnumerable<ClusterEntity> Shared => [.. _shared, .. _meshes.Values];
@@ -74,12 +74,12 @@ public sealed class ClusterEntities : IAsyncDisposable
     public IEnumerable<ClusterEntity> All => Shared.Union(_features.Values.Where(entity => entity.IsUsed));
 
     /// <summary>The entity of a feature's stream.</summary>
-    public ClusterEntity<TState> Of<TState>(ClusterStream<TState> stream)
+    public ClusterEntity<TState> Get<TState>(ClusterStream<TState> stream)
         where TState : class
     {
-        if (_features.TryGetValue(stream.Entity.Kind, out var known))
-            return (ClusterEntity<TState>)known;
-        var entity = new ClusterEntity<TState>(_host, stream.Id(_cluster), _readsFirst, stream.Entity.Initial);
+        if (_features.TryGetValue(stream.Entity.Kind, out var existing))
+            return (ClusterEntity<TState>)existing;
+        var entity = new ClusterEntity<TState>(_host, stream.Id(_cluster), _refreshFirst, stream.Entity.Initial);
         Register(stream.Entity, _ => Math.Max(stream.MinEventLevel, Membership.State.EventLevel), _ => entity);
         _features.Add(stream.Entity.Kind, entity);
         if (stream.IsShared)
@@ -91,12 +91,12 @@ public sealed class ClusterEntities : IAsyncDisposable
     public ClusterEntity<VtepMesh.State> Mesh(PersistenceId id)
     {
         if (!_meshes.TryGetValue(id, out var mesh))
-            _meshes[id] = mesh = new(_host, id, _readsFirst, new VtepMesh().Initial);
+            _meshes[id] = mesh = new(_host, id, _refreshFirst, new VtepMesh().Initial);
         return mesh;
     }
 
     /// <summary>Drops the cached state of a deleted mesh.</summary>
-    public void Forget(PersistenceId mesh) => _meshes.Remove(mesh);
+    public void EvictMesh(PersistenceId mesh) => _meshes.Remove(mesh);
 
     /// <summary>Stops the actors, and returns when the last one has stopped.</summary>
     public async ValueTask DisposeAsync() => await _host.StopAsync();
@@ -107,8 +107,8 @@ public sealed class ClusterEntities : IAsyncDisposable
             KeepEvents = _keepEvents,
             MayRetry = _mayRetry,
             Origins = _origins,
-            OnWritten = (id, e) => Written?.Invoke(id, e),
+            OnWritten = (id, e) => EventWritten?.Invoke(id, e),
             EventLevel = eventLevel,
-            OnState = (id, state, sequenceNr) => find(id).SetState(state, sequenceNr),
+            OnStateChanged = (id, state, sequenceNr) => find(id).SetState(state, sequenceNr),
         });
 }

@@ -9,9 +9,9 @@ public abstract class ClusterEntity
     /// <summary>An older command is probably obsolete. Each store call times out much sooner.</summary>
     private static readonly TimeSpan AskTimeout = TimeSpan.FromMinutes(2);
 
-    private readonly bool _readsFirst;
+    private readonly bool _refreshFirst;
 
-    private protected ClusterEntity(EntityHost host, PersistenceId id, bool readsFirst) => (Host, Id, _readsFirst) = (host, id, readsFirst);
+    private protected ClusterEntity(EntityHost host, PersistenceId id, bool refreshFirst) => (Host, Id, _refreshFirst) = (host, id, refreshFirst);
 
     public PersistenceId Id { get; }
 
@@ -31,7 +31,7 @@ public abstract class ClusterEntity
     /// <returns>Unavailable if the store does not respond, write conflicts persist, or the stream has unknown events.</returns>
     /// <exception cref="OperationCanceledException">The command is not retried, but may have been executed.</exception>
     public Task<AskResult> AskAsync(ICommand command, CancellationToken cancellationToken, ObjectRef? objectRef = null) =>
-        AskAsync(command, _readsFirst, objectRef, cancellationToken);
+        AskAsync(command, _refreshFirst, objectRef, cancellationToken);
 
     /// <summary>Reads the events that were appended since the last read.</summary>
     /// <returns>Replied, or Unavailable with the reason why the stream can't be read.</returns>
@@ -43,8 +43,8 @@ public abstract class ClusterEntity
         IsUsed = true;
         var answer = new TaskCompletionSource<AskResult>(TaskCreationOptions.RunContinuationsAsynchronously);
         var context = new AskContext(CorrelationId.None, AskTimeout, null, objectRef) { RefreshFirst = catchUp };
-        var asker = Host.Ask(Id, command, context, result => answer.TrySetResult(result));
-        using var cancelled = cancellationToken.Register(() => asker.Cancel());
+        var pendingAsk = Host.Ask(Id, command, context, result => answer.TrySetResult(result));
+        using var cancelled = cancellationToken.Register(() => pendingAsk.Cancel());
         var result = await answer.Task;
         cancellationToken.ThrowIfCancellationRequested();
         StallReason = result is AskResult.Unavailable { NeedsNewerVersion: true } stalled ? stalled.Reason : null;
@@ -56,14 +56,14 @@ public abstract class ClusterEntity
 public sealed class ClusterEntity<TState> : ClusterEntity
     where TState : class
 {
-    internal ClusterEntity(EntityHost host, PersistenceId id, bool readsFirst, TState initial)
-        : base(host, id, readsFirst) => State = initial;
+    internal ClusterEntity(EntityHost host, PersistenceId id, bool refreshFirst, TState initial)
+        : base(host, id, refreshFirst) => State = initial;
 
     /// <summary>The actor's latest state.</summary>
     public TState State { get; private set; }
 
     /// <summary>Gives the actor a state that this node has already read from the stream, so that it need not download a large snapshot.</summary>
-    public void Seed(TState state, long sequenceNr, Hlc hlc) => Host.Seed(Id, state, sequenceNr, hlc);
+    public void Seed(TState state, long sequenceNr, Hlc hlc) => Host.SeedState(Id, state, sequenceNr, hlc);
 
     internal void SetState(TState state, long sequenceNr) => (State, SequenceNr) = (state, sequenceNr);
 }

@@ -18,7 +18,7 @@ public sealed class FollowedStream<TState>(string name, IEntity<TState> entity, 
 
     public IEntity<TState> Entity => entity;
 
-    public (string Manifest, JsonTypeInfo Json) Stored => (_manifest, json);
+    public (string Manifest, JsonTypeInfo Json) SnapshotFormat => (_manifest, json);
 
     public int SizeOf(TState state) => size(state);
 

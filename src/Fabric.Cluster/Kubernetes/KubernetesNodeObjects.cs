@@ -55,7 +55,7 @@ public sealed class KubernetesNodeObjects(IKubernetesApi api, TimeProvider time,
         {
             await foreach (var network in api.ListAllAsync(NodeNetworkObject.Resource, ObjectQuery.All, PageSize, cancellationToken))
             {
-                if (network.Status is not { PodCIDRs.IsDefault: false } status || NodeName.Fault(network.Metadata.Name!) is not null)
+                if (network.Status is not { PodCIDRs.IsDefault: false } status || NodeName.Validate(network.Metadata.Name!) is not null)
                     continue;
                 foreach (var text in status.PodCIDRs)
                 {
@@ -88,7 +88,7 @@ public sealed class KubernetesNodeObjects(IKubernetesApi api, TimeProvider time,
 
     private static NodeObservation? Observe(NodeObject node, ILogger log)
     {
-        if (node.Metadata is not { Name: { } name, Uid: { } uid } || NodeName.Fault(name) is not null)
+        if (node.Metadata is not { Name: { } name, Uid: { } uid } || NodeName.Validate(name) is not null)
             return null;
         var cidrs = ImmutableArray.CreateBuilder<Cidr>();
         foreach (var text in node.Spec?.PodCIDRs ?? [])
@@ -100,7 +100,7 @@ public sealed class KubernetesNodeObjects(IKubernetesApi api, TimeProvider time,
         }
         return new NodeObservation(new NodeName(name), uid, cidrs.ToImmutable())
         {
-            Addresses = node.AddressesOfNode(),
+            Addresses = node.IpAddresses(),
             Labels = node.Metadata.Labels,
             IsOutOfService = node.HasTaint(NodeObject.OutOfServiceTaint),
         };

@@ -64,7 +64,7 @@ internal sealed class NodeNetworkMarker(IKubernetesApi api, TimeProvider time, I
         }
         catch (KubernetesException e)
         {
-            if (_failures.Begin())
+            if (_failures.RecordFailure())
                 log.LogWarning("the NodeNetworks of unreachable agents can't be updated: {Reason}", e.Message);
             return false;
         }

@@ -6,7 +6,7 @@ internal sealed class FailureStreak
     private bool _isFailing;
 
     /// <summary>Records a failure, and returns whether it is the first since <see cref="Reset"/>.</summary>
-    public bool Begin()
+    public bool RecordFailure()
     {
         var isFirst = !_isFailing;
         _isFailing = true;

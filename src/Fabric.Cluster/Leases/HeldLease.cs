@@ -27,12 +27,12 @@ internal sealed class HeldLease(IClusterStore store, string name, TimeSpan durat
     /// True while no observer can consider the lease expired. Observers count from when they see a write, and the holder from before it began. A third of
     /// the duration is a margin for clock drift.
     /// </summary>
-    public bool IsSurelyHeld => SinceConfirmed < Duration * 2 / 3;
+    public bool IsWithinRenewDeadline => SinceConfirmed < Duration * 2 / 3;
 
     /// <summary>Sets the version that the next write expects, when the caller has read the lease itself.</summary>
-    public void Expect(long version) => Version = version;
+    public void SetExpectedVersion(long version) => Version = version;
 
-    public async Task<HoldOutcome> PutAsync(ReadOnlyMemory<byte> value, CancellationToken cancellationToken)
+    public async Task<LeaseAcquireResult> PutAsync(ReadOnlyMemory<byte> value, CancellationToken cancellationToken)
     {
         for (var attempt = 0; ; attempt++)
         {
@@ -41,16 +41,16 @@ internal sealed class HeldLease(IClusterStore store, string name, TimeSpan durat
             {
                 case LeaseOutcome.Done done:
                     (Version, _confirmedAt, _isHeld) = (done.Version, began, true);
-                    return new HoldOutcome.Held();
+                    return new LeaseAcquireResult.Held();
                 case LeaseOutcome.Conflict { Current: { } current } when isOwn(current):
                     Version = current.Version;
                     if (attempt == MaxConflictRetries)
-                        return new HoldOutcome.Unknown("the write kept conflicting with another client that modifies the lease");
+                        return new LeaseAcquireResult.Unknown("the write kept conflicting with another client that modifies the lease");
                     break;
                 case LeaseOutcome.Conflict conflict:
-                    return new HoldOutcome.Taken(conflict.Current);
+                    return new LeaseAcquireResult.LeaseLost(conflict.Current);
                 case LeaseOutcome.Unknown unknown:
-                    return new HoldOutcome.Unknown(unknown.Reason);
+                    return new LeaseAcquireResult.Unknown(unknown.Reason);
                 case var other:
                     throw new InvariantBrokenException($"unexpected lease outcome {other}");
             }
@@ -79,16 +79,16 @@ internal sealed class HeldLease(IClusterStore store, string name, TimeSpan durat
 }
 
 /// <summary>The outcome of acquiring or renewing a lease.</summary>
-internal abstract record HoldOutcome
+internal abstract record LeaseAcquireResult
 {
-    private HoldOutcome()
+    private LeaseAcquireResult()
     {
     }
 
-    public sealed record Held : HoldOutcome;
+    public sealed record Held : LeaseAcquireResult;
 
     /// <param name="Current">Null if the lease was deleted.</param>
-    public sealed record Taken(Lease? Current) : HoldOutcome;
+    public sealed record LeaseLost(Lease? Current) : LeaseAcquireResult;
 
-    public sealed record Unknown(string Reason) : HoldOutcome;
+    public sealed record Unknown(string Reason) : LeaseAcquireResult;
 }

@@ -20,8 +20,8 @@ public sealed record Lease(string Name, long Version, TimeSpan Duration, ReadOnl
 public sealed record LeaseChange(string Name, Lease? Lease);
 
 /// <summary>The leases that changed, each once, with its newest content.</summary>
-/// <param name="IsComplete">Whether this is a full listing, so that an unlisted lease does not exist.</param>
-public sealed record LeaseChanges(bool IsComplete, ImmutableArray<LeaseChange> Changes);
+/// <param name="IsFullList">Whether this is a full listing, so that an unlisted lease does not exist.</param>
+public sealed record LeaseChanges(bool IsFullList, ImmutableArray<LeaseChange> Changes);
 
 /// <summary>The outcome of writing or deleting a lease.</summary>
 public abstract record LeaseOutcome

@@ -1,11 +1,11 @@
 using Fabric.Messages;
-using static Fabric.Cluster.SingletonTerm;
+using static Fabric.Cluster.LeaderTerm;
 
 namespace Fabric.Cluster;
 
 /// <summary>Runs on the leader, and deletes or shortens the leases that nodes no longer renew.</summary>
 /// <param name="reachability">Null if the agents form no Akka cluster.</param>
-internal sealed class LeaseCleaner(SingletonTerm term, IClusterStore store, NodeLeases leases, NodeName self, ReachableAgents? reachability)
+internal sealed class LeaseCleaner(LeaderTerm term, IClusterStore store, NodeLeases leases, NodeName self, ReachableAgents? reachability)
 {
     /// <summary>The shortest lease duration that all stores support.</summary>
     private static readonly TimeSpan s_minDuration = TimeSpan.FromSeconds(1);
@@ -23,7 +23,7 @@ internal sealed class LeaseCleaner(SingletonTerm term, IClusterStore store, Node
                 || record.Incarnation > former.Incarnation)
                 continue;
             if (await store.DeleteLeaseAsync(lease.Name, lease.Version, cancellationToken) is LeaseOutcome.Unknown unknown)
-                term.Report($"lease {lease.Name} of a removed node could not be deleted: {unknown.Reason}");
+                term.ReportFault($"lease {lease.Name} of a removed node could not be deleted: {unknown.Reason}");
         }
     }
 
@@ -45,11 +45,11 @@ internal sealed class LeaseCleaner(SingletonTerm term, IClusterStore store, Node
                 || reachability.UnreachableFor(record.Node) is not { } unreachableFor)
                 continue;
             if (unreachableFor < timeout)
-                next = Sooner(next, timeout - unreachableFor);
+                next = MinDelay(next, timeout - unreachableFor);
             // A conflict means that the lease has changed, so it is evaluated again.
             else if (await store.PutLeaseAsync(lease.Name, (record with { IsSilent = true }).Encode(), s_minDuration, lease.Version, cancellationToken)
                 is LeaseOutcome.Unknown)
-                next = Sooner(next, RetryAfter);
+                next = MinDelay(next, RetryAfter);
         }
         return next;
     }

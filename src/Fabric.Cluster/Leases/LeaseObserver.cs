@@ -14,15 +14,15 @@ internal sealed class LeaseObserver(TimeProvider time)
 {
     private readonly Lock _gate = new();
     private readonly SortedDictionary<string, Entry> _leases = new(StringComparer.Ordinal);
-    private bool _isReady;
+    private bool _hasSynced;
 
     /// <summary>Whether it has seen a complete listing, and nothing has been missed since.</summary>
-    public bool IsReady
+    public bool HasSynced
     {
         get
         {
             lock (_gate)
-                return _isReady;
+                return _hasSynced;
         }
     }
 
@@ -32,16 +32,16 @@ internal sealed class LeaseObserver(TimeProvider time)
         var now = time.GetTimestamp();
         lock (_gate)
         {
-            var hasChanged = !_isReady;
-            if (changes.IsComplete)
+            var hasChanged = !_hasSynced;
+            if (changes.IsFullList)
             {
                 var listed = changes.Changes.Select(c => c.Name).ToHashSet(StringComparer.Ordinal);
                 foreach (var name in _leases.Keys.Where(k => !listed.Contains(k)).ToList())
                     _leases.Remove(name);
-                _isReady = true;
+                _hasSynced = true;
             }
             foreach (var (name, lease) in changes.Changes)
-                hasChanged |= Apply(name, lease, changes.IsComplete, now);
+                hasChanged |= Apply(name, lease, changes.IsFullList, now);
             return hasChanged;
         }
     }
@@ -50,7 +50,7 @@ internal sealed class LeaseObserver(TimeProvider time)
     public void Invalidate()
     {
         lock (_gate)
-            _isReady = false;
+            _hasSynced = false;
     }
 
     public ImmutableArray<ObservedLease> Snapshot()
@@ -76,14 +76,14 @@ internal sealed class LeaseObserver(TimeProvider time)
         }
     }
 
-    private bool Apply(string name, Lease? lease, bool complete, long now)
+    private bool Apply(string name, Lease? lease, bool isFullList, long now)
     {
         if (lease is null)
             return _leases.Remove(name);
         var before = _leases.GetValueOrDefault(name);
         // A lease that appears during a watch was written just now; one in a first listing may be old.
-        var renewed = before is null ? !complete : IsRenewed(before.Lease, lease);
-        if (before is not null && !renewed && !complete)
+        var renewed = before is null ? !isFullList : IsRenewed(before.Lease, lease);
+        if (before is not null && !renewed && !isFullList)
         {
             _leases[name] = before with { Lease = lease };
             return false;
@@ -99,10 +99,10 @@ internal sealed class LeaseObserver(TimeProvider time)
 
     private LeaseLiveness LivenessOf(Entry entry, long now) =>
         time.GetElapsedTime(entry.At, now) >= entry.Lease.Duration ? LeaseLiveness.Expired
-        : entry.IsProven ? LeaseLiveness.Live
+        : entry.HasSeenRenewal ? LeaseLiveness.Live
         : LeaseLiveness.Unproven;
 
-    private sealed record Entry(Lease Lease, long At, bool IsProven);
+    private sealed record Entry(Lease Lease, long At, bool HasSeenRenewal);
 }
 
 /// <summary>A lease with its current liveness.</summary>

@@ -4,8 +4,8 @@ using Microsoft.Extensions.Logging;
 namespace Fabric.Cluster;
 
 /// <summary>Watches leases in the store, updates a <see cref="LeaseObserver"/>, and signals relevant changes.</summary>
-/// <param name="failed">Receives the reason when the watch starts to fail.</param>
-internal sealed class LeaseWatcher(IClusterStore store, string prefix, TimeProvider time, Action<string> failed)
+/// <param name="onFailure">Receives the reason when the watch starts to fail.</param>
+internal sealed class LeaseWatcher(IClusterStore store, string prefix, TimeProvider time, Action<string> onFailure)
 {
     private static readonly TimeSpan RetryAfter = TimeSpan.FromSeconds(1);
 
@@ -38,9 +38,9 @@ internal sealed class LeaseWatcher(IClusterStore store, string prefix, TimeProvi
             catch (JournalException e)
             {
                 Observer.Invalidate();
-                if (_failures.Begin())
-                    failed(e.Message);
-                await Quiet.Delay(RetryAfter, time, cancellationToken);
+                if (_failures.RecordFailure())
+                    onFailure(e.Message);
+                await NoThrow.Delay(RetryAfter, time, cancellationToken);
             }
             catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
             {

@@ -17,22 +17,22 @@ public sealed class ClusterInterfaces
         _subnets = [.. _byNode.Values.SelectMany(all => all).SelectMany(i => i.Subnets)];
         _prefixes = [.. _subnets.Select(s => (s.IsV6, s.PrefixLength)).Distinct().Order()];
         _owners = _byNode.Keys.SelectMany(n => AddressesOf(n).Select(a => (Node: n, Address: a))).ToLookup(o => o.Address, o => o.Node);
-        HasEarlierAgent = leases.Any(l => l is { Lease: { Interfaces: null, State: NodeLeaseState.Up }, Liveness: not LeaseLiveness.Expired });
+        HasLegacyAgent = leases.Any(l => l is { Lease: { Interfaces: null, State: NodeLeaseState.Up }, Liveness: not LeaseLiveness.Expired });
     }
 
     /// <summary>Whether a running agent is of a release that publishes no interfaces.</summary>
-    public bool HasEarlierAgent { get; }
+    public bool HasLegacyAgent { get; }
 
     public IEnumerable<Cidr> Subnets => _subnets.Order();
 
     /// <summary>The network and IPv4 broadcast addresses of the subnets. Point-to-point subnets have neither (RFC 3021, RFC 6164).</summary>
-    public ImmutableSortedSet<IpAddress> Reserved =>
+    public ImmutableSortedSet<IpAddress> ReservedAddresses =>
         [.. _subnets.Where(s => s.Size > 2).SelectMany(s => s.IsV6 ? [s.Network] : new[] { s.Network, s.Last })];
 
     /// <returns>Null if the node has not published them.</returns>
-    public ImmutableArray<NodeInterface>? Of(NodeName node) => _byNode.TryGetValue(node, out var interfaces) ? interfaces : null;
+    public ImmutableArray<NodeInterface>? InterfacesOf(NodeName node) => _byNode.TryGetValue(node, out var interfaces) ? interfaces : null;
 
-    public IEnumerable<IpAddress> AddressesOf(NodeName node) => (Of(node) ?? []).SelectMany(i => i.Addresses).Distinct();
+    public IEnumerable<IpAddress> AddressesOf(NodeName node) => (InterfacesOf(node) ?? []).SelectMany(i => i.Addresses).Distinct();
 
     /// <summary>The addresses that only this node has. That excludes, for example, the address of a container runtime's bridge.</summary>
     public IEnumerable<IpAddress> UniqueAddressesOf(NodeName node) => AddressesOf(node).Where(a => _owners[a].Count() == 1);

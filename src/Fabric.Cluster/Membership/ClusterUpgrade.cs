@@ -12,7 +12,7 @@ internal static class ClusterUpgrade
     {
         if (state.EventLevel >= upgrade.Level)
             return Decision.AcceptAndReply(new Reply.Done());
-        var lagging = state.LaggingBehind(upgrade.Level).ToList();
+        var lagging = state.UpgradeBlockers(upgrade.Level).ToList();
         return lagging.Count > 0
             ? Decision.Reject(RejectionCode.UpgradePending,
                 $"the upgrade can't be final yet, because of {Abbreviate(lagging)}. Upgrade and start their agents, "
@@ -21,12 +21,12 @@ internal static class ClusterUpgrade
     }
 
     /// <summary>Rejects an agent that can't read the cluster's event format, even if its lease is live. Its node keeps its allocations.</summary>
-    public static void Refuse(Member? member, NodeLeaseRecord lease, ImmutableArray<IEvent>.Builder events, DateTimeOffset at)
+    public static void RejectOutdatedAgent(Member? member, NodeLeaseRecord lease, ImmutableArray<IEvent>.Builder events, DateTimeOffset at)
     {
         // The outdated agent's lease has replaced the member's. It has another uid if the node was reinstalled.
         if (member is null || (member.Uid == lease.Uid && member.Incarnation >= lease.Incarnation))
             return;
-        var reason = Outdated(lease.Version);
+        var reason = OutdatedAgentMessage(lease.Version);
         if (member.Reason != reason)
             events.Add(new MembershipEvent.MemberUnreachable(member.Node, member.Incarnation, reason, at));
     }
@@ -34,24 +34,24 @@ internal static class ClusterUpgrade
     /// <summary>Updates the highest format level that all members can read, after one member has changed.</summary>
     public static State TrackLevel(State before, State after, NodeName changed, DateTimeOffset at)
     {
-        var (was, now) = (before.Members.GetValueOrDefault(changed)?.EventLevel, after.Members.GetValueOrDefault(changed)?.EventLevel);
+        var (oldLevel, newLevel) = (before.Members.GetValueOrDefault(changed)?.EventLevel, after.Members.GetValueOrDefault(changed)?.EventLevel);
         // Only a member that was at the minimum or is now below it can change it. This avoids scanning thousands of members for each event.
-        if (before.ReadByAll is { } all && (was == now || (was != all.Level && !(now < all.Level))))
+        if (before.ReadByAll is { } common && (oldLevel == newLevel || (oldLevel != common.Level && !(newLevel < common.Level))))
             return after;
         var level = after.Members.Values.Select(m => m.EventLevel).DefaultIfEmpty().Min();
         return level == before.ReadByAll?.Level ? after : after with
         {
-            ReadByAll = level == 0 ? null : new LevelReached(level, at),
+            ReadByAll = level == 0 ? null : new CommonFormatLevel(level, at),
             IsNew = before.Members.IsEmpty && before.Former.IsEmpty,
         };
     }
 
     /// <summary>What is wrong with an agent of an earlier release, and what to do.</summary>
-    public static string Outdated(string version) =>
+    public static string OutdatedAgentMessage(string version) =>
         $"its agent runs release {version}, which can't join because the cluster's upgrade is final: install the release of the other nodes";
 }
 
 /// <summary>The highest event format level that all members can read.</summary>
 /// <param name="Level">See <see cref="FormatLevel"/>.</param>
 /// <param name="Since">By the clock of the node that observed it.</param>
-public sealed record LevelReached(int Level, DateTimeOffset Since);
+public sealed record CommonFormatLevel(int Level, DateTimeOffset Since);

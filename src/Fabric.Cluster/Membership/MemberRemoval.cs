@@ -11,7 +11,7 @@ internal static class MemberRemoval
     public static Decision Drain(State state, Command.Drain drain, DateTimeOffset at)
     {
         if (!state.Members.TryGetValue(drain.Node, out var member))
-            return Unknown(state, drain.Node, null);
+            return RejectUnknownNode(state, drain.Node, null);
         if (member.IsDrained == drain.IsDrained)
             return Decision.AcceptAndReply(new Reply.Done());
         var drained = new MembershipEvent.MemberDrained(member.Node, member.Uid, drain.IsDrained, drain.Reason, at);
@@ -33,7 +33,7 @@ internal static class MemberRemoval
             : null;
         var former = state.Former.Values.Where(f => f.Node == remove.Node && (remove.Uid ?? f.Uid) == f.Uid).ToList();
         if (member is null && former.Count == 0)
-            return Unknown(state, remove.Node, remove.Uid);
+            return RejectUnknownNode(state, remove.Node, remove.Uid);
         if (member is { State: not (MemberState.Unreachable or MemberState.Down) } && !remove.IsForced)
             return Decision.Reject(RejectionCode.NodeUp, StillUpMessage(member, former));
         var events = ImmutableArray.CreateBuilder<IEvent>();
@@ -44,27 +44,27 @@ internal static class MemberRemoval
                 member.Node, member.Uid, LastIncarnation(member.Uid, member.Incarnation), FreesCidrs: true, remove.Reason, at));
             freed.Add(member.Ref);
         }
-        foreach (var gone in former)
+        foreach (var removed in former)
         {
-            if (!gone.FreesCidrs)
+            if (!removed.FreesCidrs)
                 events.Add(new MembershipEvent.MemberRemoved(
-                    gone.Node, gone.Uid, LastIncarnation(gone.Uid, gone.Incarnation), FreesCidrs: true, remove.Reason, at));
-            freed.Add(gone.Ref);
+                    removed.Node, removed.Uid, LastIncarnation(removed.Uid, removed.Incarnation), FreesCidrs: true, remove.Reason, at));
+            freed.Add(removed.Ref);
         }
         return new Decision.Accepted(events.ToImmutable(), new Reply.Removed(freed.ToImmutable()));
 
         long LastIncarnation(string uid, long known) => remove.Lease is { } lease && lease.Uid == uid ? Math.Max(known, lease.Incarnation) : known;
     }
 
-    public static Decision RemoveSilent(State state, Command.RemoveSilent silent, DateTimeOffset at)
+    public static Decision RemoveUnresponsive(State state, Command.RemoveUnresponsive command, DateTimeOffset at)
     {
         var events = ImmutableArray.CreateBuilder<IEvent>();
-        foreach (var (node, incarnation) in silent.Members.Distinct().Take(MaxEventsPerCommit))
+        foreach (var (node, incarnation) in command.Members.Distinct().Take(MaxEventsPerCommit))
         {
             // Skip members that have come back meanwhile.
             if (state.Members.TryGetValue(node.Node, out var member) && member.Uid == node.Uid && member.Incarnation == incarnation
                 && member.State is (MemberState.Unreachable or MemberState.Down))
-                events.Add(new MembershipEvent.MemberRemoved(member.Node, member.Uid, incarnation, FreesCidrs: false, silent.Reason, at));
+                events.Add(new MembershipEvent.MemberRemoved(member.Node, member.Uid, incarnation, FreesCidrs: false, command.Reason, at));
         }
         return new Decision.Accepted(events.ToImmutable(), new Reply.Done());
     }
@@ -77,8 +77,8 @@ internal static class MemberRemoval
             .Select(f => (f.Ref, f.Incarnation));
         return new Decision.Accepted(
             [
-                .. members.Concat(former).Take(MaxEventsPerCommit).Select(gone => new MembershipEvent.MemberRemoved(
-                    gone.Ref.Node, gone.Ref.Uid, gone.Incarnation, FreesCidrs: true, deleted.Reason, at)),
+                .. members.Concat(former).Take(MaxEventsPerCommit).Select(removed => new MembershipEvent.MemberRemoved(
+                    removed.Ref.Node, removed.Ref.Uid, removed.Incarnation, FreesCidrs: true, deleted.Reason, at)),
             ], new Reply.Done());
     }
 
@@ -86,11 +86,11 @@ internal static class MemberRemoval
     {
         var text = $"node {member.Node} (uid {member.Uid}) is {member.State.ToString().ToLowerInvariant()}: its agent runs. "
             + "Stop the agent first, or force the removal; a running agent rejoins once it notices the removal";
-        var held = former.Where(f => !f.FreesCidrs).Select(f => f.Uid).ToList();
-        return held.Count == 0 ? text : $"{text}. Earlier nodes of this name can be removed by uid: {string.Join(", ", held)}";
+        var uidsWithCidrs = former.Where(f => !f.FreesCidrs).Select(f => f.Uid).ToList();
+        return uidsWithCidrs.Count == 0 ? text : $"{text}. Earlier nodes of this name can be removed by uid: {string.Join(", ", uidsWithCidrs)}";
     }
 
-    private static Decision Unknown(State state, NodeName node, string? uid)
+    private static Decision RejectUnknownNode(State state, NodeName node, string? uid)
     {
         var known = state.Members.IsEmpty ? "there is none" : Abbreviate([.. state.Members.Keys.Select(n => n.Value)]);
         return Decision.Reject(RejectionCode.UnknownNode,

@@ -63,7 +63,7 @@ internal static class MemberTransitions
         var lease = observation.Lease;
         if (lease.EventLevel < state.EventLevel)
         {
-            ClusterUpgrade.Refuse(member, lease, events, at);
+            ClusterUpgrade.RejectOutdatedAgent(member, lease, events, at);
             return;
         }
         var other = byUid.GetValueOrDefault(lease.Uid) is { } holder && holder.Node != lease.Node ? holder : null;

@@ -23,7 +23,7 @@ public sealed class Membership : IReplicatedEntity<Membership.State>
     public const int MaxEventsPerCommit = 1_024;
 
     /// <summary>The maximum number of former members that are kept after their CIDRs were released. The oldest are dropped.</summary>
-    public const int MaxFormer = 1_000;
+    public const int MaxFormerMembers = 1_000;
 
     public static PersistenceId Id(string cluster) => new(PersistenceKind, cluster);
 
@@ -37,7 +37,7 @@ public sealed class Membership : IReplicatedEntity<Membership.State>
         public sealed record Observe(ImmutableArray<LeaseObservation> Leases) : Command;
 
         /// <summary>Records that this node has become the leader.</summary>
-        public sealed record Lead(NodeRef Node, long Incarnation) : Command;
+        public sealed record RecordLeader(NodeRef Node, long Incarnation) : Command;
 
         /// <summary>Makes a node refuse new pods, or accept them again.</summary>
         public sealed record Drain(NodeName Node, bool IsDrained, string Reason) : Command;
@@ -51,7 +51,7 @@ public sealed class Membership : IReplicatedEntity<Membership.State>
         public sealed record Remove(NodeName Node, string? Uid, bool IsForced, string Reason, NodeLeaseRecord? Lease = null) : Command;
 
         /// <summary>Removes members that were Unreachable or Down for the removal timeout. They leave the meshes, but keep their CIDRs.</summary>
-        public sealed record RemoveSilent(ImmutableArray<SilentMember> Members, string Reason) : Command;
+        public sealed record RemoveUnresponsive(ImmutableArray<UnresponsiveMember> Members, string Reason) : Command;
 
         /// <summary>Removes members whose Node objects were deleted. The deletion confirms that the machines are gone, so their CIDRs are released.</summary>
         /// <param name="ObjectUids">The uids of the deleted Node objects. Kubernetes never reuses them.</param>
@@ -102,14 +102,14 @@ public sealed class Membership : IReplicatedEntity<Membership.State>
         }
 
         /// <summary>The highest level that all members read. Null without members, and after a snapshot of the first releases until a member changes.</summary>
-        public LevelReached? ReadByAll { get; init; }
+        public CommonFormatLevel? ReadByAll { get; init; }
 
         /// <summary>Whether <see cref="ReadByAll"/> is still the level of the cluster's first member, so that no upgrade has changed it.</summary>
         [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
         public bool IsNew { get; init; }
 
         /// <summary>The members that block finalizing an upgrade to this level, each with the reason.</summary>
-        public IEnumerable<string> LaggingBehind(int level) => Members.Values
+        public IEnumerable<string> UpgradeBlockers(int level) => Members.Values
             .Where(m => m.EventLevel < level || m.State is not (MemberState.Up or MemberState.Leaving))
             .Select(m => $"{m.Node} ({(m.EventLevel < level ? $"release {m.Version}" : m.State.ToString().ToLowerInvariant())})");
     }
@@ -123,7 +123,7 @@ public sealed class Membership : IReplicatedEntity<Membership.State>
     // The manifest includes the level, so that earlier releases refuse a snapshot that they would misread.
     public string ManifestOf(State state) => $"membership-state/{state.EventLevel}";
 
-    public bool Reads(string manifest) => Enumerable.Range(1, FormatLevel.Newest).Any(level => manifest == $"membership-state/{level}");
+    public bool CanRead(string manifest) => Enumerable.Range(1, FormatLevel.Newest).Any(level => manifest == $"membership-state/{level}");
 
     public JsonTypeInfo<State> StateJson => ClusterJson.Default.MembershipState;
 
@@ -133,13 +133,13 @@ public sealed class Membership : IReplicatedEntity<Membership.State>
     public Decision Decide(State state, ICommand command, DateTimeOffset at) => command switch
     {
         Command.Observe observe => MemberTransitions.Observe(this, state, observe.Leases, at),
-        Command.Lead lead when state.Singleton is { } now && now.NodeUid == lead.Node.Uid && now.Incarnation == lead.Incarnation =>
+        Command.RecordLeader lead when state.Singleton is { } now && now.NodeUid == lead.Node.Uid && now.Incarnation == lead.Incarnation =>
             Decision.AcceptAndReply(new Reply.Done()),
-        Command.Lead lead => Decision.AcceptAndReply(
+        Command.RecordLeader lead => Decision.AcceptAndReply(
             new Reply.Done(), new MembershipEvent.SingletonMoved(lead.Node.Node, lead.Node.Uid, lead.Incarnation, at)),
         Command.Drain drain => MemberRemoval.Drain(state, drain, at),
         Command.Remove remove => MemberRemoval.Remove(state, remove, at),
-        Command.RemoveSilent silent => MemberRemoval.RemoveSilent(state, silent, at),
+        Command.RemoveUnresponsive unresponsive => MemberRemoval.RemoveUnresponsive(state, unresponsive, at),
         Command.RemoveDeleted deleted => MemberRemoval.RemoveDeleted(state, deleted, at),
         Command.FinalizeUpgrade upgrade => ClusterUpgrade.FinalizeUpgrade(state, upgrade, at),
         _ => throw new UnreachableException(command.ToString()),
@@ -150,7 +150,7 @@ public sealed class Membership : IReplicatedEntity<Membership.State>
         MembershipEvent.MemberJoining x => ClusterUpgrade.TrackLevel(state, Join(state, new Member(x.Node, x.NodeUid, x.Incarnation,
             x.UnderlayAddresses, x.Vteps, x.Version, x.EventLevel, IsDrained: false, MemberState.Joining, "its lease appeared", x.Since, x.ObjectUid)),
             x.Node, x.Since),
-        MembershipEvent.MemberRestarted x => ClusterUpgrade.TrackLevel(state, With(state, new Member(x.Node, x.NodeUid, x.Incarnation,
+        MembershipEvent.MemberRestarted x => ClusterUpgrade.TrackLevel(state, WithMember(state, new Member(x.Node, x.NodeUid, x.Incarnation,
             x.UnderlayAddresses, x.Vteps, x.Version, x.EventLevel, state.Members.GetValueOrDefault(x.Node)?.IsDrained ?? false, MemberState.Joining,
             "its agent restarted", x.Since, x.ObjectUid)), x.Node, x.Since),
         MembershipEvent.MemberUp x => Transition(state, x.Node, MemberState.Up, x.Reason, x.Since),
@@ -158,7 +158,7 @@ public sealed class Membership : IReplicatedEntity<Membership.State>
         MembershipEvent.MemberLeaving x => Transition(state, x.Node, MemberState.Leaving, x.Reason, x.Since),
         MembershipEvent.MemberDown x => Transition(state, x.Node, MemberState.Down, x.Reason, x.Since),
         MembershipEvent.MemberDrained x => state.Members.TryGetValue(x.Node, out var member) && member.Uid == x.NodeUid
-            ? With(state, member with { IsDrained = x.IsDrained })
+            ? WithMember(state, member with { IsDrained = x.IsDrained })
             : state,
         MembershipEvent.MemberRemoved x => ClusterUpgrade.TrackLevel(state, RemoveMember(state, new FormerMember(
             x.Node, x.NodeUid, x.Incarnation, MemberState.Removed, x.FreesCidrs, x.Reason, x.Since, ObjectUidOf(state, x))), x.Node, x.Since),
@@ -190,30 +190,30 @@ public sealed class Membership : IReplicatedEntity<Membership.State>
             former = former.SetItem(before.Uid, new FormerMember(before.Node, before.Uid, before.Incarnation, MemberState.Down,
                 FreesCidrs: false, $"replaced by the node of the same name with uid {member.Uid}", member.Since, before.ObjectUid));
         }
-        return With(state with { Former = former }, member);
+        return WithMember(state with { Former = former }, member);
     }
 
-    private static State RemoveMember(State state, FormerMember gone)
+    private static State RemoveMember(State state, FormerMember removed)
     {
-        var members = state.Members.TryGetValue(gone.Node, out var member) && member.Uid == gone.Uid
-            ? state.Members.Remove(gone.Node)
+        var members = state.Members.TryGetValue(removed.Node, out var member) && member.Uid == removed.Uid
+            ? state.Members.Remove(removed.Node)
             : state.Members;
-        var former = state.Former.SetItem(gone.Uid, gone);
+        var former = state.Former.SetItem(removed.Uid, removed);
         var released = former.Values.Where(f => f.FreesCidrs).ToList();
-        foreach (var oldest in released.OrderBy(f => f.Since).Take(released.Count - MaxFormer))
+        foreach (var oldest in released.OrderBy(f => f.Since).Take(released.Count - MaxFormerMembers))
             former = former.Remove(oldest.Uid);
         return state with { Members = members, Former = former };
     }
 
-    private static string? ObjectUidOf(State state, MembershipEvent.MemberRemoved gone) =>
-        state.Members.TryGetValue(gone.Node, out var member) && member.Uid == gone.NodeUid
+    private static string? ObjectUidOf(State state, MembershipEvent.MemberRemoved removed) =>
+        state.Members.TryGetValue(removed.Node, out var member) && member.Uid == removed.NodeUid
             ? member.ObjectUid
-            : state.Former.GetValueOrDefault(gone.NodeUid)?.ObjectUid;
+            : state.Former.GetValueOrDefault(removed.NodeUid)?.ObjectUid;
 
-    private static State With(State state, Member member) => state with { Members = state.Members.SetItem(member.Node, member) };
+    private static State WithMember(State state, Member member) => state with { Members = state.Members.SetItem(member.Node, member) };
 
     private static State Transition(State state, NodeName node, MemberState to, string reason, DateTimeOffset since) =>
         state.Members.TryGetValue(node, out var member)
-            ? With(state, member with { State = to, Reason = reason, Since = since })
+            ? WithMember(state, member with { State = to, Reason = reason, Since = since })
             : state;
 }

@@ -1,27 +1,27 @@
 using System.Collections.Immutable;
 using Fabric.Actors;
-using static Fabric.Cluster.SingletonTerm;
+using static Fabric.Cluster.LeaderTerm;
 
 namespace Fabric.Cluster;
 
 /// <summary>Turns the nodes' leases into members, removes those that are gone, and finalizes an upgrade.</summary>
-internal sealed class MembershipController(SingletonTerm term, SingletonLeaseRecord self, NodeLeases observed)
+internal sealed class MembershipController(LeaderTerm term, SingletonLeaseRecord self, NodeLeases nodeLeases)
 {
     // The retry delay after a failed Kubernetes request. The other reconciliation steps do not wait for it.
     private TimeSpan? _apiRetryDelay;
 
     // The format level that all members can read, and the monotonic time at which this leader first saw it.
-    private (LevelReached Reached, long Since)? _readByAll;
+    private (CommonFormatLevel Reached, long Since)? _commonLevel;
 
     /// <summary>The time until a removal may be due without any further change.</summary>
-    public TimeSpan? NextRemoval => Sooner(_apiRetryDelay, term.Settings.RemovalAfter is { } after ? term.Silent.DueAfter(after).Next : null);
+    public TimeSpan? NextRemoval => MinDelay(_apiRetryDelay, term.Settings.RemovalAfter is { } after ? term.Unresponsive.FindTimedOut(after).Next : null);
 
     /// <returns>Null if the members are up to date; else when to try again.</returns>
     public async Task<TimeSpan?> ReconcileAsync(CancellationToken cancellationToken) =>
         term.RetryIfFailed(await term.Entities.Membership.AskAsync(
-            new Membership.Command.Lead(new NodeRef(self.Node, self.Uid), self.Incarnation), cancellationToken))
+            new Membership.Command.RecordLeader(new NodeRef(self.Node, self.Uid), self.Incarnation), cancellationToken))
         ?? await ObserveAsync(cancellationToken)
-        ?? await RemoveSilentAsync(cancellationToken)
+        ?? await RemoveUnresponsiveAsync(cancellationToken)
         ?? await RemoveDeletedAsync(cancellationToken);
 
     /// <summary>Finalizes an upgrade once all members have run the release for long enough. An unreachable member delays it.</summary>
@@ -35,14 +35,14 @@ internal sealed class MembershipController(SingletonTerm term, SingletonLeaseRec
         var members = term.Members;
         if (term.Settings.FinalizeAfter is not { } after || members.ReadByAll is not { } reached || reached.Level <= members.EventLevel)
             return null;
-        if (_readByAll?.Reached != reached)
-            _readByAll = (reached, term.Time.GetTimestamp());
-        var (wallElapsed, termElapsed) = (term.Time.GetUtcNow() - reached.Since, term.Time.GetElapsedTime(_readByAll.Value.Since));
+        if (_commonLevel?.Reached != reached)
+            _commonLevel = (reached, term.Time.GetTimestamp());
+        var (wallElapsed, termElapsed) = (term.Time.GetUtcNow() - reached.Since, term.Time.GetElapsedTime(_commonLevel.Value.Since));
         var isNeeded = members.IsNew && term.NeedsNewestFormat;
         if (!isNeeded && after - (wallElapsed > termElapsed ? wallElapsed : termElapsed) is var left && left > TimeSpan.Zero)
             return left;
         // An unreachable member may come back with the previous release.
-        if (members.LaggingBehind(reached.Level).Any())
+        if (members.UpgradeBlockers(reached.Level).Any())
             return null;
         var reason = isNeeded ? "the cluster is new, and uses a feature that needs this format" : $"all nodes have run its release for {after.TotalHours:0.##} h";
         var finalize = new Membership.Command.FinalizeUpgrade(self.Node, reached.Level, reason);
@@ -54,7 +54,7 @@ internal sealed class MembershipController(SingletonTerm term, SingletonLeaseRec
         while (true)
         {
             var leases = ImmutableArray.CreateBuilder<LeaseObservation>();
-            foreach (var (lease, liveness, record) in observed.Snapshot())
+            foreach (var (lease, liveness, record) in nodeLeases.Snapshot())
             {
                 if (record is not null && NodeLeaseRecord.LeaseName(record.Node) == lease.Name)
                 {
@@ -62,7 +62,7 @@ internal sealed class MembershipController(SingletonTerm term, SingletonLeaseRec
                     ReportOutdated(leases[^1]);
                 }
                 else
-                    term.Report($"this release can't parse lease {lease.Name}; check which release its node runs");
+                    term.ReportFault($"this release can't parse lease {lease.Name}; check which release its node runs");
             }
             term.Interfaces = new ClusterInterfaces(leases);
             switch (await term.Entities.Membership.AskAsync(new Membership.Command.Observe(leases.ToImmutable()), cancellationToken))
@@ -72,7 +72,7 @@ internal sealed class MembershipController(SingletonTerm term, SingletonLeaseRec
                 case AskResult.Replied:
                     break;
                 case var other:
-                    return term.Failed(other);
+                    return term.ReportAndRequeue(other);
             }
         }
     }
@@ -82,20 +82,20 @@ internal sealed class MembershipController(SingletonTerm term, SingletonLeaseRec
     {
         if (observation is { Liveness: not LeaseLiveness.Expired, Lease: { State: NodeLeaseState.Up } lease }
             && lease.EventLevel < term.Members.EventLevel)
-            term.Report($"node {lease.Node} is rejected: {ClusterUpgrade.Outdated(lease.Version)}");
+            term.ReportFault($"node {lease.Node} is rejected: {ClusterUpgrade.OutdatedAgentMessage(lease.Version)}");
     }
 
-    private async Task<TimeSpan?> RemoveSilentAsync(CancellationToken cancellationToken)
+    private async Task<TimeSpan?> RemoveUnresponsiveAsync(CancellationToken cancellationToken)
     {
         if (term.Settings.RemovalAfter is not { } after)
             return null;
-        term.Silent.Update(term.Members);
-        while (term.Silent.DueAfter(after).Due is { IsEmpty: false } due)
+        term.Unresponsive.Update(term.Members);
+        while (term.Unresponsive.FindTimedOut(after).Due is { IsEmpty: false } due)
         {
-            var remove = new Membership.Command.RemoveSilent(due, $"silent for {after:g}, as --removal-after says");
+            var remove = new Membership.Command.RemoveUnresponsive(due, $"silent for {after:g}, as --removal-after says");
             if (term.RetryIfFailed(await term.Entities.Membership.AskAsync(remove, cancellationToken)) is { } retry)
                 return retry;
-            term.Silent.Update(term.Members);
+            term.Unresponsive.Update(term.Members);
         }
         return null;
     }

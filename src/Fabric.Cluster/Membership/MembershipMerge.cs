@@ -5,8 +5,8 @@ internal static class MembershipMerge
 {
     public static Membership.State Merge(StateMerge<Membership.State> merge)
     {
-        var former = merge.Entries(s => s.Former);
-        var members = merge.Entries(s => s.Members, member => [member.Uid]);
+        var former = merge.MergeEntries(s => s.Former);
+        var members = merge.MergeEntries(s => s.Members, member => [member.Uid]);
         members = members.RemoveRange(members.Values.Where(m => former.GetValueOrDefault(m.Uid)?.Incarnation >= m.Incarnation).Select(m => m.Node));
 
         // A restore also loses the Node objects that were created after the backup. Their absence does not mean that the machines are gone,

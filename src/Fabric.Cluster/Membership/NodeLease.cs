@@ -20,7 +20,7 @@ public sealed class NodeLease(
 
     private readonly ChangeSignal _renewalRequested = new();
     private ImmutableArray<NodeInterface>? _interfaces;
-    private HeldLease? _held;
+    private HeldLease? _lease;
     private bool _isRenewalDue;
 
     // The incarnation of a write with unknown outcome. It must not be reused: other nodes may have seen it, even if the lease is gone now.
@@ -53,7 +53,7 @@ public sealed class NodeLease(
     public Action<string>? Interrupted { get; init; }
 
     /// <summary>Puts the node's interfaces into the lease, which is then renewed at once.</summary>
-    public void Publish(ImmutableArray<NodeInterface> interfaces)
+    public void PublishInterfaces(ImmutableArray<NodeInterface> interfaces)
     {
         if (_interfaces == interfaces)
             return;
@@ -88,7 +88,7 @@ public sealed class NodeLease(
             {
                 var seen = watcher.Changed.Count;
                 var wait = watcher.Observer.NextExpiry();
-                if (watcher.Observer.IsReady && FindConflict(watcher.Observer) is null)
+                if (watcher.Observer.HasSynced && FindConflict(watcher.Observer) is null)
                 {
                     if (await TryAcquireAsync(watcher.Observer, cancellationToken) is { } taken)
                         return taken;
@@ -126,14 +126,14 @@ public sealed class NodeLease(
 
     /// <summary>Renews the lease until cancelled, or until another agent takes it.</summary>
     /// <exception cref="InvalidOperationException">The lease has not been acquired.</exception>
-    public async Task<NodeLeaseEnd> RunAsync(CancellationToken cancellationToken)
+    public async Task<LeaseRenewalResult> RunAsync(CancellationToken cancellationToken)
     {
-        var held = _held ?? throw new InvalidOperationException($"node {identity.Node} has no lease yet to renew");
+        var held = _lease ?? throw new InvalidOperationException($"node {identity.Node} has no lease yet to renew");
         try
         {
             while (true)
             {
-                held.Duration = Reachability is { AllowsLongLease: true } && !IsListedUnreachable ? Longer(duration, ReachableAgents.LeaseDuration) : duration;
+                held.Duration = Reachability is { AllowsLongLease: true } && !IsListedUnreachable ? Max(duration, ReachableAgents.LeaseDuration) : duration;
                 (Record, _isRenewalDue) = (Record! with { Interfaces = _interfaces }, false);
                 if (await WriteAsync(held, cancellationToken) is { } end)
                     return end;
@@ -147,7 +147,7 @@ public sealed class NodeLease(
         }
         catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
         {
-            return new NodeLeaseEnd.Stopped();
+            return new LeaseRenewalResult.Stopped();
         }
     }
 
@@ -158,17 +158,17 @@ public sealed class NodeLease(
     /// <returns>Null on success; otherwise why the write may have failed. The node then becomes Unreachable.</returns>
     public async Task<string?> RecordShutdownAsync(NodeLeaseState state)
     {
-        var held = _held ?? throw new InvalidOperationException($"node {identity.Node} has no lease to end");
+        var held = _lease ?? throw new InvalidOperationException($"node {identity.Node} has no lease to end");
         Record = Record! with { State = state };
         held.Duration = duration;
         // These calls can't be cancelled; the store's timeout limits each attempt.
         var outcome = await held.PutAsync(Record.Encode(), CancellationToken.None);
-        if (outcome is HoldOutcome.Unknown)
+        if (outcome is LeaseAcquireResult.Unknown)
             outcome = await held.PutAsync(Record.Encode(), CancellationToken.None);
         return outcome switch
         {
-            HoldOutcome.Held => null,
-            HoldOutcome.Unknown unknown => unknown.Reason,
+            LeaseAcquireResult.Held => null,
+            LeaseAcquireResult.Unknown unknown => unknown.Reason,
             _ => "the lease belongs to another node",
         };
     }
@@ -200,24 +200,24 @@ public sealed class NodeLease(
             await _renewalRequested.WaitAsync(seen, timeout, time, cancellationToken);
     }
 
-    private async Task<NodeLeaseEnd?> WriteAsync(HeldLease held, CancellationToken cancellationToken)
+    private async Task<LeaseRenewalResult?> WriteAsync(HeldLease held, CancellationToken cancellationToken)
     {
         switch (await held.PutAsync(Record!.Encode(), cancellationToken))
         {
-            case HoldOutcome.Taken { Current: null }:
+            case LeaseAcquireResult.LeaseLost { Current: null }:
                 // The lease was deleted, or is missing from a restored store. This node is alive, so it writes the lease again.
-                held.Expect(0);
+                held.SetExpectedVersion(0);
                 return await WriteAsync(held, cancellationToken);
-            case HoldOutcome.Taken { Current: { } current } when NodeLeaseRecord.TryDecode(current.Value.Span) is { } other:
+            case LeaseAcquireResult.LeaseLost { Current: { } current } when NodeLeaseRecord.TryDecode(current.Value.Span) is { } other:
                 // A restored store may have the lease of this node's earlier start, or of its earlier installation. A successor writes a higher version.
                 if (other.Incarnation >= Record.Incarnation || other.Uid != Record.Uid && current.Version > held.Version)
-                    return new NodeLeaseEnd.Displaced(other);
-                held.Expect(current.Version);
+                    return new LeaseRenewalResult.Displaced(other);
+                held.SetExpectedVersion(current.Version);
                 return await WriteAsync(held, cancellationToken);
-            case HoldOutcome.Taken:
+            case LeaseAcquireResult.LeaseLost:
                 log.LogWarning("this version can't read the lease of node {Node}", identity.Node);
                 return null;
-            case HoldOutcome.Unknown unknown:
+            case LeaseAcquireResult.Unknown unknown:
                 Interrupted?.Invoke(unknown.Reason);
                 return null;
             default:
@@ -270,13 +270,13 @@ public sealed class NodeLease(
         { Interfaces = _interfaces };
         var held = new HeldLease(store, name, duration, time, lease =>
             NodeLeaseRecord.TryDecode(lease.Value.Span) is { } x && x.Uid == record.Uid && x.Incarnation == record.Incarnation);
-        held.Expect(current?.Version ?? 0);
+        held.SetExpectedVersion(current?.Version ?? 0);
         switch (await held.PutAsync(record.Encode(), cancellationToken))
         {
-            case HoldOutcome.Held:
-                (_held, Record) = (held, record);
+            case LeaseAcquireResult.Held:
+                (_lease, Record) = (held, record);
                 return record;
-            case HoldOutcome.Unknown unknown:
+            case LeaseAcquireResult.Unknown unknown:
                 _unconfirmedIncarnation = record.Incarnation;
                 Interrupted?.Invoke(unknown.Reason);
                 return null;
@@ -285,23 +285,23 @@ public sealed class NodeLease(
         }
     }
 
-    private static TimeSpan Longer(TimeSpan a, TimeSpan b) => a > b ? a : b;
+    private static TimeSpan Max(TimeSpan a, TimeSpan b) => a > b ? a : b;
 
     private static TimeSpan Min(TimeSpan a, TimeSpan b) => a < b ? a : b;
 }
 
 /// <summary>Why a node's lease is no longer renewed.</summary>
-public abstract record NodeLeaseEnd
+public abstract record LeaseRenewalResult
 {
-    private NodeLeaseEnd()
+    private LeaseRenewalResult()
     {
     }
 
     /// <summary>Renewal was cancelled. Unless the shutdown is recorded or the agent restarts in time, the lease expires.</summary>
-    public sealed record Stopped : NodeLeaseEnd;
+    public sealed record Stopped : LeaseRenewalResult;
 
     /// <summary>Another holder has the lease now: a newer incarnation of this node, or another node of its name. This agent must stop.</summary>
-    public sealed record Displaced(NodeLeaseRecord By) : NodeLeaseEnd
+    public sealed record Displaced(NodeLeaseRecord By) : LeaseRenewalResult
     {
         public string Describe() => $"node {By.Node}'s lease belongs to incarnation {By.Incarnation} of uid {By.Uid} now";
     }

@@ -5,7 +5,7 @@ using Fabric.Messages;
 namespace Fabric.Cluster;
 
 /// <summary>Keeps a network's mesh equal to the members that have CIDRs in the network.</summary>
-internal sealed class MeshController(SingletonTerm term, VtepMesh.Command.Open open, PersistenceId id)
+internal sealed class MeshController(LeaderTerm term, VtepMesh.Command.Open open, PersistenceId id)
 {
     private readonly ClusterEntity<VtepMesh.State> _mesh = term.Entities.Mesh(id);
 
@@ -22,36 +22,36 @@ internal sealed class MeshController(SingletonTerm term, VtepMesh.Command.Open o
     {
         // A virtual network shares the default network's tunnel port, so its mesh follows a change of the overlay.
         var defaultMesh = term.Entities.Mesh(VtepMesh.Id(term.Settings.Meshes[0].Network));
-        var follows = defaultMesh.Id != _mesh.Id && defaultMesh.State.Opened is { } shared
+        var followsDefault = defaultMesh.Id != _mesh.Id && defaultMesh.State.Opened is { } shared
             && (shared.Overlay, shared.OverlayPort) == (open.Overlay, open.OverlayPort);
-        var opened = await _mesh.AskAsync(open with { Replaces = follows }, cancellationToken);
+        var opened = await _mesh.AskAsync(open with { ReplacesSettings = followsDefault }, cancellationToken);
         if (opened is not AskResult.Replied)
         {
-            var failed = term.Failed(opened);
+            var failed = term.ReportAndRequeue(opened);
             if (_mesh.State.Opened is null || opened is not AskResult.Rejected)
                 return failed;
         }
         var members = term.Members.Members;
         var present = members.Values.Select(m =>
             new MeshMember(m.Node, m.Uid, m.State, m.Reason, m.Vteps, CidrsInUse(m)) { Addresses = addressesOf?.Invoke(m) ?? [] });
-        var gone = term.Members.Former.Values.Where(f => !members.ContainsKey(f.Node)).GroupBy(f => f.Node)
+        var removed = term.Members.Former.Values.Where(f => !members.ContainsKey(f.Node)).GroupBy(f => f.Node)
             .Select(f => f.MaxBy(x => x.Since)!).Select(f => new MeshMember(f.Node, f.Uid, MemberState.Removed, f.Reason, [], []));
         // After a store rollback, the membership may lack a node whose pods still run. Keep it in the mesh until it is explicitly removed.
         var unknown = _mesh.State.Joined.Values.Where(j => !members.ContainsKey(j.Node) && !term.Members.Former.ContainsKey(j.NodeUid))
             .Select(j => new MeshMember(j.Node, j.NodeUid, MemberState.Down, "", j.Vteps, j.PodCidrs) { Addresses = j.Addresses ?? [] });
-        var sync = new VtepMesh.Command.Sync([.. present.Concat(unknown).Concat(gone).DistinctBy(m => m.Node)], sequenceNr);
+        var sync = new VtepMesh.Command.Sync([.. present.Concat(unknown).Concat(removed).DistinctBy(m => m.Node)], sequenceNr);
         while (true)
         {
             switch (await _mesh.AskAsync(sync, cancellationToken))
             {
                 case AskResult.Replied { Reply: VtepMesh.Reply.Synced { Complete: true } synced }:
                     foreach (var (node, holder) in synced.Refused)
-                        term.Report($"node {node} is not in mesh {open.Network}: node {holder} has its VTEP address or pod CIDR");
+                        term.ReportFault($"node {node} is not in mesh {open.Network}: node {holder} has its VTEP address or pod CIDR");
                     return null;
                 case AskResult.Replied:
                     break;
                 case var other:
-                    return term.Failed(other);
+                    return term.ReportAndRequeue(other);
             }
         }
 
@@ -60,9 +60,9 @@ internal sealed class MeshController(SingletonTerm term, VtepMesh.Command.Open o
             var assigned = cidrsOf(member.Uid);
             if (!assigned.IsEmpty || !keepsCidrs(member) || !_mesh.State.Joined.TryGetValue(member.Node, out var joined) || joined.NodeUid != member.Uid)
                 return assigned;
-            var areLost = RebuiltSnapshot.MayHaveRebuildBetween(joined.PodCidrsSequenceNr, sequenceNr)
+            var lostInRebuild = RebuiltSnapshot.MayHaveRebuildBetween(joined.PodCidrsSequenceNr, sequenceNr)
                 && !members.Values.Any(other => cidrsOf(other.Uid).Any(joined.PodCidrs.Contains));
-            return areLost ? joined.PodCidrs : [];
+            return lostInRebuild ? joined.PodCidrs : [];
         }
     }
 

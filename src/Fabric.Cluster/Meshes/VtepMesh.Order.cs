@@ -9,7 +9,7 @@ public sealed partial class VtepMesh
     /// <summary>A member acquires an address only after its previous owner has released it. To break a cycle, one member leaves the mesh and rejoins.</summary>
     /// <param name="present">The members that are in the mesh and stay.</param>
     /// <param name="changes">The members' new VTEPs and CIDRs, which are unique once all are applied.</param>
-    private static IEnumerable<IEvent> InOrder(IEnumerable<MeshEvent.VtepJoined> present, ImmutableArray<MeshEvent.VtepJoined> changes)
+    private static IEnumerable<IEvent> OrderChanges(IEnumerable<MeshEvent.VtepJoined> present, ImmutableArray<MeshEvent.VtepJoined> changes)
     {
         var current = present.ToDictionary(j => j.Node);
         var owners = new Dictionary<object, NodeName>();
@@ -21,7 +21,7 @@ public sealed partial class VtepMesh
             var blocked = new List<MeshEvent.VtepJoined>();
             foreach (var change in waiting)
             {
-                if (Blocker(change) is not null)
+                if (FindBlocker(change) is not null)
                 {
                     blocked.Add(change);
                     continue;
@@ -35,13 +35,13 @@ public sealed partial class VtepMesh
             waiting = blocked;
             if (!isCycle)
                 continue;
-            var leaving = current[Blocker(waiting[0])!.Value];
+            var leaving = current[FindBlocker(waiting[0])!.Value];
             Release(leaving.Node);
             current.Remove(leaving.Node);
             yield return new MeshEvent.VtepLeft(leaving.Node, leaving.NodeUid, "its VTEP address or pod CIDR goes to another node; it joins again");
         }
 
-        NodeName? Blocker(MeshEvent.VtepJoined change)
+        NodeName? FindBlocker(MeshEvent.VtepJoined change)
         {
             foreach (var resource in ResourcesOf(change))
             {

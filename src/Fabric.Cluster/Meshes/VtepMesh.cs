@@ -34,7 +34,7 @@ public sealed partial class VtepMesh : IReplicatedEntity<VtepMesh.State>
         public sealed record Open(string Network, Vni Vni, OverlayKind Overlay, int OverlayPort) : Command
         {
             /// <summary>Whether to replace the settings of a mesh that is already open. Its members stay.</summary>
-            public bool Replaces { get; init; }
+            public bool ReplacesSettings { get; init; }
         }
 
         /// <summary>Reconciles the mesh with these members, whose CIDRs are as of the given event of the <c>podcidr</c> stream.</summary>
@@ -95,7 +95,7 @@ public sealed partial class VtepMesh : IReplicatedEntity<VtepMesh.State>
 
     /// <remarks>Resets the <c>podcidr</c> sequence number, because that stream may be rebuilt too.</remarks>
     public State Merge(StateMerge<State> merge) => new(
-        merge.Value(s => s.Opened), merge.Entries(s => s.Joined, node => [.. node.Vteps, .. node.PodCidrs]), PodCidrsSequenceNr: 0);
+        merge.MergeValue(s => s.Opened), merge.MergeEntries(s => s.Joined, node => [.. node.Vteps, .. node.PodCidrs]), PodCidrsSequenceNr: 0);
 
     public IEnumerable<Effect> React(State state, IEvent e) => [];
 
@@ -103,25 +103,25 @@ public sealed partial class VtepMesh : IReplicatedEntity<VtepMesh.State>
 
     private static Decision Open(State state, Command.Open open)
     {
-        var wanted = new MeshEvent.MeshOpened(open.Network, open.Vni, open.Overlay, open.OverlayPort);
-        if (state.Opened is null || open.Replaces && state.Opened != wanted)
-            return Decision.AcceptAndReply(new Reply.Opened(), wanted);
-        return state.Opened == wanted
+        var desired = new MeshEvent.MeshOpened(open.Network, open.Vni, open.Overlay, open.OverlayPort);
+        if (state.Opened is null || open.ReplacesSettings && state.Opened != desired)
+            return Decision.AcceptAndReply(new Reply.Opened(), desired);
+        return state.Opened == desired
             ? Decision.AcceptAndReply(new Reply.Opened())
-            : Decision.Reject(RejectionCode.MeshOpenOtherwise, $"this node's configuration differs from the cluster's: "
+            : Decision.Reject(RejectionCode.MeshConfigConflict, $"this node's configuration differs from the cluster's: "
                 + $"the {state.Opened.Describe()}; here it would be {open.Overlay} port {open.OverlayPort}, VNI {open.Vni}");
     }
 
     private static Decision Sync(State state, Command.Sync sync)
     {
-        var (wanted, refused) = DesiredMesh(state, sync);
+        var (desired, refused) = DesiredMesh(state, sync);
         var members = sync.Members.ToDictionary(m => m.Node);
         var events = ImmutableArray.CreateBuilder<IEvent>();
         // Removals come first, so that an address that moves to another node never belongs to both.
-        foreach (var joined in state.Joined.Values.Where(j => !wanted.ContainsKey(j.Node)))
+        foreach (var joined in state.Joined.Values.Where(j => !desired.ContainsKey(j.Node)))
             events.Add(new MeshEvent.VtepLeft(joined.Node, joined.NodeUid, ReasonOf(joined, members.GetValueOrDefault(joined.Node))));
-        var changes = wanted.Values.Where(v => state.Joined.GetValueOrDefault(v.Node) is not { } joined || !Same(joined, v));
-        events.AddRange(InOrder(state.Joined.Values.Where(j => wanted.ContainsKey(j.Node)), [.. changes]));
+        var changes = desired.Values.Where(v => state.Joined.GetValueOrDefault(v.Node) is not { } joined || !AreEquivalent(joined, v));
+        events.AddRange(OrderChanges(state.Joined.Values.Where(j => desired.ContainsKey(j.Node)), [.. changes]));
         var complete = events.Count <= MaxEventsPerCommit;
         return new Decision.Accepted([.. events.Take(MaxEventsPerCommit)], new Reply.Synced(complete, refused));
     }
@@ -133,7 +133,7 @@ public sealed partial class VtepMesh : IReplicatedEntity<VtepMesh.State>
     private static (SortedDictionary<NodeName, MeshEvent.VtepJoined>, ImmutableSortedDictionary<NodeName, NodeName>) DesiredMesh(
         State state, Command.Sync sync)
     {
-        var wanted = new SortedDictionary<NodeName, MeshEvent.VtepJoined>();
+        var desired = new SortedDictionary<NodeName, MeshEvent.VtepJoined>();
         var refused = ImmutableSortedDictionary.CreateBuilder<NodeName, NodeName>();
         var addresses = new Dictionary<IpAddress, NodeName>();
         var cidrs = new Dictionary<Cidr, NodeName>();
@@ -143,7 +143,7 @@ public sealed partial class VtepMesh : IReplicatedEntity<VtepMesh.State>
             .ThenBy(m => m.Node);
         foreach (var member in claims)
         {
-            if (Claim(member, sync.PodCidrsSequenceNr) is not { } vtep)
+            if (DesiredEntry(member, sync.PodCidrsSequenceNr) is not { } vtep)
                 continue;
             NodeName owner = default;
             if (vtep.Vteps.Any(a => addresses.TryGetValue(a, out owner)) || vtep.PodCidrs.Any(c => cidrs.TryGetValue(c, out owner)))
@@ -151,13 +151,13 @@ public sealed partial class VtepMesh : IReplicatedEntity<VtepMesh.State>
                 refused[member.Node] = owner;
                 continue;
             }
-            wanted[member.Node] = vtep;
+            desired[member.Node] = vtep;
             foreach (var address in vtep.Vteps)
                 addresses[address] = member.Node;
             foreach (var cidr in vtep.PodCidrs)
                 cidrs[cidr] = member.Node;
         }
-        return (wanted, refused.ToImmutable());
+        return (desired, refused.ToImmutable());
     }
 
     private static int LivenessRank(MemberState state) => state switch
@@ -167,7 +167,7 @@ public sealed partial class VtepMesh : IReplicatedEntity<VtepMesh.State>
         _ => 0,
     };
 
-    private static MeshEvent.VtepJoined? Claim(MeshMember member, long podCidrsSequenceNr) =>
+    private static MeshEvent.VtepJoined? DesiredEntry(MeshMember member, long podCidrsSequenceNr) =>
         member.State == MemberState.Removed || member.PodCidrs.IsEmpty || member.Vteps.IsEmpty
             ? null
             : new MeshEvent.VtepJoined(
@@ -175,7 +175,7 @@ public sealed partial class VtepMesh : IReplicatedEntity<VtepMesh.State>
                 member.Addresses.IsEmpty ? null : member.Addresses);
 
     // The sequence number is not compared, because it also grows when a member's assignments stay the same.
-    private static bool Same(MeshEvent.VtepJoined a, MeshEvent.VtepJoined b) =>
+    private static bool AreEquivalent(MeshEvent.VtepJoined a, MeshEvent.VtepJoined b) =>
         a.NodeUid == b.NodeUid && a.Vteps.SequenceEqual(b.Vteps) && a.PodCidrs.SequenceEqual(b.PodCidrs)
         && (a.Addresses ?? []).SequenceEqual(b.Addresses ?? []);
 

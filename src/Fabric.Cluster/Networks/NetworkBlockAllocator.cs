@@ -8,15 +8,15 @@ namespace Fabric.Cluster;
 /// <summary>Assigns a virtual network's blocks and single addresses.</summary>
 internal static class NetworkBlockAllocator
 {
-    public static Decision Take(Network network, Command.TakeBlocks take)
+    public static Decision Allocate(Network network, Command.AllocateBlocks request)
     {
-        var (node, space) = (take.Node, SpaceOf(network));
-        var held = network.Holdings.GetValueOrDefault(node.Uid)?.Blocks ?? [];
-        var blocks = held.AddRange(take.InUse.Where(block => space.IsFreeFor(node.Uid, block)));
+        var (node, space) = (request.Node, SpaceOf(network));
+        var allocated = network.Holdings.GetValueOrDefault(node.Uid)?.Blocks ?? [];
+        var blocks = allocated.AddRange(request.InUse.Where(block => space.IsFreeFor(node.Uid, block)));
         foreach (var isV6 in network.Subnets.Select(subnet => subnet.Cidr.IsV6).Order())
         {
             // Allocate nothing if the node has a block that it does not use yet: the reply to its earlier request was lost.
-            if (blocks.Any(block => block.IsV6 == isV6 && !(take.NeedsMoreV6 == isV6 && take.InUse.Contains(block))))
+            if (blocks.Any(block => block.IsV6 == isV6 && !(request.ExtraBlockIsV6 == isV6 && request.InUse.Contains(block))))
                 continue;
             // Allocate all families or none. Otherwise pods would start with only one of their addresses, and never get the other.
             if (space.FreeBlocks(node.Uid, isV6).Except(blocks).Take(1).ToList() is not [var free])
@@ -24,18 +24,18 @@ internal static class NetworkBlockAllocator
             blocks = blocks.Add(free);
         }
         blocks = [.. blocks.DistinctBy(block => block.IsV6).Order().Union(blocks)];
-        var taken = new Reply.Taken(network.Vni, network.Subnets, blocks, network.IsRouted);
-        return take.MayBeReleasing || !blocks.SequenceEqual(held)
-            ? Decision.AcceptAndReply(taken, new VirtualNetworkEvent.BlocksTaken(network.Name, node.Node, node.Uid, blocks))
-            : Decision.AcceptAndReply(taken);
+        var reply = new Reply.NodeBlocksAllocated(network.Vni, network.Subnets, blocks, network.IsRouted);
+        return request.MayBeReleasing || !blocks.SequenceEqual(allocated)
+            ? Decision.AcceptAndReply(reply, new VirtualNetworkEvent.BlocksAllocated(network.Name, node.Node, node.Uid, blocks))
+            : Decision.AcceptAndReply(reply);
     }
 
-    public static Decision Return(Network? network, Command.ReturnBlocks request, DateTimeOffset at)
+    public static Decision Release(Network? network, Command.ReleaseNodeBlocks request, DateTimeOffset at)
     {
-        if (network?.Holdings.GetValueOrDefault(request.Node.Uid) is not { } held)
+        if (network?.Holdings.GetValueOrDefault(request.Node.Uid) is not { } allocated)
             return Done([]);
-        ImmutableArray<Cidr> blocks = [.. held.Blocks.Intersect(request.Only ?? held.Blocks)];
-        return Done(blocks.IsEmpty ? [] : [new VirtualNetworkEvent.BlocksReturned(network.Name, held.Node, held.Uid, blocks, request.Reason, at)]);
+        ImmutableArray<Cidr> blocks = [.. allocated.Blocks.Intersect(request.Blocks ?? allocated.Blocks)];
+        return Done(blocks.IsEmpty ? [] : [new VirtualNetworkEvent.BlocksReleased(network.Name, allocated.Node, allocated.Uid, blocks, request.Reason, at)]);
     }
 
     public static Decision ClaimAddress(Network network, Command.ClaimAddress claim)
@@ -45,7 +45,7 @@ internal static class NetworkBlockAllocator
         {
             return existing.Uid == claim.Node.Uid && existing.Attachment == claim.Attachment
                 ? Done([])
-                : Decision.Reject(RejectionCode.AddressHeld, $"it is claimed by {existing.Attachment} on node {existing.Node}");
+                : Decision.Reject(RejectionCode.AddressInUse, $"it is claimed by {existing.Attachment} on node {existing.Node}");
         }
         return SpaceOf(network).CheckClaim(address, claim.Node.Uid) is { } rejection
             ? new Decision.Rejected(rejection)
@@ -53,6 +53,6 @@ internal static class NetworkBlockAllocator
     }
 
     private static AddressSpace SpaceOf(Network network) => new(
-        network.Subnets, network.Holdings.Values.SelectMany(held => held.Blocks, (held, block) => (block, held.Node)),
+        network.Subnets, network.Holdings.Values.SelectMany(allocated => allocated.Blocks, (allocated, block) => (block, allocated.Node)),
         network.Quarantined, network.Claims.Keys);
 }

@@ -11,7 +11,7 @@ internal static class NetworkCreation
     public static Decision Create(State state, Command.Create create)
     {
         var name = create.Network;
-        if (name.Value == VtepMesh.DefaultNetwork || create.Reserved.Contains(name.Value, StringComparer.Ordinal))
+        if (name.Value == VtepMesh.DefaultNetwork || create.ReservedNames.Contains(name.Value, StringComparer.Ordinal))
             return Decision.Reject(RejectionCode.NetworkInvalid, $"'{name}' is the default network, which every cluster has: choose another name");
         if (Find(state, name) is { } existing)
         {
@@ -30,7 +30,7 @@ internal static class NetworkCreation
         }
         if (create.Vni is { } chosen)
         {
-            if (chosen == Vni.OfPaths)
+            if (chosen == Vni.Bfd)
                 return Decision.Reject(RejectionCode.VniInUse, $"VNI {chosen} is reserved for BFD: choose another, or none");
             if (chosen.IsReserved)
             {
@@ -45,10 +45,10 @@ internal static class NetworkCreation
         }
         // Automatic VNIs are never reused, so that packets from a node that missed a network's deletion reach no other network.
         var next = Math.Max(FirstVni, state.LastVni + 1);
-        while (next < Vni.OfPaths.Value && (next == create.DefaultVni.Value || new Vni(next).IsReserved || state.ChosenVnis.Contains(new Vni(next))))
+        while (next < Vni.Bfd.Value && (next == create.DefaultVni.Value || new Vni(next).IsReserved || state.ChosenVnis.Contains(new Vni(next))))
             next++;
-        return next >= Vni.OfPaths.Value
-            ? Decision.Reject(RejectionCode.VnisExhausted, $"every VNI from {FirstVni} to {Vni.OfPaths.Value - 1} has been assigned once: choose one that is free now")
+        return next >= Vni.Bfd.Value
+            ? Decision.Reject(RejectionCode.VnisExhausted, $"every VNI from {FirstVni} to {Vni.Bfd.Value - 1} has been assigned once: choose one that is free now")
             : Accept(new Vni(next), isChosen: false);
 
         Decision Accept(Vni vni, bool isChosen) => Decision.AcceptAndReply(

@@ -24,7 +24,7 @@ internal sealed class NetworkEvaluator(NetworkObservation observed, VirtualNetwo
         && (existing.Vni == observed.StatusVni || existing.Vni == createdVni || observed.StatusVni is null && observed.Desired.Matches(existing));
 
     /// <summary>The next command for this object; null if there is nothing to do.</summary>
-    public VirtualNetworks.Command? Command(Vni defaultVni, ImmutableArray<string> reserved) => (observed.IsDeleted, _network) switch
+    public VirtualNetworks.Command? NextCommand(Vni defaultVni, ImmutableArray<string> reserved) => (observed.IsDeleted, _network) switch
     {
         (true, not null) when IsOwned => new VirtualNetworks.Command.Delete(observed.Name),
         (false, null) when observed.Desired.Fault is null =>
@@ -50,7 +50,7 @@ internal sealed class NetworkEvaluator(NetworkObservation observed, VirtualNetwo
                 : WithStatus(ReasonOf(rejection, "Pending"), rejection?.Message ?? $"network {observed.Name} is being created");
         }
         if (observed.Desired.Matches(existing) && observed.Desired.Routing != NetworkRouting.Isolated && !existing.IsRouted)
-            return WithStatus(NotRouted, WhyNotRouted(existing), isReady: true);
+            return WithStatus(NotRouted, NotRoutedMessage(existing), isReady: true);
         if (observed.Desired.Matches(existing))
             return WithStatus("Created", $"network {observed.Name} has VNI {existing.Vni} and {Cidrs(existing)}", isReady: true);
         var settings = existing.Describe();
@@ -61,7 +61,7 @@ internal sealed class NetworkEvaluator(NetworkObservation observed, VirtualNetwo
                 + $"choose another name, or delete it with 'kubectl fabric network delete {observed.Name}'");
     }
 
-    private string WhyNotRouted(VirtualNetworks.Network existing) => state.FindRoutedOverlap(existing.Name, existing.Subnets) is { } other
+    private string NotRoutedMessage(VirtualNetworks.Network existing) => state.FindRoutedOverlap(existing.Name, existing.Subnets) is { } other
         ? $"network {existing.Name} exists, but is not routed, because its subnets overlap those of network {other.Name}, {Cidrs(other)}: "
             + "recreate this object with other subnets"
         : $"network {existing.Name} exists, but is not routed, because it was created as an isolated network: recreate this object";
@@ -73,9 +73,9 @@ internal sealed class NetworkEvaluator(NetworkObservation observed, VirtualNetwo
 
     private static string Cidrs(VirtualNetworks.Network network) => string.Join(", ", network.Subnets.Select(s => s.Cidr));
 
-    private static string ReasonOf(Rejection? rejection, string otherwise) => rejection?.Code switch
+    private static string ReasonOf(Rejection? rejection, string fallback) => rejection?.Code switch
     {
-        null => otherwise,
+        null => fallback,
         RejectionCode.NetworkInvalid => "Invalid",
         RejectionCode.NetworkExists => "Conflict",
         RejectionCode.NetworkInUse => "InUse",

@@ -8,12 +8,12 @@ internal static class NetworkMerge
 {
     public static State Merge(StateMerge<State> merge)
     {
-        var networks = merge.Entries(s => s.Networks, network => [network.Vni], (kept, lost) => lost.Nodes().IsEmpty ? null
+        var networks = merge.MergeEntries(s => s.Networks, network => [network.Vni], (kept, lost) => lost.Nodes().IsEmpty ? null
             : $"VNI {kept.Vni} was assigned to network {kept.Name} and to network {lost.Name}; {kept.Name} keeps it: recreate {lost.Name} and its pods");
         foreach (var network in networks.Values)
         {
             var empty = network with { Holdings = network.Holdings.Clear(), Quarantined = network.Quarantined.Clear(), Claims = network.Claims.Clear() };
-            networks = networks.SetItem(network.Name, Merge(merge.Part(s => Find(s, network.Name) is { } found && IsSame(found, network) ? found : empty)));
+            networks = networks.SetItem(network.Name, Merge(merge.Select(s => Find(s, network.Name) is { } found && IsSame(found, network) ? found : empty)));
             if (Find(merge.Stored, network.Name) is { } other && !IsSame(other, network) && other != Find(merge.Base, network.Name) && !other.Nodes().IsEmpty)
             {
                 merge.Conflicts.Add($"network {network.Name} was created with {network.Describe()}, and again with {other.Describe()}; "
@@ -31,15 +31,15 @@ internal static class NetworkMerge
     private static Network Merge(StateMerge<Network> merge)
     {
         var name = merge.Replica.Name;
-        var holdings = merge.Entries(n => n.Holdings, held => [.. held.Blocks],
+        var allocations = merge.MergeEntries(n => n.Holdings, allocation => [.. allocation.Blocks],
             (kept, lost) => Conflict(string.Join(", ", kept.Blocks.Intersect(lost.Blocks)), kept.Node, lost.Node));
-        var claims = merge.Entries(n => n.Claims);
+        var claims = merge.MergeEntries(n => n.Claims);
         foreach (var (address, claim) in claims)
         {
-            if (holdings.Values.FirstOrDefault(h => h.Uid != claim.Uid && h.Blocks.Any(b => b.Contains(address))) is { } holder)
+            if (allocations.Values.FirstOrDefault(h => h.Uid != claim.Uid && h.Blocks.Any(b => b.Contains(address))) is { } owner)
             {
                 claims = claims.Remove(address);
-                merge.Conflicts.Add(Conflict($"{address}", holder.Node, claim.Node));
+                merge.Conflicts.Add(Conflict($"{address}", owner.Node, claim.Node));
             }
             else if (merge.Stored.Claims.GetValueOrDefault(address) is { } other && other != claim && !merge.Base.Claims.ContainsKey(address))
             {
@@ -47,8 +47,8 @@ internal static class NetworkMerge
             }
         }
 
-        var quarantined = merge.Entries(n => n.Quarantined).RemoveRange(holdings.Values.SelectMany(h => h.Blocks));
-        return merge.Replica with { Holdings = holdings, Claims = claims, Quarantined = quarantined };
+        var quarantined = merge.MergeEntries(n => n.Quarantined).RemoveRange(allocations.Values.SelectMany(h => h.Blocks));
+        return merge.Replica with { Holdings = allocations, Claims = claims, Quarantined = quarantined };
 
         string Conflict(string addresses, NodeName kept, NodeName lost) =>
             $"{addresses} of network {name} was assigned to node {kept} and to node {lost}; {kept} keeps it: recreate the network's pods on {lost}";

@@ -1,35 +1,35 @@
 using System.Collections.Immutable;
 using Fabric.Actors;
 using Fabric.Messages;
-using static Fabric.Cluster.SingletonTerm;
+using static Fabric.Cluster.LeaderTerm;
 
 namespace Fabric.Cluster;
 
 /// <summary>Creates and deletes virtual networks as their objects request, releases removed nodes' addresses, and syncs each network's mesh.</summary>
 /// <remarks>Reconciliation never waits for the API server: it reads cached objects, and a separate loop writes their status.</remarks>
 /// <param name="source">Null outside Kubernetes.</param>
-public sealed class VirtualNetworkController(SingletonTerm term, INetworkObjects? source) : ISingletonController
+public sealed class VirtualNetworkController(LeaderTerm term, INetworkObjects? source) : ISingletonController
 {
-    private readonly ClusterEntity<VirtualNetworks.State> _networks = term.Entities.Of(VirtualNetworks.Stream);
+    private readonly ClusterEntity<VirtualNetworks.State> _networks = term.Entities.Get(VirtualNetworks.Stream);
     private readonly QuarantineTimer<VirtualNetworks.QuarantinedBlock, BlockRelease> _quarantine = new(term.Time);
 
     // By the object's uid.
     private readonly Dictionary<string, Vni> _createdVnis = new(StringComparer.Ordinal);
-    private readonly Dictionary<string, Refusal> _refused = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, CachedRejection> _rejections = new(StringComparer.Ordinal);
 
     /// <param name="SequenceNr">The stream's sequence number at the rejection. A retry would be rejected too until that changes.</param>
-    private sealed record Refusal(long Generation, bool IsDeleted, long SequenceNr, Rejection Reason)
+    private sealed record CachedRejection(long Generation, bool IsDeleted, long SequenceNr, Rejection Reason)
     {
-        public bool IsOf(NetworkObservation observed) => (Generation, IsDeleted) == (observed.Generation, observed.IsDeleted);
+        public bool Matches(NetworkObservation observed) => (Generation, IsDeleted) == (observed.Generation, observed.IsDeleted);
     }
 
     public Task WatchAsync(CancellationToken cancellationToken) => source is null
-        ? Quiet.Delay(Timeout.InfiniteTimeSpan, term.Time, cancellationToken)
+        ? NoThrow.Delay(Timeout.InfiniteTimeSpan, term.Time, cancellationToken)
         : TaskGroup.RunAsync(token => [source.RunAsync(token), source.Changed.ForwardAsync(term.Changed, token)], cancellationToken);
 
     public async Task<TimeSpan?> ReconcileAsync(CancellationToken cancellationToken)
     {
-        var retry = Sooner(await ApplyObjectsAsync(cancellationToken), await SyncNetworksAsync(cancellationToken));
+        var retry = MinDelay(await ApplyObjectsAsync(cancellationToken), await SyncNetworksAsync(cancellationToken));
         PublishResults();
         return retry;
     }
@@ -38,28 +38,28 @@ public sealed class VirtualNetworkController(SingletonTerm term, INetworkObjects
     {
         if (source?.Snapshot() is not { } objects)
             return null;
-        Forget(_createdVnis, objects);
-        Forget(_refused, objects);
+        PruneDeleted(_createdVnis, objects);
+        PruneDeleted(_rejections, objects);
         // No other network may have the default network's name or VNI.
         var (reserved, defaultVni) = (term.Settings.Meshes.Select(m => m.Network).ToImmutableArray(), term.Settings.Meshes[0].Vni);
         foreach (var observed in objects.Where(o => o.HasFinalizer))
         {
-            var isRefused = _refused.GetValueOrDefault(observed.ObjectUid) is { } before && before.IsOf(observed)
+            var isRefused = _rejections.GetValueOrDefault(observed.ObjectUid) is { } before && before.Matches(observed)
                 && before.SequenceNr == _networks.SequenceNr;
-            if (isRefused || Evaluate(observed).Command(defaultVni, reserved) is not { } command)
+            if (isRefused || Evaluate(observed).NextCommand(defaultVni, reserved) is not { } command)
                 continue;
             switch (await _networks.AskAsync(command, cancellationToken, observed.Ref))
             {
                 case AskResult.Replied { Reply: var reply }:
-                    _refused.Remove(observed.ObjectUid);
+                    _rejections.Remove(observed.ObjectUid);
                     if (reply is VirtualNetworks.Reply.Created created)
                         _createdVnis[observed.ObjectUid] = created.Vni;
                     break;
                 case AskResult.Rejected rejected:
-                    _refused[observed.ObjectUid] = new Refusal(observed.Generation, observed.IsDeleted, _networks.SequenceNr, rejected.Reason);
+                    _rejections[observed.ObjectUid] = new CachedRejection(observed.Generation, observed.IsDeleted, _networks.SequenceNr, rejected.Reason);
                     break;
                 case var other:
-                    return term.Failed(other);
+                    return term.ReportAndRequeue(other);
             }
         }
         return null;
@@ -77,7 +77,7 @@ public sealed class VirtualNetworkController(SingletonTerm term, INetworkObjects
                 results.Add(observed.ObjectUid, new NetworkResult(NeedsFinalizer: true, null));
             else if (observed.HasFinalizer)
                 results.Add(observed.ObjectUid, Evaluate(observed).Result(
-                    _refused.GetValueOrDefault(observed.ObjectUid) is { } refusal && refusal.IsOf(observed) ? refusal.Reason : null));
+                    _rejections.GetValueOrDefault(observed.ObjectUid) is { } refusal && refusal.Matches(observed) ? refusal.Reason : null));
         }
         source.SetResults(results.ToImmutable());
     }
@@ -85,7 +85,7 @@ public sealed class VirtualNetworkController(SingletonTerm term, INetworkObjects
     private NetworkEvaluator Evaluate(NetworkObservation observed) =>
         new(observed, _networks.State, _createdVnis.TryGetValue(observed.ObjectUid, out var vni) ? vni : null);
 
-    private static void Forget<T>(Dictionary<string, T> byUid, IEnumerable<NetworkObservation> present)
+    private static void PruneDeleted<T>(Dictionary<string, T> byUid, IEnumerable<NetworkObservation> present)
     {
         foreach (var uid in byUid.Keys.Except(present.Select(o => o.ObjectUid), StringComparer.Ordinal).ToList())
             byUid.Remove(uid);
@@ -96,31 +96,31 @@ public sealed class VirtualNetworkController(SingletonTerm term, INetworkObjects
     {
         if (_networks.State.Networks.IsEmpty && _networks.State.Deleted.IsEmpty)
             return null;
-        if (await FreeNetworksAsync(cancellationToken) is { } failed)
+        if (await ReleaseRemovedNodesAsync(cancellationToken) is { } failed)
             return failed;
         var (expired, next) = _quarantine.Update(_networks.State.Quarantined().ToImmutableSortedDictionary(), term.Settings.Quarantine);
         if (!expired.IsEmpty
             && term.RetryIfFailed(await _networks.AskAsync(new VirtualNetworks.Command.EndQuarantine(expired), cancellationToken)) is { } retry)
             return retry;
         foreach (var network in _networks.State.Networks.Values)
-            next = Sooner(next, await SyncNetworkAsync(network.Name, network.Vni, network.CidrsOf, cancellationToken));
-        foreach (var gone in _networks.State.Deleted)
+            next = MinDelay(next, await SyncNetworkAsync(network.Name, network.Vni, network.CidrsOf, cancellationToken));
+        foreach (var removed in _networks.State.Deleted)
         {
-            var retryDelay = await SyncNetworkAsync(gone.Network, gone.Vni, _ => [], cancellationToken)
-                ?? term.RetryIfFailed(await _networks.AskAsync(new VirtualNetworks.Command.Forget(gone), cancellationToken));
+            var retryDelay = await SyncNetworkAsync(removed.Network, removed.Vni, _ => [], cancellationToken)
+                ?? term.RetryIfFailed(await _networks.AskAsync(new VirtualNetworks.Command.Forget(removed), cancellationToken));
             if (retryDelay is null)
-                term.Entities.Forget(VtepMesh.Id(gone.Network, gone.Vni));
-            next = Sooner(next, retryDelay);
+                term.Entities.EvictMesh(VtepMesh.Id(removed.Network, removed.Vni));
+            next = MinDelay(next, retryDelay);
         }
         return next;
     }
 
-    private async Task<TimeSpan?> FreeNetworksAsync(CancellationToken cancellationToken)
+    private async Task<TimeSpan?> ReleaseRemovedNodesAsync(CancellationToken cancellationToken)
     {
-        foreach (var gone in term.Members.Former.Values.Where(f => f.FreesCidrs && _networks.State.Holds(f.Uid))
+        foreach (var removed in term.Members.Former.Values.Where(f => f.FreesCidrs && _networks.State.HasAllocations(f.Uid))
             .GroupBy(f => f.Reason).ToList())
         {
-            var free = new VirtualNetworks.Command.FreeNodes([.. gone.Select(f => f.Ref)], gone.Key);
+            var free = new VirtualNetworks.Command.FreeNodes([.. removed.Select(f => f.Ref)], removed.Key);
             if (term.RetryIfFailed(await _networks.AskAsync(free, cancellationToken)) is { } retry)
                 return retry;
         }
@@ -134,6 +134,6 @@ public sealed class VirtualNetworkController(SingletonTerm term, INetworkObjects
         var open = new VtepMesh.Command.Open(network.Value, vni, defaultMesh.Overlay, defaultMesh.OverlayPort);
         return new MeshController(term, open, VtepMesh.Id(network, vni)).SyncAsync(cidrsOf, _networks.SequenceNr, KeepsBlock, cancellationToken);
 
-        bool KeepsBlock(Member member) => member.State is MemberState.Unreachable or MemberState.Down && !_networks.State.Deleted.Any(gone => gone.Vni == vni);
+        bool KeepsBlock(Member member) => member.State is MemberState.Unreachable or MemberState.Down && !_networks.State.Deleted.Any(removed => removed.Vni == vni);
     }
 }

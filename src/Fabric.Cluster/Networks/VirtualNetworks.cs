@@ -37,9 +37,9 @@ public sealed class VirtualNetworks : IReplicatedEntity<VirtualNetworks.State>
 
         /// <param name="Vni">Null selects the next VNI that was never assigned.</param>
         /// <param name="DefaultVni">The default network's VNI, which no other network may use.</param>
-        /// <param name="Reserved">Names that stand for the default network.</param>
+        /// <param name="ReservedNames">Names that stand for the default network.</param>
         public sealed record Create(
-            NetworkName Network, Vni? Vni, ImmutableArray<NetworkSubnet> Subnets, Vni DefaultVni, ImmutableArray<string> Reserved,
+            NetworkName Network, Vni? Vni, ImmutableArray<NetworkSubnet> Subnets, Vni DefaultVni, ImmutableArray<string> ReservedNames,
             NetworkRouting Routing = NetworkRouting.Isolated) : Command;
 
         public sealed record Delete(NetworkName Network) : Command;
@@ -49,18 +49,18 @@ public sealed class VirtualNetworks : IReplicatedEntity<VirtualNetworks.State>
         /// Whether the node's last request to release its blocks may still be in flight. The blocks are then assigned again by a new event, so that the
         /// delayed release conflicts with it.
         /// </param>
-        public sealed record TakeBlocks(NetworkName Network, NodeRef Node, bool MayBeReleasing = false) : Command
+        public sealed record AllocateBlocks(NetworkName Network, NodeRef Node, bool MayBeReleasing = false) : Command
         {
             /// <summary>The blocks that the node assigns addresses from. It gets back those that it has lost and that are still free.</summary>
             public ImmutableArray<Cidr> InUse { get; init; } = [];
 
             /// <summary>Requests another IPv6 block if true, and another IPv4 block if false.</summary>
-            public bool? NeedsMoreV6 { get; init; }
+            public bool? ExtraBlockIsV6 { get; init; }
         }
 
         /// <summary>Releases blocks in which the node has no pod.</summary>
-        /// <param name="Only">The blocks to release; null for all.</param>
-        public sealed record ReturnBlocks(NetworkName Network, NodeRef Node, string Reason, ImmutableArray<Cidr>? Only = null) : Command;
+        /// <param name="Blocks">The blocks to release; null for all.</param>
+        public sealed record ReleaseNodeBlocks(NetworkName Network, NodeRef Node, string Reason, ImmutableArray<Cidr>? Blocks = null) : Command;
 
         /// <summary>Claims an address outside the node's block for one attachment.</summary>
         public sealed record ClaimAddress(NetworkName Network, NodeRef Node, AttachmentId Attachment, IpAddress Address) : Command;
@@ -86,7 +86,7 @@ public sealed class VirtualNetworks : IReplicatedEntity<VirtualNetworks.State>
 
         public sealed record Created(Vni Vni) : Reply;
 
-        public sealed record Taken(Vni Vni, ImmutableArray<NetworkSubnet> Subnets, ImmutableArray<Cidr> Blocks, bool IsRouted) : Reply;
+        public sealed record NodeBlocksAllocated(Vni Vni, ImmutableArray<NetworkSubnet> Subnets, ImmutableArray<Cidr> Blocks, bool IsRouted) : Reply;
 
         /// <summary>The command was applied, or had nothing to change.</summary>
         public sealed record Done : Reply;
@@ -94,7 +94,7 @@ public sealed class VirtualNetworks : IReplicatedEntity<VirtualNetworks.State>
 
     /// <summary>A node's allocation in one network.</summary>
     /// <param name="Blocks">One of each of the network's families, IPv4 first, and then those added later.</param>
-    public sealed record Holding(NodeName Node, string Uid, ImmutableArray<Cidr> Blocks);
+    public sealed record NodeAllocation(NodeName Node, string Uid, ImmutableArray<Cidr> Blocks);
 
     public sealed record Claim(NodeName Node, string Uid, AttachmentId Attachment);
 
@@ -119,23 +119,23 @@ public sealed class VirtualNetworks : IReplicatedEntity<VirtualNetworks.State>
         NetworkName Name,
         Vni Vni,
         ImmutableArray<NetworkSubnet> Subnets,
-        ImmutableSortedDictionary<string, Holding> Holdings,
+        ImmutableSortedDictionary<string, NodeAllocation> Holdings,
         [property: JsonPropertyName("resting")] ImmutableSortedDictionary<Cidr, BlockRelease> Quarantined,
         ImmutableSortedDictionary<IpAddress, Claim> Claims)
     {
         // Restores the ordinal comparer after deserialization. A culture-dependent order could differ between nodes.
-        public ImmutableSortedDictionary<string, Holding> Holdings { get; init; } = Holdings.WithComparers(StringComparer.Ordinal);
+        public ImmutableSortedDictionary<string, NodeAllocation> Holdings { get; init; } = Holdings.WithComparers(StringComparer.Ordinal);
 
         /// <summary>Whether the cluster's router connects this network to all other routed networks.</summary>
         public bool IsRouted { get; init; }
 
         /// <summary>Whether this network satisfies the requested routing mode.</summary>
-        public bool Satisfies(NetworkRouting wanted) => wanted == NetworkRouting.RoutedIfDisjoint || wanted == NetworkRouting.Routed == IsRouted;
+        public bool Satisfies(NetworkRouting desired) => desired == NetworkRouting.RoutedIfDisjoint || desired == NetworkRouting.Routed == IsRouted;
 
         /// <summary>The CIDRs that are forwarded to a node: its blocks and its claimed addresses. Empty if the node is not in the network.</summary>
         public ImmutableArray<Cidr> CidrsOf(string uid) =>
         [
-            .. Holdings.TryGetValue(uid, out var held) ? held.Blocks : [],
+            .. Holdings.TryGetValue(uid, out var allocation) ? allocation.Blocks : [],
             .. Claims.Where(c => c.Value.Uid == uid).Select(c => HostCidr(c.Key)),
         ];
 
@@ -157,11 +157,11 @@ public sealed class VirtualNetworks : IReplicatedEntity<VirtualNetworks.State>
         public IEnumerable<KeyValuePair<QuarantinedBlock, BlockRelease>> Quarantined() => Networks.Values.SelectMany(
             n => n.Quarantined.Select(r => KeyValuePair.Create(new QuarantinedBlock(n.Name, r.Key), r.Value)));
 
-        public bool Holds(string uid) => Networks.Values.Any(n => !n.CidrsOf(uid).IsEmpty);
+        public bool HasAllocations(string uid) => Networks.Values.Any(n => !n.CidrsOf(uid).IsEmpty);
 
         /// <summary>Finds another routed network that overlaps these subnets; null if there is none.</summary>
         public Network? FindRoutedOverlap(NetworkName name, ImmutableArray<NetworkSubnet> subnets) => Networks.Values.FirstOrDefault(
-            n => n.IsRouted && n.Name != name && n.Subnets.Any(s => subnets.Any(wanted => wanted.Cidr.Overlaps(s.Cidr))));
+            n => n.IsRouted && n.Name != name && n.Subnets.Any(s => subnets.Any(desired => desired.Cidr.Overlaps(s.Cidr))));
     }
 
     public string Kind => PersistenceKind;
@@ -178,11 +178,11 @@ public sealed class VirtualNetworks : IReplicatedEntity<VirtualNetworks.State>
     {
         Command.Create create => NetworkCreation.Create(state, create),
         Command.Delete delete => Delete(state, delete.Network),
-        Command.TakeBlocks take => Find(state, take.Network) is { } network ? NetworkBlockAllocator.Take(network, take) : Unknown(state, take.Network),
-        Command.ReturnBlocks request => NetworkBlockAllocator.Return(Find(state, request.Network), request, at),
+        Command.AllocateBlocks allocate => Find(state, allocate.Network) is { } network ? NetworkBlockAllocator.Allocate(network, allocate) : RejectUnknownNetwork(state, allocate.Network),
+        Command.ReleaseNodeBlocks request => NetworkBlockAllocator.Release(Find(state, request.Network), request, at),
         Command.ClaimAddress claim => Find(state, claim.Network) is { } network
             ? NetworkBlockAllocator.ClaimAddress(network, claim)
-            : Unknown(state, claim.Network),
+            : RejectUnknownNetwork(state, claim.Network),
         Command.ReleaseClaim release => Done(
             state.Networks.GetValueOrDefault(release.Network)?.Claims.GetValueOrDefault(release.Address) is { } claim
                 && claim.Uid == release.Node.Uid && claim.Attachment == release.Attachment
@@ -192,7 +192,7 @@ public sealed class VirtualNetworks : IReplicatedEntity<VirtualNetworks.State>
         Command.FreeNodes free => Free(state, free, at),
         Command.EndQuarantine end => EndQuarantine(state, end),
         Command.Forget forget => Done(state.Deleted.Contains(forget.Network)
-            ? [new VirtualNetworkEvent.NetworkForgotten(forget.Network.Network, forget.Network.Vni)]
+            ? [new VirtualNetworkEvent.NetworkPurged(forget.Network.Network, forget.Network.Vni)]
             : []),
         _ => throw new UnreachableException(command.ToString()),
     };
@@ -202,7 +202,7 @@ public sealed class VirtualNetworks : IReplicatedEntity<VirtualNetworks.State>
         VirtualNetworkEvent.NetworkCreated x => state with
         {
             Networks = state.Networks.SetItem(x.Network, new Network(x.Network, x.Vni, x.Subnets,
-                ImmutableSortedDictionary<string, Holding>.Empty, ImmutableSortedDictionary<Cidr, BlockRelease>.Empty,
+                ImmutableSortedDictionary<string, NodeAllocation>.Empty, ImmutableSortedDictionary<Cidr, BlockRelease>.Empty,
                 ImmutableSortedDictionary<IpAddress, Claim>.Empty) { IsRouted = x.IsRouted }),
             LastVni = x.IsVniChosen ? state.LastVni : x.Vni.Value,
             ChosenVnis = x.IsVniChosen ? state.ChosenVnis.Add(x.Vni) : state.ChosenVnis,
@@ -213,26 +213,26 @@ public sealed class VirtualNetworks : IReplicatedEntity<VirtualNetworks.State>
             Networks = state.Networks.Remove(x.Network),
             Deleted = state.Deleted.Add(new DeletedNetwork(x.Network, x.Vni)),
         },
-        VirtualNetworkEvent.NetworkForgotten x => state with { Deleted = state.Deleted.Remove(new DeletedNetwork(x.Network, x.Vni)) },
-        VirtualNetworkEvent.BlocksTaken x => With(state, x, n => n with
+        VirtualNetworkEvent.NetworkPurged x => state with { Deleted = state.Deleted.Remove(new DeletedNetwork(x.Network, x.Vni)) },
+        VirtualNetworkEvent.BlocksAllocated x => UpdateNetwork(state, x, n => n with
         {
-            Holdings = n.Holdings.SetItem(x.NodeUid, new Holding(x.Node, x.NodeUid, x.Blocks)),
+            Holdings = n.Holdings.SetItem(x.NodeUid, new NodeAllocation(x.Node, x.NodeUid, x.Blocks)),
             Quarantined = n.Quarantined.RemoveRange(x.Blocks),
         }),
-        VirtualNetworkEvent.BlocksReturned x => With(state, x, n => n with
+        VirtualNetworkEvent.BlocksReleased x => UpdateNetwork(state, x, n => n with
         {
             Holdings = n.Holdings.GetValueOrDefault(x.NodeUid)?.Blocks.RemoveRange(x.Blocks) is [_, ..] left
-                ? n.Holdings.SetItem(x.NodeUid, new Holding(x.Node, x.NodeUid, left))
+                ? n.Holdings.SetItem(x.NodeUid, new NodeAllocation(x.Node, x.NodeUid, left))
                 : n.Holdings.Remove(x.NodeUid),
             Quarantined = n.Quarantined.SetItems(x.Blocks.Select(b => KeyValuePair.Create(b, new BlockRelease(x.At, x.NodeUid)))),
         }),
-        VirtualNetworkEvent.BlocksRested x => With(state, x, n => n with { Quarantined = n.Quarantined.RemoveRange(x.Blocks) }),
-        VirtualNetworkEvent.AddressClaimed x => With(state, x, n => n with
+        VirtualNetworkEvent.BlockQuarantineEnded x => UpdateNetwork(state, x, n => n with { Quarantined = n.Quarantined.RemoveRange(x.Blocks) }),
+        VirtualNetworkEvent.AddressClaimed x => UpdateNetwork(state, x, n => n with
         {
             Claims = n.Claims.SetItem(x.Address, new Claim(x.Node, x.NodeUid, x.Attachment)),
             Quarantined = n.Quarantined.Remove(HostCidr(x.Address)),
         }),
-        VirtualNetworkEvent.ClaimReleased x => With(state, x, n => n with
+        VirtualNetworkEvent.ClaimReleased x => UpdateNetwork(state, x, n => n with
         {
             Claims = n.Claims.Remove(x.Address),
             Quarantined = x.RestsSince is { } since ? n.Quarantined.SetItem(HostCidr(x.Address), new BlockRelease(since, x.NodeUid)) : n.Quarantined,
@@ -246,7 +246,7 @@ public sealed class VirtualNetworks : IReplicatedEntity<VirtualNetworks.State>
 
     public IEnumerable<Effect> Resume(State state) => [];
 
-    private static State With(State state, VirtualNetworkEvent e, Func<Network, Network> change) =>
+    private static State UpdateNetwork(State state, VirtualNetworkEvent e, Func<Network, Network> change) =>
         Find(state, e.Network) is { } network ? state with { Networks = state.Networks.SetItem(e.Network, change(network)) } : state;
 
     private static Cidr HostCidr(IpAddress address) => new(address, address.Width);
@@ -255,14 +255,14 @@ public sealed class VirtualNetworks : IReplicatedEntity<VirtualNetworks.State>
 
     internal static Decision Done(ImmutableArray<IEvent> events) => new Decision.Accepted(events, new Reply.Done());
 
-    private static Decision Unknown(State state, NetworkName network) => Decision.Reject(RejectionCode.UnknownNetwork,
+    private static Decision RejectUnknownNetwork(State state, NetworkName network) => Decision.Reject(RejectionCode.UnknownNetwork,
         $"there is no network '{network}'; there {(state.Networks.IsEmpty ? "is none, fabric network create makes one"
             : $"are {string.Join(", ", state.Networks.Keys)}")}");
 
     private static Decision Delete(State state, NetworkName name)
     {
         if (Find(state, name) is not { } network)
-            return state.Deleted.Any(d => d.Network == name) ? Done([]) : Unknown(state, name);
+            return state.Deleted.Any(d => d.Network == name) ? Done([]) : RejectUnknownNetwork(state, name);
         var nodes = network.Nodes();
         return nodes.IsEmpty
             ? Done([new VirtualNetworkEvent.NetworkDeleted(name, network.Vni)])
@@ -272,13 +272,13 @@ public sealed class VirtualNetworks : IReplicatedEntity<VirtualNetworks.State>
 
     private static Decision Free(State state, Command.FreeNodes free, DateTimeOffset at)
     {
-        var gone = free.Nodes.Select(n => n.Uid).ToHashSet(StringComparer.Ordinal);
+        var removedUids = free.Nodes.Select(n => n.Uid).ToHashSet(StringComparer.Ordinal);
         var events = ImmutableArray.CreateBuilder<IEvent>();
         foreach (var network in state.Networks.Values)
         {
-            events.AddRange(network.Holdings.Values.Where(h => gone.Contains(h.Uid)).Select(h =>
-                new VirtualNetworkEvent.BlocksReturned(network.Name, h.Node, h.Uid, h.Blocks, free.Reason, at)));
-            events.AddRange(network.Claims.Where(c => gone.Contains(c.Value.Uid)).Select(c =>
+            events.AddRange(network.Holdings.Values.Where(h => removedUids.Contains(h.Uid)).Select(h =>
+                new VirtualNetworkEvent.BlocksReleased(network.Name, h.Node, h.Uid, h.Blocks, free.Reason, at)));
+            events.AddRange(network.Claims.Where(c => removedUids.Contains(c.Value.Uid)).Select(c =>
                 new VirtualNetworkEvent.ClaimReleased(
                     network.Name, c.Key, c.Value.Node, c.Value.Uid, c.Value.Attachment, free.Reason, RestsSince: at)));
         }
@@ -290,7 +290,7 @@ public sealed class VirtualNetworks : IReplicatedEntity<VirtualNetworks.State>
     [
         .. end.Expired.Where(r => Find(state, r.Key.Network)?.Quarantined.GetValueOrDefault(r.Key.Block) == r.Value)
             .GroupBy(r => r.Key.Network)
-            .Select(g => new VirtualNetworkEvent.BlocksRested(g.Key, [.. g.Select(r => r.Key.Block)]))
+            .Select(g => new VirtualNetworkEvent.BlockQuarantineEnded(g.Key, [.. g.Select(r => r.Key.Block)]))
             .Take(PodCidr.MaxEventsPerCommit),
     ]);
 }

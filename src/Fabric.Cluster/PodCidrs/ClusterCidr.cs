@@ -11,12 +11,12 @@ public sealed record ClusterCidr(Cidr Cidr, int NodePrefixLength) : IComparable<
     public UInt128 Blocks => UInt128.One << (NodePrefixLength - Cidr.PrefixLength);
 
     /// <summary>Returns a validation error, or null.</summary>
-    public string? Fault()
+    public string? Validate()
     {
         // A longer prefix leaves only the network address and the gateway.
-        var longest = Cidr.Network.Width - 2;
-        if (NodePrefixLength < Cidr.PrefixLength || NodePrefixLength > longest)
-            return $"cluster CIDR {Cidr}: the prefix length for each node must be {Cidr.PrefixLength} to {longest}, not {NodePrefixLength}";
+        var maxPrefixLength = Cidr.Network.Width - 2;
+        if (NodePrefixLength < Cidr.PrefixLength || NodePrefixLength > maxPrefixLength)
+            return $"cluster CIDR {Cidr}: the prefix length for each node must be {Cidr.PrefixLength} to {maxPrefixLength}, not {NodePrefixLength}";
         if (NodePrefixLength - Cidr.PrefixLength > MaxSplitBits)
         {
             return $"cluster CIDR {Cidr} cut into /{NodePrefixLength} gives 2^{NodePrefixLength - Cidr.PrefixLength} blocks; "
@@ -37,11 +37,11 @@ public sealed record ClusterCidr(Cidr Cidr, int NodePrefixLength) : IComparable<
 
 /// <summary>How much of a cluster CIDR is used, in blocks for one node each.</summary>
 /// <param name="Quarantined">The number of quarantined blocks, which only their previous owners can get.</param>
-public sealed record ClusterCidrUse(ClusterCidr Range, long Blocks, int Assigned, [property: JsonPropertyName("resting")] int Quarantined)
+public sealed record ClusterCidrUsage(ClusterCidr Range, long Blocks, int Assigned, [property: JsonPropertyName("resting")] int Quarantined)
 {
-    public static ImmutableArray<ClusterCidrUse> Of(PodCidr.State state, TimeSpan quarantine, DateTimeOffset at) =>
+    public static ImmutableArray<ClusterCidrUsage> Of(PodCidr.State state, TimeSpan quarantine, DateTimeOffset at) =>
     [
-        .. state.ClusterCidrs.Select(range => new ClusterCidrUse(range, (long)range.Blocks,
+        .. state.ClusterCidrs.Select(range => new ClusterCidrUsage(range, (long)range.Blocks,
             state.Assigned.Values.Sum(a => a.Cidrs.Count(c => range.Cidr.Contains(c))),
             state.Quarantined.Count(r => range.Cidr.Contains(r.Key) && at < r.Value.Since + quarantine))),
     ];

@@ -13,19 +13,19 @@ internal static class KubernetesPodCidrs
         var events = ImmutableArray.CreateBuilder<IEvent>();
         var refused = ImmutableArray.CreateBuilder<(NodeName, string)>();
         var owners = new Dictionary<Cidr, Assignment>();
-        foreach (var held in state.Assigned.Values)
+        foreach (var existing in state.Assigned.Values)
         {
-            foreach (var cidr in held.Cidrs)
-                owners[cidr] = held;
+            foreach (var cidr in existing.Cidrs)
+                owners[cidr] = existing;
         }
-        var taken = owners.Keys.Order().ToList();
-        var byNode = state.Assigned.Values.ToLookup(held => held.Node);
+        var assignedCidrs = owners.Keys.Order().ToList();
+        var byNode = state.Assigned.Values.ToLookup(existing => existing.Node);
         var added = new List<Assignment>();
         foreach (var (node, blocks) in record.Nodes.OrderBy(n => n.Node.Node).ThenBy(n => n.Node.Uid, StringComparer.Ordinal))
         {
             ImmutableArray<Cidr> cidrs = [.. blocks.Order()];
-            var held = state.Assigned.GetValueOrDefault(node.Uid);
-            if (held is not null && held.Node == node.Node && held.Cidrs.SequenceEqual(cidrs))
+            var existing = state.Assigned.GetValueOrDefault(node.Uid);
+            if (existing is not null && existing.Node == node.Node && existing.Cidrs.SequenceEqual(cidrs))
                 continue;
             if (OutOfRangeError(state, cidrs) is { } outside)
             {
@@ -33,25 +33,25 @@ internal static class KubernetesPodCidrs
                 continue;
             }
             // A reinstalled machine has another uid, but Kubernetes gives its Node object the blocks of the earlier uid.
-            var before = byNode[node.Node].Concat(added.Where(h => h.Node == node.Node))
+            var predecessors = byNode[node.Node].Concat(added.Where(h => h.Node == node.Node))
                 .Where(h => h.Uid != node.Uid && h.Cidrs.Any(cidr => owners.GetValueOrDefault(cidr) == h)).OrderBy(h => h.Cidrs.Min()).ToList();
-            var others = cidrs.SelectMany(cidr => Overlapping(taken, cidr)).Select(cidr => KeyValuePair.Create(cidr, owners[cidr]))
-                .Where(h => h.Value.Uid != node.Uid && !before.Contains(h.Value)).ToList();
-            if (others is [var other, ..])
+            var conflicts = cidrs.SelectMany(cidr => Overlapping(assignedCidrs, cidr)).Select(cidr => KeyValuePair.Create(cidr, owners[cidr]))
+                .Where(h => h.Value.Uid != node.Uid && !predecessors.Contains(h.Value)).ToList();
+            if (conflicts is [var other, ..])
             {
                 refused.Add((node.Node, $"{string.Join(", ", cidrs)} overlaps {other.Key}, which node {other.Value.Node} still holds; "
                     + $"if that machine is gone, run fabric node remove {other.Value.Node}"));
                 continue;
             }
-            if (events.Count + before.Count >= MaxEventsPerCommit)
+            if (events.Count + predecessors.Count >= MaxEventsPerCommit)
                 return new Decision.Accepted(events.ToImmutable(), new Reply.Recorded(false, refused.ToImmutable()));
-            foreach (var gone in before)
+            foreach (var predecessor in predecessors)
             {
-                Release(gone);
-                events.Add(new PodCidrEvent.PodCidrFreed(gone.Node, gone.Uid, gone.Cidrs, $"the node continues with uid {node.Uid}", at));
+                Release(predecessor);
+                events.Add(new PodCidrEvent.PodCidrFreed(predecessor.Node, predecessor.Uid, predecessor.Cidrs, $"the node continues with uid {node.Uid}", at));
             }
-            if (held is not null)
-                Release(held);
+            if (existing is not null)
+                Release(existing);
             Assign(new Assignment(node.Node, node.Uid, cidrs));
             events.Add(new PodCidrEvent.PodCidrAssigned(node.Node, node.Uid, cidrs));
         }
@@ -62,8 +62,8 @@ internal static class KubernetesPodCidrs
             added.Add(assignment);
             foreach (var cidr in assignment.Cidrs)
             {
-                if (taken.BinarySearch(cidr) is < 0 and var missing)
-                    taken.Insert(~missing, cidr);
+                if (assignedCidrs.BinarySearch(cidr) is < 0 and var missing)
+                    assignedCidrs.Insert(~missing, cidr);
                 owners[cidr] = assignment;
             }
         }
@@ -71,7 +71,7 @@ internal static class KubernetesPodCidrs
         void Release(Assignment assignment)
         {
             foreach (var cidr in assignment.Cidrs.Where(owners.Remove))
-                taken.RemoveAt(taken.BinarySearch(cidr));
+                assignedCidrs.RemoveAt(assignedCidrs.BinarySearch(cidr));
         }
     }
 

@@ -26,7 +26,7 @@ public sealed class PodCidr : IReplicatedEntity<PodCidr.State>
     public const int MaxEventsPerCommit = 2_048;
 
     /// <summary>The percentage of a family's blocks in use at which a warning event is written.</summary>
-    public const int LowPercent = 80;
+    public const int UsageWarningPercent = 80;
 
     public static PersistenceId Id(string cluster) => new(PersistenceKind, cluster);
 
@@ -77,8 +77,8 @@ public sealed class PodCidr : IReplicatedEntity<PodCidr.State>
 
         /// <param name="Complete">False if there were more nodes than one commit takes: repeat the command.</param>
         /// <param name="Waiting">The nodes that got no block, sorted by name.</param>
-        /// <param name="Shortage">The reason, with block counts; null if no node is waiting.</param>
-        public sealed record Assigned(bool Complete, ImmutableArray<NodeName> Waiting, string? Shortage) : Reply;
+        /// <param name="ExhaustionReason">The reason, with block counts; null if no node is waiting.</param>
+        public sealed record Assigned(bool Complete, ImmutableArray<NodeName> Waiting, string? ExhaustionReason) : Reply;
 
         /// <param name="Complete">False if there were more nodes than one commit takes: repeat the command.</param>
         /// <param name="Refused">The nodes whose blocks were refused, each with the reason, in order.</param>
@@ -108,7 +108,7 @@ public sealed class PodCidr : IReplicatedEntity<PodCidr.State>
         public ImmutableSortedDictionary<string, Assignment> Assigned { get; init; } =
             Assigned.WithComparers(StringComparer.Ordinal);
 
-        public ImmutableArray<Cidr> CidrsOf(string uid) => Assigned.TryGetValue(uid, out var held) ? held.Cidrs : [];
+        public ImmutableArray<Cidr> CidrsOf(string uid) => Assigned.TryGetValue(uid, out var assigned) ? assigned.Cidrs : [];
     }
 
     public string Kind => PersistenceKind;
@@ -127,10 +127,10 @@ public sealed class PodCidr : IReplicatedEntity<PodCidr.State>
         Command.Configure configure => Configure(state, configure),
         Command.Add add => Add(state, add.ClusterCidr),
         Command.Assign when state.Source is null => Decision.Reject(RejectionCode.NotConfigured, "no pod CIDR source has been chosen yet"),
-        Command.Assign when state.Source != SourceFabric => Decision.Reject(RejectionCode.SourceFixed,
+        Command.Assign when state.Source != SourceFabric => Decision.Reject(RejectionCode.CidrSourceImmutable,
             $"pod CIDRs come from {state.Source}, so {SourceFabric} assigns none"),
         Command.Assign assign => PodCidrAllocator.Assign(state, assign),
-        Command.Record when state.Source != SourceKubernetes => Decision.Reject(RejectionCode.SourceFixed,
+        Command.Record when state.Source != SourceKubernetes => Decision.Reject(RejectionCode.CidrSourceImmutable,
             $"pod CIDRs come from {state.Source ?? "nowhere yet"}, so the Nodes' spec.podCIDRs are ignored"),
         Command.Record record => KubernetesPodCidrs.Record(state, record, at),
         Command.Free free => Free(state, free, at),
@@ -164,24 +164,24 @@ public sealed class PodCidr : IReplicatedEntity<PodCidr.State>
 
     public IEnumerable<Effect> Resume(State state) => [];
 
-    private static Decision Configure(State state, Command.Configure wanted)
+    private static Decision Configure(State state, Command.Configure desired)
     {
-        if (wanted.Source is not (SourceFabric or SourceKubernetes))
-            return Decision.Reject(RejectionCode.SourceUnknown,
-                $"pod CIDR source '{wanted.Source}' is neither '{SourceFabric}' nor '{SourceKubernetes}'");
-        if (state.Source is { } source && source != wanted.Source)
-            return Decision.Reject(RejectionCode.SourceFixed,
-                $"pod CIDRs of this cluster come from {source}; the source can't become {wanted.Source}");
+        if (desired.Source is not (SourceFabric or SourceKubernetes))
+            return Decision.Reject(RejectionCode.CidrSourceUnknown,
+                $"pod CIDR source '{desired.Source}' is neither '{SourceFabric}' nor '{SourceKubernetes}'");
+        if (state.Source is { } source && source != desired.Source)
+            return Decision.Reject(RejectionCode.CidrSourceImmutable,
+                $"pod CIDRs of this cluster come from {source}; the source can't become {desired.Source}");
         if (state.Source is not null)
             return Decision.AcceptAndReply(new Reply.Configured());
         var events = ImmutableArray.CreateBuilder<IEvent>();
-        events.Add(new PodCidrEvent.SourceChosen(wanted.Source));
-        var known = state.ClusterCidrs;
-        foreach (var range in wanted.ClusterCidrs.Order().Distinct())
+        events.Add(new PodCidrEvent.SourceChosen(desired.Source));
+        var ranges = state.ClusterCidrs;
+        foreach (var range in desired.ClusterCidrs.Order().Distinct())
         {
-            if (Fault(known, range) is { } fault)
+            if (ValidateRange(ranges, range) is { } fault)
                 return Decision.Reject(RejectionCode.ClusterCidrInvalid, fault);
-            known = known.Add(range);
+            ranges = ranges.Add(range);
             events.Add(new PodCidrEvent.ClusterCidrAdded(range.Cidr, range.NodePrefixLength));
         }
         return new Decision.Accepted(events.ToImmutable(), new Reply.Configured());
@@ -193,25 +193,25 @@ public sealed class PodCidr : IReplicatedEntity<PodCidr.State>
             return Decision.Reject(RejectionCode.NotConfigured, "the cluster has not chosen its first cluster CIDR yet");
         if (state.ClusterCidrs.TryGetValue(range, out var same) && same == range)
             return Decision.AcceptAndReply(new Reply.Added());
-        return Fault(state.ClusterCidrs, range) is { } fault
+        return ValidateRange(state.ClusterCidrs, range) is { } fault
             ? Decision.Reject(RejectionCode.ClusterCidrInvalid, fault)
             : Decision.AcceptAndReply(new Reply.Added(), new PodCidrEvent.ClusterCidrAdded(range.Cidr, range.NodePrefixLength));
     }
 
     private static Decision Free(State state, Command.Free free, DateTimeOffset at)
     {
-        var held = free.Nodes.Select(n => state.Assigned.GetValueOrDefault(n.Uid)).OfType<Assignment>().Distinct().ToList();
+        var assigned = free.Nodes.Select(n => state.Assigned.GetValueOrDefault(n.Uid)).OfType<Assignment>().Distinct().ToList();
         ImmutableArray<IEvent> events =
         [
-            .. held.Take(MaxEventsPerCommit).Select(h => new PodCidrEvent.PodCidrFreed(h.Node, h.Uid, h.Cidrs, free.Reason, at)),
+            .. assigned.Take(MaxEventsPerCommit).Select(h => new PodCidrEvent.PodCidrFreed(h.Node, h.Uid, h.Cidrs, free.Reason, at)),
         ];
         return new Decision.Accepted(events, new Reply.Freed(
-            held.Count <= MaxEventsPerCommit, [.. held.Take(MaxEventsPerCommit).SelectMany(h => h.Cidrs)]));
+            assigned.Count <= MaxEventsPerCommit, [.. assigned.Take(MaxEventsPerCommit).SelectMany(h => h.Cidrs)]));
     }
 
-    private static string? Fault(ImmutableSortedSet<ClusterCidr> known, ClusterCidr range) =>
-        range.Fault() ?? (known.FirstOrDefault(k => k.Cidr.Overlaps(range.Cidr)) is { } clash
-            ? $"cluster CIDR {range} overlaps {clash}, which is in use"
+    private static string? ValidateRange(ImmutableSortedSet<ClusterCidr> ranges, ClusterCidr range) =>
+        range.Validate() ?? (ranges.FirstOrDefault(k => k.Cidr.Overlaps(range.Cidr)) is { } overlapping
+            ? $"cluster CIDR {range} overlaps {overlapping}, which is in use"
             : null);
 }
 

@@ -14,12 +14,12 @@ internal static class PodCidrAllocator
         var blocks = new FreeBlocks(state, command.Reusable, command.Reported);
         var events = ImmutableArray.CreateBuilder<IEvent>();
         var waiting = ImmutableArray.CreateBuilder<NodeName>();
-        var served = new HashSet<string>(StringComparer.Ordinal);
+        var seenUids = new HashSet<string>(StringComparer.Ordinal);
         var shortage = state.ClusterCidrs.IsEmpty ? "no cluster CIDR is configured" : null;
         foreach (var node in command.Nodes.OrderBy(n => n.Node).ThenBy(n => n.Uid, StringComparer.Ordinal))
         {
             var held = state.Assigned.GetValueOrDefault(node.Uid);
-            if (!served.Add(node.Uid))
+            if (!seenUids.Add(node.Uid))
             {
                 waiting.Add(node.Node);
                 shortage ??= $"node {node.Node} has the uid {node.Uid} of another node: was its state directory copied?";
@@ -27,21 +27,21 @@ internal static class PodCidrAllocator
             }
             if (events.Count == MaxEventsPerCommit)
                 return new Decision.Accepted(events.ToImmutable(), new Reply.Assigned(false, waiting.ToImmutable(), shortage));
-            var cidrs = blocks.Complete(held?.Cidrs ?? [], node);
+            var cidrs = blocks.AllocateMissing(held?.Cidrs ?? [], node);
             if (cidrs.IsEmpty)
                 waiting.Add(node.Node);
             else if (held is null || held.Node != node.Node || !held.Cidrs.SequenceEqual(cidrs))
                 events.Add(new PodCidrEvent.PodCidrAssigned(node.Node, node.Uid, cidrs));
         }
-        var reason = waiting.Count == 0 ? null : shortage ?? blocks.Shortage();
-        events.AddRange(RunningLow(state, events));
+        var reason = waiting.Count == 0 ? null : shortage ?? blocks.DescribeExhaustion();
+        events.AddRange(UsageWarnings(state, events));
         return reason is not null && events.Count == 0
             ? Decision.Reject(RejectionCode.PodCidrsExhausted, $"no pod CIDR for {Names(waiting)}: {reason}")
             : new Decision.Accepted(events.ToImmutable(), new Reply.Assigned(true, waiting.ToImmutable(), reason));
     }
 
-    /// <summary>A warning event for each family whose usage has reached <see cref="LowPercent"/> percent, unless it was already reported.</summary>
-    private static IEnumerable<IEvent> RunningLow(State state, IEnumerable<IEvent> assigned)
+    /// <summary>A warning event for each family whose usage has reached <see cref="UsageWarningPercent"/> percent, unless it was already reported.</summary>
+    private static IEnumerable<IEvent> UsageWarnings(State state, IEnumerable<IEvent> assigned)
     {
         var after = state.Assigned.SetItems(assigned.Cast<PodCidrEvent.PodCidrAssigned>()
             .Select(e => KeyValuePair.Create(e.NodeUid, new Assignment(e.Node, e.NodeUid, e.Cidrs))));
@@ -67,7 +67,7 @@ internal static class PodCidrAllocator
         assigned.Values.Sum(a => a.Cidrs.Count(c => c.IsV6 == isV6)),
         ranges.Where(r => r.Cidr.IsV6 == isV6).Sum(r => (long)r.Blocks));
 
-    private static bool IsLow(long held, long blocks) => held * 100 >= blocks * LowPercent;
+    private static bool IsLow(long held, long blocks) => held * 100 >= blocks * UsageWarningPercent;
 
     private static string Names(ImmutableArray<NodeName>.Builder nodes)
     {
@@ -111,7 +111,7 @@ internal static class PodCidrAllocator
         /// Returns the node's blocks, plus one for each missing family. A new node gets all families or none: otherwise pods would start with only one of
         /// their addresses, and never get the other.
         /// </summary>
-        public ImmutableArray<Cidr> Complete(ImmutableArray<Cidr> held, NodeRef node)
+        public ImmutableArray<Cidr> AllocateMissing(ImmutableArray<Cidr> held, NodeRef node)
         {
             var missing = _families.Where(v6 => !held.Any(c => c.IsV6 == v6)).ToList();
             var found = missing.Select(v6 => Reserved(node.Node, v6) ?? PreviousBlock(node.Uid, v6) ?? LowestFreeBlock(v6)).ToList();
@@ -122,7 +122,7 @@ internal static class PodCidrAllocator
             return [.. held.Concat(found.Select(c => c!.Value)).Order()];
         }
 
-        public string Shortage()
+        public string DescribeExhaustion()
         {
             var ranges = _state.ClusterCidrs.Select(c =>
             {

@@ -1,12 +1,12 @@
 using System.Collections.Immutable;
 using Fabric.Actors;
 using Fabric.Messages;
-using static Fabric.Cluster.SingletonTerm;
+using static Fabric.Cluster.LeaderTerm;
 
 namespace Fabric.Cluster;
 
 /// <summary>Gives each member its pod CIDRs, or records those that Kubernetes gave, and frees those of removed nodes.</summary>
-internal sealed class PodCidrController(SingletonTerm term)
+internal sealed class PodCidrController(LeaderTerm term)
 {
     private readonly ClusterEntity<PodCidr.State> _podCidr = term.Entities.PodCidr;
     private readonly QuarantineTimer<Cidr, PodCidr.QuarantineEntry> _quarantine = new(term.Time);
@@ -19,10 +19,10 @@ internal sealed class PodCidrController(SingletonTerm term)
     /// <summary>Releases the CIDRs of removed nodes. Always runs, because the agent that removed them may have died before the release.</summary>
     private async Task<TimeSpan?> FreeAsync(CancellationToken cancellationToken)
     {
-        foreach (var gone in term.Members.Former.Values.Where(f => f.FreesCidrs && !_podCidr.State.CidrsOf(f.Uid).IsEmpty)
+        foreach (var removed in term.Members.Former.Values.Where(f => f.FreesCidrs && !_podCidr.State.CidrsOf(f.Uid).IsEmpty)
             .GroupBy(f => f.Reason).ToList())
         {
-            var free = new PodCidr.Command.Free([.. gone.Select(f => f.Ref)], gone.Key);
+            var free = new PodCidr.Command.Free([.. removed.Select(f => f.Ref)], removed.Key);
             AskResult answer;
             do
                 answer = await _podCidr.AskAsync(free, cancellationToken);
@@ -40,7 +40,7 @@ internal sealed class PodCidrController(SingletonTerm term)
         var configured = await _podCidr.AskAsync(configure, cancellationToken);
         if (configured is not AskResult.Replied)
         {
-            var retry = term.Failed(configured);
+            var retry = term.ReportAndRequeue(configured);
             if (configured is not AskResult.Rejected || _podCidr.State.Source is null)
                 return retry;
         }
@@ -48,7 +48,7 @@ internal sealed class PodCidrController(SingletonTerm term)
             return await RecordAsync(cancellationToken);
         if (await ReadReportedAsync(cancellationToken) is not { } reported)
         {
-            term.Report("new nodes get no pod CIDR until the NodeNetworks can be read, because unreachable nodes may use blocks that look free");
+            term.ReportFault("new nodes get no pod CIDR until the NodeNetworks can be read, because unreachable nodes may use blocks that look free");
             return RetryAfter;
         }
         while (true)
@@ -61,17 +61,17 @@ internal sealed class PodCidrController(SingletonTerm term)
             switch (await _podCidr.AskAsync(assign, cancellationToken))
             {
                 case AskResult.Replied { Reply: PodCidr.Reply.Assigned { Complete: true } assigned }:
-                    if (assigned.Shortage is null)
+                    if (assigned.ExhaustionReason is null)
                         return null;
-                    term.Report($"no pod CIDR for {string.Join(", ", assigned.Waiting)}: {assigned.Shortage}");
-                    return WaitingRetryAfter;
+                    term.ReportFault($"no pod CIDR for {string.Join(", ", assigned.Waiting)}: {assigned.ExhaustionReason}");
+                    return SlowRetryAfter;
                 case AskResult.Replied:
                     break;
                 case AskResult.Rejected rejected:
-                    term.Report(rejected.Reason.Message);
-                    return WaitingRetryAfter;
+                    term.ReportFault(rejected.Reason.Message);
+                    return SlowRetryAfter;
                 case var other:
-                    return term.Failed(other);
+                    return term.ReportAndRequeue(other);
             }
         }
     }
@@ -92,8 +92,8 @@ internal sealed class PodCidrController(SingletonTerm term)
     {
         if (term.Nodes is null)
         {
-            term.Report("pod CIDRs come from kubernetes in this cluster, and this node's agent does not use Kubernetes: see --kubernetes");
-            return WaitingRetryAfter;
+            term.ReportFault("pod CIDRs come from kubernetes in this cluster, and this node's agent does not use Kubernetes: see --kubernetes");
+            return SlowRetryAfter;
         }
         // The nodes keep their CIDRs. This runs again when the Node informer has synced.
         if (term.Nodes.Snapshot() is not { } objects)
@@ -105,15 +105,15 @@ internal sealed class PodCidrController(SingletonTerm term)
             {
                 case AskResult.Replied { Reply: PodCidr.Reply.Recorded { Complete: true } recorded }:
                     foreach (var (node, reason) in recorded.Refused)
-                        term.Report($"no pod CIDR for {node}: {reason}");
+                        term.ReportFault($"no pod CIDR for {node}: {reason}");
                     if (waiting.Count > 0)
-                        term.Report($"no pod CIDR for {string.Join(", ", waiting)}: spec.podCIDRs of the Node object is empty");
+                        term.ReportFault($"no pod CIDR for {string.Join(", ", waiting)}: spec.podCIDRs of the Node object is empty");
                     // No retry: only a Node update or a member's removal changes the result, and both trigger reconciliation.
                     return null;
                 case AskResult.Replied:
                     break;
                 case var other:
-                    return term.Failed(other);
+                    return term.ReportAndRequeue(other);
             }
         }
     }

@@ -8,20 +8,20 @@ internal static class PodCidrMerge
         var (replica, stored) = (merge.Replica, merge.Stored);
         var source = replica.Source ?? stored.Source;
         var ranges = replica.ClusterCidrs.Union(stored.ClusterCidrs.Where(s => !replica.ClusterCidrs.Any(r => r.Cidr.Overlaps(s.Cidr))));
-        var assigned = merge.Entries(s => s.Assigned, held => [.. held.Cidrs], (kept, lost) => kept.Node == lost.Node ? null
+        var assigned = merge.MergeEntries(s => s.Assigned, assignment => [.. assignment.Cidrs], (kept, lost) => kept.Node == lost.Node ? null
             : $"pod CIDR {string.Join(", ", kept.Cidrs.Intersect(lost.Cidrs))} was assigned to node {kept.Node} and to node {lost.Node}; "
                 + $"{kept.Node} keeps it: recreate the pods on {lost.Node}");
 
         // The store may have been started again with another block size, and such blocks can overlap without being equal.
-        foreach (var held in source == PodCidr.SourceFabric ? assigned.Values : [])
+        foreach (var assignment in source == PodCidr.SourceFabric ? assigned.Values : [])
         {
-            if (held.Cidrs.All(c => ranges.Any(r => r.Cidr.Contains(c) && r.NodePrefixLength == c.PrefixLength)))
+            if (assignment.Cidrs.All(c => ranges.Any(r => r.Cidr.Contains(c) && r.NodePrefixLength == c.PrefixLength)))
                 continue;
-            assigned = assigned.Remove(held.Uid);
-            merge.Conflicts.Add($"pod CIDR {string.Join(", ", held.Cidrs)} does not fit {string.Join(", ", ranges)}: recreate the pods on node {held.Node}");
+            assigned = assigned.Remove(assignment.Uid);
+            merge.Conflicts.Add($"pod CIDR {string.Join(", ", assignment.Cidrs)} does not fit {string.Join(", ", ranges)}: recreate the pods on node {assignment.Node}");
         }
 
-        var quarantined = merge.Entries(s => s.Quarantined).RemoveRange(assigned.Values.SelectMany(held => held.Cidrs));
+        var quarantined = merge.MergeEntries(s => s.Quarantined).RemoveRange(assigned.Values.SelectMany(assignment => assignment.Cidrs));
         return PodCidrAllocator.ClearLowWarnings(new PodCidr.State(source, ranges, assigned, quarantined, replica.LowIsV6.Union(stored.LowIsV6)));
     }
 }

@@ -20,7 +20,7 @@ internal sealed record Checkpoint<TState>(TState State, StreamPosition Position,
 
     /// <exception cref="JsonException">It is damaged, or of a later release.</exception>
     public static Checkpoint<TState> Decode(ReadOnlySpan<byte> json, IEntity<TState> entity) =>
-        JsonSerializer.Deserialize(json, ClusterJson.Default.StoredCheckpoint) is { Position: not null } stored && entity.Reads(stored.Manifest)
+        JsonSerializer.Deserialize(json, ClusterJson.Default.StoredCheckpoint) is { Position: not null } stored && entity.CanRead(stored.Manifest)
         && stored.Crc32C == ChecksumOf(stored.State.Span) && JsonSerializer.Deserialize(stored.State.Span, entity.StateJson) is { } state
             ? new Checkpoint<TState>(state, stored.Position, stored.Latest, stored.Store)
             : throw new JsonException($"it holds no intact {entity.StateManifest}");

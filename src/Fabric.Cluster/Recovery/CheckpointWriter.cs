@@ -40,7 +40,7 @@ internal sealed class CheckpointWriter<TState>(IEntity<TState> entity, Persisten
             while (true)
             {
                 await _changed.UntilAsync(() => _isDirty, cancellationToken);
-                await IdentifyAsync();
+                await AddStoreIdentityAsync();
                 await Task.Delay(await SaveAsync(), cluster.Time, cancellationToken);
             }
         }
@@ -51,7 +51,7 @@ internal sealed class CheckpointWriter<TState>(IEntity<TState> entity, Persisten
         }
     }
 
-    private async Task IdentifyAsync()
+    private async Task AddStoreIdentityAsync()
     {
         try
         {

@@ -13,7 +13,7 @@ public sealed class ClusterReplicas(IClusterStore store, ICheckpointStore checkp
     private static readonly TimeSpan SettleTime = TimeSpan.FromSeconds(8);
 
     /// <summary>A rebuild older than this does not pause writes, for example when an agent starts long after it.</summary>
-    private static readonly TimeSpan RecentTime = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan MaxRebuildAge = TimeSpan.FromMinutes(1);
 
     private static readonly TimeSpan AuditInterval = TimeSpan.FromSeconds(30);
     private const int AuditsPerFullRead = 20;
@@ -29,7 +29,7 @@ public sealed class ClusterReplicas(IClusterStore store, ICheckpointStore checkp
         ImmutableSortedDictionary<PersistenceId, StreamRebuilt>.Empty;
 
     /// <summary>Describes a stream that needs a rebuild; null if none does.</summary>
-    public string? Loss => _replicas.Where(r => r.Value.Loss is not null).Select(r => Describe(r.Key, r.Value.Loss!.Value)).FirstOrDefault();
+    public string? DataLoss => _replicas.Where(r => r.Value.DataLoss is not null).Select(r => Describe(r.Key, r.Value.DataLoss!.Value)).FirstOrDefault();
 
     public ICheckpointStore Checkpoints => checkpoints;
 
@@ -44,7 +44,7 @@ public sealed class ClusterReplicas(IClusterStore store, ICheckpointStore checkp
     internal UnreplicatedMeshAuditor UnreplicatedMeshAuditor { get; } = new(store, settings, time);
 
     /// <summary>Why this node must not append now; null if it may.</summary>
-    internal string? WritePause => Loss ?? (IsSettling ? "the cluster store was just rebuilt; writes resume in a few seconds" : null);
+    internal string? WritePauseReason => DataLoss ?? (IsSettling ? "the cluster store was just rebuilt; writes resume in a few seconds" : null);
 
     /// <summary>Staggers rebuilds, so that the number of nodes that try doubles each second. Even the first waits, as a deletion may be in progress.</summary>
     internal TimeSpan RebuildDelay => TimeSpan.FromSeconds(1 + Math.Log2(1 + Rank));
@@ -94,17 +94,17 @@ public sealed class ClusterReplicas(IClusterStore store, ICheckpointStore checkp
         ReportLoss();
     }
 
-    internal void ReportLoss() => settings.ReportLoss(Loss);
+    internal void ReportLoss() => settings.ReportLoss(DataLoss);
 
     internal void ObserveRebuild(PersistenceId stream, StreamRebuilt? rebuilt)
     {
         if (rebuilt is null || rebuilt.Cause == RebuildCause.Renumbered || Rebuilds.GetValueOrDefault(stream)?.At == rebuilt.At)
             return;
         Rebuilds = Rebuilds.SetItem(stream, rebuilt);
-        if (time.GetUtcNow() - rebuilt.At >= RecentTime)
+        if (time.GetUtcNow() - rebuilt.At >= MaxRebuildAge)
             return;
         if (!IsSettling)
-            settings.Rebuilt();
+            settings.OnRebuilt();
         _rebuiltAt = time.GetTimestamp();
         settings.Log.LogWarning("{Stream}: {Event}", stream, rebuilt.Describe());
     }
@@ -113,11 +113,11 @@ public sealed class ClusterReplicas(IClusterStore store, ICheckpointStore checkp
 /// <param name="Location">The store's address.</param>
 public sealed record ReplicaSettings(NodeRef Node, long Incarnation, string Location, EventCatalog Catalog, ILogger Log)
 {
-    /// <summary>Receives <see cref="ClusterReplicas.Loss"/> after each check.</summary>
+    /// <summary>Receives <see cref="ClusterReplicas.DataLoss"/> after each check.</summary>
     public Action<string?> ReportLoss { get; init; } = _ => { };
 
     /// <summary>Called once for streams that have just been rebuilt together.</summary>
-    public Action Rebuilt { get; init; } = () => { };
+    public Action OnRebuilt { get; init; } = () => { };
 
     /// <summary>Identifies the Kubernetes cluster; null outside Kubernetes. Fails with <see cref="JournalException"/>.</summary>
     public Func<CancellationToken, Task<string?>> ReadKubernetesClusterAsync { get; init; } = _ => Task.FromResult<string?>(null);

@@ -14,9 +14,9 @@ public sealed class GuardedClusterStore(ClusterReplicas replicas) : IClusterStor
     public async ValueTask<AppendOutcome> AppendAsync(Append append, CancellationToken cancellationToken)
     {
         // Decisions depend on several streams, so data loss in one pauses all. Throw, because after Unknown the caller would retry the same decision.
-        if (replicas.WritePause is { } reason)
+        if (replicas.WritePauseReason is { } reason)
             throw new JournalException($"append to {append.Stream}", reason, isTransient: true);
-        replicas.UnreplicatedMeshAuditor.NoteUse(append.Stream);
+        replicas.UnreplicatedMeshAuditor.MarkUsed(append.Stream);
         var outcome = await _store.AppendAsync(append, cancellationToken);
         if (outcome is AppendOutcome.Appended)
             replicas.Find(append.Stream)?.Observe(StreamPosition.Of(append.Events[^1]));
@@ -31,7 +31,7 @@ public sealed class GuardedClusterStore(ClusterReplicas replicas) : IClusterStor
 
     public async ValueTask<Snapshot?> ReadSnapshotAsync(PersistenceId stream, CancellationToken cancellationToken)
     {
-        replicas.UnreplicatedMeshAuditor.NoteUse(stream);
+        replicas.UnreplicatedMeshAuditor.MarkUsed(stream);
         var snapshot = await AuditIfIncompleteAsync(stream, _store.ReadSnapshotAsync(stream, cancellationToken));
         replicas.ObserveRebuild(stream, RebuiltSnapshot.EventOf(snapshot));
         return snapshot;

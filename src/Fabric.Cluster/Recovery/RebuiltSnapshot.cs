@@ -8,13 +8,13 @@ namespace Fabric.Cluster;
 internal static class RebuiltSnapshot
 {
     /// <summary>Its sequence number is a multiple of this, so it also exceeds the numbers that other nodes have seen.</summary>
-    private const long Step = 1_000_000;
+    private const long SequenceNrStep = 1_000_000;
 
     private static ReadOnlySpan<byte> Prefix => "{\"rebuilt\":"u8;
 
-    public static long SequenceNrAfter(long highest) => (highest / Step + 1) * Step;
+    public static long SequenceNrAfter(long highest) => (highest / SequenceNrStep + 1) * SequenceNrStep;
 
-    public static bool MayHaveRebuildBetween(long earlier, long later) => earlier / Step < later / Step;
+    public static bool MayHaveRebuildBetween(long earlier, long later) => earlier / SequenceNrStep < later / SequenceNrStep;
 
     /// <param name="state">A JSON object with at least one property.</param>
     public static byte[] Payload(StreamRebuilt rebuilt, ReadOnlySpan<byte> state) =>

@@ -30,7 +30,7 @@ internal static class SnapshotLineage
     /// <summary>Whether the stream contains an event, either directly or in its snapshot.</summary>
     public static async Task<bool> IncludesAsync(this IJournal store, StreamHead head, StreamPosition position, CancellationToken cancellationToken)
     {
-        if (await position.IsInAsync(store, head, cancellationToken) is { } exists)
+        if (await position.ExistsInAsync(store, head, cancellationToken) is { } exists)
             return exists;
         if (await store.ReadSnapshotAsync(head.Stream, cancellationToken) is not { } snapshot)
             return true;

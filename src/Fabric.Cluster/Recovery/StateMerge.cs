@@ -19,20 +19,20 @@ public sealed record StateMerge<TState>(TState Base, TState Replica, TState Stor
     /// <summary>Receives a message for each resource that has two owners, with both and a remedy.</summary>
     public List<string> Conflicts { get; init; } = [];
 
-    public StateMerge<TPart> Part<TPart>(Func<TState, TPart> of) => new(of(Base), of(Replica), of(Stored), IsBaseAncestor) { Conflicts = Conflicts };
+    public StateMerge<TPart> Select<TPart>(Func<TState, TPart> selector) => new(selector(Base), selector(Replica), selector(Stored), IsBaseAncestor) { Conflicts = Conflicts };
 
-    /// <summary>Merges one value, with the precedence of <see cref="Entries"/>. Null counts as absent.</summary>
-    public TValue Value<TValue>(Func<TState, TValue> of) =>
-        of(Replica) is null || of(Base) is { } before && !before.Equals(of(Stored)) ? of(Stored) : of(Replica);
+    /// <summary>Merges one value, with the precedence of <see cref="MergeEntries"/>. Null counts as absent.</summary>
+    public TValue MergeValue<TValue>(Func<TState, TValue> selector) =>
+        selector(Replica) is null || selector(Base) is { } before && !before.Equals(selector(Stored)) ? selector(Stored) : selector(Replica);
 
     /// <summary>Merges a map. The store's changes of the base's entries win, then the replica's entries, then the store's new entries.</summary>
-    /// <param name="owns">The resources that an entry must not share with another.</param>
-    /// <param name="conflict">Describes an entry that keeps a resource and one that is dropped; null if that needs no action.</param>
-    public ImmutableSortedDictionary<TKey, TValue> Entries<TKey, TValue>(Func<TState, ImmutableSortedDictionary<TKey, TValue>> of,
-        Func<TValue, IEnumerable<object>>? owns = null, Func<TValue, TValue, string?>? conflict = null)
+    /// <param name="resourcesOf">The resources that an entry must not share with another.</param>
+    /// <param name="describeConflict">Describes an entry that keeps a resource and one that is dropped; null if that needs no action.</param>
+    public ImmutableSortedDictionary<TKey, TValue> MergeEntries<TKey, TValue>(Func<TState, ImmutableSortedDictionary<TKey, TValue>> selector,
+        Func<TValue, IEnumerable<object>>? resourcesOf = null, Func<TValue, TValue, string?>? describeConflict = null)
         where TKey : notnull
     {
-        var (before, replica, stored) = (of(Base), of(Replica), of(Stored));
+        var (before, replica, stored) = (selector(Base), selector(Replica), selector(Stored));
         var merged = replica.Clear().ToBuilder();
         var owners = new Dictionary<object, TValue>();
         foreach (var (key, value) in replica)
@@ -54,13 +54,13 @@ public sealed record StateMerge<TState>(TState Base, TState Replica, TState Stor
 
         void Add(TKey key, TValue value)
         {
-            List<object> resources = [.. owns?.Invoke(value) ?? []];
+            List<object> resources = [.. resourcesOf?.Invoke(value) ?? []];
             if (resources.Find(owners.ContainsKey) is not { } taken)
             {
                 merged[key] = value;
                 resources.ForEach(resource => owners[resource] = value);
             }
-            else if (conflict?.Invoke(owners[taken], value) is { } message)
+            else if (describeConflict?.Invoke(owners[taken], value) is { } message)
             {
                 Conflicts.Add(message);
             }

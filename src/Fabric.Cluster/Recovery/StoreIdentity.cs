@@ -10,9 +10,9 @@ namespace Fabric.Cluster;
 internal sealed record StoreIdentity(string Id, string Location, string? KubernetesCluster)
 {
     /// <remarks>A different id at the same location is still the same cluster: a new node may have been the first to use the emptied store.</remarks>
-    public bool IsOfOtherClusterThan(StoreIdentity known) => KubernetesCluster is not null && known.KubernetesCluster is not null
-        ? KubernetesCluster != known.KubernetesCluster
-        : Id != known.Id && Location != known.Location;
+    public bool IsDifferentCluster(StoreIdentity saved) => KubernetesCluster is not null && saved.KubernetesCluster is not null
+        ? KubernetesCluster != saved.KubernetesCluster
+        : Id != saved.Id && Location != saved.Location;
 }
 
 /// <summary>Reads the store's identity, and gives the store one if it has none. Used on one event loop.</summary>
@@ -26,21 +26,21 @@ internal sealed class StoreIdentityReader(IClusterStore store, ReplicaSettings s
     public StoreIdentity? Current { get; private set; }
 
     /// <summary>Concurrent callers share the requests.</summary>
-    /// <param name="known">The identity in the caller's checkpoint.</param>
+    /// <param name="saved">The identity in the caller's checkpoint.</param>
     /// <exception cref="JournalException">The store or the Kubernetes API is unavailable.</exception>
-    public Task<StoreIdentity> ReadAsync(StoreIdentity? known) => _reading is { IsCompleted: false } ? _reading : _reading = ReadOrCreateAsync(known);
+    public Task<StoreIdentity> ReadAsync(StoreIdentity? saved) => _reading is { IsCompleted: false } ? _reading : _reading = ReadOrCreateAsync(saved);
 
-    private async Task<StoreIdentity> ReadOrCreateAsync(StoreIdentity? known)
+    private async Task<StoreIdentity> ReadOrCreateAsync(StoreIdentity? saved)
     {
         var kubernetes = await settings.ReadKubernetesClusterAsync(cancellationToken);
         var lease = (await store.ReadLeasesAsync(LeaseName, cancellationToken)).FirstOrDefault();
         // The id alone can't tell an emptied store from a new cluster whose RBAC roles are not applied yet.
-        if (kubernetes is null && known is { KubernetesCluster: not null } && known.Location == settings.Location && IdIn(lease) != known.Id)
+        if (kubernetes is null && saved is { KubernetesCluster: not null } && saved.Location == settings.Location && IdIn(lease) != saved.Id)
         {
             throw new JournalException("identify the Kubernetes cluster",
                 "the store is new or was emptied, and the agent can't list namespaces. Apply Fabric's ClusterRole and its binding", isTransient: true);
         }
-        var id = known is not null && known.KubernetesCluster == kubernetes ? known.Id : $"{settings.Node.Uid}-{settings.Incarnation}";
+        var id = saved is not null && saved.KubernetesCluster == kubernetes ? saved.Id : $"{settings.Node.Uid}-{settings.Incarnation}";
         if (lease is null)
         {
             lease = await store.PutLeaseAsync(LeaseName, Encoding.UTF8.GetBytes($"\"{id}\""), TimeSpan.FromDays(1), 0, cancellationToken) switch

@@ -14,23 +14,23 @@ internal sealed record StoredStream<TState>(TState Base, TState State, Immutable
     /// <returns>Null if events or the snapshot are missing.</returns>
     /// <exception cref="JournalException">The store is unavailable, or only a later release reads the stream.</exception>
     public static async Task<StoredStream<TState>?> ReadAsync(
-        IJournal store, StreamHead head, StreamFold<TState> fold, Checkpoint<TState>? replica, CancellationToken cancellationToken)
+        IJournal store, StreamHead head, StreamProjection<TState> projection, Checkpoint<TState>? replica, CancellationToken cancellationToken)
     {
-        var stored = new StoredStream<TState>(fold.State, fold.State, [], null);
+        var stored = new StoredStream<TState>(projection.State, projection.State, [], null);
         try
         {
-            if (await fold.LoadSnapshotAsync(store, cancellationToken) is { } snapshot)
+            if (await projection.LoadSnapshotAsync(store, cancellationToken) is { } snapshot)
             {
                 Advance(snapshot.Hlc);
                 if (!stored.Unseen.IsEmpty && RebuiltSnapshot.EventOf(snapshot) is { } rebuilt)
-                    stored = stored with { Base = fold.State, Unseen = [.. rebuilt.Includes, .. stored.Unseen], Rebuilt = rebuilt };
+                    stored = stored with { Base = projection.State, Unseen = [.. rebuilt.Includes, .. stored.Unseen], Rebuilt = rebuilt };
                 else if (!stored.Unseen.IsEmpty)
                     stored = stored with { Unseen = [.. SnapshotLineage.Of(snapshot), .. stored.Unseen] };
             }
 
-            await foreach (var e in store.ReadAsync(head.Stream, fold.SequenceNr + 1, cancellationToken))
+            await foreach (var e in store.ReadAsync(head.Stream, projection.SequenceNr + 1, cancellationToken))
             {
-                if (e.SequenceNr != fold.SequenceNr + 1 || e.SequenceNr > head.LastSequenceNr || !fold.Apply(e, out _))
+                if (e.SequenceNr != projection.SequenceNr + 1 || e.SequenceNr > head.LastSequenceNr || !projection.Apply(e, out _))
                     break;
                 Advance(e.Hlc);
             }
@@ -40,17 +40,17 @@ internal sealed record StoredStream<TState>(TState Base, TState State, Immutable
             return null;
         }
 
-        if (fold.StallReason is { } stall)
+        if (projection.StallReason is { } stall)
             throw new JournalException($"rebuild {head.Stream}", stall, isTransient: true);
-        return fold.SequenceNr < head.LastSequenceNr ? null : stored;
+        return projection.SequenceNr < head.LastSequenceNr ? null : stored;
 
         void Advance(Hlc hlc)
         {
-            stored = stored with { State = fold.State };
+            stored = stored with { State = projection.State };
             if (!stored.Unseen.IsEmpty)
                 return;
-            var isSeen = replica is not null && fold.SequenceNr <= replica.Position.SequenceNr && hlc <= replica.Latest;
-            stored = isSeen ? stored with { Base = fold.State } : stored with { Unseen = [new EventRange(fold.SequenceNr, head.LastSequenceNr, hlc)] };
+            var isSeen = replica is not null && projection.SequenceNr <= replica.Position.SequenceNr && hlc <= replica.Latest;
+            stored = isSeen ? stored with { Base = projection.State } : stored with { Unseen = [new EventRange(projection.SequenceNr, head.LastSequenceNr, hlc)] };
         }
     }
 }

@@ -11,15 +11,15 @@ internal sealed class StreamRebuilder<TState>(IReplicatedEntity<TState> entity, 
     private const int MaxConflicts = 20;
 
     /// <param name="replica">Null if the node has none of this cluster.</param>
-    /// <param name="inUse">The allocations that the node's pods use, according to its journal; null if the replica is up to date.</param>
+    /// <param name="localState">The allocations that the node's pods use, according to its journal; null if the replica is up to date.</param>
     /// <param name="highest">The highest sequence number that the node has seen.</param>
     /// <returns>The sequence number of the merged snapshot; null if the stream has changed meanwhile.</returns>
     /// <exception cref="JournalException">The store is unavailable.</exception>
     public async Task<long?> RebuildAsync(
-        StreamHead head, RebuildCause cause, Checkpoint<TState>? replica, TState? inUse, long highest, CancellationToken cancellationToken)
+        StreamHead head, RebuildCause cause, Checkpoint<TState>? replica, TState? localState, long highest, CancellationToken cancellationToken)
     {
-        var fold = new StreamFold<TState>(entity, head.Stream, settings.Catalog);
-        var readable = await StoredStream<TState>.ReadAsync(store, head, fold, replica, cancellationToken);
+        var projection = new StreamProjection<TState>(entity, head.Stream, settings.Catalog);
+        var readable = await StoredStream<TState>.ReadAsync(store, head, projection, replica, cancellationToken);
         if (readable is null && replica is null)
             throw new JournalException($"rebuild {head.Stream}", "this node has no replica of it; start the agent of a node that has one", isTransient: true);
         var stored = readable ?? new StoredStream<TState>(entity.Initial, entity.Initial, [], null);
@@ -27,8 +27,8 @@ internal sealed class StreamRebuilder<TState>(IReplicatedEntity<TState> entity, 
         List<string> conflicts = [.. stored.Rebuilt?.Conflicts ?? []];
         if (replica is not null && (readable is null || !await IncludesAsync(head, replica.Position, cancellationToken)))
             state = entity.Merge(new(stored.Base, replica.State, state, IsBaseAncestor: stored.Rebuilt is not { IsMerged: true }) { Conflicts = conflicts });
-        if (inUse is not null)
-            state = entity.Merge(new(entity.Initial, inUse, state, IsBaseAncestor: false) { Conflicts = conflicts });
+        if (localState is not null)
+            state = entity.Merge(new(entity.Initial, localState, state, IsBaseAncestor: false) { Conflicts = conflicts });
 
         var json = JsonSerializer.SerializeToUtf8Bytes(state, entity.StateJson);
         var isUnchanged = cause != RebuildCause.Incomplete && json.SequenceEqual(JsonSerializer.SerializeToUtf8Bytes(stored.State, entity.StateJson));
@@ -38,7 +38,7 @@ internal sealed class StreamRebuilder<TState>(IReplicatedEntity<TState> entity, 
         var now = time.GetUtcNow();
         var rebuilt = new StreamRebuilt(settings.Node.Node, isUnchanged && replica is null ? RebuildCause.Renumbered : cause, now,
             [new EventRange(0, replica?.Position.SequenceNr ?? 0, default), .. stored.Unseen.TakeLast(SnapshotLineage.MaxRanges)],
-            IsMerged: inUse is not null || !stored.Unseen.IsEmpty, [.. conflicts.Distinct().TakeLast(MaxConflicts)]);
+            IsMerged: localState is not null || !stored.Unseen.IsEmpty, [.. conflicts.Distinct().TakeLast(MaxConflicts)]);
         var hlc = new Hlc(Math.Max(new Hlc(now.ToUnixTimeMilliseconds(), 0).Bits, replica?.Latest.Next().Bits ?? 0));
         var snapshot = new Snapshot(head.Stream, RebuiltSnapshot.SequenceNrAfter(Math.Max(highest, head.LastSequenceNr)), entity.ManifestOf(state), hlc,
             RebuiltSnapshot.Payload(rebuilt, json));

@@ -14,7 +14,7 @@ public sealed class StreamReplica<TState> : IStreamReplica
     private readonly IReplicatedEntity<TState> _entity;
     private readonly PersistenceId _id;
     private readonly ClusterReplicas _cluster;
-    private readonly Func<Task<TState?>> _inUse;
+    private readonly Func<Task<TState?>> _readLocalState;
     private readonly RebuildLock _lock;
     private readonly CheckpointWriter<TState> _checkpoint;
     private readonly ChangeSignal _auditRequested = new();
@@ -23,14 +23,14 @@ public sealed class StreamReplica<TState> : IStreamReplica
     private bool _isFollowing;
     private bool _needsFullCheck;
 
-    /// <param name="journalled">The last event that the node's journal has a copy of. The saved checkpoint may be older.</param>
-    /// <param name="inUse">The part of the state that the node's pods depend on, according to its journal; null if there is none.</param>
-    public StreamReplica(IReplicatedEntity<TState> entity, PersistenceId id, ClusterReplicas cluster, StreamPosition journalled, Func<Task<TState?>> inUse)
+    /// <param name="journalPosition">The last event that the node's journal has a copy of. The saved checkpoint may be older.</param>
+    /// <param name="localState">The part of the state that the node's pods depend on, according to its journal; null if there is none.</param>
+    public StreamReplica(IReplicatedEntity<TState> entity, PersistenceId id, ClusterReplicas cluster, StreamPosition journalPosition, Func<Task<TState?>> localState)
     {
-        (_entity, _id, _cluster, _inUse) = (entity, id, cluster, inUse);
+        (_entity, _id, _cluster, _readLocalState) = (entity, id, cluster, localState);
         _lock = new RebuildLock(cluster.Store, id, cluster.Settings.Node.Node, cluster.Time);
         _checkpoint = new CheckpointWriter<TState>(entity, id, cluster);
-        _newest = journalled;
+        _newest = journalPosition;
         Observe(_checkpoint.Current?.Position ?? StreamPosition.Start);
     }
 
@@ -39,7 +39,7 @@ public sealed class StreamReplica<TState> : IStreamReplica
 
     bool IStreamReplica.HasState => State is not null;
 
-    public RebuildCause? Loss { get; private set; }
+    public RebuildCause? DataLoss { get; private set; }
 
     /// <summary>Whether the node's journal has a later event than the checkpoint, as after a crash or an upgrade.</summary>
     public bool IsBehindJournal => _newest.Hlc == StreamPosition.UnknownHlc;
@@ -80,19 +80,19 @@ public sealed class StreamReplica<TState> : IStreamReplica
         throw new JournalException($"read {_id}", ClusterReplicas.Describe(_id, loss), isTransient: true);
     }
 
-    internal void Follow(FoldStep<TState>? step)
+    internal void Apply(ProjectionStep<TState>? step)
     {
         switch (step)
         {
-            case FoldStep<TState>.Folded folded:
-                Advance(folded.State, StreamPosition.Of(folded.Envelope));
+            case ProjectionStep<TState>.EventApplied applied:
+                Advance(applied.State, StreamPosition.Of(applied.Envelope));
                 break;
-            case FoldStep<TState>.SnapshotLoaded snapshot:
+            case ProjectionStep<TState>.SnapshotLoaded snapshot:
                 Advance(snapshot.State, new StreamPosition(snapshot.SequenceNr, snapshot.Hlc));
                 _cluster.ObserveRebuild(_id, snapshot.Rebuilt);
                 break;
             case not null:
-                _isFollowing = step is FoldStep<TState>.CaughtUp;
+                _isFollowing = step is ProjectionStep<TState>.CaughtUp;
                 break;
         }
     }
@@ -116,11 +116,11 @@ public sealed class StreamReplica<TState> : IStreamReplica
         // Captured before the read, because the response may lack later events although they are not lost.
         var (newest, isFullCheck) = (_newest, _needsFullCheck);
         var head = await _cluster.Store.ReadHeadAsync(_id, cancellationToken);
-        Loss = await FindLossAsync(head, newest, isFullCheck, cancellationToken);
-        if (isFullCheck && Loss is null)
+        DataLoss = await FindLossAsync(head, newest, isFullCheck, cancellationToken);
+        if (isFullCheck && DataLoss is null)
             _needsFullCheck = false;
         _cluster.ReportLoss();
-        return Loss is { } cause ? (head, cause) : null;
+        return DataLoss is { } cause ? (head, cause) : null;
     }
 
     private async Task<RebuildCause?> FindLossAsync(StreamHead head, StreamPosition newest, bool isFullCheck, CancellationToken cancellationToken)
@@ -143,11 +143,11 @@ public sealed class StreamReplica<TState> : IStreamReplica
         var identity = await _cluster.Identity.ReadAsync(replica?.Store);
         if (await CheckAsync(cancellationToken) is not var (head, cause))
             return;
-        var inUse = replica?.Position.SequenceNr == newest.SequenceNr ? null : await _inUse();
-        if (replica?.Store is { } known && identity.IsOfOtherClusterThan(known))
-            (replica, inUse) = (null, null);
+        var localState = replica?.Position.SequenceNr == newest.SequenceNr ? null : await _readLocalState();
+        if (replica?.Store is { } savedIdentity && identity.IsDifferentCluster(savedIdentity))
+            (replica, localState) = (null, null);
         var rebuilder = new StreamRebuilder<TState>(_entity, _cluster.Store, _cluster.Settings, _cluster.Time);
-        if (await rebuilder.RebuildAsync(head, cause, replica, inUse, newest.SequenceNr, cancellationToken) is { } snapshotNr)
+        if (await rebuilder.RebuildAsync(head, cause, replica, localState, newest.SequenceNr, cancellationToken) is { } snapshotNr)
             _merged = (newest, snapshotNr);
     }
 
@@ -155,7 +155,7 @@ public sealed class StreamReplica<TState> : IStreamReplica
     {
         for (var seen = _auditRequested.Count; ;)
         {
-            await _auditRequested.WaitAsync(seen, Loss is null ? null : RetryDelay, _cluster.Time, cancellationToken);
+            await _auditRequested.WaitAsync(seen, DataLoss is null ? null : RetryDelay, _cluster.Time, cancellationToken);
             seen = _auditRequested.Count;
             try
             {
@@ -166,7 +166,7 @@ public sealed class StreamReplica<TState> : IStreamReplica
             catch (JournalException e)
             {
                 // The stream's watch already reports an unavailable store.
-                if (Loss is not null)
+                if (DataLoss is not null)
                     _cluster.Settings.Log.LogWarning("{Stream} could not be rebuilt yet: {Reason}", _id, e.Reason);
             }
         }
@@ -182,7 +182,7 @@ public sealed class StreamReplica<TState> : IStreamReplica
 internal interface IStreamReplica
 {
     /// <summary>Why the stream needs a rebuild; null if it does not.</summary>
-    RebuildCause? Loss { get; }
+    RebuildCause? DataLoss { get; }
 
     bool HasState { get; }
 

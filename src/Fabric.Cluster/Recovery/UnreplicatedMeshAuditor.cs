@@ -11,16 +11,16 @@ internal sealed class UnreplicatedMeshAuditor(IClusterStore store, ReplicaSettin
 
     private readonly SortedSet<PersistenceId> _used = [];
 
-    public void NoteUse(PersistenceId stream)
+    public void MarkUsed(PersistenceId stream)
     {
         if (stream.Kind == s_entity.Kind)
             _used.Add(stream);
     }
 
     /// <summary>Checks the meshes that were used since the last audit.</summary>
-    public async Task AuditAsync(Func<PersistenceId, bool> isFollowed, CancellationToken cancellationToken)
+    public async Task AuditAsync(Func<PersistenceId, bool> hasReplica, CancellationToken cancellationToken)
     {
-        _used.RemoveWhere(stream => isFollowed(stream));
+        _used.RemoveWhere(stream => hasReplica(stream));
         try
         {
             foreach (var stream in _used.ToList())

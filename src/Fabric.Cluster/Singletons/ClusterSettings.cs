@@ -25,5 +25,5 @@ public sealed record ClusterSettings(
     /// <summary>The ranges of the Services' ClusterIPs, if known.</summary>
     public ImmutableArray<Cidr> ServiceCidrs { get; init; } = [];
 
-    public StreamRules Streams { get; init; } = StreamRules.Default;
+    public ClusterStreamSettings Streams { get; init; } = ClusterStreamSettings.Default;
 }

@@ -69,7 +69,7 @@ public sealed class SingletonHost(IClusterStore store, ClusterSettings settings,
                 await ReleaseAsync(held);
             }
             // This gives another node the chance to take over, whatever ended the term.
-            await Quiet.Delay(settings.LeaseDuration / 3, time, cancellationToken);
+            await NoThrow.Delay(settings.LeaseDuration / 3, time, cancellationToken);
         }
     }
 
@@ -100,11 +100,11 @@ public sealed class SingletonHost(IClusterStore store, ClusterSettings settings,
                 var seen = watcher.Changed.Count;
                 if (ObserveLeader(watcher.Observer) is { IsListening: true, StoreFault: null } && placement is { IsClient: true })
                     return null;
-                TimeSpan? wait = watcher.Observer.IsReady ? TimeUntilAcquire(watcher.Observer, held, ref freeSince) : null;
+                TimeSpan? wait = watcher.Observer.HasSynced ? TimeUntilAcquire(watcher.Observer, held, ref freeSince) : null;
                 if (wait <= TimeSpan.Zero)
                 {
                     _wasCandidate = placement?.IsCandidate(self.Node);
-                    if (await held.PutAsync(Record().Encode(), cancellationToken) is HoldOutcome.Held)
+                    if (await held.PutAsync(BuildLeaseRecord().Encode(), cancellationToken) is LeaseAcquireResult.Held)
                         return held;
                     wait = TimeSpan.FromSeconds(1);
                 }
@@ -125,7 +125,7 @@ public sealed class SingletonHost(IClusterStore store, ClusterSettings settings,
     private TimeSpan TimeUntilAcquire(LeaseObserver observer, HeldLease held, ref long? freeSince)
     {
         var observed = observer.Snapshot().FirstOrDefault(o => o.Lease.Name == SingletonLeaseRecord.LeaseName);
-        held.Expect(observed?.Lease.Version ?? 0);
+        held.SetExpectedVersion(observed?.Lease.Version ?? 0);
         var holder = observed is null ? null : SingletonLeaseRecord.TryDecode(observed.Lease.Value.Span);
         // The holder is this agent, or an earlier incarnation of it, which has already lost the node lease.
         if (holder?.Uid == self.Uid && holder.Incarnation <= self.Incarnation)
@@ -148,7 +148,7 @@ public sealed class SingletonHost(IClusterStore store, ClusterSettings settings,
             : observed.Lease.Duration - observed.SinceRenewal;
     }
 
-    private SingletonLeaseRecord Record()
+    private SingletonLeaseRecord BuildLeaseRecord()
     {
         var record = self with { StoreFault = _storeFault, IsListening = reachability is { IsWatching: true } };
         reachability?.SetLeaderWatching(record.IsListening);
@@ -169,62 +169,62 @@ public sealed class SingletonHost(IClusterStore store, ClusterSettings settings,
 
     private async Task LeadAsync(HeldLease held, CancellationToken cancellationToken)
     {
-        using var term = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        using var termSource = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         var watcher = new LeaseWatcher(store, NodeLeaseRecord.Prefix, time, log);
         await using var entities = new ClusterEntities(actors(), ClusterEntities.Singletons, store, settings.Cluster, settings.Streams,
-            new NodeRef(self.Node, self.Uid), self.Incarnation, () => held.IsSurelyHeld);
+            new NodeRef(self.Node, self.Uid), self.Incarnation, () => held.IsWithinRenewDeadline);
         var nodes = nodeObjects?.Invoke();
-        var work = new SingletonWork(new SingletonTerm(settings, entities, nodes, watcher.Changed, time), store, self, watcher, reachability, controllers);
+        var reconciler = new LeaderReconciler(new LeaderTerm(settings, entities, nodes, watcher.Changed, time), store, self, watcher, reachability, controllers);
         Task?[] tasks =
         [
-            placement?.WhenExcludedAsync(self.Node, _wasCandidate, term.Token),
-            RenewAsync(held, term.Token),
-            watcher.RunAsync(term.Token),
-            work.WatchStreamsAsync(term.Token),
-            reachability?.Changed.ForwardAsync(watcher.Changed, term.Token),
-            nodes?.RunAsync(term.Token),
-            nodes?.Changed.ForwardAsync(watcher.Changed, term.Token),
-            .. work.Controllers.Select(controller => controller.WatchAsync(term.Token)),
-            work.RunAsync(held, ReportFaults, term.Token),
+            placement?.WhenExcludedAsync(self.Node, _wasCandidate, termSource.Token),
+            RenewAsync(held, termSource.Token),
+            watcher.RunAsync(termSource.Token),
+            reconciler.WatchStreamsAsync(termSource.Token),
+            reachability?.Changed.ForwardAsync(watcher.Changed, termSource.Token),
+            nodes?.RunAsync(termSource.Token),
+            nodes?.Changed.ForwardAsync(watcher.Changed, termSource.Token),
+            .. reconciler.Controllers.Select(controller => controller.WatchAsync(termSource.Token)),
+            reconciler.RunAsync(held, ReportFaults, termSource.Token),
         ];
         // The term ends when any of these tasks ends, however it ends.
-        await Task.WhenAll(tasks.OfType<Task>().Select(task => EndTermAfter(task, term)));
+        await Task.WhenAll(tasks.OfType<Task>().Select(task => EndTermAfter(task, termSource)));
     }
 
-    private static async Task EndTermAfter(Task task, CancellationTokenSource term)
+    private static async Task EndTermAfter(Task task, CancellationTokenSource termSource)
     {
         try
         {
             await task;
         }
-        catch (OperationCanceledException) when (term.IsCancellationRequested)
+        catch (OperationCanceledException) when (termSource.IsCancellationRequested)
         {
             return;
         }
         finally
         {
-            term.Cancel();
+            termSource.Cancel();
         }
     }
 
     private async Task RenewAsync(HeldLease held, CancellationToken cancellationToken)
     {
         var failures = new FailureStreak();
-        while (held.IsSurelyHeld)
+        while (held.IsWithinRenewDeadline)
         {
             var pause = held.SinceConfirmed < settings.LeaseDuration / 6 ? settings.LeaseDuration / 5 : settings.LeaseDuration / 12;
             await Task.Delay(pause, time, cancellationToken);
-            switch (await held.PutAsync(Record().Encode(), cancellationToken))
+            switch (await held.PutAsync(BuildLeaseRecord().Encode(), cancellationToken))
             {
-                case HoldOutcome.Taken taken:
+                case LeaseAcquireResult.LeaseLost taken:
                     var holder = taken.Current is { } lease ? SingletonLeaseRecord.TryDecode(lease.Value.Span)?.Node : null;
                     if (holder is { } node)
                         log.LogInformation("node {Node} has taken over the singleton lease", node);
                     else
                         log.LogInformation("the singleton lease was deleted or is unreadable");
                     return;
-                case HoldOutcome.Unknown unknown:
-                    if (failures.Begin())
+                case LeaseAcquireResult.Unknown unknown:
+                    if (failures.RecordFailure())
                         log.LogInformation("the singleton lease was not renewed: {Reason}", unknown.Reason);
                     break;
                 default:

@@ -32,7 +32,7 @@ public sealed class SingletonPlacement
 
     /// <param name="candidates">Node names in order of preference. If empty, this agent takes the lease whenever it is free.</param>
     /// <param name="isClient">See <see cref="IsClient"/>.</param>
-    public void Propose(ImmutableArray<string> candidates, bool isClient = false)
+    public void SetCandidates(ImmutableArray<string> candidates, bool isClient = false)
     {
         lock (_gate)
         {

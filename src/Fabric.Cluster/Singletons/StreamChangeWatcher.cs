@@ -64,7 +64,7 @@ internal sealed class StreamChangeWatcher(IClusterStore store, ClusterEntities e
             catch (Exception e) when (e is JournalException or StreamGapException)
             {
                 // The watch of the leases reports the same outage.
-                await Quiet.Delay(RetryAfter, time, cancellationToken);
+                await NoThrow.Delay(RetryAfter, time, cancellationToken);
             }
             catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
             {

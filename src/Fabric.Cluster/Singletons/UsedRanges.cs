@@ -24,10 +24,10 @@ public interface IRangeOwner
 public static class UsedRanges
 {
     /// <returns>The ranges of the cluster and of all other controllers; null if a stream can't be read.</returns>
-    public static async Task<List<UsedRange>?> ReadAsync(SingletonTerm term, IRangeOwner asker, CancellationToken cancellationToken)
+    public static async Task<List<UsedRange>?> ReadAsync(LeaderTerm term, IRangeOwner caller, CancellationToken cancellationToken)
     {
-        var ranges = OfCluster(term).ToList();
-        foreach (var owner in term.RangeOwners.Where(owner => owner != asker))
+        var ranges = ClusterRanges(term).ToList();
+        foreach (var owner in term.RangeOwners.Where(owner => owner != caller))
         {
             if (await term.LoadAsync(owner.Entity, cancellationToken) is not null)
                 return null;
@@ -36,16 +36,16 @@ public static class UsedRanges
         return ranges;
     }
 
-    private static IEnumerable<UsedRange> OfCluster(SingletonTerm term) =>
+    private static IEnumerable<UsedRange> ClusterRanges(LeaderTerm term) =>
     [
         .. term.Entities.PodCidr.State.ClusterCidrs.Select(range => UsedRange.Of(range.Cidr, "a cluster CIDR")),
-        .. term.Entities.PodCidr.State.Assigned.Values.SelectMany(own => own.Cidrs, (own, cidr) => UsedRange.Of(cidr, $"node {own.Node}'s pod CIDR")),
+        .. term.Entities.PodCidr.State.Assigned.Values.SelectMany(assignment => assignment.Cidrs, (assignment, cidr) => UsedRange.Of(cidr, $"node {assignment.Node}'s pod CIDR")),
         .. term.Settings.ServiceCidrs.Select(cidr => UsedRange.Of(cidr, "the Services' CIDR")),
-        .. term.Members.Members.Values.SelectMany(member => OfNode(member.Node, member.UnderlayAddresses)),
-        .. (term.Nodes?.Snapshot()?.Values ?? []).SelectMany(node => OfNode(node.Node, node.Addresses)),
-        .. term.Members.Members.Keys.SelectMany(node => OfNode(node, term.Interfaces.AddressesOf(node))),
+        .. term.Members.Members.Values.SelectMany(member => NodeRanges(member.Node, member.UnderlayAddresses)),
+        .. (term.Nodes?.Snapshot()?.Values ?? []).SelectMany(node => NodeRanges(node.Node, node.Addresses)),
+        .. term.Members.Members.Keys.SelectMany(node => NodeRanges(node, term.Interfaces.AddressesOf(node))),
     ];
 
-    private static IEnumerable<UsedRange> OfNode(NodeName node, IEnumerable<IpAddress> addresses) =>
+    private static IEnumerable<UsedRange> NodeRanges(NodeName node, IEnumerable<IpAddress> addresses) =>
         addresses.Select(address => UsedRange.Of(new Cidr(address, address.Width), $"node {node}'s address"));
 }

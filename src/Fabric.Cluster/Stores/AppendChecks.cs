@@ -22,9 +22,9 @@ internal static class AppendChecks
 
     public static void Check(Snapshot snapshot) => AppendRules.Check(snapshot);
 
-    public static EventEnvelope Stored(EventEnvelope e) => AppendRules.Stored(e, ordering: 0) with { Event = null };
+    public static EventEnvelope ToStored(EventEnvelope e) => AppendRules.AsStored(e, ordering: 0) with { Event = null };
 
-    public static EventEnvelope Intact(EventEnvelope e) => e.IsIntact
+    public static EventEnvelope EnsureIntact(EventEnvelope e) => e.IsIntact
         ? e
         : throw new JournalException($"read {e.Stream}", $"event {e.SequenceNr} is damaged", isTransient: false);
 

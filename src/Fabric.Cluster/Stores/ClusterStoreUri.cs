@@ -31,14 +31,14 @@ public abstract partial record ClusterStoreUri
         switch (scheme)
         {
             case "sqlite":
-                fault = Sqlite.Fault(rest);
+                fault = Sqlite.Validate(rest);
                 uri = fault is null ? new Sqlite(rest) : null;
                 break;
             case "etcd":
                 uri = EtcdUriParser.TryParse(rest, out var options, out fault) ? new Etcd(options) : null;
                 break;
             case "kubernetes":
-                uri = KubernetesUriParser.TryParse(rest, out var place, out fault) ? new Kubernetes(place) : null;
+                uri = KubernetesUriParser.TryParse(rest, out var target, out fault) ? new Kubernetes(target) : null;
                 break;
             case "":
                 fault = $"it has no scheme: write {SupportedForms}";
@@ -72,7 +72,7 @@ public abstract partial record ClusterStoreUri
 
         public override string ToString() => $"sqlite:{Path}";
 
-        internal static string? Fault(string path)
+        internal static string? Validate(string path)
         {
             if (path.Length == 0)
                 return "it names no file: write sqlite:PATH";
@@ -92,13 +92,13 @@ public abstract partial record ClusterStoreUri
         public override string ToString() => Options.ToString();
     }
 
-    public sealed record Kubernetes(KubernetesTarget Place) : ClusterStoreUri
+    public sealed record Kubernetes(KubernetesTarget Target) : ClusterStoreUri
     {
         public override IClusterStore Open(string cluster, TimeProvider time, EventLoop? loop = null)
         {
             try
             {
-                var api = KubernetesApi.Open(Place, time);
+                var api = KubernetesApi.Open(Target, time);
                 return Open(api, cluster, time, loop, api);
             }
             catch (KubernetesException e)
@@ -111,8 +111,8 @@ public abstract partial record ClusterStoreUri
         /// <param name="owned">Disposed with the store.</param>
         public IClusterStore Open(
             IKubernetesApi api, string cluster, TimeProvider time, EventLoop? loop = null, IAsyncDisposable? owned = null) =>
-            KubernetesClusterStore.Open(api, Place.Namespace, cluster, time, loop, owned);
+            KubernetesClusterStore.Open(api, Target.Namespace, cluster, time, loop, owned);
 
-        public override string ToString() => Place.ToString();
+        public override string ToString() => Target.ToString();
     }
 }

@@ -43,7 +43,7 @@ public interface IClusterStore : IJournal
     ValueTask<ImmutableArray<Lease>> ReadLeasesAsync(string prefix, CancellationToken cancellationToken);
 
     /// <summary>
-    /// Yields a full listing (<see cref="LeaseChanges.IsComplete"/>, possibly empty), and then changes until cancelled. A slow consumer gets only the
+    /// Yields a full listing (<see cref="LeaseChanges.IsFullList"/>, possibly empty), and then changes until cancelled. A slow consumer gets only the
     /// latest content of each lease.
     /// </summary>
     /// <exception cref="JournalException">The store can't be read; watch again.</exception>

@@ -7,13 +7,13 @@ internal sealed class RollbackDetector(IJournal store)
 {
     private StreamPosition _seen = StreamPosition.Start;
 
-    public void Delivered(EventEnvelope e) => _seen = StreamPosition.Of(e);
+    public void OnDelivered(EventEnvelope e) => _seen = StreamPosition.Of(e);
 
     /// <param name="next">The number of the event that the watch waits for.</param>
     /// <exception cref="JournalException">The stream was rolled back.</exception>
     public async Task CheckAsync(StreamHead head, long next, CancellationToken cancellationToken)
     {
-        if (head.LastSequenceNr < next - 1 || await _seen.IsInAsync(store, head, cancellationToken) is false)
+        if (head.LastSequenceNr < next - 1 || await _seen.ExistsInAsync(store, head, cancellationToken) is false)
             throw Failure(head.Stream.Value, next - 1);
         _seen = new StreamPosition(head.LastSequenceNr, default, head.LastCommitId?.ToString());
     }

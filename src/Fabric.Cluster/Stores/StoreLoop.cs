@@ -26,7 +26,7 @@ internal sealed class StoreLoop(
     public void Post(Action work) => _loop.Post(static w => ((Action)w!)(), work);
 
     /// <summary>Starts a task that runs until <see cref="Lifetime"/> is cancelled.</summary>
-    public Task Start(Func<CancellationToken, Task> work) => OnLoop(async () =>
+    public Task Start(Func<CancellationToken, Task> work) => RunOnLoop(async () =>
     {
         await work(_lifetime.Token);
         return true;
@@ -43,9 +43,9 @@ internal sealed class StoreLoop(
             if (_isClosed)
                 throw Closed();
             if (!IsOnLoop)
-                posted = OnLoop(() => CountedAsync(work, deadline, cancellationToken));
+                posted = RunOnLoop(() => RunTrackedAsync(work, deadline, cancellationToken));
         }
-        return await (posted ?? CountedAsync(work, deadline, cancellationToken));
+        return await (posted ?? RunTrackedAsync(work, deadline, cancellationToken));
     }
 
     /// <summary>Runs a read or an idempotent write, and translates store failures.</summary>
@@ -79,7 +79,7 @@ internal sealed class StoreLoop(
                 return false;
             _isClosed = true;
         }
-        await OnLoop(async () =>
+        await RunOnLoop(async () =>
         {
             failWatches(Closed());
             _lifetime.Cancel();
@@ -92,7 +92,7 @@ internal sealed class StoreLoop(
     }
 
     /// <summary>Stops the dedicated loop, if there is one. It must no longer be in use.</summary>
-    public async ValueTask EndAsync()
+    public async ValueTask StopLoopAsync()
     {
         if (loop is null)
             await ((EventLoop)_loop).DisposeAsync();
@@ -102,7 +102,7 @@ internal sealed class StoreLoop(
     {
         try
         {
-            await CountedAsync(async token =>
+            await RunTrackedAsync(async token =>
             {
                 await work(token);
                 return true;
@@ -115,9 +115,9 @@ internal sealed class StoreLoop(
         }
     }
 
-    private Task<T> OnLoop<T>(Func<Task<T>> work) => IsOnLoop ? work() : _loop.RunAsync(work);
+    private Task<T> RunOnLoop<T>(Func<Task<T>> work) => IsOnLoop ? work() : _loop.RunAsync(work);
 
-    private async Task<T> CountedAsync<T>(Func<CancellationToken, Task<T>> work, TimeSpan? deadline, CancellationToken cancellationToken)
+    private async Task<T> RunTrackedAsync<T>(Func<CancellationToken, Task<T>> work, TimeSpan? deadline, CancellationToken cancellationToken)
     {
         _calls++;
         using var timeout = new CancellationTokenSource(deadline ?? Timeout.InfiniteTimeSpan, time);

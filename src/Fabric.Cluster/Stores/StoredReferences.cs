@@ -8,11 +8,11 @@ namespace Fabric.Cluster;
 internal static class StoredReferences
 {
     /// <summary>The sequence number, a space, and the stream. Only the first space separates, so the stream's name may contain more.</summary>
-    public static string? Text(Causation? cause) =>
+    public static string? EncodeCause(Causation? cause) =>
         cause is null ? null : string.Create(CultureInfo.InvariantCulture, $"{cause.SequenceNr} {cause.Stream}");
 
     /// <exception cref="FormatException">The text is not a number and a stream.</exception>
-    public static Causation? Cause(string? text)
+    public static Causation? DecodeCause(string? text)
     {
         if (text is null)
             return null;
@@ -23,11 +23,11 @@ internal static class StoredReferences
                 : throw new FormatException($"'{text}' is not a cause (STREAM and sequence number)");
     }
 
-    public static ImmutableArray<string>? Parts(ObjectRef? o) =>
+    public static ImmutableArray<string>? EncodeObjectRef(ObjectRef? o) =>
         o is null ? null : [o.Kind, o.Namespace, o.Name, o.Uid, o.ResourceVersion];
 
     /// <exception cref="FormatException">There are not five parts.</exception>
-    public static ObjectRef? Object(ImmutableArray<string>? parts) => parts switch
+    public static ObjectRef? DecodeObjectRef(ImmutableArray<string>? parts) => parts switch
     {
         null => null,
         [var kind, var space, var name, var uid, var version] => new ObjectRef(kind, space, name, uid, version),

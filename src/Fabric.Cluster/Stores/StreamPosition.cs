@@ -16,7 +16,7 @@ public sealed record StreamPosition(long SequenceNr, Hlc Hlc, string? Commit = n
     public static StreamPosition Of(EventEnvelope e) => new(e.SequenceNr, e.Hlc, e.CommitId.ToString());
 
     /// <returns>Null if the event was pruned.</returns>
-    internal async Task<bool?> IsInAsync(IJournal store, StreamHead head, CancellationToken cancellationToken)
+    internal async Task<bool?> ExistsInAsync(IJournal store, StreamHead head, CancellationToken cancellationToken)
     {
         if (SequenceNr == 0 || head.LastSequenceNr < SequenceNr)
             return SequenceNr == 0;

@@ -9,7 +9,7 @@ internal static unsafe class HostFiles
     private const int MaxFileBytes = 64 * 1024;
 
     /// <summary>Adds the contents of the relevant existing files to the configuration. Other plugins' configurations are returned unchanged.</summary>
-    public static byte[] Include(byte[] stdin)
+    public static byte[] EmbedInConfig(byte[] stdin)
     {
         var type = TopLevelJson.String(stdin, "type");
         var start = Array.IndexOf(stdin, (byte)'{') + 1;

@@ -7,5 +7,5 @@ public static class CheckObjects
     public const string Prefix = "fabric-check-";
 
     /// <param name="pod"><c>namespace/name</c></param>
-    public static bool IsPod(string pod) => pod.Contains($"/{Prefix}", StringComparison.Ordinal);
+    public static bool IsTestPod(string pod) => pod.Contains($"/{Prefix}", StringComparison.Ordinal);
 }

@@ -56,5 +56,5 @@ public sealed class CommandTree(RootCommand root, CommonOptions common, Kubectl 
 
     internal string[] ExamplesOf(Command command) => _examples.GetValueOrDefault(command, []);
 
-    internal IEnumerable<Command> In(CommandGroup group) => root.Subcommands.Where(command => !command.Hidden && _groups[command] == group);
+    internal IEnumerable<Command> CommandsIn(CommandGroup group) => root.Subcommands.Where(command => !command.Hidden && _groups[command] == group);
 }

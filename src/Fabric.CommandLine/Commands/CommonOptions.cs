@@ -55,14 +55,14 @@ public sealed class CommonOptions
     public bool IsJson(ParseResult parsed) => parsed.GetValue(Output) == "json";
 
     /// <summary>The node names in a command's list option, or else the value of --node.</summary>
-    public string[] NodesIn(ParseResult parsed, Option<string?> list) =>
+    public string[] GetNodeNames(ParseResult parsed, Option<string?> list) =>
         (parsed.GetValue(list) ?? parsed.GetValue(Node) ?? "").Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
 
-    /// <param name="asksAll">Whether the command supports --all-nodes.</param>
+    /// <param name="allowAllNodes">Whether the command supports --all-nodes.</param>
     /// <exception cref="CommandException">--node is not a valid node name, or --all-nodes is not allowed here.</exception>
-    public AgentClient Connect(ParseResult parsed, bool asksAll = false)
+    public AgentClient Connect(ParseResult parsed, bool allowAllNodes = false)
     {
-        if (!asksAll && parsed.GetValue(AllNodes))
+        if (!allowAllNodes && parsed.GetValue(AllNodes))
             throw new CommandException(ExitCode.Usage, "this command queries one node: omit --all-nodes");
         var node = parsed.GetResult(Node) is null ? null : parsed.GetValue(Node);
         if (node is null)
@@ -73,7 +73,7 @@ public sealed class CommonOptions
     }
 
     /// <exception cref="CommandException">--node is not a valid node name.</exception>
-    public static NodeName ParseNode(string text) => NodeName.Fault(text) is { } fault
+    public static NodeName ParseNode(string text) => NodeName.Validate(text) is { } fault
         ? throw new CommandException(ExitCode.Usage, $"--node {text}: {fault}")
         : new NodeName(text);
 }

@@ -23,17 +23,17 @@ internal sealed class HelpWithExamples(HelpAction help, CommandTree tree) : Sync
     /// <summary>System.CommandLine has no groups, so its list of commands is replaced.</summary>
     private int InvokeForRoot(ParseResult parsed)
     {
-        var (output, usual) = (parsed.InvocationConfiguration.Output, new StringWriter());
-        parsed.InvocationConfiguration.Output = usual;
+        var (output, defaultHelp) = (parsed.InvocationConfiguration.Output, new StringWriter());
+        parsed.InvocationConfiguration.Output = defaultHelp;
         var result = help.Invoke(parsed);
         parsed.InvocationConfiguration.Output = output;
-        output.Write(usual.ToString().Split("Commands:\n")[0]);
+        output.Write(defaultHelp.ToString().Split("Commands:\n")[0]);
         var column = tree.Root.Subcommands.Max(command => command.Name.Length) + 4;
         var width = Math.Max(MinDescriptionWidth, (Console.IsOutputRedirected ? MaxWidth : Math.Min(MaxWidth, Console.WindowWidth)) - column);
         foreach (var group in Enum.GetValues<CommandGroup>())
         {
             output.Write($"{TitleOf(group)}:\n");
-            foreach (var command in tree.In(group))
+            foreach (var command in tree.CommandsIn(group))
             {
                 var lines = command.Description!.Split('\n', StringSplitOptions.RemoveEmptyEntries).SelectMany(line => Wrap(line, width));
                 output.Write($"  {command.Name.PadRight(column - 2)}{string.Join($"\n{new string(' ', column)}", lines)}\n");

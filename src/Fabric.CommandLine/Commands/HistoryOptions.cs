@@ -27,69 +27,69 @@ public sealed class HistoryOptions
     };
 
     /// <summary>Whether the query is answered from a journal instead of by the agent.</summary>
-    public bool AreIn(ParseResult parsed) => parsed.GetValue(At) is not null || parsed.GetValue(Journals) is { Length: > 0 };
+    public bool AreSpecified(ParseResult parsed) => parsed.GetValue(At) is not null || parsed.GetValue(Journals) is { Length: > 0 };
 
     /// <summary>The journals from the command line, else from the environment variable, else the local agent's default journal.</summary>
-    public string[] PathsIn(ParseResult parsed) => NamedIn(parsed) ?? [DefaultJournal];
+    public string[] GetPathsOrDefault(ParseResult parsed) => GetExplicitPaths(parsed) ?? [DefaultJournal];
 
     /// <summary>
     /// Finds the journals to read, in this order: those that the user named, those of the nodes that have the subjects, or the journal of the admin
     /// socket's agent, if that agent responds and the file exists locally.
     /// </summary>
-    /// <param name="about">The pods, addresses or requests that the query is about.</param>
-    public Task<string[]> FindAsync(ParseResult parsed, CancellationToken cancellationToken, params Subject[] about) =>
-        FindAsync(parsed, null, cancellationToken, about);
+    /// <param name="subjects">The pods, addresses or requests that the query is about.</param>
+    public Task<string[]> FindAsync(ParseResult parsed, CancellationToken cancellationToken, params QuerySubject[] subjects) =>
+        FindAsync(parsed, null, cancellationToken, subjects);
 
     /// <param name="since">Only history since this time is fetched from other nodes; null fetches everything.</param>
-    /// <inheritdoc cref="FindAsync(ParseResult, CancellationToken, Subject[])"/>
-    public async Task<string[]> FindAsync(ParseResult parsed, DateTimeOffset? since, CancellationToken cancellationToken, params Subject[] about)
+    /// <inheritdoc cref="FindAsync(ParseResult, CancellationToken, QuerySubject[])"/>
+    public async Task<string[]> FindAsync(ParseResult parsed, DateTimeOffset? since, CancellationToken cancellationToken, params QuerySubject[] subjects)
     {
-        var range = new HistoryRange(since, Bound(parsed.GetValue(At), At.Name, DateTimeOffset.UtcNow)?.Time);
-        if (FetchedJournals.AreIn(parsed))
+        var range = new HistoryRange(since, ParseBound(parsed.GetValue(At), At.Name, DateTimeOffset.UtcNow)?.Time);
+        if (FetchedJournals.AreRequested(parsed))
         {
             if (parsed.GetValue(Journals) is { Length: > 0 })
                 throw new CommandException(ExitCode.Usage, "--journal names the journals to read: leave out --node and --all-nodes");
             using var agent = new AgentClient(parsed.GetValue<string>("--admin-socket")!);
-            return await FetchedJournals.FetchAsync(agent, FetchedJournals.NodesIn(parsed), range, cancellationToken);
+            return await FetchedJournals.FetchAsync(agent, FetchedJournals.SelectedNodes(parsed), range, cancellationToken);
         }
-        var named = NamedIn(parsed);
-        if (named is { Length: > 1 } || parsed.GetValue(Journals) is { Length: > 0 })
-            return named!;
+        var explicitPaths = GetExplicitPaths(parsed);
+        if (explicitPaths is { Length: > 1 } || parsed.GetValue(Journals) is { Length: > 0 })
+            return explicitPaths!;
         var agentJournal = await FindAgentJournalAsync(parsed, cancellationToken);
         // The variable may name the agent's own journal, or a different file, which is then read as given.
-        if (named is [var only] && only != agentJournal)
-            return named;
-        return await FindBySubjectsAsync(about, agentJournal, parsed, range, cancellationToken);
+        if (explicitPaths is [var only] && only != agentJournal)
+            return explicitPaths;
+        return await FindBySubjectsAsync(subjects, agentJournal, parsed, range, cancellationToken);
     }
 
     private static async Task<string[]> FindBySubjectsAsync(
-        Subject[] about, string? agentJournal, ParseResult parsed, HistoryRange range, CancellationToken cancellationToken)
+        QuerySubject[] subjects, string? agentJournal, ParseResult parsed, HistoryRange range, CancellationToken cancellationToken)
     {
         using var agent = new AgentClient(parsed.GetValue<string>("--admin-socket")!);
         var nodes = new HashSet<NodeName?>();
-        foreach (var subject in about)
+        foreach (var subject in subjects)
             nodes.Add(await subject.FindNodeAsync(agent, cancellationToken));
         if (agent.IsRemote)
         {
-            var (_, status) = await agent.GetAsync(AdminPaths.Status, AdminJson.Default.StatusAnswer, cancellationToken);
+            var (_, status) = await agent.GetAsync(AdminPaths.Status, AdminJson.Default.StatusResult, cancellationToken);
             return await FetchedJournals.FetchAsync(agent, [.. nodes.DefaultIfEmpty().Select(node => node ?? status.Node)], range, cancellationToken);
         }
 
-        var others = nodes.OfType<NodeName>().ToArray();
+        var remoteNodes = nodes.OfType<NodeName>().ToArray();
         var local = agentJournal ?? DefaultJournal;
         // For a past moment, the archive may have more than this node's own journal.
-        return others.Length == 0 && (agentJournal is null || range.Until is null) ? [local]
-            : await FetchedJournals.FetchAsync(agent, others, range, cancellationToken, others.Length == 0 || nodes.Contains(null) ? local : null);
+        return remoteNodes.Length == 0 && (agentJournal is null || range.Until is null) ? [local]
+            : await FetchedJournals.FetchAsync(agent, remoteNodes, range, cancellationToken, remoteNodes.Length == 0 || nodes.Contains(null) ? local : null);
     }
 
     /// <summary>Opens a single journal, for queries about one node.</summary>
     /// <exception cref="CommandException">Several journals were named.</exception>
-    public async Task<NodeHistory> OpenOneAsync(ParseResult parsed, CancellationToken cancellationToken, params Subject[] about) =>
-        await NodeHistory.OpenAsync(await FindOneAsync(parsed, cancellationToken, about), cancellationToken);
+    public async Task<NodeHistory> OpenOneAsync(ParseResult parsed, CancellationToken cancellationToken, params QuerySubject[] subjects) =>
+        await NodeHistory.OpenAsync(await FindOneAsync(parsed, cancellationToken, subjects), cancellationToken);
 
     /// <exception cref="CommandException">Several journals were named.</exception>
-    public async Task<string> FindOneAsync(ParseResult parsed, CancellationToken cancellationToken, params Subject[] about) =>
-        await FindAsync(parsed, cancellationToken, about) is [var path]
+    public async Task<string> FindOneAsync(ParseResult parsed, CancellationToken cancellationToken, params QuerySubject[] subjects) =>
+        await FindAsync(parsed, cancellationToken, subjects) is [var path]
             ? path
             : throw new CommandException(ExitCode.Usage, "this command reads one node's journal: name one --journal or --node");
 
@@ -104,14 +104,14 @@ public sealed class HistoryOptions
     /// <exception cref="CommandException">--node or --all-nodes is given.</exception>
     public static void RequireLocalNode(ParseResult parsed)
     {
-        if (FetchedJournals.AreIn(parsed))
+        if (FetchedJournals.AreRequested(parsed))
             throw new CommandException(ExitCode.Usage, "this command works on its own node only: run it there, without --node and --all-nodes");
         if (IsAgentRemote(parsed))
             throw new CommandException(ExitCode.Usage, "this command must run on the node, which needs the right to exec into an agent's pod");
     }
 
     /// <summary>The journals from the command line, else from the environment variable; null if there are none.</summary>
-    public string[]? NamedIn(ParseResult parsed) =>
+    public string[]? GetExplicitPaths(ParseResult parsed) =>
         parsed.GetValue(Journals) is { Length: > 0 } given ? given
         : Environment.GetEnvironmentVariable(JournalVariable) is { Length: > 0 } variable ? variable.Split(':')
         : null;
@@ -122,7 +122,7 @@ public sealed class HistoryOptions
         try
         {
             using var agent = new AgentClient(parsed.GetValue<string>("--admin-socket")!);
-            var (_, status) = await agent.GetAsync(AdminPaths.Status, AdminJson.Default.StatusAnswer, cancellationToken);
+            var (_, status) = await agent.GetAsync(AdminPaths.Status, AdminJson.Default.StatusResult, cancellationToken);
             return !agent.IsRemote && File.Exists(status.Journal.Path) ? status.Journal.Path : null;
         }
         catch (CommandException)
@@ -133,7 +133,7 @@ public sealed class HistoryOptions
     }
 
     /// <exception cref="CommandException">The text is not a valid time.</exception>
-    public static EventBound? Bound(string? text, string option, DateTimeOffset now) =>
+    public static EventBound? ParseBound(string? text, string option, DateTimeOffset now) =>
         text is null ? null
         : EventBound.TryParse(text, now, out var bound, TimeZoneInfo.Local) ? bound
         : throw new CommandException(ExitCode.Usage, EventBound.IsAmbiguousDate(text)

@@ -18,7 +18,7 @@ public sealed record PluginCommand(Kubectl Kubectl, string? Node, string[] Argum
     private Task<string>? _namespace;
 
     /// <summary>The value of <c>-n</c> among arguments; null if there is none.</summary>
-    public static string? NamespaceIn(string[] arguments)
+    public static string? ParseNamespace(string[] arguments)
     {
         var option = new Option<string[]>("--namespace", "-n");
         return new Command("fabric") { option }.Parse(arguments).GetResult(option)?.Tokens.LastOrDefault()?.Value;
@@ -28,7 +28,7 @@ public sealed record PluginCommand(Kubectl Kubectl, string? Node, string[] Argum
     public Task<string> DefaultNamespaceAsync() => _namespace ??= ReadNamespaceAsync();
 
     /// <summary>The arguments, extended by the defaults from kubectl's context.</summary>
-    public async Task<string[]> WithContextAsync()
+    public async Task<string[]> ApplyContextDefaultsAsync()
     {
         var arguments = Arguments;
         foreach (var feature in InstalledFeatures.Of<IKubectlCommand>())
@@ -37,12 +37,12 @@ public sealed record PluginCommand(Kubectl Kubectl, string? Node, string[] Argum
     }
 
     /// <summary>The arguments and standard input for running the command remotely, where local files are unavailable.</summary>
-    public async Task<(string[] Arguments, byte[]? Input)> PackAsync()
+    public async Task<(string[] Arguments, byte[]? Input)> PrepareRemoteCallAsync()
     {
-        var arguments = await WithContextAsync();
+        var arguments = await ApplyContextDefaultsAsync();
         foreach (var feature in InstalledFeatures.Of<IKubectlCommand>())
         {
-            if (await feature.TakeFilesAsync(arguments) is { } taken)
+            if (await feature.ReadLocalFilesAsync(arguments) is { } taken)
                 return taken;
         }
 
@@ -50,6 +50,6 @@ public sealed record PluginCommand(Kubectl Kubectl, string? Node, string[] Argum
     }
 
     private async Task<string> ReadNamespaceAsync() =>
-        await Kubectl.TryAsync(["config", "view", "--minify", "-o", "jsonpath={..namespace}"], CancellationToken.None) is (0, var output, _)
+        await Kubectl.TryRunAsync(["config", "view", "--minify", "-o", "jsonpath={..namespace}"], CancellationToken.None) is (0, var output, _)
         && output.Trim() is { Length: > 0 } ns ? ns : "default";
 }

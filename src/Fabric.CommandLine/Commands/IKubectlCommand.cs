@@ -13,5 +13,5 @@ public interface IKubectlCommand : IContribution
 
     /// <summary>Reads the files named in the arguments from the user's machine.</summary>
     /// <returns>The arguments and standard input for the container; null if the command belongs to another feature or has no files.</returns>
-    Task<(string[] Arguments, byte[] Input)?> TakeFilesAsync(string[] arguments) => Task.FromResult<(string[], byte[])?>(null);
+    Task<(string[] Arguments, byte[] Input)?> ReadLocalFilesAsync(string[] arguments) => Task.FromResult<(string[], byte[])?>(null);
 }

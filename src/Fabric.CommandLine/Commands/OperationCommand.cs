@@ -8,24 +8,24 @@ namespace Fabric.CommandLine.Commands;
 public static class OperationCommand
 {
     /// <summary>A command that posts its parameters to the agent, and prints what was done.</summary>
-    public static Command Make(CommandTree tree, string name, string promise, string path,
+    public static Command Create(CommandTree tree, string name, string description, string path,
         Func<ParseResult, IEnumerable<(string Name, string? Value)>> parameters, params string[] examples)
     {
-        var command = new Command(name, promise);
+        var command = new Command(name, description);
         command.SetAction(async (parsed, cancellationToken) =>
         {
             var query = string.Join('&', parameters(parsed).Where(p => p.Value is not null)
                 .Select(p => $"{p.Name}={Uri.EscapeDataString(p.Value!)}"));
             using var agent = tree.Common.Connect(parsed);
-            var (body, answer) = await agent.PostAsync($"{path}?{query}", AdminJson.Default.OperationAnswer, cancellationToken);
+            var (body, answer) = await agent.PostAsync($"{path}?{query}", AdminJson.Default.AdminOperationResult, cancellationToken);
             if (tree.Common.IsJson(parsed))
             {
-                await using var stdout = new AnswerStream();
+                await using var stdout = new StdoutStream();
                 await stdout.WriteAsync(body, cancellationToken);
             }
             else
             {
-                await using var output = AnswerStream.Buffered();
+                await using var output = StdoutStream.Buffered();
                 output.Write($"{answer.Done}\n");
             }
             return ExitCode.Ok;

@@ -10,11 +10,11 @@ namespace Fabric.CommandLine.Commands;
 
 /// <summary>A query about the node's state. The agent answers for the present, and a journal for any time that it covers.</summary>
 /// <param name="path">The request path on the agent's admin socket.</param>
-/// <param name="past">Answers from a journal.</param>
+/// <param name="queryJournal">Answers from a journal.</param>
 /// <param name="write">Writes either answer as human-readable text.</param>
 public sealed class StateCommand<T>(CommonOptions common, string path, Func<JsonTypeInfo<T>> json,
-    Func<PastAnswers, ParseResult, CancellationToken, Task<T>> past, Action<T, ParseResult, TextWriter> write)
-    where T : IMomentAnswer
+    Func<HistoricalResults, ParseResult, CancellationToken, Task<T>> queryJournal, Action<T, ParseResult, TextWriter> write)
+    where T : IPointInTimeResult
 {
     private readonly HistoryOptions _history = new();
 
@@ -24,51 +24,51 @@ public sealed class StateCommand<T>(CommonOptions common, string path, Func<Json
     };
 
     /// <summary>The prefix of lines that are not part of the table.</summary>
-    public string Remark { get; init; } = "";
+    public string CommentPrefix { get; init; } = "";
 
     /// <summary>The query string for the agent.</summary>
-    public Func<ParseResult, string> Query { get; init; } = _ => "";
+    public Func<ParseResult, string> QueryString { get; init; } = _ => "";
 
     /// <summary>Selects the requested part of the answer; null selects all of it.</summary>
     public Func<ParseResult, T, T>? Select { get; init; }
 
     /// <summary>Null if the command has no option for a namespace.</summary>
-    public NamespaceView<T>? OfNamespace { get; init; }
+    public NamespaceView<T>? NamespaceView { get; init; }
 
-    public Command Make(string name, string promise, params Option[] options)
+    public Command Create(string name, string description, params Option[] options)
     {
-        var command = new Command(name, promise) { _history.At, _history.Journals };
-        foreach (var option in OfNamespace is null ? options : [.. options, _namespace])
+        var command = new Command(name, description) { _history.At, _history.Journals };
+        foreach (var option in NamespaceView is null ? options : [.. options, _namespace])
             command.Add(option);
         command.SetAction(RunAsync);
         return command;
     }
 
-    public bool IsHistorical(ParseResult parsed) => _history.AreIn(parsed);
+    public bool IsHistorical(ParseResult parsed) => _history.AreSpecified(parsed);
 
     /// <summary>The scope of a team (a namespace-scoped user), or that of --namespace; null if the query covers whole nodes.</summary>
-    public TeamScope? TeamIn(ParseResult parsed) =>
+    public TeamScope? GetTeamScope(ParseResult parsed) =>
         common.Team ?? (parsed.GetValue(_namespace) is { } ns ? new TeamScope(ns, DateTimeOffset.MinValue, TimeSpan.Zero) : null);
 
     public async Task<int> RunAsync(ParseResult parsed, CancellationToken cancellationToken)
     {
-        if (TeamIn(parsed) is { } team)
-            return await ShowNamespaceAsync(team, OfNamespace!, parsed, cancellationToken);
+        if (GetTeamScope(parsed) is { } team)
+            return await ShowNamespaceAsync(team, NamespaceView!, parsed, cancellationToken);
         if (!IsHistorical(parsed))
         {
-            return await NodeQuery.AskAsync(common, parsed, path + Query(parsed), json(),
-                (answer, output) => write(answer, parsed, output), null, cancellationToken, Remark, Select is null ? null : answer => Select(parsed, answer));
+            return await NodeQuery.QueryAndPrintAsync(common, parsed, path + QueryString(parsed), json(),
+                (answer, output) => write(answer, parsed, output), null, cancellationToken, CommentPrefix, Select is null ? null : answer => Select(parsed, answer));
         }
-        var at = HistoryOptions.Bound(parsed.GetValue(_history.At), _history.At.Name, DateTimeOffset.UtcNow);
+        var at = HistoryOptions.ParseBound(parsed.GetValue(_history.At), _history.At.Name, DateTimeOffset.UtcNow);
         await using var history = await _history.OpenOneAsync(parsed, cancellationToken);
-        var answer = await past(await PastAnswers.AtAsync(history, at, cancellationToken), parsed, cancellationToken);
+        var answer = await queryJournal(await HistoricalResults.CreateAsync(history, at, cancellationToken), parsed, cancellationToken);
         await ShowAsync(answer, parsed);
         return ExitCode.Ok;
     }
 
     public async Task ShowAsync(T answer, ParseResult parsed)
     {
-        await using var output = AnswerStream.Buffered();
+        await using var output = StdoutStream.Buffered();
         Write(Select is null ? answer : Select(parsed, answer), parsed, output);
     }
 
@@ -83,23 +83,23 @@ public sealed class StateCommand<T>(CommonOptions common, string path, Func<Json
         if (answer.AsOf is { } asOf)
         {
             foreach (var line in AsOfLines.Of(asOf, DateTimeOffset.UtcNow))
-                output.Write($"{Remark}{line}\n");
+                output.Write($"{CommentPrefix}{line}\n");
         }
     }
 
     private async Task<int> ShowNamespaceAsync(TeamScope team, NamespaceView<T> view, ParseResult parsed, CancellationToken cancellationToken)
     {
-        var at = HistoryOptions.Bound(parsed.GetValue(_history.At), _history.At.Name, DateTimeOffset.UtcNow);
+        var at = HistoryOptions.ParseBound(parsed.GetValue(_history.At), _history.At.Name, DateTimeOffset.UtcNow);
         if (at?.Ordering is not null || parsed.GetValue(_history.Journals) is [_, ..])
             throw new CommandException(ExitCode.Usage, "a namespace is read from all nodes: give --at a time, and leave out --journal");
         using var agent = new AgentClient(parsed.GetValue(common.AdminSocket)!);
-        var state = new NamespaceState<T>(agent, path, json(), answers => past(answers, parsed, cancellationToken));
-        NodeName? only = parsed.GetValue(common.Node) is { } name ? CommonOptions.ParseNode(name) : null;
-        var nodes = await state.ReadAsync(team.Namespace, only, at?.Time is { } time ? team.StartOf(time, time) : null, cancellationToken);
-        var shown = nodes.Select(node => (node.Node, Answer: view.Build(node.Answer, team)))
+        var state = new NamespaceStateReader<T>(agent, path, json(), answers => queryJournal(answers, parsed, cancellationToken));
+        NodeName? onlyNode = parsed.GetValue(common.Node) is { } name ? CommonOptions.ParseNode(name) : null;
+        var nodes = await state.ReadAsync(team.Namespace, onlyNode, at?.Time is { } time ? team.ClampStart(time, time) : null, cancellationToken);
+        var shown = nodes.Select(node => (node.Node, Answer: view.Filter(node.Answer, team)))
             .Select(node => (node.Node, Answer: Select is null ? node.Answer : Select(parsed, node.Answer))).Where(node => !view.IsEmpty(node.Answer)).ToList();
 
-        await using var output = AnswerStream.Buffered();
+        await using var output = StdoutStream.Buffered();
         foreach (var (index, (node, answer)) in shown.Index())
         {
             if (!common.IsJson(parsed))
@@ -108,7 +108,7 @@ public sealed class StateCommand<T>(CommonOptions common, string path, Func<Json
         }
 
         if (shown.Count == 0 && !common.IsJson(parsed))
-            output.Write($"{view.Nothing} in namespace {team.Namespace}\n");
+            output.Write($"{view.EmptyMessage} in namespace {team.Namespace}\n");
         return state.IsIncomplete ? ExitCode.Unreachable : ExitCode.Ok;
     }
 }

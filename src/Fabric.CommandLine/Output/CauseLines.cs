@@ -11,21 +11,21 @@ public static class CauseLines
     {
         foreach (var link in chain.Links)
         {
-            output.Write($"{indent}{Of(link, now)}\n");
+            output.Write($"{indent}{Format(link, now)}\n");
             indent += "  ";
         }
         if (chain.Missing is { } missing)
-            output.Write($"{indent}{Words.ShortIds(missing)}\n");
+            output.Write($"{indent}{Humanize.ShortIds(missing)}\n");
     }
 
-    public static string Of(CauseLink link, DateTimeOffset now)
+    public static string Format(CauseLink link, DateTimeOffset now)
     {
         var cluster = link.Entity.Kind is "membership" or "mesh" or "podcidr" or "networks" or "addresses" or "address-places"
             ? string.Create(CultureInfo.InvariantCulture, $" event {link.SequenceNr}") : "";
-        return $"{Words.Time(link.Time, now)}  {Words.ShortIds(link.Text)}  ({Words.ShortIds(link.Entity.Value)}{cluster}, #{link.Ordering}"
-            + $"{(link.Object is { } o ? $", {Object(o)}" : "")}{(link.Correlation == CorrelationId.None ? "" : $", request {link.Correlation}")})";
+        return $"{Humanize.Time(link.Time, now)}  {Humanize.ShortIds(link.Text)}  ({Humanize.ShortIds(link.Entity.Value)}{cluster}, #{link.Ordering}"
+            + $"{(link.Object is { } o ? $", {FormatObject(o)}" : "")}{(link.Correlation == CorrelationId.None ? "" : $", request {link.Correlation}")})";
     }
 
-    private static string Object(ObjectRef o) =>
+    private static string FormatObject(ObjectRef o) =>
         $"{o}{(o.Uid.Length > 0 ? $" uid {o.Uid}" : "")}{(o.ResourceVersion.Length > 0 ? $" version {o.ResourceVersion}" : "")}";
 }

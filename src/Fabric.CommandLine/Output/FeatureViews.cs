@@ -10,22 +10,22 @@ public sealed record TableColumn<TRow>(string Header, Func<TRow, string?> Cell);
 public interface IMeshView : IContribution
 {
     /// <returns>Null if the feature has no data for this node.</returns>
-    TableColumn<PeerEntry>? ColumnOf(MeshAnswer mesh) => null;
+    TableColumn<PeerEntry>? ColumnOf(MeshResult mesh) => null;
 
     /// <summary>Writes details below the table.</summary>
-    void WriteDetails(MeshAnswer mesh, TextWriter output);
+    void WriteDetails(MeshResult mesh, TextWriter output);
 }
 
 /// <summary>A feature's contribution to the output of <c>fabric ports --verbose</c>.</summary>
 public interface IPortsView : IContribution
 {
     /// <returns>Null if no port uses the feature.</returns>
-    TableColumn<PortEntry>? ColumnOf(PortsAnswer ports);
+    TableColumn<PortEntry>? ColumnOf(PortsResult ports);
 }
 
 /// <summary>A feature's contribution to the output of <c>fabric trace</c>.</summary>
 public interface ITraceView : IContribution
 {
     /// <summary>Writes indented lines below the verdict.</summary>
-    void WriteDetails(TraceAnswer trace, TextWriter output);
+    void WriteDetails(TraceResult trace, TextWriter output);
 }

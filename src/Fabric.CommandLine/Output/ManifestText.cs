@@ -8,19 +8,19 @@ namespace Fabric.CommandLine.Output;
 /// <summary>Formats Kubernetes objects for kubectl apply: YAML documents, or a JSON List.</summary>
 public static class ManifestText
 {
-    public static string Of(IEnumerable<JsonObject> objects, bool isJson)
+    public static string Format(IEnumerable<JsonObject> objects, bool isJson)
     {
         if (isJson)
             return $"{new JsonObject { ["apiVersion"] = "v1", ["kind"] = "List", ["items"] = new JsonArray([.. objects]) }.ToJsonString()}\n";
         var yaml = new SerializerBuilder().WithQuotingNecessaryStrings(quoteYaml1_1Strings: true).Build();
-        return string.Join("---\n", objects.Select(o => yaml.Serialize(Plain(o))));
+        return string.Join("---\n", objects.Select(o => yaml.Serialize(ToPlainObject(o))));
     }
 
     /// <summary>Converts JSON to dictionaries, lists and scalars, which the YAML serializer supports.</summary>
-    private static object? Plain(JsonNode? node) => node switch
+    private static object? ToPlainObject(JsonNode? node) => node switch
     {
-        JsonObject members => members.ToDictionary(m => m.Key, m => Plain(m.Value)),
-        JsonArray items => items.Select(Plain).ToList(),
+        JsonObject members => members.ToDictionary(m => m.Key, m => ToPlainObject(m.Value)),
+        JsonArray items => items.Select(ToPlainObject).ToList(),
         _ => node?.GetValueKind() switch
         {
             JsonValueKind.Number => long.Parse(node.ToJsonString(), CultureInfo.InvariantCulture),

@@ -38,7 +38,7 @@ public static class ProgressLine
     }
 
     /// <summary>Replaces the progress line with a permanent line.</summary>
-    public static void Interrupt(string line)
+    public static void WriteMessage(string line)
     {
         lock (s_lock)
         {
@@ -55,7 +55,7 @@ public static class ProgressLine
             if (s_timer is null)
                 return;
             Console.Error.Write(string.Create(CultureInfo.InvariantCulture,
-                $"{Clear}{elapsed.TotalSeconds:0} s{(read >= MinReportedBytes ? $", {Words.Bytes(read)} read" : "")} …"));
+                $"{Clear}{elapsed.TotalSeconds:0} s{(read >= MinReportedBytes ? $", {Humanize.Bytes(read)} read" : "")} …"));
             s_isShown = true;
         }
     }

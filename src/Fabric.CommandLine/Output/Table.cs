@@ -29,6 +29,6 @@ public sealed class Table(params string[] headers)
             if (i < cells.Length - 1)
                 line.Append(' ', widths[i] - cells[i].Length + 2);
         }
-        output.Write($"{Terminal.Cut(line.ToString(), columns)}\n");
+        output.Write($"{Terminal.Truncate(line.ToString(), columns)}\n");
     }
 }

@@ -9,5 +9,5 @@ public static class Terminal
     public static int Columns(bool verbose) =>
         verbose || Console.IsOutputRedirected || Console.WindowWidth < MinColumns ? int.MaxValue : Console.WindowWidth;
 
-    public static string Cut(string line, int columns) => line.Length > columns ? $"{line.AsSpan(0, columns - 1)}…" : line;
+    public static string Truncate(string line, int columns) => line.Length > columns ? $"{line.AsSpan(0, columns - 1)}…" : line;
 }

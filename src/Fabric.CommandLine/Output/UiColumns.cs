@@ -16,5 +16,5 @@ public interface IAddressColumn : IContribution
 {
     string Header { get; }
 
-    bool Lists(NodeState state, IpAddress address);
+    bool IncludesNode(NodeState state, IpAddress address);
 }

@@ -15,13 +15,13 @@ public sealed class AgentClient : IDisposable
     private const string PrefixSeparator = ":/";
 
     // Longer than the agent's own deadline for its event loop, so that the agent's explanation arrives.
-    private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan DefaultTimeout = TimeSpan.FromSeconds(10);
 
     private readonly string _socketPath, _prefix;
     private readonly NodeName? _node;
     private readonly HttpClient _http;
 
-    /// <param name="socketPath">An agent's socket, or an address from <see cref="AddressBehind"/>.</param>
+    /// <param name="socketPath">An agent's socket, or an address from <see cref="ProxiedAddress"/>.</param>
     /// <param name="node">Another node to query through this agent; null queries the agent itself.</param>
     public AgentClient(string socketPath, NodeName? node = null)
     {
@@ -45,26 +45,26 @@ public sealed class AgentClient : IDisposable
     public bool IsRemote => _prefix.Length > 0;
 
     /// <summary>The address of an agent whose routes a proxy serves below a path.</summary>
-    public static string AddressBehind(string proxySocket, string path) => proxySocket + PrefixSeparator + path.TrimStart('/');
+    public static string ProxiedAddress(string proxySocket, string path) => proxySocket + PrefixSeparator + path.TrimStart('/');
 
     /// <summary>The path at which the agent proxies a request to another node.</summary>
-    public static string On(NodeName node, string path) => AdminPaths.Nodes + Uri.EscapeDataString(node.Value) + path["/v1".Length..];
+    public static string ProxyPath(NodeName node, string path) => AdminPaths.Nodes + Uri.EscapeDataString(node.Value) + path["/v1".Length..];
 
     /// <summary>Gets one response, both as raw bytes and decoded.</summary>
     /// <exception cref="CommandException">The agent did not respond, or returned an error.</exception>
     public Task<(byte[] Body, T Answer)> GetAsync<T>(string path, JsonTypeInfo<T> json, CancellationToken cancellationToken) =>
-        AskAsync(HttpMethod.Get, path, json, cancellationToken);
+        SendJsonAsync(HttpMethod.Get, path, json, cancellationToken);
 
     /// <summary>Requests a change, and returns the result.</summary>
     /// <exception cref="CommandException">The agent did not respond, or returned an error.</exception>
-    /// <param name="within">The timeout; null for the default.</param>
+    /// <param name="timeout">The timeout; null for the default.</param>
     public Task<(byte[] Body, T Answer)> PostAsync<T>(
-        string path, JsonTypeInfo<T> json, CancellationToken cancellationToken, TimeSpan? within = null, HttpContent? body = null) =>
-        AskAsync(HttpMethod.Post, path, json, cancellationToken, within, body);
+        string path, JsonTypeInfo<T> json, CancellationToken cancellationToken, TimeSpan? timeout = null, HttpContent? body = null) =>
+        SendJsonAsync(HttpMethod.Post, path, json, cancellationToken, timeout, body);
 
     /// <summary>Deserializes one line of a response.</summary>
     /// <exception cref="CommandException">This version does not understand the line's format.</exception>
-    public static T Read<T>(string line, JsonTypeInfo<T> json)
+    public static T Deserialize<T>(string line, JsonTypeInfo<T> json)
     {
         try
         {
@@ -72,31 +72,31 @@ public sealed class AgentClient : IDisposable
         }
         catch (JsonException e)
         {
-            throw NotUnderstood(typeof(T).Name, e);
+            throw InvalidResponse(typeof(T).Name, e);
         }
     }
 
     /// <exception cref="CommandException">The agent did not respond, or returned an error.</exception>
     public Task<byte[]> GetBytesAsync(string path, CancellationToken cancellationToken) => ReadAsync(HttpMethod.Get, path, null, null, cancellationToken);
 
-    private async Task<(byte[] Body, T Answer)> AskAsync<T>(
-        HttpMethod method, string path, JsonTypeInfo<T> json, CancellationToken cancellationToken, TimeSpan? within = null, HttpContent? content = null)
+    private async Task<(byte[] Body, T Answer)> SendJsonAsync<T>(
+        HttpMethod method, string path, JsonTypeInfo<T> json, CancellationToken cancellationToken, TimeSpan? timeout = null, HttpContent? content = null)
     {
-        var body = await ReadAsync(method, path, within, content, cancellationToken);
+        var body = await ReadAsync(method, path, timeout, content, cancellationToken);
         try
         {
-            return (body, JsonSerializer.Deserialize(body, json) ?? throw NotUnderstood(path, null));
+            return (body, JsonSerializer.Deserialize(body, json) ?? throw InvalidResponse(path, null));
         }
         catch (JsonException e)
         {
-            throw NotUnderstood(path, e);
+            throw InvalidResponse(path, e);
         }
     }
 
-    private async Task<byte[]> ReadAsync(HttpMethod method, string path, TimeSpan? within, HttpContent? content, CancellationToken cancellationToken)
+    private async Task<byte[]> ReadAsync(HttpMethod method, string path, TimeSpan? timeout, HttpContent? content, CancellationToken cancellationToken)
     {
         using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        deadline.CancelAfter(within ?? Deadline);
+        deadline.CancelAfter(timeout ?? DefaultTimeout);
         try
         {
             using var response = await SendAsync(method, path, deadline.Token, content);
@@ -105,11 +105,11 @@ public sealed class AgentClient : IDisposable
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
             throw new CommandException(ExitCode.Unreachable,
-                $"{(IsRemote ? "the server" : $"the agent at {_socketPath}")} did not answer within {(within ?? Deadline).TotalSeconds:0} s");
+                $"{(IsRemote ? "the server" : $"the agent at {_socketPath}")} did not answer within {(timeout ?? DefaultTimeout).TotalSeconds:0} s");
         }
         catch (HttpIOException e)
         {
-            throw EndedEarly(e);
+            throw TruncatedResponse(e);
         }
     }
 
@@ -125,7 +125,7 @@ public sealed class AgentClient : IDisposable
         }
         catch (Exception e) when (e is HttpIOException or HttpRequestException { InnerException: HttpIOException })
         {
-            throw EndedEarly((e as HttpIOException ?? (HttpIOException)e.InnerException!));
+            throw TruncatedResponse((e as HttpIOException ?? (HttpIOException)e.InnerException!));
         }
     }
 
@@ -137,13 +137,13 @@ public sealed class AgentClient : IDisposable
     {
         using var response = await SendAsync(body is null ? HttpMethod.Get : HttpMethod.Post, path, cancellationToken, body);
         using var reader = new StreamReader(await response.Content.ReadAsStreamAsync(cancellationToken));
-        while (await LineAsync(reader, cancellationToken) is { } line)
+        while (await ReadLineAsync(reader, cancellationToken) is { } line)
             yield return line;
     }
 
     public void Dispose() => _http.Dispose();
 
-    private static async Task<string?> LineAsync(StreamReader reader, CancellationToken cancellationToken)
+    private static async Task<string?> ReadLineAsync(StreamReader reader, CancellationToken cancellationToken)
     {
         try
         {
@@ -151,7 +151,7 @@ public sealed class AgentClient : IDisposable
         }
         catch (HttpIOException e)
         {
-            throw EndedEarly(e);
+            throw TruncatedResponse(e);
         }
     }
 
@@ -160,7 +160,7 @@ public sealed class AgentClient : IDisposable
         if (_node is { } other)
         {
             path = method == HttpMethod.Get
-                ? On(other, path)
+                ? ProxyPath(other, path)
                 : throw new CommandException(ExitCode.Usage, $"--node {other}: only queries are forwarded to another node; run this command on {other}");
         }
         using var request = new HttpRequestMessage(method, _prefix + path) { Content = content };
@@ -176,7 +176,7 @@ public sealed class AgentClient : IDisposable
         if (response.IsSuccessStatusCode)
             return response;
         using (response)
-            throw Refused(response.StatusCode, await response.Content.ReadAsByteArrayAsync(cancellationToken));
+            throw ErrorResponse(response.StatusCode, await response.Content.ReadAsByteArrayAsync(cancellationToken));
     }
 
     private async ValueTask<Stream> ConnectAsync(SocketsHttpConnectionContext context, CancellationToken cancellationToken)
@@ -200,23 +200,23 @@ public sealed class AgentClient : IDisposable
         var (reason, advice) = socket?.SocketErrorCode switch
         {
             SocketError.AccessDenied => ("permission denied", "Only the agent's user may access the socket: run as root."),
-            SocketError.ConnectionRefused => ("nothing listens on it", NotRunning),
-            SocketError.AddressNotAvailable => ("there is no such socket", NotRunning),
-            null => (e.Message, NotRunning),
-            _ => (socket.Message, NotRunning),
+            SocketError.ConnectionRefused => ("nothing listens on it", NotRunningHint),
+            SocketError.AddressNotAvailable => ("there is no such socket", NotRunningHint),
+            null => (e.Message, NotRunningHint),
+            _ => (socket.Message, NotRunningHint),
         };
         return new CommandException(ExitCode.Unreachable, $"no agent at {_socketPath}: {reason}\n{advice}", e);
     }
 
-    private const string NotRunning =
+    private const string NotRunningHint =
         """
         Is fabric-node running on this machine? Another socket: --admin-socket PATH or FABRIC_ADMIN_SOCKET.
         Without the agent its journal can still be read: fabric events --journal PATH
         """;
 
-    private CommandException Refused(HttpStatusCode status, byte[] body)
+    private CommandException ErrorResponse(HttpStatusCode status, byte[] body)
     {
-        var code = status == HttpStatusCode.BadRequest ? ExitCode.Usage : ExitCode.Wrong;
+        var code = status == HttpStatusCode.BadRequest ? ExitCode.Usage : ExitCode.Failure;
         try
         {
             if (JsonSerializer.Deserialize(body, AdminJson.Default.AdminError) is { } error)
@@ -244,9 +244,9 @@ public sealed class AgentClient : IDisposable
         }
     }
 
-    private static CommandException EndedEarly(HttpIOException e) =>
+    private static CommandException TruncatedResponse(HttpIOException e) =>
         new(ExitCode.Unreachable, "the agent stopped or failed before its answer was complete; its log says why", e);
 
-    private static CommandException NotUnderstood(string path, JsonException? e) => new(ExitCode.Wrong,
-        $"fabric {ThisVersion.Text} can't read the agent's answer to {path}: use the fabric command of the agent's version", e);
+    private static CommandException InvalidResponse(string path, JsonException? e) => new(ExitCode.Failure,
+        $"fabric {BuildVersion.Text} can't read the agent's answer to {path}: use the fabric command of the agent's version", e);
 }

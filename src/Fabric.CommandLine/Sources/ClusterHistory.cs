@@ -23,52 +23,52 @@ public sealed class ClusterHistory : IDisposable
 
     private readonly HistoryRange _range;
     private readonly CancellationToken _cancellation;
-    private readonly Dictionary<NodeName, MemberEntry> _current;
+    private readonly Dictionary<NodeName, MemberEntry> _currentMembers;
     private readonly Lazy<DirectoryInfo> _folder = new(() => Directory.CreateTempSubdirectory("fabric-archive-"));
     private readonly ConcurrentDictionary<(NodeName Node, bool HasFailed), Lazy<Task<RestoredNode?>>> _restored = [];
-    private readonly ConcurrentDictionary<NodeName, string> _lost = [];
+    private readonly ConcurrentDictionary<NodeName, string> _missingNodes = [];
     private readonly IHistoryArchive? _archive;
-    private volatile string? _fault;
+    private volatile string? _archiveError;
 
-    private ClusterHistory(MembersAnswer members, HistoryRange range, IHistoryArchive? archive, CancellationToken cancellationToken)
+    private ClusterHistory(MembersResult members, HistoryRange range, IHistoryArchive? archive, CancellationToken cancellationToken)
     {
         (Members, _range, _archive, _cancellation) = (members, range, archive, cancellationToken);
-        _current = members.Members.Where(member => !member.IsFormer).DistinctBy(member => member.Node).ToDictionary(member => member.Node);
+        _currentMembers = members.Members.Where(member => !member.IsFormer).DistinctBy(member => member.Node).ToDictionary(member => member.Node);
     }
 
-    public MembersAnswer Members { get; }
+    public MembersResult Members { get; }
 
     /// <summary>The requested nodes whose history is missing, each with the reason.</summary>
-    public IReadOnlyDictionary<NodeName, string> Lost => _lost;
+    public IReadOnlyDictionary<NodeName, string> MissingNodes => _missingNodes;
 
     /// <summary>A warning for each requested node whose history is missing, and for an unreachable archive.</summary>
     public IEnumerable<string> Gaps =>
     [
-        .. _lost.OrderBy(node => node.Key).Take(MaxGaps).Select(node => $"the history of node {node.Key} is missing: {node.Value}"),
-        .. new[] { _lost.Count > MaxGaps ? $"the history of {_lost.Count - MaxGaps} more nodes is missing" : null, _fault }.OfType<string>(),
+        .. _missingNodes.OrderBy(node => node.Key).Take(MaxGaps).Select(node => $"the history of node {node.Key} is missing: {node.Value}"),
+        .. new[] { _missingNodes.Count > MaxGaps ? $"the history of {_missingNodes.Count - MaxGaps} more nodes is missing" : null, _archiveError }.OfType<string>(),
     ];
 
     /// <exception cref="CommandException">The agent does not answer.</exception>
     public static async Task<ClusterHistory> OpenAsync(AgentClient agent, HistoryRange range, CancellationToken cancellationToken)
     {
         var connecting = range.UsesArchive ? InstalledFeatures.Of<IArchiveConnector>().SingleOrDefault()?.ConnectAsync(agent, range, cancellationToken) : null;
-        var (_, members) = await agent.GetAsync(AdminPaths.Members, AdminJson.Default.MembersAnswer, cancellationToken);
+        var (_, members) = await agent.GetAsync(AdminPaths.Members, AdminJson.Default.MembersResult, cancellationToken);
         return new ClusterHistory(members, range, connecting is null ? null : await connecting, cancellationToken);
     }
 
     /// <summary>The nodes whose agents are expected to answer, and the stopped and deleted ones that the archive has. The others become gaps.</summary>
     public async Task<NodeName[]> ListNodesAsync()
     {
-        var departed = await FindDepartedAsync();
-        var stopped = _current.Keys.Except(NodeQuery.NodesOf(Members)).ToList();
+        var deleted = await FindDeletedNodesAsync();
+        var stopped = _currentMembers.Keys.Except(NodeQuery.ActiveNodes(Members)).ToList();
         var archived = (await NodeQuery.ForEachAsync(stopped, DescribeAsync, _cancellation)).OfType<ArchivedNode>().Select(node => node.Name).ToList();
         foreach (var node in stopped.Except(archived))
-            _lost[node] = $"its agent has been down since {Rfc3339TimeConverter.Text(_current[node].Since)}";
-        return [.. NodeQuery.NodesOf(Members).Concat(archived).Concat(departed.Select(node => node.Name)).Order()];
+            _missingNodes[node] = $"its agent has been down since {Rfc3339TimeConverter.Text(_currentMembers[node].Since)}";
+        return [.. NodeQuery.ActiveNodes(Members).Concat(archived).Concat(deleted.Select(node => node.Name)).Order()];
     }
 
     /// <summary>The deleted nodes that the archive has. Deleted and reinstalled nodes that it lacks become gaps.</summary>
-    public async Task<ArchivedNode[]> FindDepartedAsync()
+    public async Task<ArchivedNode[]> FindDeletedNodesAsync()
     {
         var since = _range.Since ?? _range.Until ?? Members.At;
         var archived = await SearchAsync(archive => archive.ListNodesAsync(since, _cancellation)) ?? [];
@@ -77,24 +77,24 @@ public sealed class ClusterHistory : IDisposable
             // The archive may have only a node's new installation.
             if (archived.Contains(former.Node) && !(IsMember(former.Node) && (await DescribeAsync(former.Node))?.From >= former.Since))
                 continue;
-            _lost[former.Node] = $"it {(IsMember(former.Node) ? "was reinstalled" : "left the cluster")} at {Rfc3339TimeConverter.Text(former.Since)}";
+            _missingNodes[former.Node] = $"it {(IsMember(former.Node) ? "was reinstalled" : "left the cluster")} at {Rfc3339TimeConverter.Text(former.Since)}";
         }
 
-        var departed = await NodeQuery.ForEachAsync(archived.Where(node => !IsMember(node)), DescribeAsync, _cancellation);
-        return [.. departed.OfType<ArchivedNode>().Where(node => node.To > since)];
+        var deleted = await NodeQuery.ForEachAsync(archived.Where(node => !IsMember(node)), DescribeAsync, _cancellation);
+        return [.. deleted.OfType<ArchivedNode>().Where(node => node.To > since)];
     }
 
     /// <summary>When a former member left the cluster; null if that is no longer recorded.</summary>
     public DateTimeOffset? LeftAt(NodeName node) => Members.Members.Where(m => m.IsFormer && m.Node == node).Max(m => (DateTimeOffset?)m.Since);
 
-    public bool IsMember(NodeName node) => node == Members.Node || _current.ContainsKey(node);
+    public bool IsMember(NodeName node) => node == Members.Node || _currentMembers.ContainsKey(node);
 
     /// <returns>Null if there is no archive, or it does not answer.</returns>
     public Task<ImmutableArray<NodeName>?> SearchAsync(Func<IHistoryArchive, Task<ImmutableArray<NodeName>>> search) =>
-        TryAsync<ImmutableArray<NodeName>?>(async archive => await search(archive));
+        TryArchiveAsync<ImmutableArray<NodeName>?>(async archive => await search(archive));
 
     /// <returns>Null if the archive has no data for the node in the range, or is unreachable.</returns>
-    public Task<ArchivedNode?> DescribeAsync(NodeName node) => TryAsync(async archive =>
+    public Task<ArchivedNode?> DescribeAsync(NodeName node) => TryArchiveAsync(async archive =>
         await archive.DescribeAsync(node, _cancellation) is { } found && _range.Overlaps(found.From, found.To) ? found : null);
 
     /// <summary>Restores a node's files, if the archive covers more of the range than the agent. Disposing this object deletes them.</summary>
@@ -103,7 +103,7 @@ public sealed class ClusterHistory : IDisposable
 
     /// <summary>Restores a node's files after a request to its agent has failed. On a path with too small an MTU, only short responses arrive.</summary>
     /// <returns>Null if the archive does not have it either.</returns>
-    public Task<RestoredNode?> RestoreFailedAsync(NodeName node) => RestoreAsync(node, hasFailed: true);
+    public Task<RestoredNode?> RestoreAfterFailureAsync(NodeName node) => RestoreAsync(node, hasFailed: true);
 
     public void Dispose()
     {
@@ -112,23 +112,23 @@ public sealed class ClusterHistory : IDisposable
     }
 
     private Task<RestoredNode?> RestoreAsync(NodeName node, bool hasFailed) =>
-        _restored.GetOrAdd((node, hasFailed), _ => new(() => TryAsync(archive => ChooseAsync(archive, node, hasFailed)))).Value;
+        _restored.GetOrAdd((node, hasFailed), _ => new(() => TryArchiveAsync(archive => RestoreIfNeededAsync(archive, node, hasFailed)))).Value;
 
-    private async Task<RestoredNode?> ChooseAsync(IHistoryArchive archive, NodeName node, bool hasFailed)
+    private async Task<RestoredNode?> RestoreIfNeededAsync(IHistoryArchive archive, NodeName node, bool hasFailed)
     {
-        var horizon = IsMember(node) && !hasFailed ? await HorizonAsync(archive, node) : null;
+        var localStart = IsMember(node) && !hasFailed ? await ReadHistoryStartAsync(archive, node) : null;
         var end = _range.Until < Members.At ? _range.Until.Value : Members.At;
-        if (horizon <= (_range.Since ?? end) || await DescribeAsync(node) is not { } archived || archived.From >= horizon)
+        if (localStart <= (_range.Since ?? end) || await DescribeAsync(node) is not { } archived || archived.From >= localStart)
             return null;
-        if (horizon is { } first && first < end && end - archived.To > s_maxLag)
+        if (localStart is { } first && first < end && end - archived.To > s_maxLag)
         {
-            _lost[node] = $"its local history begins at {Rfc3339TimeConverter.Text(first)}, and the archive lags. Use --until to query an earlier period";
+            _missingNodes[node] = $"its local history begins at {Rfc3339TimeConverter.Text(first)}, and the archive lags. Use --until to query an earlier period";
             return null;
         }
         try
         {
             var restored = await archive.RestoreAsync(node, Path.Combine(_folder.Value.FullName, node.Value, $"{hasFailed}"), _cancellation);
-            if (horizon < end)
+            if (localStart < end)
                 return restored;
             var last = restored.Periods[^1].To;
             if (last >= end)
@@ -137,20 +137,20 @@ public sealed class ClusterHistory : IDisposable
         }
         catch (Exception e) when (e is HistoryException or JournalException)
         {
-            _lost[node] = e.Message;
+            _missingNodes[node] = e.Message;
             return null;
         }
     }
 
     /// <returns>The time from which the node's own files are complete; null if its agent does not answer.</returns>
-    private async Task<DateTimeOffset?> HorizonAsync(IHistoryArchive archive, NodeName node)
+    private async Task<DateTimeOffset?> ReadHistoryStartAsync(IHistoryArchive archive, NodeName node)
     {
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(_cancellation);
-        if (node != Members.Node && _current[node].State is "unreachable" or "down")
+        if (node != Members.Node && _currentMembers[node].State is "unreachable" or "down")
             timeout.CancelAfter(s_shortTimeout);
         try
         {
-            return await archive.ReadHorizonAsync(node == Members.Node ? null : node, timeout.Token);
+            return await archive.ReadHistoryStartAsync(node == Members.Node ? null : node, timeout.Token);
         }
         catch (CommandException e) when (e.IsNotFound)
         {
@@ -164,15 +164,15 @@ public sealed class ClusterHistory : IDisposable
     }
 
     /// <summary>Sends a request to the archive. After one failure all further requests are skipped, so that a query waits for it only once.</summary>
-    private async Task<T?> TryAsync<T>(Func<IHistoryArchive, Task<T?>> request)
+    private async Task<T?> TryArchiveAsync<T>(Func<IHistoryArchive, Task<T?>> request)
     {
         try
         {
-            return _archive is null || _fault is not null ? default : await request(_archive);
+            return _archive is null || _archiveError is not null ? default : await request(_archive);
         }
         catch (CommandException e)
         {
-            _fault = $"only running agents were asked, because {e.Message}";
+            _archiveError = $"only running agents were asked, because {e.Message}";
             return default;
         }
     }

@@ -13,13 +13,13 @@ public static class FetchedJournals
     private static Lazy<DirectoryInfo> s_folder = NewFolder();
 
     /// <summary>Whether this query uses other nodes' journals.</summary>
-    public static bool Exist { get; private set; }
+    public static bool AreInUse { get; private set; }
 
     /// <summary>The node selected by --node; null for --all-nodes.</summary>
-    public static NodeName[]? NodesIn(ParseResult parsed) =>
-        !parsed.GetValue<bool>("--all-nodes") && NodeIn(parsed) is { } node ? [CommonOptions.ParseNode(node)] : null;
+    public static NodeName[]? SelectedNodes(ParseResult parsed) =>
+        !parsed.GetValue<bool>("--all-nodes") && NodeOptionValue(parsed) is { } node ? [CommonOptions.ParseNode(node)] : null;
 
-    public static bool AreIn(ParseResult parsed) => parsed.GetValue<bool>("--all-nodes") || NodeIn(parsed) is not null;
+    public static bool AreRequested(ParseResult parsed) => parsed.GetValue<bool>("--all-nodes") || NodeOptionValue(parsed) is not null;
 
     /// <param name="nodes">Null for all.</param>
     /// <param name="local">The journal of the admin socket's agent, if that need not be copied.</param>
@@ -33,15 +33,15 @@ public static class FetchedJournals
         nodes ??= await history.ListNodesAsync();
         var files = await NodeQuery.ForEachAsync(local is null ? nodes : nodes.Prepend(history.Members.Node), FetchOneAsync, cancellationToken);
         ReportGaps(history.Gaps);
-        return files.OfType<string>().ToArray() is { Length: > 0 } there
-            ? there
+        return files.OfType<string>().ToArray() is { Length: > 0 } journals
+            ? journals
             : throw new CommandException(ExitCode.Unreachable, $"no agent sent its journal: {string.Join(", ", nodes)}");
 
         async Task<string?> FetchOneAsync(NodeName node)
         {
             if (await history.RestoreAsync(node) is not { } restored)
                 return node == history.Members.Node && local is not null ? local : await TryFetchAsync(agent, node, range.Since, cancellationToken);
-            Exist = true;
+            AreInUse = true;
             ReportGaps(restored.JournalGaps, node);
             return restored.Journal;
         }
@@ -53,12 +53,12 @@ public static class FetchedJournals
     {
         try
         {
-            Exist = true;
-            return await FetchAsync(agent, node, AgentClient.On(node, AdminPaths.Journal), since, s_folder.Value.FullName, cancellationToken);
+            AreInUse = true;
+            return await FetchAsync(agent, node, AgentClient.ProxyPath(node, AdminPaths.Journal), since, s_folder.Value.FullName, cancellationToken);
         }
         catch (Exception e) when (e is CommandException or HistoryException)
         {
-            ProgressLine.Interrupt($"fabric: the journal of node {node} is missing in this answer: {e.Message}");
+            ProgressLine.WriteMessage($"fabric: the journal of node {node} is missing in this answer: {e.Message}");
             return null;
         }
     }
@@ -66,7 +66,7 @@ public static class FetchedJournals
     public static void ReportGaps(IEnumerable<string> gaps, NodeName? node = null)
     {
         foreach (var gap in gaps)
-            ProgressLine.Interrupt(node is null ? $"fabric: {gap}" : $"fabric: node {node}: {gap}");
+            ProgressLine.WriteMessage(node is null ? $"fabric: {gap}" : $"fabric: node {node}: {gap}");
     }
 
     /// <summary>Fetches one node's journal into a subfolder of <paramref name="folder"/> named after the node.</summary>
@@ -75,15 +75,15 @@ public static class FetchedJournals
     public static async Task<string> FetchAsync(
         AgentClient agent, NodeName node, string path, DateTimeOffset? since, string folder, CancellationToken cancellationToken)
     {
-        var part = since is { } time ? $"?since={Uri.EscapeDataString($"{time.ToUniversalTime():O}")}" : "";
+        var queryString = since is { } time ? $"?since={Uri.EscapeDataString($"{time.ToUniversalTime():O}")}" : "";
         var bundle = Path.Combine(folder, $"{node}{JournalBundle.Extension}");
         try
         {
             try
             {
-                await agent.DownloadAsync(path + part, bundle, cancellationToken);
+                await agent.DownloadAsync(path + queryString, bundle, cancellationToken);
             }
-            catch (CommandException e) when (e.ExitCode == ExitCode.Usage && part.Length > 0)
+            catch (CommandException e) when (e.ExitCode == ExitCode.Usage && queryString.Length > 0)
             {
                 // An agent of an earlier release can only send the whole journal.
                 await agent.DownloadAsync(path, bundle, cancellationToken);
@@ -102,12 +102,12 @@ public static class FetchedJournals
             s_folder.Value.Delete(recursive: true);
         s_histories.ForEach(history => history.Dispose());
         s_histories.Clear();
-        (s_folder, Exist) = (NewFolder(), false);
+        (s_folder, AreInUse) = (NewFolder(), false);
     }
 
     private static Lazy<DirectoryInfo> NewFolder() => new(() => Directory.CreateTempSubdirectory("fabric-journals-"));
 
     // diff and events have their own --node, which selects the output.
-    private static string? NodeIn(ParseResult parsed) =>
+    private static string? NodeOptionValue(ParseResult parsed) =>
         parsed.GetResult("--node") is System.CommandLine.Parsing.OptionResult { Option.Recursive: true } ? parsed.GetValue<string>("--node") : null;
 }

@@ -26,7 +26,7 @@ public interface IHistoryArchive
 
     /// <summary>Asks a node's agent for the time from which its own files are complete.</summary>
     /// <param name="node">Null for the agent of the admin socket.</param>
-    Task<DateTimeOffset> ReadHorizonAsync(NodeName? node, CancellationToken cancellationToken);
+    Task<DateTimeOffset> ReadHistoryStartAsync(NodeName? node, CancellationToken cancellationToken);
 
     /// <exception cref="History.HistoryException">The archive has no usable data for the node in the range.</exception>
     Task<RestoredNode> RestoreAsync(NodeName node, string folder, CancellationToken cancellationToken);

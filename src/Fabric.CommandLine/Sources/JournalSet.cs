@@ -13,7 +13,7 @@ public sealed class JournalSet : IAsyncDisposable
 
     public ImmutableArray<PastNode> Nodes { get; private set; } = [];
 
-    public ImmutableArray<TracedNode> Traced { get; private set; } = [];
+    public ImmutableArray<TracedNode> TracedNodes { get; private set; } = [];
 
     public IReadOnlyDictionary<NodeName, NodeHistory> ByNode => Nodes.Zip(_histories).ToDictionary(p => p.First.Name, p => p.Second);
 
@@ -41,17 +41,17 @@ public sealed class JournalSet : IAsyncDisposable
     }
 
     /// <exception cref="CommandException">An event number was given for several journals, or two journals belong to the same node.</exception>
-    public async Task GoToAsync(EventBound? at, CancellationToken cancellationToken)
+    public async Task LoadStateAtAsync(EventBound? at, CancellationToken cancellationToken)
     {
         RequireCommonTime(at);
         foreach (var history in _histories)
         {
-            var moment = await history.MomentAsync(at, cancellationToken);
+            var moment = await history.FindMomentAsync(at, cancellationToken);
             var node = await PastNode.ReadAsync(history, moment, new FlowTexts(history), cancellationToken);
             if (Nodes.Any(n => n.Name == node.Name))
                 throw new CommandException(ExitCode.Usage, $"{history.Path} is a second journal of {node.Name}: give one for each node");
             Nodes = Nodes.Add(node);
-            Traced = Traced.Add(new TracedNode(node.Name, moment.Ordering, moment.Time, moment.Gap));
+            TracedNodes = TracedNodes.Add(new TracedNode(node.Name, moment.Ordering, moment.Time, moment.Gap));
         }
     }
 

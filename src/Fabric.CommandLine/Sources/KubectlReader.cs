@@ -18,8 +18,8 @@ internal sealed class KubectlReader(Kubectl kubectl) : IKubernetesReader
             ("labelSelector", query.LabelSelector), ("fieldSelector", query.FieldSelector), ("limit", limit > 0 ? $"{limit}" : null),
             ("continue", continueFrom), ("resourceVersion", resourceVersion),
         ];
-        var given = string.Join('&', parameters.Where(p => p.Value is not null).Select(p => $"{p.Name}={Uri.EscapeDataString(p.Value!)}"));
-        var list = await ReadAsync($"{kind.Path(query.Namespace)}?{given}", cancellationToken);
+        var queryString = string.Join('&', parameters.Where(p => p.Value is not null).Select(p => $"{p.Name}={Uri.EscapeDataString(p.Value!)}"));
+        var list = await ReadAsync($"{kind.Path(query.Namespace)}?{queryString}", cancellationToken);
         var metadata = list.GetProperty("metadata");
         return new ObjectPage<T>([.. list.GetProperty("items").EnumerateArray().Select(item => item.Deserialize(kind.Json)!)],
             metadata.GetProperty("resourceVersion").GetString()!, metadata.TryGetProperty("continue", out var next) ? next.GetString() : null);
@@ -28,7 +28,7 @@ internal sealed class KubectlReader(Kubectl kubectl) : IKubernetesReader
     /// <exception cref="KubernetesException">With <see cref="ApiFault.NotFound"/>.</exception>
     /// <exception cref="CommandException">Any other failure.</exception>
     public async Task<JsonElement> ReadAsync(string path, CancellationToken cancellationToken) =>
-        await kubectl.TryAsync(["get", "--raw", path], cancellationToken) switch
+        await kubectl.TryRunAsync(["get", "--raw", path], cancellationToken) switch
         {
             (0, var json, _) => JsonElement.Parse(json),
             (_, _, var error) when error.Contains("(NotFound)", StringComparison.Ordinal) =>

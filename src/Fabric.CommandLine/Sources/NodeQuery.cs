@@ -14,40 +14,40 @@ public static class NodeQuery
     public const int MaxParallelRequests = 16;
 
     /// <param name="write">Writes an answer as human-readable text.</param>
-    /// <param name="remark">The prefix of lines that are not part of an answer.</param>
+    /// <param name="headingPrefix">The prefix of lines that are not part of an answer.</param>
     /// <param name="select">Selects the requested part of an answer; null selects all of it.</param>
     /// <returns>The highest exit code of all answers; <see cref="ExitCode.Unreachable"/> if an agent did not answer.</returns>
-    public static async Task<int> AskAsync<T>(CommonOptions common, ParseResult parsed, string path, JsonTypeInfo<T> json,
-        Action<T, TextWriter> write, Func<T, int>? exitCode, CancellationToken cancellationToken, string remark = "",
+    public static async Task<int> QueryAndPrintAsync<T>(CommonOptions common, ParseResult parsed, string path, JsonTypeInfo<T> json,
+        Action<T, TextWriter> write, Func<T, int>? exitCode, CancellationToken cancellationToken, string headingPrefix = "",
         Func<T, T>? select = null)
     {
-        using var agent = common.Connect(parsed, asksAll: true);
+        using var agent = common.Connect(parsed, allowAllNodes: true);
         if (!parsed.GetValue(common.AllNodes))
         {
             var (body, answer) = await agent.GetAsync(path, json, cancellationToken);
-            await ShowAsync(common, parsed, Selected(body, ref answer), answer, write, null, cancellationToken);
+            await PrintAsync(common, parsed, ApplySelection(body, ref answer), answer, write, null, cancellationToken);
             return exitCode?.Invoke(answer) ?? ExitCode.Ok;
         }
         var code = ExitCode.Ok;
         var isFirst = true;
-        foreach (var asked in AskEach(agent, await NodesAsync(agent, cancellationToken), path, json, cancellationToken))
+        foreach (var request in QueryEach(agent, await GetActiveNodesAsync(agent, cancellationToken), path, json, cancellationToken))
         {
-            if (await asked.Answer is (var body, var answer, null))
+            if (await request.Answer is (var body, var answer, null))
             {
-                await ShowAsync(common, parsed, Selected(body!, ref answer!), answer, write, $"{(isFirst ? "" : "\n")}{remark}{asked.Node}:\n",
+                await PrintAsync(common, parsed, ApplySelection(body!, ref answer!), answer, write, $"{(isFirst ? "" : "\n")}{headingPrefix}{request.Node}:\n",
                     cancellationToken);
                 code = Math.Max(code, exitCode?.Invoke(answer!) ?? ExitCode.Ok);
             }
             else
             {
                 code = ExitCode.Unreachable;
-                await ReportNoResponseAsync(common, parsed, asked.Node, (await asked.Answer).Fault!, cancellationToken);
+                await ReportNoResponseAsync(common, parsed, request.Node, (await request.Answer).Fault!, cancellationToken);
             }
             isFirst = false;
         }
         return code;
 
-        byte[] Selected(byte[] body, ref T answer)
+        byte[] ApplySelection(byte[] body, ref T answer)
         {
             if (select is null)
                 return body;
@@ -57,41 +57,41 @@ public static class NodeQuery
     }
 
     /// <summary>The nodes whose agents are expected to respond: all that have neither left the cluster nor shut down cleanly.</summary>
-    private static async Task<NodeName[]> NodesAsync(AgentClient agent, CancellationToken cancellationToken)
+    private static async Task<NodeName[]> GetActiveNodesAsync(AgentClient agent, CancellationToken cancellationToken)
     {
-        var (_, members) = await agent.GetAsync(AdminPaths.Members, AdminJson.Default.MembersAnswer, cancellationToken);
-        return NodesOf(members);
+        var (_, members) = await agent.GetAsync(AdminPaths.Members, AdminJson.Default.MembersResult, cancellationToken);
+        return ActiveNodes(members);
     }
 
-    /// <inheritdoc cref="NodesAsync"/>
-    public static NodeName[] NodesOf(MembersAnswer members) =>
+    /// <inheritdoc cref="GetActiveNodesAsync"/>
+    public static NodeName[] ActiveNodes(MembersResult members) =>
         [.. members.Members.Where(m => !m.IsFormer && m.State is not ("down" or "removed")).Select(m => m.Node).Append(members.Node).Distinct().Order()];
 
     /// <summary>Reports a node that did not respond, among the other nodes' answers.</summary>
     public static async Task ReportNoResponseAsync(
-        CommonOptions common, ParseResult parsed, NodeName node, string fault, CancellationToken cancellationToken)
+        CommonOptions common, ParseResult parsed, NodeName node, string error, CancellationToken cancellationToken)
     {
         ProgressLine.End();
         if (common.IsJson(parsed))
         {
-            await using var stdout = new AnswerStream();
-            var line = JsonSerializer.SerializeToUtf8Bytes(new UnresponsiveNode(node, fault), AdminJson.Default.UnresponsiveNode);
+            await using var stdout = new StdoutStream();
+            var line = JsonSerializer.SerializeToUtf8Bytes(new UnresponsiveNode(node, error), AdminJson.Default.UnresponsiveNode);
             await stdout.WriteAsync((byte[])[.. line, (byte)'\n'], cancellationToken);
         }
-        await Console.Error.WriteLineAsync($"fabric: node {node} did not answer: {fault}");
+        await Console.Error.WriteLineAsync($"fabric: node {node} did not answer: {error}");
     }
 
     /// <summary>Queries several nodes concurrently. A node that does not respond has an error instead of an answer.</summary>
-    public static (NodeName Node, Task<(byte[]? Body, T? Answer, string? Fault)> Answer)[] AskEach<T>(
+    public static (NodeName Node, Task<(byte[]? Body, T? Answer, string? Fault)> Answer)[] QueryEach<T>(
         AgentClient agent, IEnumerable<NodeName> nodes, string path, JsonTypeInfo<T> json, CancellationToken cancellationToken)
     {
-        return StartEach(nodes, AskOneAsync, cancellationToken);
+        return StartEach(nodes, QueryNodeAsync, cancellationToken);
 
-        async Task<(byte[]? Body, T? Answer, string? Fault)> AskOneAsync(NodeName node)
+        async Task<(byte[]? Body, T? Answer, string? Fault)> QueryNodeAsync(NodeName node)
         {
             try
             {
-                var (body, answer) = await agent.GetAsync(AgentClient.On(node, path), json, cancellationToken);
+                var (body, answer) = await agent.GetAsync(AgentClient.ProxyPath(node, path), json, cancellationToken);
                 return (body, answer, null);
             }
             catch (CommandException e)
@@ -125,16 +125,16 @@ public static class NodeQuery
         }
     }
 
-    private static async Task ShowAsync<T>(CommonOptions common, ParseResult parsed, byte[] body, T answer, Action<T, TextWriter> write,
+    private static async Task PrintAsync<T>(CommonOptions common, ParseResult parsed, byte[] body, T answer, Action<T, TextWriter> write,
         string? heading, CancellationToken cancellationToken)
     {
         if (common.IsJson(parsed))
         {
-            await using var stdout = new AnswerStream();
+            await using var stdout = new StdoutStream();
             await stdout.WriteAsync(body, cancellationToken);
             return;
         }
-        await using var output = AnswerStream.Buffered();
+        await using var output = StdoutStream.Buffered();
         output.Write(heading);
         write(answer, output);
     }

@@ -16,13 +16,13 @@ public sealed class PacketEvaluator : IAsyncDisposable
     /// <summary>The local node and its Open vSwitch run directory; null if the query is about the past.</summary>
     private readonly (NodeName Node, string RunDirectory)? _liveSwitch;
 
-    private PacketEvaluator(string name, IPacketTracer tracer, ScratchSwitch? scratch, (NodeName Node, string RunDirectory)? now = null) =>
-        (Name, _tracer, _scratch, _liveSwitch) = (name, tracer, scratch, now);
+    private PacketEvaluator(string name, IPacketTracer tracer, ScratchSwitch? scratch, (NodeName Node, string RunDirectory)? live = null) =>
+        (Name, _tracer, _scratch, _liveSwitch) = (name, tracer, scratch, live);
 
     public string Name { get; }
 
     /// <summary>Whether an Open vSwitch evaluates the flows.</summary>
-    public bool IsSwitch => _tracer is not RecordedTracer;
+    public bool UsesOvs => _tracer is not RecordedTracer;
 
     /// <summary>Uses the local Open vSwitch for the local node, and evaluates other nodes' flows in this process.</summary>
     /// <exception cref="CommandException">Open vSwitch is not running.</exception>
@@ -41,11 +41,11 @@ public sealed class PacketEvaluator : IAsyncDisposable
     }
 
     /// <summary>Evaluates recorded flows in this process, without a startup delay.</summary>
-    public static PacketEvaluator OfRecordedFlows() => new("Fabric's own evaluation of the flows of that time", new RecordedTracer(), null);
+    public static PacketEvaluator ForRecordedFlows() => new("Fabric's own evaluation of the flows of that time", new RecordedTracer(), null);
 
     /// <summary>Starts a private Open vSwitch. On a host without one, Fabric evaluates the same flows itself.</summary>
-    /// <param name="tell">Receives the reason for that fallback.</param>
-    public static async Task<PacketEvaluator> StartScratchSwitchAsync(Action<string> tell, CancellationToken cancellationToken)
+    /// <param name="warn">Receives the reason for that fallback.</param>
+    public static async Task<PacketEvaluator> StartScratchSwitchAsync(Action<string> warn, CancellationToken cancellationToken)
     {
         var folder = Directory.CreateTempSubdirectory("fabric-").FullName;
         try
@@ -55,29 +55,29 @@ public sealed class PacketEvaluator : IAsyncDisposable
         }
         catch (ScratchSwitchException e)
         {
-            tell($"fabric: {e.Message}; the flows are evaluated without Open vSwitch");
+            warn($"fabric: {e.Message}; the flows are evaluated without Open vSwitch");
             if (Directory.Exists(folder))
                 Directory.Delete(folder, recursive: true);
-            return OfRecordedFlows();
+            return ForRecordedFlows();
         }
     }
 
     /// <exception cref="CommandException">Open vSwitch could not answer.</exception>
-    public async Task<Exchange> AskAsync(ImmutableArray<PastNode> nodes, PacketQuery question, CancellationToken cancellationToken)
+    public async Task<Exchange> TraceAsync(ImmutableArray<PastNode> nodes, PacketQuery query, CancellationToken cancellationToken)
     {
         try
         {
-            return await new ExchangeSimulator(_tracer).SendAsync(await WithConntrackAsync(nodes, cancellationToken), question, cancellationToken);
+            return await new ExchangeSimulator(_tracer).SimulateAsync(await WithConntrackAsync(nodes, cancellationToken), query, cancellationToken);
         }
         catch (Exception e) when (e is UnixctlException or ScratchSwitchException or Ovs.OpenFlow.OpenFlowException)
         {
-            throw new CommandException(ExitCode.Wrong, $"{Name} could not trace the packet: {e.Message}", e);
+            throw new CommandException(ExitCode.Failure, $"{Name} could not trace the packet: {e.Message}", e);
         }
     }
 
     private async Task<ImmutableArray<PastNode>> WithConntrackAsync(ImmutableArray<PastNode> nodes, CancellationToken cancellationToken) =>
-        _liveSwitch is { } now && nodes.FirstOrDefault(n => n.Name == now.Node) is { } local
-            ? nodes.Replace(local, local with { Conntrack = await ConntrackLoad.ReadAsync(local.State, now.RunDirectory, Sysctl.Proc, cancellationToken) })
+        _liveSwitch is { } live && nodes.FirstOrDefault(n => n.Name == live.Node) is { } local
+            ? nodes.Replace(local, local with { Conntrack = await ConntrackLoad.ReadAsync(local.State, live.RunDirectory, Sysctl.Proc, cancellationToken) })
             : nodes;
 
     public async ValueTask DisposeAsync()

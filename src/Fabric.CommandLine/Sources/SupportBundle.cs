@@ -13,17 +13,17 @@ public sealed class SupportBundle : IDisposable
 {
     public const string JournalFile = "journal" + JournalBundle.Extension, MissingFile = "missing.txt";
 
-    private const string Top = "fabric-support";
+    private const string RootName = "fabric-support";
 
     private readonly DirectoryInfo _temporary = Directory.CreateTempSubdirectory("fabric-support-");
     private readonly ConcurrentQueue<string> _missing = [];
 
-    public string Root => Directory.CreateDirectory(Path.Combine(_temporary.FullName, Top)).FullName;
+    public string Root => Directory.CreateDirectory(Path.Combine(_temporary.FullName, RootName)).FullName;
 
     public string ClusterFolder => Directory.CreateDirectory(Path.Combine(Root, "cluster")).FullName;
 
     /// <summary>For files that are not part of the bundle.</summary>
-    public string Scratch => Directory.CreateDirectory(Path.Combine(_temporary.FullName, "scratch")).FullName;
+    public string ScratchFolder => Directory.CreateDirectory(Path.Combine(_temporary.FullName, "scratch")).FullName;
 
     public string[] NodeFolders => Directory.CreateDirectory(Path.Combine(Root, "nodes")).GetDirectories().Select(d => d.FullName).ToArray();
 
@@ -32,7 +32,7 @@ public sealed class SupportBundle : IDisposable
     public string FolderOf(string node) => Directory.CreateDirectory(Path.Combine(Root, "nodes", node)).FullName;
 
     /// <summary>Records an item that could not be collected. Thread-safe.</summary>
-    public void ReportMissing(string what, string reason) => _missing.Enqueue($"{what}: {reason.ReplaceLineEndings(" ")}");
+    public void ReportMissing(string item, string reason) => _missing.Enqueue($"{item}: {reason.ReplaceLineEndings(" ")}");
 
     public void WriteMissing()
     {
@@ -102,7 +102,7 @@ public sealed class SupportBundle : IDisposable
             await using var reader = new TarReader(new GZipStream(File.OpenRead(archive), CompressionMode.Decompress));
             while (await reader.GetNextEntryAsync(cancellationToken: cancellationToken) is { } entry)
             {
-                if (entry.EntryType == TarEntryType.RegularFile && entry.Name.Split('/') is [Top, "nodes", var node, not ("" or "." or "..") and var name]
+                if (entry.EntryType == TarEntryType.RegularFile && entry.Name.Split('/') is [RootName, "nodes", var node, not ("" or "." or "..") and var name]
                     && folderFor(node, name) is { } folder)
                 {
                     await using var file = File.Create(Path.Combine(Directory.CreateDirectory(folder).FullName, name));
@@ -123,10 +123,10 @@ public sealed class SupportBundle : IDisposable
     {
         var folders = new Dictionary<string, string>();
         await ExtractAsync(archive, (node, name) => !IsDatabase(name) ? null
-            : folders.TryGetValue(node, out var known) ? known
+            : folders.TryGetValue(node, out var existing) ? existing
             : folders[node] = Path.Combine(folder, $"{folders.Count}"), cancellationToken);
-        var journals = await Task.WhenAll(folders.Values.Where(own => File.Exists(Path.Combine(own, JournalFile)))
-            .Select(own => JournalBundle.UnpackAsync(Path.Combine(own, JournalFile), own, cancellationToken)));
+        var journals = await Task.WhenAll(folders.Values.Where(nodeFolder => File.Exists(Path.Combine(nodeFolder, JournalFile)))
+            .Select(nodeFolder => JournalBundle.UnpackAsync(Path.Combine(nodeFolder, JournalFile), nodeFolder, cancellationToken)));
         return journals.Length > 0 ? journals : throw new HistoryException($"{archive} has no node's journal: write it with fabric support-bundle");
     }
 

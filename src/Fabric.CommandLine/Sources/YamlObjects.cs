@@ -16,7 +16,7 @@ public static class YamlObjects
             if (document.RootNode is YamlScalarNode { Value: null or "" })
                 continue;
             if (document.RootNode is not YamlMappingNode)
-                throw YamlJson.At(document.RootNode, "a document must be an object with apiVersion, kind and metadata");
+                throw YamlJson.ErrorAt(document.RootNode, "a document must be an object with apiVersion, kind and metadata");
             foreach (var o in ObjectsIn(YamlJson.Convert(document.RootNode)))
                 yield return (index + 1, o);
         }

@@ -24,29 +24,29 @@ internal sealed class BfdPorts(OpenVSwitchDatabase db, BridgeEvent.BridgeConfigu
     /// How many ports one call removes. Open vSwitch takes about 15 ms for each, one after the other, so a thousand at once would block pod setup for that
     /// long.
     /// </summary>
-    private const int MaxRemoved = 4;
+    private const int MaxRemovalsPerCall = 4;
 
     /// <inheritdoc cref="ISwitch.SyncBfdPortsAsync"/>
     public async Task<bool> ReconcileAsync(ImmutableArray<BfdPath> paths, CancellationToken cancellationToken)
     {
-        var wanted = paths.ToDictionary(p => NameOf(p.Peer).Value, StringComparer.Ordinal);
-        var ours = db.View.Interfaces.Values.Where(i => i.ExternalIds.ContainsKey(ExternalIds.Peer)
+        var desired = paths.ToDictionary(p => NameOf(p.Peer).Value, StringComparer.Ordinal);
+        var owned = db.View.Interfaces.Values.Where(i => i.ExternalIds.ContainsKey(ExternalIds.Peer)
             && i.ExternalIds.GetValueOrDefault(ExternalIds.Owner) == bridge.Bridge).ToArray();
-        var kept = ours.Where(i => wanted.TryGetValue(i.Name, out var path) && BridgeSetup.Matches(i, SpecOf(path, (int)(i.OfPortRequest ?? 0))))
+        var kept = owned.Where(i => desired.TryGetValue(i.Name, out var path) && BridgeSetup.Matches(i, SpecOf(path, (int)(i.OfPortRequest ?? 0))))
             .ToDictionary(i => i.Name, StringComparer.Ordinal);
-        var stale = ours.Select(i => i.Name).Where(n => !kept.ContainsKey(n)).ToArray();
-        await db.RemovePortsAsync(bridge.Bridge, [.. stale.Take(MaxRemoved)], cancellationToken);
-        var existing = ours.Select(i => i.Name).Except(stale.Take(MaxRemoved)).ToHashSet(StringComparer.Ordinal);
-        using var numbers = FreeNumbers(ours).GetEnumerator();
+        var stale = owned.Select(i => i.Name).Where(n => !kept.ContainsKey(n)).ToArray();
+        await db.RemovePortsAsync(bridge.Bridge, [.. stale.Take(MaxRemovalsPerCall)], cancellationToken);
+        var existing = owned.Select(i => i.Name).Except(stale.Take(MaxRemovalsPerCall)).ToHashSet(StringComparer.Ordinal);
+        using var numbers = FreeNumbers(owned).GetEnumerator();
         var missing = ImmutableArray.CreateBuilder<PortSpec>();
-        foreach (var (name, path) in wanted)
+        foreach (var (name, path) in desired)
         {
             if (!existing.Contains(name) && numbers.MoveNext())
                 missing.Add(SpecOf(path, numbers.Current));
         }
         if (missing.Count > 0)
             await db.AddPortsAsync(bridge.Bridge, missing.ToImmutable(), cancellationToken);
-        return stale.Length <= MaxRemoved;
+        return stale.Length <= MaxRemovalsPerCall;
     }
 
     private static IEnumerable<int> FreeNumbers(IEnumerable<InterfaceRow> existing)
@@ -73,7 +73,7 @@ internal sealed class BfdPorts(OpenVSwitchDatabase db, BridgeEvent.BridgeConfigu
         var options = ImmutableSortedDictionary<string, string>.Empty
             .Add("remote_ip", path.Remote.ToString())
             .Add("local_ip", path.Local.ToString())
-            .Add("key", Vni.OfPaths.ToString());
+            .Add("key", Vni.Bfd.ToString());
         if (bridge.Overlay != OverlayKind.Gre)
             options = options.Add("dst_port", Text(bridge.OverlayPort));
         return new PortSpec(NameOf(path.Peer).Value)

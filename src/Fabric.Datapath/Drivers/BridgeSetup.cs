@@ -17,7 +17,7 @@ internal sealed class BridgeSetup(BridgeEvent.BridgeConfigured bridge, Immutable
 
     private string Operation => $"set up bridge {bridge.Bridge}";
 
-    private ImmutableSortedDictionary<string, string> Owner => ImmutableSortedDictionary<string, string>.Empty.Add(ExternalIds.Owner, bridge.Bridge);
+    private ImmutableSortedDictionary<string, string> OwnerIds => ImmutableSortedDictionary<string, string>.Empty.Add(ExternalIds.Owner, bridge.Bridge);
 
     private BridgeSpec Spec => new(bridge.Bridge, bridge.DatapathType)
     {
@@ -25,7 +25,7 @@ internal sealed class BridgeSetup(BridgeEvent.BridgeConfigured bridge, Immutable
         HardwareAddress = bridge.GatewayMac.ToString(),
         // By default, Open vSwitch queues only 100 packets for each of the agent's connections. 512 is its maximum.
         OtherConfig = ImmutableSortedDictionary<string, string>.Empty.Add("disable-in-band", "true").Add("controller-queue-size", "512"),
-        ExternalIds = Owner,
+        ExternalIds = OwnerIds,
     };
 
     private PortSpec[] Ports =>
@@ -38,7 +38,7 @@ internal sealed class BridgeSetup(BridgeEvent.BridgeConfigured bridge, Immutable
     /// <summary>Whether an existing interface matches the spec.</summary>
     public static bool Matches(InterfaceRow actual, PortSpec spec) =>
         actual.Type == spec.Type && actual.OfPortRequest == spec.OfPortRequest && actual.MtuRequest == spec.MtuRequest
-        && Same(actual.Options, spec.Options) && Same(actual.Bfd, spec.Bfd);
+        && HaveSameEntries(actual.Options, spec.Options) && HaveSameEntries(actual.Bfd, spec.Bfd);
 
     /// <summary>Creates or repairs the bridge and both ports, and returns when Open vSwitch has opened the ports.</summary>
     /// <exception cref="SwitchException">Another port conflicts with them, or the datapath does not exist.</exception>
@@ -180,8 +180,8 @@ internal sealed class BridgeSetup(BridgeEvent.BridgeConfigured bridge, Immutable
     }
 
     private PortSpec Port(InterfaceName name, OfPort number) =>
-        new(name.Value) { OfPortRequest = number.Value, PortExternalIds = Owner, InterfaceExternalIds = Owner };
+        new(name.Value) { OfPortRequest = number.Value, PortExternalIds = OwnerIds, InterfaceExternalIds = OwnerIds };
 
-    private static bool Same(ImmutableSortedDictionary<string, string> left, ImmutableSortedDictionary<string, string> right) =>
+    private static bool HaveSameEntries(ImmutableSortedDictionary<string, string> left, ImmutableSortedDictionary<string, string> right) =>
         left.Count == right.Count && left.All(o => right.GetValueOrDefault(o.Key) == o.Value);
 }

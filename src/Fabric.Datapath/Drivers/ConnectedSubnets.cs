@@ -18,7 +18,7 @@ public sealed class ConnectedSubnets(RouteNetlink host)
     ];
 
     /// <summary>The connected subnets that contain one of the addresses.</summary>
-    public static ImmutableArray<Cidr> Of(ImmutableArray<IpAddress> addresses)
+    public static ImmutableArray<Cidr> FindContaining(ImmutableArray<IpAddress> addresses)
     {
         using var host = RouteNetlink.Open();
         return [.. new ConnectedSubnets(host)._subnets.Select(s => s.Subnet).Where(subnet => addresses.Any(subnet.Contains))];

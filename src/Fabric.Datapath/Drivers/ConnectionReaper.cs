@@ -27,9 +27,9 @@ internal sealed class ConnectionReaper : IDisposable
     public ConnectionReaper(HostConnections connections, ILogger log) =>
         (_connections, _log, _worker) = (connections, log, new CoalescingWorker(Reap, s_delay));
 
-    public void Forget(IEnumerable<IpAddress> addresses) => Schedule(_released, addresses);
+    public void ScheduleFlush(IEnumerable<IpAddress> addresses) => Schedule(_released, addresses);
 
-    public void ForgetOutbound(IEnumerable<IpAddress> addresses) => Schedule(_outbound, addresses);
+    public void ScheduleOutboundFlush(IEnumerable<IpAddress> addresses) => Schedule(_outbound, addresses);
 
     /// <summary>Deletes the entries of the addresses that are still queued.</summary>
     public void Dispose() => Reap();

@@ -15,13 +15,13 @@ namespace Fabric.Datapath.Drivers;
 /// Configures the gateway device, which connects the bridge to the host: its addresses, the routes to all pods, sysctls and nft rules
 /// (docs/reference/pod-network.md).
 /// </summary>
-public sealed class GatewayDevice(RouteNetlink host, Sysctl sysctl, HostConnections connections, bool isUserspace, Action<SysctlChange>? changing)
+public sealed class GatewayDevice(RouteNetlink host, Sysctl sysctl, HostConnections connections, bool isUserspace, Action<SysctlChange>? beforeSysctlChange)
     : IDisposable
 {
     /// <summary>RTPROT_KERNEL (linux/rtnetlink.h).</summary>
     private const byte KernelProtocol = 2;
 
-    private readonly GatewaySettings _settings = new(host, sysctl, changing);
+    private readonly GatewaySysctls _settings = new(host, sysctl, beforeSysctlChange);
     private readonly OwnedTable _table = new("inet fabric");
     private readonly OwnedTables _featureTables = new();
     private readonly Dictionary<Type, IHostSetup> _applied = [];
@@ -67,7 +67,7 @@ public sealed class GatewayDevice(RouteNetlink host, Sysctl sysctl, HostConnecti
             _applied[feature.GetType()] = feature;
         }
         // Delete stale routes last, because a feature may have taken one over.
-        foreach (var stale in families.SelectMany(family => OwnRoutes(family, link)).Where(r => !routes.Any(wanted => IsSame(r, wanted))))
+        foreach (var stale in families.SelectMany(family => ListManagedRoutes(family, link)).Where(r => !routes.Any(desired => IsSame(r, desired))))
         {
             host.DeleteRoute(stale);
             changes.Add($"{request.Interface}: route to {stale.Destination} removed");
@@ -77,22 +77,22 @@ public sealed class GatewayDevice(RouteNetlink host, Sysctl sysctl, HostConnecti
 
     private void SyncAddresses(GatewayRequest request, GatewayPlan plan, Link link, ImmutableArray<string>.Builder changes)
     {
-        InterfaceAddress[] wanted = [.. plan.Addresses.Select(a => new InterfaceAddress
+        InterfaceAddress[] desired = [.. plan.Addresses.Select(a => new InterfaceAddress
         {
             LinkIndex = link.Index,
             Address = a.Value.ToNet(),
             PrefixLength = a.Value.Width,
             Flags = a.Value.IsV6 ? AddressFlags.NoDad : 0,
             // A deprecated address is used as source only where a route names it.
-            IsDeprecated = a.Value.IsV6 && a.IsIdentity,
+            IsDeprecated = a.Value.IsV6 && a.IsHostSource,
         })];
         var actual = host.ListAddresses(link.Index);
-        foreach (var extra in actual.Where(a => a.Scope == AddressScope.Universe && !wanted.Any(w => w.Address.Equals(a.Address))))
+        foreach (var extra in actual.Where(a => a.Scope == AddressScope.Universe && !desired.Any(w => w.Address.Equals(a.Address))))
         {
             host.DeleteAddress(extra);
             changes.Add($"{request.Interface}: address {extra.Address} removed");
         }
-        foreach (var missing in wanted.Where(w => !actual.Any(a => a.Address.Equals(w.Address) && a.PrefixLength == w.PrefixLength)))
+        foreach (var missing in desired.Where(w => !actual.Any(a => a.Address.Equals(w.Address) && a.PrefixLength == w.PrefixLength)))
         {
             host.ReplaceAddress(missing);
             changes.Add($"{request.Interface}: address {missing.Address} added");
@@ -111,7 +111,7 @@ public sealed class GatewayDevice(RouteNetlink host, Sysctl sysctl, HostConnecti
         if (!host.ListNeighbours(family).Any(n => n.LinkIndex == neighbour.LinkIndex && n.Address.Equals(neighbour.Address)
                 && n.State == neighbour.State && Equals(n.Mac, neighbour.Mac)))
             host.ReplaceNeighbour(neighbour);
-        Route[] wanted =
+        Route[] desired =
         [
             .. plan.Routes.Where(r => r.Destination.IsV6 == isV6).Select(r => new Route
             {
@@ -119,17 +119,17 @@ public sealed class GatewayDevice(RouteNetlink host, Sysctl sysctl, HostConnecti
                 Metric = GatewayPlan.Metric,
             }),
         ];
-        var actual = OwnRoutes(family, link);
-        foreach (var missing in wanted.Where(w => !actual.Any(r => IsSame(r, w))))
+        var actual = ListManagedRoutes(family, link);
+        foreach (var missing in desired.Where(w => !actual.Any(r => IsSame(r, w))))
         {
             host.ReplaceRoute(missing);
             changes.Add($"{request.Interface}: route to {missing.Destination} added");
         }
-        return wanted;
+        return desired;
     }
 
     /// <summary>Fabric's routes through the gateway device, including those that earlier releases added with the highest priority.</summary>
-    private Route[] OwnRoutes(AddressFamily family, Link link) =>
+    private Route[] ListManagedRoutes(AddressFamily family, Link link) =>
         [.. host.ListRoutes(family, linkIndex: link.Index).Where(r => GatewayLayout.NextHop(family == AddressFamily.InterNetworkV6).ToNet().Equals(r.Gateway))];
 
     private static bool IsSame(Route a, Route b) => a.Destination.Equals(b.Destination) && Equals(a.Source, b.Source) && a.Metric == b.Metric;
@@ -161,7 +161,7 @@ public sealed class GatewayDevice(RouteNetlink host, Sysctl sysctl, HostConnecti
         {
             GatewayDevice = request.Interface.Value,
             ClusterCidrs = [.. request.ClusterCidrs.Select(ToNetwork)],
-            NoMasqueradeCidrs = [.. request.NotMasqueraded.Select(ToNetwork)],
+            NoMasqueradeCidrs = [.. request.NoMasqueradeCidrs.Select(ToNetwork)],
             HostIdentityV4 = request.PodCidrs.Where(c => !c.IsV6).Select(c => c.At(2).ToNet()).FirstOrDefault(),
             HostIdentityV6 = request.PodCidrs.Where(c => c.IsV6).Select(c => c.At(2).ToNet()).FirstOrDefault(),
             OverlayUdpPort = request.Overlay == OverlayKind.Gre ? null : request.OverlayPort,
@@ -169,7 +169,7 @@ public sealed class GatewayDevice(RouteNetlink host, Sysctl sysctl, HostConnecti
             KernelDatapath = isUserspace ? null : new NodeKernelDatapath(ConntrackLayout.HostReplyMark),
             PortMappings = [.. request.HostPorts.Select(MappingOf)],
             ServiceCidrs = [.. request.ServiceCidrs.Select(ToNetwork)],
-            OthersNetworks = [.. plan.Lans.Select(ToNetwork)],
+            OthersNetworks = [.. plan.ForeignSubnets.Select(ToNetwork)],
         };
         spec = request.Features.Aggregate(spec, (rules, feature) => feature.AddRules(rules));
         // Host ports on 127.0.0.1 need route_localnet. Enable it only while the rules drop pods' packets to 127.0.0.0/8.
@@ -189,11 +189,11 @@ public sealed class GatewayDevice(RouteNetlink host, Sysctl sysctl, HostConnecti
         var added = request.HostPorts.Except(_hostPorts).Where(p => p.Port.Protocol == "udp").ToArray();
         if (added.Length > 0)
         {
-            var own = host.ListAddresses().Select(a => a.Address).ToHashSet();
+            var localAddresses = host.ListAddresses().Select(a => a.Address).ToHashSet();
             foreach (var port in added.GroupBy(p => p.Port.Port))
             {
                 var pods = port.Select(p => p.Pod.ToNet()).ToHashSet();
-                connections.ForgetDatagrams(port.Key, (destination, replySource) => own.Contains(destination) && !pods.Contains(replySource));
+                connections.ForgetDatagrams(port.Key, (destination, replySource) => localAddresses.Contains(destination) && !pods.Contains(replySource));
             }
         }
         _hostPorts = request.HostPorts;

@@ -11,10 +11,10 @@ namespace Fabric.Datapath.Drivers;
 /// reach the host that has this address.
 /// </remarks>
 /// <param name="ForeignRoutes">The foreign routes into the cluster CIDRs.</param>
-/// <param name="Lans">The directly connected subnets among them, such as the pod subnet of a Linux bridge.</param>
+/// <param name="ForeignSubnets">The directly connected subnets among them, such as the pod subnet of a Linux bridge.</param>
 internal sealed record GatewayPlan(
     ImmutableArray<GatewayLayout.Address> Addresses, ImmutableArray<(Cidr Destination, IpAddress NextHop, IpAddress Source)> Routes,
-    ImmutableArray<Route> ForeignRoutes, ImmutableArray<Cidr> Lans)
+    ImmutableArray<Route> ForeignRoutes, ImmutableArray<Cidr> ForeignSubnets)
 {
     /// <summary>The lowest priority, so that a foreign route wins as soon as it is added, and Fabric's applies again when it is deleted.</summary>
     public const uint Metric = uint.MaxValue;
@@ -26,12 +26,12 @@ internal sealed record GatewayPlan(
         ImmutableArray<Cidr> podCidrs, ImmutableArray<Cidr> clusterCidrs, int gateway, IEnumerable<Route> existing, params IEnumerable<Cidr> extra)
     {
         ImmutableArray<Route> foreign = [.. existing.Where(r => r.LinkIndex != gateway && Overlaps(clusterCidrs, r))];
-        ImmutableArray<Cidr> lans = [.. foreign.Where(IsLan).Select(DestinationOf).Distinct().Order()];
-        ImmutableArray<GatewayLayout.Address> addresses = [.. GatewayLayout.Addresses(podCidrs).Where(a => !lans.Any(l => l.Contains(a.Value)))];
+        ImmutableArray<Cidr> subnets = [.. foreign.Where(IsConnectedRoute).Select(DestinationOf).Distinct().Order()];
+        ImmutableArray<GatewayLayout.Address> addresses = [.. GatewayLayout.Addresses(podCidrs).Where(a => !subnets.Any(l => l.Contains(a.Value)))];
         // If a foreign route via a router covers a local pod CIDR, add a route for that CIDR, so that local pods stay reachable.
-        var own = podCidrs.Where(block => foreign.Any(o => !IsLan(o) && DestinationOf(o).Contains(block)));
+        var shadowedCidrs = podCidrs.Where(block => foreign.Any(o => !IsConnectedRoute(o) && DestinationOf(o).Contains(block)));
         return new GatewayPlan(addresses,
-            [.. GatewayLayout.Routes(podCidrs, [.. clusterCidrs, .. own, .. extra]).Where(r => addresses.Any(a => a.Value == r.Source))], foreign, lans);
+            [.. GatewayLayout.Routes(podCidrs, [.. clusterCidrs, .. shadowedCidrs, .. extra]).Where(r => addresses.Any(a => a.Value == r.Source))], foreign, subnets);
     }
 
     public static Cidr DestinationOf(Route route) => new(IpAddress.From(route.Destination.BaseAddress), route.Destination.PrefixLength);
@@ -39,7 +39,7 @@ internal sealed record GatewayPlan(
     /// <summary>Whether a route is within a cluster CIDR. A wider route counts only if it is connected, and its source address is in one.</summary>
     private static bool Overlaps(ImmutableArray<Cidr> clusterCidrs, Route route) =>
         route.Kind is RouteKind.Unicast or RouteKind.Blackhole or RouteKind.Unreachable or RouteKind.Prohibit
-        && clusterCidrs.Any(c => c.Contains(DestinationOf(route)) || IsLan(route) && route.Source is { } own && c.Contains(IpAddress.From(own)));
+        && clusterCidrs.Any(c => c.Contains(DestinationOf(route)) || IsConnectedRoute(route) && route.Source is { } source && c.Contains(IpAddress.From(source)));
 
-    private static bool IsLan(Route route) => route is { Kind: RouteKind.Unicast, Gateway: null, LinkIndex: not 0 };
+    private static bool IsConnectedRoute(Route route) => route is { Kind: RouteKind.Unicast, Gateway: null, LinkIndex: not 0 };
 }

@@ -10,15 +10,15 @@ namespace Fabric.Datapath.Drivers;
 internal sealed class HostLinks(RouteNetlink host, IngressDrop ingressDrop, bool isUserspace)
 {
     /// <remarks>A missing link is not recreated: its pod is gone, or another program has removed it.</remarks>
-    public ImmutableArray<HostLinkRepair> Repair(ImmutableArray<HostLinkRequest> wanted)
+    public ImmutableArray<HostLinkRepair> Repair(ImmutableArray<HostLinkRequest> desired)
     {
-        if (wanted.IsEmpty)
+        if (desired.IsEmpty)
             return [];
         var links = host.ListLinks().ToDictionary(l => l.Index);
-        var guarded = wanted.Any(NeedsIngressDrop) ? ingressDrop.List().Select(c => c.Device).ToHashSet(StringComparer.Ordinal) : [];
-        var wrongLimits = FindWrongRateLimits(wanted);
+        var guarded = desired.Any(NeedsIngressDrop) ? ingressDrop.List().Select(c => c.Device).ToHashSet(StringComparer.Ordinal) : [];
+        var wrongLimits = FindWrongRateLimits(desired);
         var repairs = ImmutableArray.CreateBuilder<HostLinkRepair>();
-        foreach (var request in wanted)
+        foreach (var request in desired)
         {
             // Find the link by its index, which the kernel does not reuse until a reboot. Name and alias may have been changed.
             if (!links.TryGetValue(request.IfIndex, out var link) || !request.IsRepresentor && link.Kind != "veth")
@@ -44,9 +44,9 @@ internal sealed class HostLinks(RouteNetlink host, IngressDrop ingressDrop, bool
     /// <summary>The pod's ingress limit, which is enforced on the egress of the host end.</summary>
     private static TokenBucket BucketOf(RateLimit limit) => new(limit.BitsPerSecond / 8, limit.BurstBits / 8);
 
-    private IReadOnlyList<int> FindWrongRateLimits(ImmutableArray<HostLinkRequest> wanted)
+    private IReadOnlyList<int> FindWrongRateLimits(ImmutableArray<HostLinkRequest> desired)
     {
-        var limits = wanted.Where(w => w.Ingress is not null).DistinctBy(w => w.IfIndex).ToDictionary(w => w.IfIndex, w => BucketOf(w.Ingress!));
+        var limits = desired.Where(w => w.Ingress is not null).DistinctBy(w => w.IfIndex).ToDictionary(w => w.IfIndex, w => BucketOf(w.Ingress!));
         return limits.Count == 0 ? [] : host.FindOtherRates(limits);
     }
 

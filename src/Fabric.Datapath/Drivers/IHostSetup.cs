@@ -8,7 +8,7 @@ using Fabric.Messages;
 namespace Fabric.Datapath.Drivers;
 
 /// <summary>Computes a feature's host configuration from a state whose bridge is configured. It must be cheap: it runs on every state change.</summary>
-public delegate IHostSetup HostFeature(NodeState state);
+public delegate IHostSetup HostSetupFactory(NodeState state);
 
 /// <summary>A feature's configuration of the host network: nftables rules, routes, devices and sysctls.</summary>
 /// <remarks>An immutable value, which is applied off the event loop: when it no longer equals the last one, when the host changes, and once a minute.</remarks>
@@ -24,12 +24,12 @@ public interface IHostSetup
     NodeRulesetSpec AddRules(NodeRulesetSpec spec);
 
     /// <summary>Reconciles the rest of the configuration, including removals. Called after the gateway's routes and the nft table are written.</summary>
-    /// <param name="before">The feature's last setup that this agent has applied; null at first.</param>
-    void Apply(HostNetwork host, IHostSetup? before);
+    /// <param name="previous">The feature's last setup that this agent has applied; null at first.</param>
+    void Apply(HostNetwork host, IHostSetup? previous);
 }
 
 /// <summary>The host's network namespace during one reconciliation pass.</summary>
-/// <param name="RoutedBefore">The destinations that were routed to the gateway device before the pass, perhaps by an earlier agent.</param>
+/// <param name="PreviousRoutes">The destinations that were routed to the gateway device before the pass, perhaps by an earlier agent.</param>
 /// <param name="Changes">Receives a sentence for each change.</param>
-public sealed record HostNetwork(RouteNetlink Netlink, HostConnections Connections, GatewaySettings Settings, OwnedTables Tables,
-    ImmutableArray<Cidr> RoutedBefore, ImmutableArray<string>.Builder Changes);
+public sealed record HostNetwork(RouteNetlink Netlink, HostConnections Connections, GatewaySysctls Sysctls, OwnedTables Tables,
+    ImmutableArray<Cidr> PreviousRoutes, ImmutableArray<string>.Builder Changes);

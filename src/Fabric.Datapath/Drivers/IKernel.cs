@@ -27,18 +27,18 @@ public interface IKernel
     /// <summary>Undoes <see cref="AttachAsync"/>: removes the veth pair, or returns the virtual function to the host.</summary>
     Task DetachAsync(PortEvent.AttachmentRequested request, Sandbox? sandbox, CancellationToken cancellationToken) =>
         request.UserBridge?.Function is { } function
-            ? ReturnFunctionAsync(new AssignedVf(request.Attachment, function, request.HostInterface, request.Sandbox), sandbox, cancellationToken)
+            ? ReleaseVfAsync(new AssignedVf(request.Attachment, function, request.HostInterface, request.Sandbox), sandbox, cancellationToken)
             : DetachAsync(request.Attachment, request.HostInterface, sandbox, cancellationToken);
 
     /// <summary>Looks up an SR-IOV virtual function (VF) by its PCI address.</summary>
-    Task<VfLookup> FindFunctionAsync(string address, CancellationToken cancellationToken);
+    Task<VfLookup> FindVfAsync(string address, CancellationToken cancellationToken);
 
     /// <summary>
     /// Moves a virtual function back to the host, under its original name. Succeeds if it is already there. Fails with a transient error if it is in
     /// a namespace that can't be opened.
     /// </summary>
     /// <param name="sandbox">Null if the namespace is not open.</param>
-    Task ReturnFunctionAsync(AssignedVf assigned, Sandbox? sandbox, CancellationToken cancellationToken);
+    Task ReleaseVfAsync(AssignedVf assigned, Sandbox? sandbox, CancellationToken cancellationToken);
 
     /// <summary>Deletes another program's veth pair by its host end. Does nothing if the link is missing or belongs to Fabric.</summary>
     Task DeleteForeignLinkAsync(InterfaceName hostInterface, CancellationToken cancellationToken);
@@ -65,17 +65,17 @@ public interface IKernel
     Task<int?> FindMtuAsync(InterfaceName name, CancellationToken cancellationToken);
 
     /// <summary>
-    /// Gives both ends of an attachment's veth pair the MTU of its request. An end with an MTU other than <paramref name="formerBytes"/> keeps it.
+    /// Gives both ends of an attachment's veth pair the MTU of its request. An end with an MTU other than <paramref name="previousMtu"/> keeps it.
     /// </summary>
     /// <returns>False if the pod's network namespace can't be opened.</returns>
-    Task<bool> SetMtuAsync(PortEvent.AttachmentRequested request, int formerBytes, CancellationToken cancellationToken);
+    Task<bool> SetMtuAsync(PortEvent.AttachmentRequested request, int previousMtu, CancellationToken cancellationToken);
 
     /// <summary>All host ends with Fabric's alias.</summary>
-    Task<ImmutableArray<HostLink>> ListAsync(CancellationToken cancellationToken);
+    Task<ImmutableArray<HostLink>> ListHostLinksAsync(CancellationToken cancellationToken);
 
     /// <summary>Repairs the host ends of pods' links. A missing one is skipped.</summary>
     /// <returns>What was wrong, for each attachment that was repaired.</returns>
-    Task<ImmutableArray<HostLinkRepair>> RepairLinksAsync(ImmutableArray<HostLinkRequest> wanted, CancellationToken cancellationToken);
+    Task<ImmutableArray<HostLinkRepair>> RepairLinksAsync(ImmutableArray<HostLinkRequest> desired, CancellationToken cancellationToken);
 
     /// <summary>Calls <paramref name="changed"/>, until cancelled, whenever the host's network configuration may have changed.</summary>
     Task WatchAsync(Action changed, CancellationToken cancellationToken);
@@ -114,11 +114,11 @@ public sealed record PodLinkRequest(
 }
 
 /// <summary>The link that was created for a pod.</summary>
-/// <param name="RoutesLeftOut">
+/// <param name="SkippedRoutes">
 /// Routes that were not set, because the pod has one to the same destination through another interface; null if all were set.
 /// </param>
 public sealed record PodLinkResult(
-    int HostIfIndex, MacAddress HostMac, int PodIfIndex, MacAddress Mac, int MtuBytes, ImmutableArray<PodRoute>? RoutesLeftOut = null);
+    int HostIfIndex, MacAddress HostMac, int PodIfIndex, MacAddress Mac, int MtuBytes, ImmutableArray<PodRoute>? SkippedRoutes = null);
 
 /// <summary>A pod's interface as the kernel has it now.</summary>
 public sealed record PodLinkStatus(MacAddress Mac, int MtuBytes, bool IsUp, ImmutableArray<AddressPrefix> Addresses,
@@ -145,14 +145,14 @@ public sealed record HostLinkRepair(AttachmentId Attachment, ImmutableArray<stri
 /// <summary>The desired configuration of the gateway device and its nft rules.</summary>
 /// <param name="PodCidrs">This node's pod CIDRs. In each, address 1 is the gateway, and address 2 the host's source address towards pods.</param>
 /// <param name="ClusterCidrs">All pods' addresses: routed to the gateway, never masqueraded.</param>
-/// <param name="NotMasqueraded">Additional destinations for which pod traffic is not masqueraded.</param>
+/// <param name="NoMasqueradeCidrs">Additional destinations for which pod traffic is not masqueraded.</param>
 public sealed record GatewayRequest(
     InterfaceName Interface,
     MacAddress Mac,
     int MtuBytes,
     ImmutableArray<Cidr> PodCidrs,
     ImmutableArray<Cidr> ClusterCidrs,
-    ImmutableArray<Cidr> NotMasqueraded,
+    ImmutableArray<Cidr> NoMasqueradeCidrs,
     OverlayKind Overlay,
     int OverlayPort,
     ImmutableArray<IpAddress> Vteps)

@@ -25,15 +25,15 @@ public interface ISwitch
     /// <summary>
     /// Describes drift in the bridge's settings, gateway port or tunnel port; null if there is none. <see cref="ConnectAsync"/> repairs it.
     /// </summary>
-    string? BridgeFault { get; }
+    string? BridgeDrift { get; }
 
     /// <summary>Gives the gateway port the MTU of a changed configuration. The sessions and the flows stay.</summary>
-    Task ResizeGatewayAsync(BridgeEvent.BridgeConfigured bridge, CancellationToken cancellationToken);
+    Task SetGatewayMtuAsync(BridgeEvent.BridgeConfigured bridge, CancellationToken cancellationToken);
 
     /// <summary>
     /// Call it once all flows are installed after <see cref="ConnectAsync"/>. Until then, a restarted Open vSwitch may keep old datapath flows.
     /// </summary>
-    Task FlowsRestoredAsync(CancellationToken cancellationToken);
+    Task CompleteFlowRestoreAsync(CancellationToken cancellationToken);
 
     /// <summary>Fabric's ports on the bridge by name, as last reported by OVSDB.</summary>
     ImmutableSortedDictionary<InterfaceName, SwitchPort> Ports { get; }
@@ -42,9 +42,9 @@ public interface ISwitch
     ImmutableSortedSet<string> ForeignPorts { get; }
 
     /// <summary>The BFD status of each monitored peer, as last reported by OVSDB.</summary>
-    ImmutableSortedDictionary<NodeName, BfdStatus> Paths { get; }
+    ImmutableSortedDictionary<NodeName, BfdStatus> BfdSessions { get; }
 
-    /// <summary>Called on the loop when <see cref="Ports"/>, <see cref="Paths"/>, <see cref="BridgeFault"/> or <see cref="IsConnected"/> has changed.</summary>
+    /// <summary>Called on the loop when <see cref="Ports"/>, <see cref="BfdSessions"/>, <see cref="BridgeDrift"/> or <see cref="IsConnected"/> has changed.</summary>
     Action? Changed { get; set; }
 
     /// <summary>

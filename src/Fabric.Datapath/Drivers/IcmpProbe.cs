@@ -6,7 +6,7 @@ namespace Fabric.Datapath.Drivers;
 
 /// <summary>Pings hosts, using one socket for each IP family.</summary>
 /// <remarks>Thread-safe.</remarks>
-public sealed class IcmpProbe : IMachineProbe, IDisposable
+public sealed class IcmpProbe : IHostProbe, IDisposable
 {
     /// <summary>Several requests, to tolerate packet loss.</summary>
     private const int Attempts = 3;
@@ -25,12 +25,12 @@ public sealed class IcmpProbe : IMachineProbe, IDisposable
         (_v4, _v6) = (TryOpen(isV6: false), TryOpen(isV6: true));
     }
 
-    public async Task<PingResult> PingAsync(IpAddress machine, TimeSpan timeout, CancellationToken cancellationToken)
+    public async Task<PingResult> PingAsync(IpAddress host, TimeSpan timeout, CancellationToken cancellationToken)
     {
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(timeout, TimeSpan.Zero);
-        if ((machine.IsV6 ? _v6 : _v4) is not { } socket)
+        if ((host.IsV6 ? _v6 : _v4) is not { } socket)
             return PingResult.Unknown;
-        using var request = socket.CreateRequest(machine);
+        using var request = socket.CreateRequest(host);
         var wasSent = false;
         for (var attempt = 0; attempt < Attempts; attempt++)
         {
@@ -57,7 +57,7 @@ public sealed class IcmpProbe : IMachineProbe, IDisposable
         {
             // Report a local firewall rule, which the operator must fix. A missing route is not reported.
             if (e.SocketErrorCode == SocketError.AccessDenied)
-                Report($"this node's firewall blocks outgoing ICMP echo requests ({e.Message}); allow them");
+                WarnOnce($"this node's firewall blocks outgoing ICMP echo requests ({e.Message}); allow them");
             // Neighbor resolution has already failed, which counts as a request without a reply.
             return e.SocketErrorCode == SocketError.HostUnreachable;
         }
@@ -73,12 +73,12 @@ public sealed class IcmpProbe : IMachineProbe, IDisposable
         {
             // A kernel without IPv6 has no IPv6 peers to probe, so this is not an error.
             if (e.SocketErrorCode != SocketError.AddressFamilyNotSupported)
-                Report($"the agent may not send ICMP echo requests, and needs the capability NET_RAW: {e.Message}");
+                WarnOnce($"the agent may not send ICMP echo requests, and needs the capability NET_RAW: {e.Message}");
             return null;
         }
     }
 
-    private void Report(string fault)
+    private void WarnOnce(string fault)
     {
         if (Interlocked.Exchange(ref _hasReported, 1) == 0)
             _log.LogWarning("other nodes can't be probed: {Reason}", fault);

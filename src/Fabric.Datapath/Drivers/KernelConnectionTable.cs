@@ -11,8 +11,8 @@ namespace Fabric.Datapath.Drivers;
 /// Not flushed through Open vSwitch. It would copy the whole table into its main thread for each filter, where ADDs wait meanwhile, and version 3.1 stops
 /// at the first SCTP entry.
 /// </remarks>
-/// <param name="failed">Receives the reason if the kernel refuses; the entries then time out.</param>
-internal sealed class KernelConnectionTable(Action<string> failed) : IConnectionTable
+/// <param name="onFailure">Receives the reason if the kernel refuses; the entries then time out.</param>
+internal sealed class KernelConnectionTable(Action<string> onFailure) : IConnectionTable
 {
     public Task FlushAsync(ImmutableArray<ZonedAddress> addresses, CancellationToken cancellationToken) =>
         RunAsync(table => table.ForgetInZones([.. addresses.Select(a => (a.Zone, a.Address.ToNet()))]), cancellationToken);
@@ -47,7 +47,7 @@ internal sealed class KernelConnectionTable(Action<string> failed) : IConnection
         }
         catch (Exception e) when (e is NetlinkException or SystemCallException)
         {
-            failed(e.Message);
+            onFailure(e.Message);
         }
     }
 }

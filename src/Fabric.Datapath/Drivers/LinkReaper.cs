@@ -22,7 +22,7 @@ public sealed class LinkReaper
         (_host, _log, _worker) = (host, log, new CoalescingWorker(DeleteGroup));
 
     /// <summary>Frees the link's name, and leaves the link to the next <see cref="Reap"/>.</summary>
-    public void Mark(Link link)
+    public void MarkForDeletion(Link link)
     {
         var rename = new LinkChange { Name = $"gone{link.Index}", Group = RemovalGroup };
         try

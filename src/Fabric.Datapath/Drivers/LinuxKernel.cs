@@ -31,7 +31,7 @@ public sealed class LinuxKernel : IKernel, IDisposable
     private readonly GatewayDevice _gateway;
     private readonly HostLinks _hostLinks;
     private readonly NetworkNamespace _hostNamespace = NetworkNamespace.Open("/proc/thread-self/ns/net");
-    private readonly VfLinks _functions;
+    private readonly VfLinks _vfLinks;
     private readonly ChangeMonitor _monitor = ChangeMonitor.Open();
     private readonly bool _isUserspace;
 
@@ -43,8 +43,8 @@ public sealed class LinuxKernel : IKernel, IDisposable
     /// </param>
     /// <param name="sysctl">Writable, under <c>net/</c> at least.</param>
     /// <param name="log">Receives the failures of background work, which has no caller to report to.</param>
-    /// <param name="changing">Called on a pool thread before each of the host's sysctls is changed.</param>
-    public LinuxKernel(bool netdev, Sysctl sysctl, ILogger log, Action<SysctlChange>? changing = null)
+    /// <param name="beforeSysctlChange">Called on a pool thread before each of the host's sysctls is changed.</param>
+    public LinuxKernel(bool netdev, Sysctl sysctl, ILogger log, Action<SysctlChange>? beforeSysctlChange = null)
     {
         _links = new PodLink(_host, sysctl);
         _reaper = new LinkReaper(_host, log);
@@ -53,9 +53,9 @@ public sealed class LinuxKernel : IKernel, IDisposable
         // Create the table at startup rather than with the first pod, so that attaching and detaching a pod leaves the host unchanged.
         if (netdev)
             _ingressDrop.MakeTable();
-        _gateway = new GatewayDevice(_host, sysctl, _hostConnections, netdev, changing);
+        _gateway = new GatewayDevice(_host, sysctl, _hostConnections, netdev, beforeSysctlChange);
         _hostLinks = new HostLinks(_host, _ingressDrop, netdev);
-        _functions = new VfLinks(_host, _hostNamespace, _links, new PciFunctions());
+        _vfLinks = new VfLinks(_host, _hostNamespace, _links, new PciFunctions());
         _reaper.Reap();
     }
 
@@ -63,17 +63,17 @@ public sealed class LinuxKernel : IKernel, IDisposable
         RunAsync("attach", () =>
         {
             var spec = SpecOf(request, sandbox);
-            var facts = request.Function is { } function ? _functions.Attach(spec, request.Attachment, function) : _links.Attach(spec);
+            var created = request.Function is { } function ? _vfLinks.Attach(spec, request.Attachment, function) : _links.Attach(spec);
             if (request.IsUserspace ?? _isUserspace)
             {
                 _usesIngressDrop = true;
                 _ingressDrop.Add(request.HostInterface.Value);
             }
             return new PodLinkResult(
-                facts.HostIndex, MacAddress.From(facts.HostMac), facts.PodIndex, MacAddress.From(facts.PodMac), facts.MtuBytes,
-                facts.RoutesLeftOut.Count == 0
+                created.HostIndex, MacAddress.From(created.HostMac), created.PodIndex, MacAddress.From(created.PodMac), created.MtuBytes,
+                created.RoutesLeftOut.Count == 0
                     ? null
-                    : [.. facts.RoutesLeftOut.Select(r => new PodRoute(CidrOf(r.Destination), r.Gateway is { } g ? IpAddress.From(g) : null))]);
+                    : [.. created.RoutesLeftOut.Select(r => new PodRoute(CidrOf(r.Destination), r.Gateway is { } g ? IpAddress.From(g) : null))]);
         }, cancellationToken);
 
     public async Task AnnounceAsync(PodLinkRequest request, Sandbox sandbox, Task forwarding, CancellationToken cancellationToken)
@@ -98,7 +98,7 @@ public sealed class LinuxKernel : IKernel, IDisposable
             var alias = LinkAlias.Of(attachment);
             var isMarked = false;
             // Remove the host end first: after a crash, an attachment that still has it counts as intact. A representor belongs to the NIC, so only
-            // its alias is cleared. ReturnFunctionAsync returns the VF.
+            // its alias is cleared. ReleaseVfAsync returns the VF.
             if (_host.FindLink(hostInterface.Value) is { } representor && representor.Alias == LinkAlias.OfRepresentor(attachment))
                 _host.ChangeLink(representor.Index, new LinkChange { Alias = "" });
             // A crash may have left the link without an alias. Its name belongs to this attachment alone.
@@ -107,7 +107,7 @@ public sealed class LinuxKernel : IKernel, IDisposable
             {
                 isMarked = sandbox is not null && link.Alias == alias;
                 if (isMarked)
-                    _reaper.Mark(link);
+                    _reaper.MarkForDeletion(link);
                 else
                     // The pod's end can't be renamed, so its name is free only once the pair is deleted.
                     _host.DeleteLink(link.Index);
@@ -127,15 +127,15 @@ public sealed class LinuxKernel : IKernel, IDisposable
             return true;
         }, cancellationToken);
 
-    public Task<VfLookup> FindFunctionAsync(string address, CancellationToken cancellationToken) =>
-        RunAsync("look for a virtual function", () => _functions.Find(address), cancellationToken);
+    public Task<VfLookup> FindVfAsync(string address, CancellationToken cancellationToken) =>
+        RunAsync("look for a virtual function", () => _vfLinks.Find(address), cancellationToken);
 
-    public Task ReturnFunctionAsync(AssignedVf assigned, Sandbox? sandbox, CancellationToken cancellationToken) =>
+    public Task ReleaseVfAsync(AssignedVf assigned, Sandbox? sandbox, CancellationToken cancellationToken) =>
         RunAsync("return a virtual function", () =>
         {
             if (_usesIngressDrop)
                 _ingressDrop.Remove(assigned.Representor.Value);
-            _functions.Return(assigned, sandbox is null ? null : NamespaceOf(sandbox));
+            _vfLinks.Release(assigned, sandbox is null ? null : NamespaceOf(sandbox));
             return true;
         }, cancellationToken);
 
@@ -143,9 +143,9 @@ public sealed class LinuxKernel : IKernel, IDisposable
         RunAsync("delete a link", () => _host.FindLink(hostInterface.Value) is { Kind: "veth", Alias: "" } link && _host.DeleteLink(link.Index),
             cancellationToken);
 
-    public void FlushConnections(ImmutableArray<IpAddress> addresses) => _connections.Forget(addresses);
+    public void FlushConnections(ImmutableArray<IpAddress> addresses) => _connections.ScheduleFlush(addresses);
 
-    public void FlushOutboundConnections(ImmutableArray<IpAddress> addresses) => _connections.ForgetOutbound(addresses);
+    public void FlushOutboundConnections(ImmutableArray<IpAddress> addresses) => _connections.ScheduleOutboundFlush(addresses);
 
     public Task<Sandbox?> OpenSandboxAsync(SandboxRef sandbox, CancellationToken cancellationToken) =>
         RunAsync<Sandbox?>("open the namespace", () => LinuxSandbox.Find(sandbox) is { } ns ? new LinuxSandbox(ns, sandbox.Path) : null,
@@ -159,19 +159,19 @@ public sealed class LinuxKernel : IKernel, IDisposable
         }, cancellationToken);
 
     public Task<PodLinkStatus?> InspectAsync(AttachmentId attachment, Sandbox sandbox, CancellationToken cancellationToken) =>
-        RunAsync("inspect", () => PodLink.Inspect(NamespaceOf(sandbox), attachment.IfName.Value) is { } seen
+        RunAsync("inspect", () => PodLink.Inspect(NamespaceOf(sandbox), attachment.IfName.Value) is { } actual
             ? new PodLinkStatus(
-                MacAddress.From(seen.Link.Mac),
-                seen.Link.MtuBytes,
-                seen.Link.IsUp,
-                [.. seen.Addresses.Select(a => new AddressPrefix(IpAddress.From(a.Address), a.PrefixLength))],
-                [.. seen.Routes.Select(r => new PodRoute(CidrOf(r.Destination), r.Gateway is { } g ? IpAddress.From(g) : null))])
+                MacAddress.From(actual.Link.Mac),
+                actual.Link.MtuBytes,
+                actual.Link.IsUp,
+                [.. actual.Addresses.Select(a => new AddressPrefix(IpAddress.From(a.Address), a.PrefixLength))],
+                [.. actual.Routes.Select(r => new PodRoute(CidrOf(r.Destination), r.Gateway is { } g ? IpAddress.From(g) : null))])
             : null, cancellationToken);
 
     public Task<int?> FindMtuAsync(InterfaceName name, CancellationToken cancellationToken) =>
         RunAsync($"read the MTU of {name}", () => _host.FindLink(name.Value)?.MtuBytes, cancellationToken);
 
-    public Task<bool> SetMtuAsync(PortEvent.AttachmentRequested request, int formerBytes, CancellationToken cancellationToken) =>
+    public Task<bool> SetMtuAsync(PortEvent.AttachmentRequested request, int previousMtu, CancellationToken cancellationToken) =>
         KernelCall.RunAsync($"set the MTU of {request.Attachment}", () =>
         {
             using var sandbox = LinuxSandbox.Find(request.Sandbox);
@@ -180,13 +180,13 @@ public sealed class LinuxKernel : IKernel, IDisposable
             using RouteNetlink host = RouteNetlink.Open(), pod = RouteNetlink.OpenIn(sandbox);
             foreach (var (side, name) in new[] { (host, request.HostInterface), (pod, request.Attachment.IfName) })
             {
-                if (side.FindLink(name.Value) is { } link && link.MtuBytes == formerBytes)
+                if (side.FindLink(name.Value) is { } link && link.MtuBytes == previousMtu)
                     side.ChangeLink(link.Index, new LinkChange { MtuBytes = request.MtuBytes });
             }
             return true;
         }, cancellationToken);
 
-    public Task<ImmutableArray<HostLink>> ListAsync(CancellationToken cancellationToken) =>
+    public Task<ImmutableArray<HostLink>> ListHostLinksAsync(CancellationToken cancellationToken) =>
         RunAsync("list links", () =>
         {
             var all = _host.ListLinks();
@@ -201,11 +201,11 @@ public sealed class LinuxKernel : IKernel, IDisposable
         }, cancellationToken);
 
     public Task<ImmutableArray<HostLinkRepair>> RepairLinksAsync(
-        ImmutableArray<HostLinkRequest> wanted, CancellationToken cancellationToken) =>
+        ImmutableArray<HostLinkRequest> desired, CancellationToken cancellationToken) =>
         RunAsync("repair pods' links", () =>
         {
-            _usesIngressDrop |= wanted.Any(w => w.IsUserspace == true);
-            return _hostLinks.Repair(wanted);
+            _usesIngressDrop |= desired.Any(w => w.IsUserspace == true);
+            return _hostLinks.Repair(desired);
         }, cancellationToken);
 
     public async Task WatchAsync(Action changed, CancellationToken cancellationToken)

@@ -21,7 +21,7 @@ public static class LocalAddresses
     {
         using var netlink = RouteNetlink.Open();
         var serviceLinks = netlink.ListLinks().Where(IsServiceDevice).Select(link => link.Index).ToHashSet();
-        return [.. netlink.ListAddresses().Where(a => !serviceLinks.Contains(a.LinkIndex) && IsOwn(a)).Select(a => IpAddress.From(a.Address))];
+        return [.. netlink.ListAddresses().Where(a => !serviceLinks.Contains(a.LinkIndex) && IsNodeAddress(a)).Select(a => IpAddress.From(a.Address))];
     }
 
     /// <summary>The interfaces that have an address or could announce one, without those of pods and Services.</summary>
@@ -30,7 +30,7 @@ public static class LocalAddresses
     {
         using var netlink = RouteNetlink.Open();
         // Temporary IPv6 addresses (RFC 8981) change daily, and are never a destination.
-        var addresses = netlink.ListAddresses().Where(a => IsOwn(a) && !(a.Address.GetAddressBytes().Length == 16 && a.Flags.HasFlag(AddressFlags.Secondary)))
+        var addresses = netlink.ListAddresses().Where(a => IsNodeAddress(a) && !(a.Address.GetAddressBytes().Length == 16 && a.Flags.HasFlag(AddressFlags.Secondary)))
             .Take(MaxAddresses).ToLookup(a => a.LinkIndex);
         return
         [
@@ -51,8 +51,8 @@ public static class LocalAddresses
     }
 
     // An IPv6 link-local address is not routed (RFC 4291, 2.5.6).
-    private static bool IsOwn(InterfaceAddress address) =>
-        !ManagedAddress.Is(address) && !IPAddress.IsLoopback(address.Address) && !address.Address.IsIPv6LinkLocal;
+    private static bool IsNodeAddress(InterfaceAddress address) =>
+        !ManagedAddress.IsVirtualIp(address) && !IPAddress.IsLoopback(address.Address) && !address.Address.IsIPv6LinkLocal;
 
     /// <summary>Whether the link is a dummy device for Service addresses.</summary>
     public static bool IsServiceDevice(Link link) => ServiceDevices.Contains(link.Name);

@@ -12,17 +12,17 @@ public static class ManagedAddress
     /// <summary>
     /// The address metric that marks a virtual IP. It has no other effect, because there is no prefix route. <c>ip address</c> prints it as 64177.
     /// </summary>
-    private const uint Mark = 0xFAB1;
+    private const uint MarkerMetric = 0xFAB1;
 
     /// <summary>Whether the address is a virtual IP that the cluster has assigned to this node.</summary>
-    public static bool Is(InterfaceAddress address)
+    public static bool IsVirtualIp(InterfaceAddress address)
     {
         ArgumentNullException.ThrowIfNull(address);
-        return address is { Metric: Mark, ValidFor: not null };
+        return address is { Metric: MarkerMetric, ValidFor: not null };
     }
 
     /// <summary>The address as configured on the host: with a full-length prefix, and never the source of the host's own packets.</summary>
-    public static InterfaceAddress On(Link link, IPAddress address, TimeSpan validFor) => new()
+    public static InterfaceAddress Create(Link link, IPAddress address, TimeSpan validFor) => new()
     {
         LinkIndex = link.Index,
         Address = address,
@@ -31,6 +31,6 @@ public static class ManagedAddress
         Flags = AddressFlags.NoPrefixRoute | AddressFlags.NoDad,
         IsDeprecated = true,
         ValidFor = validFor,
-        Metric = Mark,
+        Metric = MarkerMetric,
     };
 }

@@ -23,12 +23,12 @@ internal static class NeighborSolicitation
         var failures = ImmutableArray.CreateBuilder<string>();
         foreach (var family in addresses.GroupBy(address => address.NetFamily, address => address.ToNet()))
         {
-            var known = netlink.ListNeighbours(family.Key).Where(n => n.Mac is not null && (n.State & StaticStates) == 0).ToLookup(n => n.Address);
+            var neighbors = netlink.ListNeighbours(family.Key).Where(n => n.Mac is not null && (n.State & StaticStates) == 0).ToLookup(n => n.Address);
             foreach (var address in family)
             {
                 try
                 {
-                    Send(netlink, address, [.. known[address]]);
+                    Send(netlink, address, [.. neighbors[address]]);
                 }
                 catch (Exception e) when (e is NetlinkException or SocketException)
                 {

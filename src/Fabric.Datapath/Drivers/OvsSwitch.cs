@@ -44,7 +44,7 @@ public sealed class OvsSwitch(string database, string runDirectory, TimeProvider
 
     public bool IsConnected => _database.IsOpen && _openFlow is { Disconnected.IsCompleted: false };
 
-    public string? BridgeFault => _database.BridgeFault;
+    public string? BridgeDrift => _database.BridgeDrift;
 
     public ImmutableSortedDictionary<InterfaceName, SwitchPort> Ports =>
         _database.Ports?.ByName ?? ImmutableSortedDictionary<InterfaceName, SwitchPort>.Empty;
@@ -57,7 +57,7 @@ public sealed class OvsSwitch(string database, string runDirectory, TimeProvider
 
     public ImmutableSortedSet<string> ForeignPorts => _database.ForeignPorts;
 
-    public ImmutableSortedDictionary<NodeName, BfdStatus> Paths => _database.Ports?.Paths ?? ImmutableSortedDictionary<NodeName, BfdStatus>.Empty;
+    public ImmutableSortedDictionary<NodeName, BfdStatus> BfdSessions => _database.Ports?.BfdSessions ?? ImmutableSortedDictionary<NodeName, BfdStatus>.Empty;
 
     public Task<ImmutableArray<string>> ReadPortRecordsAsync(string bridge, CancellationToken cancellationToken) =>
         _database.ReadPortRecordsAsync(bridge, cancellationToken);
@@ -98,13 +98,13 @@ public sealed class OvsSwitch(string database, string runDirectory, TimeProvider
         }
     }
 
-    public Task ResizeGatewayAsync(BridgeEvent.BridgeConfigured bridge, CancellationToken cancellationToken)
+    public Task SetGatewayMtuAsync(BridgeEvent.BridgeConfigured bridge, CancellationToken cancellationToken)
     {
         _database.Bridge = bridge;
         return _database.SetUpAsync(new BridgeSetup(bridge, SFlowTargets), TakeOver, cancellationToken);
     }
 
-    public Task FlowsRestoredAsync(CancellationToken cancellationToken) => _database.RunAsync("clear flow-restore-wait", async db =>
+    public Task CompleteFlowRestoreAsync(CancellationToken cancellationToken) => _database.RunAsync("clear flow-restore-wait", async db =>
     {
         await _settingRestoreWait;
         if (await FlowRestoreWait.ClearAsync(db, cancellationToken) is not { } config)
@@ -136,7 +136,7 @@ public sealed class OvsSwitch(string database, string runDirectory, TimeProvider
     }
 
     /// <summary>A table's flows with their counters.</summary>
-    public async Task<IReadOnlyList<FlowStatistics>> CountFlowsAsync(byte table, CancellationToken cancellationToken)
+    public async Task<IReadOnlyList<FlowStatistics>> DumpFlowStatisticsAsync(byte table, CancellationToken cancellationToken)
     {
         IReadOnlyList<FlowStatistics> flows = [];
         await OpenFlowAsync("read flows", async connection => flows = await connection.DumpStatisticsAsync(new FlowFilter { Table = table }, cancellationToken));
@@ -179,10 +179,10 @@ public sealed class OvsSwitch(string database, string runDirectory, TimeProvider
         OpenFlowAsync($"delete meter {meter}", connection => connection.DeleteMeterAsync(meter, cancellationToken));
 
     public Task FlushConnectionsAsync(ImmutableArray<ZonedAddress> addresses, CancellationToken cancellationToken) =>
-        OpenFlowAsync($"flush the connections of {addresses.Length} addresses", connection => TableOf(connection).FlushAsync(addresses, cancellationToken));
+        OpenFlowAsync($"flush the connections of {addresses.Length} addresses", connection => ConnectionTableOf(connection).FlushAsync(addresses, cancellationToken));
 
     public Task FlushConnectionsAsync(ImmutableArray<CtFlush> filters, CancellationToken cancellationToken) =>
-        OpenFlowAsync("flush connections", connection => TableOf(connection).FlushAsync(filters, cancellationToken));
+        OpenFlowAsync("flush connections", connection => ConnectionTableOf(connection).FlushAsync(filters, cancellationToken));
 
     /// <summary>Call it after flows have changed through another connection; see <see cref="DatapathFlowPurge"/>.</summary>
     public void SchedulePurge()
@@ -194,7 +194,7 @@ public sealed class OvsSwitch(string database, string runDirectory, TimeProvider
     public async ValueTask DisposeAsync()
     {
         await _closing.CancelAsync();
-        _database.StopFollowing();
+        _database.StopMonitoring();
         if (_openFlow is not null)
             await _openFlow.DisposeAsync();
         if (Database is null)
@@ -203,11 +203,11 @@ public sealed class OvsSwitch(string database, string runDirectory, TimeProvider
         await Database.DisposeAsync();
     }
 
-    private IConnectionTable TableOf(OpenFlowConnection connection) => DatapathTypes.IsKernel(_database.Bridge!.DatapathType)
-        ? new KernelConnectionTable(FlushFailed)
-        : new UserspaceConnectionTable(connection, _database.Bridge.DatapathType, runDirectory, FlushFailed);
+    private IConnectionTable ConnectionTableOf(OpenFlowConnection connection) => DatapathTypes.IsKernel(_database.Bridge!.DatapathType)
+        ? new KernelConnectionTable(OnFlushFailed)
+        : new UserspaceConnectionTable(connection, _database.Bridge.DatapathType, runDirectory, OnFlushFailed);
 
-    private void FlushFailed(string reason)
+    private void OnFlushFailed(string reason)
     {
         if (_loggedWarnings.Add("flush"))
             log.LogWarning("connections can't be flushed ({Reason}); a new pod may inherit its address's old connections until they time out", reason);

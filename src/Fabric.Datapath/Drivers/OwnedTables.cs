@@ -11,10 +11,10 @@ public sealed class OwnedTables : IDisposable
     /// <param name="text">The nft commands that replace the whole table.</param>
     /// <returns>False if the table was already up to date.</returns>
     /// <exception cref="NftablesException">nft refuses the text; the table stays as it was.</exception>
-    public bool Write(string table, string text) => Of(table).Write(text);
+    public bool Write(string table, string text) => GetOrAdd(table).Write(text);
 
     /// <returns>False if there was no such table.</returns>
-    public bool Delete(string table) => Of(table).Delete();
+    public bool Delete(string table) => GetOrAdd(table).Delete();
 
     public void Dispose()
     {
@@ -22,5 +22,5 @@ public sealed class OwnedTables : IDisposable
             table.Dispose();
     }
 
-    private OwnedTable Of(string table) => _tables.TryGetValue(table, out var known) ? known : _tables[table] = new OwnedTable(table);
+    private OwnedTable GetOrAdd(string table) => _tables.TryGetValue(table, out var existing) ? existing : _tables[table] = new OwnedTable(table);
 }

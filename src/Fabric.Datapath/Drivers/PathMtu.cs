@@ -20,27 +20,27 @@ internal sealed class PathMtu(RouteNetlink netlink)
     public static IPAddress ExternalV6 { get; } = IPAddress.Parse("2001:db8::1");
 
     /// <summary>The MTU of the paths to the peers. While no peer is known, the MTUs of the likely paths.</summary>
-    /// <param name="own">An address of this host.</param>
+    /// <param name="localAddress">An address of this host.</param>
     /// <param name="linkIndex">The index of the interface that has the address.</param>
-    public UnderlayMtu Mtu(IpAddress own, int linkIndex, IEnumerable<IpAddress> peers)
+    public UnderlayMtu FindMtu(IpAddress localAddress, int linkIndex, IEnumerable<IpAddress> peers)
     {
-        UnderlayPath[] known = [.. peers.Where(p => p.IsV6 == own.IsV6).Select(p => PathTo(p.ToNet(), own)).OfType<UnderlayPath>()];
-        if (known.MinBy(w => w.MtuBytes) is { } narrowest)
-            return new UnderlayMtu(narrowest, narrowest, IsToPeers: true);
-        UnderlayPath[] likely = [.. new[] { PathTo(own.IsV6 ? ExternalV6 : ExternalV4, own), DevicePath(linkIndex) }.OfType<UnderlayPath>()];
+        UnderlayPath[] peerPaths = [.. peers.Where(p => p.IsV6 == localAddress.IsV6).Select(p => PathTo(p.ToNet(), localAddress)).OfType<UnderlayPath>()];
+        if (peerPaths.MinBy(w => w.MtuBytes) is { } smallest)
+            return new UnderlayMtu(smallest, smallest, HasKnownPeers: true);
+        UnderlayPath[] candidates = [.. new[] { PathTo(localAddress.IsV6 ? ExternalV6 : ExternalV4, localAddress), DevicePath(linkIndex) }.OfType<UnderlayPath>()];
         // An address on lo without a default route means a routed underlay, where any route may be the path to a peer.
-        if (likely.Length == 0)
-            likely = [.. netlink.ListRoutes(own.ToNet().AddressFamily).Select(RoutePath).OfType<UnderlayPath>()];
-        return likely.Length == 0
-            ? new UnderlayMtu(Ethernet, Ethernet, IsToPeers: false)
-            : new UnderlayMtu(likely.MinBy(w => w.MtuBytes)!, likely.MaxBy(w => w.MtuBytes)!, IsToPeers: false);
+        if (candidates.Length == 0)
+            candidates = [.. netlink.ListRoutes(localAddress.ToNet().AddressFamily).Select(RoutePath).OfType<UnderlayPath>()];
+        return candidates.Length == 0
+            ? new UnderlayMtu(Ethernet, Ethernet, HasKnownPeers: false)
+            : new UnderlayMtu(candidates.MinBy(w => w.MtuBytes)!, candidates.MaxBy(w => w.MtuBytes)!, HasKnownPeers: false);
     }
 
     /// <summary>Whether routing would choose another source address for any peer, or for the default route while no peer is known.</summary>
-    public bool UsesOtherSource(IpAddress own, IEnumerable<IpAddress> peers)
+    public bool UsesOtherSource(IpAddress localAddress, IEnumerable<IpAddress> peers)
     {
-        IPAddress[] known = [.. peers.Where(p => p.IsV6 == own.IsV6).Select(p => p.ToNet())];
-        return (known.Length > 0 ? known : [own.IsV6 ? ExternalV6 : ExternalV4]).Any(peer => SourceTo(peer) is { } source && source != own);
+        IPAddress[] destinations = [.. peers.Where(p => p.IsV6 == localAddress.IsV6).Select(p => p.ToNet())];
+        return (destinations.Length > 0 ? destinations : [localAddress.IsV6 ? ExternalV6 : ExternalV4]).Any(peer => SourceTo(peer) is { } source && source != localAddress);
     }
 
     private IpAddress? SourceTo(IPAddress destination)
@@ -55,11 +55,11 @@ internal sealed class PathMtu(RouteNetlink netlink)
         }
     }
 
-    private UnderlayPath? PathTo(IPAddress destination, IpAddress own)
+    private UnderlayPath? PathTo(IPAddress destination, IpAddress localAddress)
     {
         try
         {
-            return netlink.FindRoute(destination, own.ToNet()) is { } route ? RoutePath(route) : null;
+            return netlink.FindRoute(destination, localAddress.ToNet()) is { } route ? RoutePath(route) : null;
         }
         catch (NetlinkException)
         {
@@ -92,7 +92,7 @@ internal sealed class PathMtu(RouteNetlink netlink)
 public sealed record UnderlayPath(int MtuBytes, string Name);
 
 /// <summary>How large the packets between this node and its peers may be.</summary>
-/// <param name="Narrowest">The path with the smallest MTU.</param>
-/// <param name="Widest">The candidate path with the largest MTU. Once a peer is known, this is the same as <paramref name="Narrowest"/>.</param>
-/// <param name="IsToPeers">Whether these are the paths to known peers, rather than estimates.</param>
-public sealed record UnderlayMtu(UnderlayPath Narrowest, UnderlayPath Widest, bool IsToPeers);
+/// <param name="Smallest">The path with the smallest MTU.</param>
+/// <param name="Largest">The candidate path with the largest MTU. Once a peer is known, this is the same as <paramref name="Smallest"/>.</param>
+/// <param name="HasKnownPeers">Whether these are the paths to known peers, rather than estimates.</param>
+public sealed record UnderlayMtu(UnderlayPath Smallest, UnderlayPath Largest, bool HasKnownPeers);

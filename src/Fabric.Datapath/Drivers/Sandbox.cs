@@ -5,7 +5,7 @@ namespace Fabric.Datapath.Drivers;
 
 /// <summary>An open network namespace of a pod. While it is open the kernel keeps the namespace.</summary>
 /// <remarks>
-/// Reference-counted: the creator and each caller of <see cref="Share"/> dispose it once. So the CNI request that supplied the namespace can finish
+/// Reference-counted: the creator and each caller of <see cref="AddRef"/> dispose it once. So the CNI request that supplied the namespace can finish
 /// while another request still uses it.
 /// </remarks>
 public abstract class Sandbox(SandboxRef reference) : IDisposable
@@ -15,7 +15,7 @@ public abstract class Sandbox(SandboxRef reference) : IDisposable
     public SandboxRef Ref { get; } = reference;
 
     /// <summary>Adds a reference, which the caller must dispose. Call it only while another reference is held.</summary>
-    public Sandbox Share()
+    public Sandbox AddRef()
     {
         Interlocked.Increment(ref _references);
         return this;

@@ -26,8 +26,8 @@ public sealed class Sandboxes
     }
 
     /// <summary>A new reference to the namespace, for the caller to dispose; null if no request in progress has supplied it.</summary>
-    public Sandbox? Acquire(AttachmentId attachment, SandboxRef wanted) =>
-        _open.TryGetValue(attachment, out var list) ? list.Find(s => s.Ref.IsSameNamespace(wanted))?.Share() : null;
+    public Sandbox? Acquire(AttachmentId attachment, SandboxRef reference) =>
+        _open.TryGetValue(attachment, out var list) ? list.Find(s => s.Ref.IsSameNamespace(reference))?.AddRef() : null;
 
     private sealed class Registration(Action unregister) : IDisposable
     {

@@ -28,7 +28,7 @@ internal sealed class SwitchDatabase(string database, TimeProvider time)
 
     public BridgeEvent.BridgeConfigured? Bridge { get; set; }
 
-    public string? BridgeFault { get; private set; }
+    public string? BridgeDrift { get; private set; }
 
     public async Task OpenAsync(string bridge, CancellationToken cancellationToken)
     {
@@ -37,7 +37,7 @@ internal sealed class SwitchDatabase(string database, TimeProvider time)
             Session = await OpenVSwitchDatabase.ConnectAsync(database, time, null, cancellationToken);
             Ports = new SwitchPorts(bridge);
             _changes = Session.Monitor.Subscribe(16_384);
-            _ = FollowAsync(_changes);
+            _ = MonitorAsync(_changes);
         }
         await Session.Client.WaitConnectedAsync(cancellationToken);
         await Session.Monitor.WaitAsync(_ => Session.Monitor.IsCurrent ? Session : null, cancellationToken);
@@ -57,7 +57,7 @@ internal sealed class SwitchDatabase(string database, TimeProvider time)
         });
         _setup = setup;
         Drain();
-        if ((BridgeFault = setup.FindDrift(Session!.Monitor.Snapshot)) is { } fault)
+        if ((BridgeDrift = setup.FindDrift(Session!.Monitor.Snapshot)) is { } fault)
             throw new SwitchException($"set up bridge {Bridge.Bridge}", fault, isTransient: true);
     }
 
@@ -140,7 +140,7 @@ internal sealed class SwitchDatabase(string database, TimeProvider time)
         return isDone;
     }
 
-    public void StopFollowing() => _changes?.Dispose();
+    public void StopMonitoring() => _changes?.Dispose();
 
     public async Task RunAsync(string operation, Func<OpenVSwitchDatabase, Task> work)
     {
@@ -175,7 +175,7 @@ internal sealed class SwitchDatabase(string database, TimeProvider time)
         };
     }
 
-    private async Task FollowAsync(OvsdbSubscription changes)
+    private async Task MonitorAsync(OvsdbSubscription changes)
     {
         // Operations call Drain themselves. This loop handles the updates that arrive between them.
         while (await changes.Events.WaitToReadAsync())
@@ -187,10 +187,10 @@ internal sealed class SwitchDatabase(string database, TimeProvider time)
     {
         if (_changes is null)
             return;
-        var (any, affectsSetup) = (false, false);
+        var (hasUpdates, affectsSetup) = (false, false);
         while (_changes.Events.TryRead(out var update))
         {
-            any = true;
+            hasUpdates = true;
             affectsSetup |= update is not OvsdbMonitorEvent.Changed rows || rows.Changes.Any(change => _setup?.IsAffectedBy(change) == true);
             switch (update)
             {
@@ -212,8 +212,8 @@ internal sealed class SwitchDatabase(string database, TimeProvider time)
             }
         }
         if (affectsSetup)
-            BridgeFault = _setup?.FindDrift(Session!.Monitor.Snapshot);
-        if (any)
+            BridgeDrift = _setup?.FindDrift(Session!.Monitor.Snapshot);
+        if (hasUpdates)
             Changed?.Invoke();
     }
 }

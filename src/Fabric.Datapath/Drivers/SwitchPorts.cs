@@ -20,7 +20,7 @@ internal sealed class SwitchPorts(string owner)
     public ImmutableSortedDictionary<InterfaceName, SwitchPort> ByName { get; private set; } =
         ImmutableSortedDictionary<InterfaceName, SwitchPort>.Empty;
 
-    public ImmutableSortedDictionary<NodeName, BfdStatus> Paths { get; private set; } = ImmutableSortedDictionary<NodeName, BfdStatus>.Empty;
+    public ImmutableSortedDictionary<NodeName, BfdStatus> BfdSessions { get; private set; } = ImmutableSortedDictionary<NodeName, BfdStatus>.Empty;
 
     /// <summary>Whether a foreign port or interface on any bridge has this name.</summary>
     public bool IsTaken(InterfaceName name) => _foreignNames.ContainsValue(name.Value);
@@ -28,7 +28,7 @@ internal sealed class SwitchPorts(string owner)
     public void Reset(OvsdbSnapshot snapshot)
     {
         ByName = ImmutableSortedDictionary<InterfaceName, SwitchPort>.Empty;
-        Paths = ImmutableSortedDictionary<NodeName, BfdStatus>.Empty;
+        BfdSessions = ImmutableSortedDictionary<NodeName, BfdStatus>.Empty;
         _foreignNames.Clear();
         foreach (var (uuid, row) in snapshot["Port"])
             TrackForeign(uuid, row);
@@ -78,7 +78,7 @@ internal sealed class SwitchPorts(string owner)
         if (PeerOf(row) is { } peer)
         {
             var diagnostic = row["bfd_status"]["diagnostic"]?.AsString();
-            Paths = Paths.SetItem(peer, new BfdStatus(
+            BfdSessions = BfdSessions.SetItem(peer, new BfdStatus(
                 peer, row["bfd_status"]["state"]?.AsString(), diagnostic == NoDiagnostic ? null : diagnostic));
         }
     }
@@ -87,7 +87,7 @@ internal sealed class SwitchPorts(string owner)
     {
         ByName = ByName.Remove(name);
         if (PeerOf(row) is { } peer)
-            Paths = Paths.Remove(peer);
+            BfdSessions = BfdSessions.Remove(peer);
     }
 
     private static NodeName? PeerOf(OvsdbRow row) =>

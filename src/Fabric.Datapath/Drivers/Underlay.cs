@@ -21,11 +21,11 @@ public static class Underlay
     public static IpAddress? FindDefaultAddress() => SourceTo(PathMtu.ExternalV4) ?? SourceTo(PathMtu.ExternalV6);
 
     /// <summary>Chooses the VTEP addresses from a Node object's addresses: the first local one of each IP family, IPv4 first.</summary>
-    public static ImmutableArray<IpAddress> Choose(IEnumerable<IpAddress> named, Func<IpAddress, bool> isOwn) =>
-        [.. named.Where(isOwn).GroupBy(a => a.IsV6).OrderBy(g => g.Key).Select(g => g.First())];
+    public static ImmutableArray<IpAddress> ChooseVteps(IEnumerable<IpAddress> nodeAddresses, Func<IpAddress, bool> isLocal) =>
+        [.. nodeAddresses.Where(isLocal).GroupBy(a => a.IsV6).OrderBy(g => g.Key).Select(g => g.First())];
 
     /// <summary>Whether an interface in this network namespace has the address. Virtual IPs do not count.</summary>
-    public static bool IsOwn(IpAddress address)
+    public static bool IsLocalAddress(IpAddress address)
     {
         using var netlink = RouteNetlink.Open();
         return LinkIndexOf(address, netlink) is not null;
@@ -34,22 +34,22 @@ public static class Underlay
     /// <summary>The smallest path MTU from these addresses to the peers.</summary>
     /// <param name="peers">The VTEPs that are known.</param>
     /// <exception cref="AgentException">No interface holds one of the addresses.</exception>
-    public static UnderlayMtu Mtu(ImmutableArray<IpAddress> addresses, IReadOnlyCollection<IpAddress> peers)
+    public static UnderlayMtu FindMtu(ImmutableArray<IpAddress> addresses, IReadOnlyCollection<IpAddress> peers)
     {
         using var netlink = RouteNetlink.Open();
         var paths = new PathMtu(netlink);
         UnderlayMtu[] mtus =
         [
-            .. addresses.Select(a => paths.Mtu(a, LinkIndexOf(a, netlink)
+            .. addresses.Select(a => paths.FindMtu(a, LinkIndexOf(a, netlink)
                 ?? throw new AgentException($"--underlay-address {a} is not an address of this machine"), peers)),
         ];
         return new UnderlayMtu(
-            mtus.Select(m => m.Narrowest).MinBy(w => w.MtuBytes)!, mtus.Select(m => m.Widest).MinBy(w => w.MtuBytes)!,
-            mtus.Any(m => m.IsToPeers));
+            mtus.Select(m => m.Smallest).MinBy(w => w.MtuBytes)!, mtus.Select(m => m.Largest).MinBy(w => w.MtuBytes)!,
+            mtus.Any(m => m.HasKnownPeers));
     }
 
     /// <summary>Whether routing would give packets to the peers another source than these addresses.</summary>
-    public static bool NeedsSource(ImmutableArray<IpAddress> addresses, IReadOnlyCollection<IpAddress> peers)
+    public static bool NeedsExplicitSource(ImmutableArray<IpAddress> addresses, IReadOnlyCollection<IpAddress> peers)
     {
         using var netlink = RouteNetlink.Open();
         var paths = new PathMtu(netlink);
@@ -57,7 +57,7 @@ public static class Underlay
     }
 
     private static int? LinkIndexOf(IpAddress address, RouteNetlink netlink) =>
-        netlink.ListAddresses().FirstOrDefault(a => IpAddress.From(a.Address) == address && !ManagedAddress.Is(a))?.LinkIndex;
+        netlink.ListAddresses().FirstOrDefault(a => IpAddress.From(a.Address) == address && !ManagedAddress.IsVirtualIp(a))?.LinkIndex;
 
     private static IpAddress? SourceTo(IPAddress destination)
     {

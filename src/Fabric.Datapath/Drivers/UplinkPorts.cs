@@ -36,14 +36,14 @@ public sealed class UplinkPorts(Func<OpenVSwitchDatabase?> database, string brid
     {
         using var netlink = RouteNetlink.Open();
         return netlink.FindLink(name.Value) is { } link
-            && netlink.ListAddresses(link.Index).FirstOrDefault(a => !a.Address.IsIPv6LinkLocal && !ManagedAddress.Is(a)) is { } own
-            ? IpAddress.From(own.Address)
+            && netlink.ListAddresses(link.Index).FirstOrDefault(a => !a.Address.IsIPv6LinkLocal && !ManagedAddress.IsVirtualIp(a)) is { } nodeAddress
+            ? IpAddress.From(nodeAddress.Address)
             : null;
     }
 
     /// <summary>Why the interface can't be a port of the bridge, or can't stay one; null if it can. Nothing is changed.</summary>
     /// <exception cref="SwitchException">Open vSwitch does not answer.</exception>
-    public string? FaultOf(InterfaceName name)
+    public string? Validate(InterfaceName name)
     {
         if (AddressOf(name) is { } address)
         {
@@ -63,9 +63,9 @@ public sealed class UplinkPorts(Func<OpenVSwitchDatabase?> database, string brid
     }
 
     /// <summary>Makes the interface a port of the bridge.</summary>
-    /// <param name="taken">Numbers that flows still refer to.</param>
+    /// <param name="reservedPorts">Numbers that flows still refer to.</param>
     /// <exception cref="SwitchException">Open vSwitch rejected the change or is unavailable.</exception>
-    public async Task AddAsync(InterfaceName name, IEnumerable<OfPort> taken, CancellationToken cancellationToken)
+    public async Task AddAsync(InterfaceName name, IEnumerable<OfPort> reservedPorts, CancellationToken cancellationToken)
     {
         using (var netlink = RouteNetlink.Open())
         {
@@ -76,7 +76,7 @@ public sealed class UplinkPorts(Func<OpenVSwitchDatabase?> database, string brid
         {
             var view = db.View;
             var used = view.PortsOf(bridge).Select(p => view.Interfaces.GetValueOrDefault(p.Name)?.OfPort)
-                .Concat(taken.Select(t => (long?)t.Value)).ToHashSet();
+                .Concat(reservedPorts.Select(t => (long?)t.Value)).ToHashSet();
             var number = Enumerable.Range(FirstOfPort, Bridge.FirstPodOfPort - FirstOfPort).FirstOrDefault(n => !used.Contains(n));
             if (number == 0)
                 throw new SwitchException($"add {name} to {bridge}", "all OpenFlow port numbers reserved for uplinks are in use", isTransient: false);

@@ -7,8 +7,8 @@ namespace Fabric.Datapath.Drivers;
 
 /// <summary>The userspace datapath's connections, which ovs-vswitchd keeps itself.</summary>
 /// <param name="runDirectory">Where ovs-vswitchd has its control socket.</param>
-/// <param name="failed">Receives the reason if Open vSwitch refuses; the entries then time out.</param>
-internal sealed class UserspaceConnectionTable(OpenFlowConnection connection, string datapathType, string runDirectory, Action<string> failed)
+/// <param name="onFailure">Receives the reason if Open vSwitch refuses; the entries then time out.</param>
+internal sealed class UserspaceConnectionTable(OpenFlowConnection connection, string datapathType, string runDirectory, Action<string> onFailure)
     : IConnectionTable
 {
     /// <summary>A pass over a table of this size takes ovs-vswitchd's main thread a few milliseconds.</summary>
@@ -47,7 +47,7 @@ internal sealed class UserspaceConnectionTable(OpenFlowConnection connection, st
         }
         catch (OpenFlowException e) when (e.Failure == OpenFlowFailure.Refused)
         {
-            failed(e.ErrorName);
+            onFailure(e.ErrorName);
             return false;
         }
     }

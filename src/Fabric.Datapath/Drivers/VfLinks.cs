@@ -17,9 +17,9 @@ internal sealed class VfLinks(RouteNetlink host, NetworkNamespace hostNamespace,
 
     public VfLookup Find(string address)
     {
-        var (topology, rule) = functions.Find(address);
+        var (topology, requirement) = functions.Find(address);
         if (topology is null)
-            return new VfLookup.Invalid(rule!);
+            return new VfLookup.Invalid(requirement!);
         var all = host.ListLinks();
         if (FindByName(all, topology.Representor) is not { } representor || FindByName(all, topology.Uplink) is not { } uplink)
         {
@@ -49,11 +49,11 @@ internal sealed class VfLinks(RouteNetlink host, NetworkNamespace hostNamespace,
     {
         lock (_lock)
         {
-            var representor = host.FindLink(spec.HostInterfaceName) ?? throw Refused($"there is no representor {spec.HostInterfaceName} any more");
+            var representor = host.FindLink(spec.HostInterfaceName) ?? throw AttachError($"there is no representor {spec.HostInterfaceName} any more");
             var mac = spec.Mac ?? function.Mac.ToPhysical();
             if (!mac.Equals(function.Mac.ToPhysical()) && !TrySetMac(function, mac) && function.NetDevice is null)
             {
-                throw Refused($"its NIC can't set the MAC of virtual function {function.Address}, so the program that drives the function must; "
+                throw AttachError($"its NIC can't set the MAC of virtual function {function.Address}, so the program that drives the function must; "
                     + "remove mac from the request");
             }
             host.ChangeLink(representor.Index, new LinkChange { Alias = LinkAlias.OfRepresentor(attachment), MtuBytes = spec.MtuBytes });
@@ -74,21 +74,21 @@ internal sealed class VfLinks(RouteNetlink host, NetworkNamespace hostNamespace,
     /// <summary>Moves the VF back to the host, wherever a crash or the pod's deletion has left it. Idempotent.</summary>
     /// <param name="pod">The pod's namespace; null if no CNI request has supplied it.</param>
     /// <exception cref="KernelException">The VF is still in the pod's namespace.</exception>
-    public void Return(AssignedVf assigned, NetworkNamespace? pod)
+    public void Release(AssignedVf assigned, NetworkNamespace? pod)
     {
         var alias = LinkAlias.OfFunction(assigned.Attachment);
         var function = assigned.Function;
-        using var found = pod is null && assigned.Sandbox is { } known ? LinuxSandbox.Find(known) : null;
+        using var reopened = pod is null && assigned.Sandbox is { } sandbox ? LinuxSandbox.Find(sandbox) : null;
         lock (_lock)
         {
             if (function.NetDevice is { } name)
             {
                 var names = functions.DevicesOf(function.Address);
                 var before = new PodDevice(name, function.Mac == default ? null : function.Mac.ToPhysical(), function.MtuBytes > 0 ? function.MtuBytes : null);
-                var isOnHost = links.ReturnDevice(before, hostNamespace, pod ?? found,
+                var isOnHost = links.ReturnDevice(before, hostNamespace, pod ?? reopened,
                     l => l.Alias == alias || l.Alias.Length == 0 && names.Contains(l.Name),
                     l => assigned.IsForeign ? l.Alias.Length == 0 && l.Name == assigned.Attachment.IfName.Value : l.Alias == alias);
-                if (!isOnHost && pod is null && found is null && functions.Exists(function.Address))
+                if (!isOnHost && pod is null && reopened is null && functions.Exists(function.Address))
                 {
                     throw new KernelException(RejectionCode.Sandbox, "return a virtual function",
                         $"virtual function {function.Address} is still in the pod's network namespace; to return it, send a DEL with CNI_NETNS, "
@@ -108,7 +108,7 @@ internal sealed class VfLinks(RouteNetlink host, NetworkNamespace hostNamespace,
         functions.Find(function.Address).Topology is { } topology && host.FindLink(topology.Uplink) is { } uplink
         && (mac.Equals(host.FindFunctionMac(uplink.Index, topology.Number)) || host.SetFunctionMac(uplink.Index, topology.Number, mac));
 
-    private static KernelException Refused(string reason) => new(RejectionCode.Kernel, "attach a virtual function", reason, isTransient: false);
+    private static KernelException AttachError(string reason) => new(RejectionCode.Kernel, "attach a virtual function", reason, isTransient: false);
 
     private static Link? FindByName(IReadOnlyList<Link> all, string name) => all.FirstOrDefault(l => l.Name == name);
 }

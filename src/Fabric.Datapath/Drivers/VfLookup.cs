@@ -15,8 +15,8 @@ public abstract record VfLookup
     public sealed record Found(VirtualFunction Function, InterfaceName Representor, ImmutableArray<string> Uplinks) : VfLookup;
 
     /// <summary>The PCI address is not that of a usable VF.</summary>
-    /// <param name="Rule">The requirement that the address violates, for the error message.</param>
-    public sealed record Invalid(string Rule) : VfLookup;
+    /// <param name="Requirement">The requirement that the address violates, for the error message.</param>
+    public sealed record Invalid(string Requirement) : VfLookup;
 
     /// <summary>The VF is temporarily unavailable.</summary>
     /// <param name="Representor">As in <see cref="Found"/>.</param>

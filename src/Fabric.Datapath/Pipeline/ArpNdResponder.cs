@@ -30,7 +30,7 @@ internal static class ArpNdResponder
             Match.Any.Arp().ArpSpa(IpAddress.V4(0).ToNet())));
         flows.Add(Flow(cookie, table, FlowPriority.ArpNdResponder.DuplicateDetection,
             Match.Any.Icmp6().IcmpV6Type(NdType.Solicitation).Ipv6Src(IpAddress.V6(0).ToNet())));
-        AddAnswersTo(flows, cookie, network);
+        AddReplyFlows(flows, cookie, network);
 
         flows.Add(Flow(cookie, table, FlowPriority.ArpNdResponder.Unanswered,
             Match.Any.Icmp6().IcmpV6Type(NdType.Solicitation)));
@@ -43,27 +43,27 @@ internal static class ArpNdResponder
         // These advertisements only return to their sender, so they need no check of the source.
         var toRouter = Match.Any.EthDst(router).Icmp6().IcmpV6Type(NdType.Advertisement).IcmpV6Code(0);
         flows.Add(Flow(cookie, PipelineTable.SpoofGuard, FlowPriority.SpoofGuard.AdvertisementToRouter, toRouter, Goto(PipelineTable.NdAdvertisement)));
-        flows.Add(Flow(cookie, table, FlowPriority.ArpNdResponder.Answer, toRouter.OfSource(PacketSource.Gateway), Goto(PipelineTable.NdAdvertisement)));
-        flows.Add(Flow(cookie, PipelineTable.NdAdvertisement, FlowPriority.NdAdvertisement.Answer,
+        flows.Add(Flow(cookie, table, FlowPriority.ArpNdResponder.Reply, toRouter.FromSource(PacketSource.Gateway), Goto(PipelineTable.NdAdvertisement)));
+        flows.Add(Flow(cookie, PipelineTable.NdAdvertisement, FlowPriority.NdAdvertisement.Reply,
             Match.Any.Icmp6().IcmpV6Type(NdType.Advertisement).IcmpV6Code(0), [.. ReturnAdvertisement(router)]));
         flows.Add(Flow(cookie, PipelineTable.NdAdvertisement, FlowPriority.Default, Match.Any));
     }
 
     /// <summary>Adds the answers for one network's addresses. All other flows here are the same for every network.</summary>
-    internal static void AddAnswersTo(ImmutableArray<Flow>.Builder flows, Cookie cookie, NetworkParameters network)
+    internal static void AddReplyFlows(ImmutableArray<Flow>.Builder flows, Cookie cookie, NetworkParameters network)
     {
         foreach (var block in network.ClusterCidrs)
-            flows.Add(Answer(cookie, FlowPriority.ArpNdResponder.Answer, Match.Any.OfNetwork(network), network, block));
+            flows.Add(ReplyFlow(cookie, FlowPriority.ArpNdResponder.Reply, Match.Any.InNetwork(network), network, block));
     }
 
     /// <summary>The flow that answers requests for a block's addresses from senders that match <paramref name="requester"/>.</summary>
-    internal static Flow Answer(Cookie cookie, ushort priority, Match requester, NetworkParameters network, Cidr block) =>
-        Answer(cookie, priority, requester, network.VirtualMac, block);
+    internal static Flow ReplyFlow(Cookie cookie, ushort priority, Match requester, NetworkParameters network, Cidr block) =>
+        ReplyFlow(cookie, priority, requester, network.VirtualMac, block);
 
-    internal static Flow Answer(Cookie cookie, ushort priority, Match requester, MacAddress mac, Cidr block)
+    internal static Flow ReplyFlow(Cookie cookie, ushort priority, Match requester, MacAddress mac, Cidr block)
     {
         var router = mac.ToEthAddr();
-        var request = requester.AsksFor(block);
+        var request = requester.ArpNdRequestFor(block);
         return block.IsV6
             ? Flow(cookie, PipelineTable.ArpNdResponder, priority, request.IcmpV6Code(0), [.. SolicitRequester(router)])
             : Flow(cookie, PipelineTable.ArpNdResponder, priority, request.ArpOp(1), [.. Reply(router)]);

@@ -15,7 +15,7 @@ public static class BridgeFlows
     public static ImmutableArray<Flow> For(NetworkParameters network)
     {
         ArgumentNullException.ThrowIfNull(network);
-        var cookie = new Cookie(FlowKind.Bridge, network.CauseSet);
+        var cookie = new Cookie(FlowKind.Bridge, network.OwnerId);
         var flows = ImmutableArray.CreateBuilder<Flow>();
         AddAdmission(flows, cookie);
         ArpNdResponder.AddTo(flows, cookie, network);
@@ -36,9 +36,9 @@ public static class BridgeFlows
     public static ImmutableArray<Flow> ForExtraNetwork(NetworkParameters network)
     {
         ArgumentNullException.ThrowIfNull(network);
-        var cookie = new Cookie(FlowKind.Bridge, network.CauseSet);
+        var cookie = new Cookie(FlowKind.Bridge, network.OwnerId);
         var flows = ImmutableArray.CreateBuilder<Flow>();
-        ArpNdResponder.AddAnswersTo(flows, cookie, network);
+        ArpNdResponder.AddReplyFlows(flows, cookie, network);
         AddNetworkDrops(flows, cookie, network);
         return flows.ToImmutable();
     }
@@ -91,11 +91,11 @@ public static class BridgeFlows
     {
         // Drop tunnel packets to non-local addresses. Otherwise a peer could bypass masquerading through this node.
         flows.Add(Flow(cookie, PipelineTable.Forward, FlowPriority.Forward.FromTunnel,
-            Match.Any.OfSource(PacketSource.Tunnel).OfNetwork(network)));
+            Match.Any.FromSource(PacketSource.Tunnel).InNetwork(network)));
         foreach (var block in network.ClusterCidrs)
         {
             flows.Add(Flow(cookie, PipelineTable.Forward, FlowPriority.Forward.UnknownInCluster,
-                Match.Any.OfNetwork(network).To(block)));
+                Match.Any.InNetwork(network).To(block)));
         }
     }
 
@@ -103,13 +103,13 @@ public static class BridgeFlows
     {
         foreach (var v6 in new[] { false, true })
         {
-            Add(FlowPriority.Commit.FromGateway, New().OfSource(PacketSource.Gateway), fromGateway: 1);
+            Add(FlowPriority.Commit.FromGateway, New().FromSource(PacketSource.Gateway), fromGateway: 1);
             Add(FlowPriority.Commit.New, New(), fromGateway: 0);
             // These packets match a connection's original tuple, but arrive from a different source than its first packet. A new connection is
             // reusing the tuple, so update the mark that routes its replies.
-            Add(FlowPriority.Commit.TupleReused, Established(mark: 0).OfSource(PacketSource.Gateway), fromGateway: 1);
-            Add(FlowPriority.Commit.TupleReused, Established(mark: 1).OfSource(PacketSource.Tunnel), fromGateway: 0);
-            Add(FlowPriority.Commit.TupleReused, Established(mark: 1).OfSource(PacketSource.Pod), fromGateway: 0);
+            Add(FlowPriority.Commit.TupleReused, Established(mark: 0).FromSource(PacketSource.Gateway), fromGateway: 1);
+            Add(FlowPriority.Commit.TupleReused, Established(mark: 1).FromSource(PacketSource.Tunnel), fromGateway: 0);
+            Add(FlowPriority.Commit.TupleReused, Established(mark: 1).FromSource(PacketSource.Pod), fromGateway: 0);
 
             Match New() => Family(v6).CtState(CtStates.New | CtStates.Trk);
 

@@ -16,7 +16,7 @@ public static class FlowPriority
     {
         public const ushort UplinkTagged = 310;
         public const ushort TaggedFrame = 300;
-        public const ushort NodeIdentity = 110;
+        public const ushort HostSource = 110;
         public const ushort KnownSource = 100;
         public const ushort UplinkUntagged = 100;
 
@@ -28,7 +28,7 @@ public static class FlowPriority
     {
         public const ushort Overlay = 400;
         public const ushort AdvertisementToRouter = 320;
-        public const ushort OwnResolution = 310;
+        public const ushort OwnArpNd = 310;
         public const ushort NeighbourDiscovery = 300;
         public const ushort OwnAddress = 200;
 
@@ -48,21 +48,21 @@ public static class FlowPriority
         /// <summary>Above all other replies, and below the drop of a pod's request for its own address.</summary>
         public const ushort TransitResolution = 240;
 
-        public const ushort UplinkOutsideAddress = 230;
+        public const ushort UplinkExternalAddress = 230;
         public const ushort UplinkPodAddress = 220;
         public const ushort UplinkOtherAddress = 210;
-        public const ushort Answer = 200;
+        public const ushort Reply = 200;
         public const ushort Unanswered = 190;
         public const ushort Echo = 150;
-        public const ushort UplinkSourceOutside = 120;
+        public const ushort UplinkExternalSource = 120;
         public const ushort UplinkSourceInBlock = 110;
         public const ushort ToRouter = 100;
-        public const ushort UplinkToOutside = 90;
+        public const ushort UplinkToExternal = 90;
     }
 
     public static class NdAdvertisement
     {
-        public const ushort Answer = 200;
+        public const ushort Reply = 200;
     }
 
     public static class Conntrack
@@ -83,17 +83,17 @@ public static class FlowPriority
         /// <summary>Above all flows that match the destination IP.</summary>
         public const ushort TransitNextHop = 320;
 
-        public const ushort UplinkFromOutside = 310;
+        public const ushort UplinkFromExternal = 310;
         public const ushort LocalAddress = 300;
         public const ushort Routed = 290;
         public const ushort FromTunnel = 200;
         public const ushort UplinkNotLocal = 200;
-        public const ushort UplinkOutsideInBlock = 160;
+        public const ushort UplinkExternalInBlock = 160;
         public const ushort Peer = 150;
         public const ushort UplinkUnusedAddress = 130;
         public const ushort ToUplink = 120;
         public const ushort UnknownInCluster = 100;
-        public const ushort Outside = 50;
+        public const ushort External = 50;
     }
 
     public static class IngressAdmin
@@ -114,20 +114,20 @@ public static class FlowPriority
     }
 
     internal static Reservations CorePriorities(this Reservations reservations) => reservations
-        .Priorities(PipelineTable.Classifier, Classifier.UplinkTagged, Classifier.TaggedFrame, Classifier.NodeIdentity, Classifier.KnownSource,
+        .Priorities(PipelineTable.Classifier, Classifier.UplinkTagged, Classifier.TaggedFrame, Classifier.HostSource, Classifier.KnownSource,
             Classifier.UplinkUntagged, Classifier.TransitForwarded)
-        .Priorities(PipelineTable.SpoofGuard, SpoofGuard.Overlay, SpoofGuard.AdvertisementToRouter, SpoofGuard.OwnResolution, SpoofGuard.NeighbourDiscovery,
+        .Priorities(PipelineTable.SpoofGuard, SpoofGuard.Overlay, SpoofGuard.AdvertisementToRouter, SpoofGuard.OwnArpNd, SpoofGuard.NeighbourDiscovery,
             SpoofGuard.OwnAddress, SpoofGuard.TransitSourceOnNetwork, SpoofGuard.TransitSource)
         .Priorities(PipelineTable.ArpNdResponder, ArpNdResponder.UplinkToPod, ArpNdResponder.DuplicateDetection, ArpNdResponder.UplinkAnnouncement,
-            ArpNdResponder.OwnAddress, ArpNdResponder.TransitResolution, ArpNdResponder.UplinkOutsideAddress, ArpNdResponder.UplinkPodAddress,
-            ArpNdResponder.UplinkOtherAddress, ArpNdResponder.Answer, ArpNdResponder.Unanswered, ArpNdResponder.Echo, ArpNdResponder.UplinkSourceOutside,
-            ArpNdResponder.UplinkSourceInBlock, ArpNdResponder.ToRouter, ArpNdResponder.UplinkToOutside)
-        .Priorities(PipelineTable.NdAdvertisement, NdAdvertisement.Answer)
+            ArpNdResponder.OwnAddress, ArpNdResponder.TransitResolution, ArpNdResponder.UplinkExternalAddress, ArpNdResponder.UplinkPodAddress,
+            ArpNdResponder.UplinkOtherAddress, ArpNdResponder.Reply, ArpNdResponder.Unanswered, ArpNdResponder.Echo, ArpNdResponder.UplinkExternalSource,
+            ArpNdResponder.UplinkSourceInBlock, ArpNdResponder.ToRouter, ArpNdResponder.UplinkToExternal)
+        .Priorities(PipelineTable.NdAdvertisement, NdAdvertisement.Reply)
         .Priorities(PipelineTable.Conntrack, Conntrack.Track)
         .Priorities(PipelineTable.ConntrackState, ConntrackState.Invalid, ConntrackState.Tracked)
-        .Priorities(PipelineTable.Forward, Forward.ReplyToGateway, Forward.TransitNextHop, Forward.UplinkFromOutside, Forward.LocalAddress, Forward.Routed,
-            Forward.FromTunnel, Forward.UplinkNotLocal, Forward.UplinkOutsideInBlock, Forward.Peer, Forward.UplinkUnusedAddress, Forward.ToUplink,
-            Forward.UnknownInCluster, Forward.Outside)
+        .Priorities(PipelineTable.Forward, Forward.ReplyToGateway, Forward.TransitNextHop, Forward.UplinkFromExternal, Forward.LocalAddress, Forward.Routed,
+            Forward.FromTunnel, Forward.UplinkNotLocal, Forward.UplinkExternalInBlock, Forward.Peer, Forward.UplinkUnusedAddress, Forward.ToUplink,
+            Forward.UnknownInCluster, Forward.External)
         .Priorities(PipelineTable.IngressAdmin, IngressAdmin.HostReply)
         .Priorities(PipelineTable.Commit, Commit.FromGateway, Commit.TupleReused, Commit.New)
         .Priorities(PipelineTable.Output, Output.UplinkTagged);

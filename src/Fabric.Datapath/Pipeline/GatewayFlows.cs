@@ -18,21 +18,21 @@ public static class GatewayFlows
         ArgumentNullException.ThrowIfNull(network);
         if (network.Gateway is not { } gateway)
             return [];
-        var cookie = new Cookie(FlowKind.Gateway, network.CauseSet);
+        var cookie = new Cookie(FlowKind.Gateway, network.OwnerId);
         var flows = ImmutableArray.CreateBuilder<Flow>();
         AddClassifier(flows, cookie, network, gateway);
         OverlayGuard.AddTo(flows, cookie, network, network.LocalVteps);
         foreach (var address in gateway.Addresses)
         {
             flows.Add(Flow(cookie, PipelineTable.ArpNdResponder, FlowPriority.ArpNdResponder.OwnAddress,
-                Match.Any.From(gateway.Port).AsksFor(address)));
+                Match.Any.From(gateway.Port).ArpNdRequestFor(address)));
         }
 
         AddForward(flows, cookie, network, gateway);
         // In all zones, kube-proxy deletes a Service's UDP entries whose reply source is not an endpoint. That includes the bridge's entry for a
         // pod's request, so the reply looks like a new connection. Deliver it without a commit, which would record the Service as the client.
         flows.Add(Flow(cookie, PipelineTable.IngressAdmin, FlowPriority.IngressAdmin.HostReply,
-            Match.Any.PktMark(ConntrackLayout.HostReplyMark).OfSource(PacketSource.Gateway).CtState(CtStates.New | CtStates.Trk), Goto(PipelineTable.Output)));
+            Match.Any.PktMark(ConntrackLayout.HostReplyMark).FromSource(PacketSource.Gateway).CtState(CtStates.New | CtStates.Trk), Goto(PipelineTable.Output)));
         return flows.ToImmutable();
     }
 
@@ -41,13 +41,13 @@ public static class GatewayFlows
     {
         foreach (var block in gateway.PodCidrs)
         {
-            flows.Add(Flow(cookie, PipelineTable.Classifier, FlowPriority.Classifier.NodeIdentity,
-                Match.Any.From(gateway.Port).From(GatewayEndpoint.IdentityOf(block)),
-                [.. Enter(network, PacketSource.Gateway, PipelineTable.ArpNdResponder, fromNode: true)]));
+            flows.Add(Flow(cookie, PipelineTable.Classifier, FlowPriority.Classifier.HostSource,
+                Match.Any.From(gateway.Port).From(GatewayEndpoint.HostSourceOf(block)),
+                [.. Classify(network, PacketSource.Gateway, PipelineTable.ArpNdResponder, fromNode: true)]));
         }
 
         flows.Add(Flow(cookie, PipelineTable.Classifier, FlowPriority.Classifier.KnownSource,
-            Match.Any.From(gateway.Port), [.. Enter(network, PacketSource.Gateway, PipelineTable.ArpNdResponder)]));
+            Match.Any.From(gateway.Port), [.. Classify(network, PacketSource.Gateway, PipelineTable.ArpNdResponder)]));
     }
 
     private static void AddForward(
@@ -56,17 +56,17 @@ public static class GatewayFlows
         var toGateway = ToGateway(network, gateway, AfterForward);
         // Return these replies to the host, whether they come from a pod or a tunnel. Otherwise they would reach the client without reverse NAT.
         flows.Add(Flow(cookie, PipelineTable.Forward, FlowPriority.Forward.ReplyToGateway,
-            Match.Any.OfNetwork(network).CtState(CtStates.Rpl | CtStates.Trk).Reg(ConntrackLayout.FromGateway, 1), [.. toGateway]));
+            Match.Any.InNetwork(network).CtState(CtStates.Rpl | CtStates.Trk).Reg(ConntrackLayout.FromGateway, 1), [.. toGateway]));
         foreach (var address in gateway.Addresses)
         {
             flows.Add(Flow(cookie, PipelineTable.Forward, FlowPriority.Forward.LocalAddress,
-                Match.Any.OfNetwork(network).To(address), [.. toGateway]));
+                Match.Any.InNetwork(network).To(address), [.. toGateway]));
         }
 
         foreach (var v6 in FamiliesOf(gateway))
         {
-            flows.Add(Flow(cookie, PipelineTable.Forward, FlowPriority.Forward.Outside,
-                Family(v6).OfSource(PacketSource.Pod).OfNetwork(network), [.. toGateway]));
+            flows.Add(Flow(cookie, PipelineTable.Forward, FlowPriority.Forward.External,
+                Family(v6).FromSource(PacketSource.Pod).InNetwork(network), [.. toGateway]));
         }
     }
 
@@ -86,11 +86,11 @@ public sealed record GatewayEndpoint
     public required ImmutableArray<Cidr> PodCidrs { get; init; }
 
     /// <summary>The gateway device's addresses: addresses 1 and 2 of every pod CIDR.</summary>
-    public IEnumerable<IpAddress> Addresses => PodCidrs.SelectMany(cidr => new[] { GatewayOf(cidr), IdentityOf(cidr) });
+    public IEnumerable<IpAddress> Addresses => PodCidrs.SelectMany(cidr => new[] { GatewayOf(cidr), HostSourceOf(cidr) });
 
     /// <summary>The pods' next hop, and the address that masquerading chooses: address 1 of the block.</summary>
     public static IpAddress GatewayOf(Cidr podCidr) => podCidr.At(1);
 
     /// <summary>The host's source address towards pods: address 2 of the block.</summary>
-    public static IpAddress IdentityOf(Cidr podCidr) => podCidr.At(2);
+    public static IpAddress HostSourceOf(Cidr podCidr) => podCidr.At(2);
 }

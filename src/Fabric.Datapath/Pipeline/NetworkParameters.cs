@@ -56,8 +56,8 @@ public sealed record NetworkParameters
     public Uplink? Uplink { get; init; }
 
     /// <summary>The pods, on any node, that forward a service chain's traffic on this network.</summary>
-    public ImmutableArray<NetworkTransit> Transits { get; init; } = [];
+    public ImmutableArray<TransitPod> TransitPods { get; init; } = [];
 
     /// <summary>The owner id in the cookies of the network's own flows.</summary>
-    public ulong CauseSet { get; init; }
+    public ulong OwnerId { get; init; }
 }

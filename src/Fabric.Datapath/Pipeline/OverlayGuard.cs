@@ -26,7 +26,7 @@ internal static class OverlayGuard
             return;
         foreach (var vtep in vteps)
         {
-            var toVtep = Match.Any.OfNetwork(network).To(vtep);
+            var toVtep = Match.Any.InNetwork(network).To(vtep);
             if (network.OverlayUdpPort != 0)
             {
                 flows.Add(Flow(cookie, PipelineTable.SpoofGuard, FlowPriority.SpoofGuard.Overlay,

@@ -28,33 +28,33 @@ public static class PeerFlows
                 Vteps = [device.First], VtepMacs = [device.Second], PodCidrs = [.. peer.PodCidrs.Where(block => block.IsV6 == device.First.IsV6)],
             })).OrderBy(flow => flow.Table)];
         }
-        var cookie = new Cookie(FlowKind.Peer, peer.CauseSet);
+        var cookie = new Cookie(FlowKind.Peer, peer.OwnerId);
         var flows = ImmutableArray.CreateBuilder<Flow>();
-        flows.AddRange(peer.PodCidrs.SelectMany(block => From(network, peer, block, cookie)));
+        flows.AddRange(peer.PodCidrs.SelectMany(block => IngressFlows(network, peer, block, cookie)));
         OverlayGuard.AddTo(flows, cookie, network, peer.Vteps);
-        flows.AddRange(peer.PodCidrs.SelectMany(block => To(network, peer, block, cookie)));
+        flows.AddRange(peer.PodCidrs.SelectMany(block => EgressFlows(network, peer, block, cookie)));
         return flows.ToImmutable();
     }
 
     /// <summary>Accepts a peer's tunnel packets with an inner source in this block.</summary>
-    public static IEnumerable<Flow> From(NetworkParameters network, Peer peer, Cidr block, Cookie cookie) => Inbound(network, peer).Select(pair =>
+    public static IEnumerable<Flow> IngressFlows(NetworkParameters network, Peer peer, Cidr block, Cookie cookie) => InboundVtepPair(network, peer).Select(pair =>
         Flow(cookie, PipelineTable.Classifier, FlowPriority.Classifier.KnownSource,
             MatchOuter(Match.Any.From(network.TunnelPort).TunId(peer.Key ?? network.Vni.Value), pair.Vtep, pair.Own).From(block),
-            [.. Enter(network, PacketSource.Tunnel, PipelineTable.Conntrack)]));
+            [.. Classify(network, PacketSource.Tunnel, PipelineTable.Conntrack)]));
 
     /// <summary>Tunnels the packets for this block to a peer.</summary>
-    public static IEnumerable<Flow> To(NetworkParameters network, Peer peer, Cidr block, Cookie cookie)
+    public static IEnumerable<Flow> EgressFlows(NetworkParameters network, Peer peer, Cidr block, Cookie cookie)
     {
         // Packets from a tunnel must not be relayed to another peer. Routed networks therefore match only local pods' packets. Within a single
         // network, the FromTunnel flow drops them.
-        var senders = network.IsRouted ? Match.Any.OfSource(PacketSource.Pod).OfRouted(network) : Match.Any.OfNetwork(network);
+        var senders = network.IsRouted ? Match.Any.FromSource(PacketSource.Pod).InRoutedNetworks(network) : Match.Any.InNetwork(network);
         return VtepPairs(network, peer).Take(1).Select(pair => Flow(cookie, PipelineTable.Forward, FlowPriority.Forward.Peer, senders.To(block),
             [.. ToPeer(network, pair, peer.Key ?? network.Vni.Value, peer.VtepMacs?[0])]));
     }
 
     /// <summary>The peer's reachable VTEPs, each paired with the local VTEP of the same IP family.</summary>
     public static List<(IpAddress Vtep, IpAddress Own)> VtepPairs(NetworkParameters network, Peer peer) =>
-        [.. from vtep in peer.Vteps from own in network.TunnelEndpoints ?? network.LocalVteps where own.IsV6 == vtep.IsV6 select (vtep, own)];
+        [.. from vtep in peer.Vteps from local in network.TunnelEndpoints ?? network.LocalVteps where local.IsV6 == vtep.IsV6 select (vtep, local)];
 
     /// <summary>
     /// The VTEP pair that the peer uses to send here: the first that <see cref="VtepPairs"/> returns on the peer. Empty without a common IP family.
@@ -63,7 +63,7 @@ public static class PeerFlows
     /// If Classifier matches tunnel addresses of both families, Open vSwitch puts both into the mask of each datapath flow. The kernel refuses these, and
     /// every packet from the tunnel takes the slow path.
     /// </remarks>
-    public static IEnumerable<(IpAddress Vtep, IpAddress Own)> Inbound(NetworkParameters network, Peer peer) =>
+    public static IEnumerable<(IpAddress Vtep, IpAddress Own)> InboundVtepPair(NetworkParameters network, Peer peer) =>
         VtepPairs(network, peer).OrderBy(pair => network.LocalVteps.IndexOf(pair.Own)).Take(1);
 
     // Match the destination too. A remote pod could send a forged tunnel packet to another address of this node, and masquerading would give it the
@@ -118,5 +118,5 @@ public sealed record Peer
     public ImmutableArray<MacAddress>? VtepMacs { get; init; }
 
     /// <summary>The owner id in the cookies of its flows.</summary>
-    public ulong CauseSet { get; init; }
+    public ulong OwnerId { get; init; }
 }

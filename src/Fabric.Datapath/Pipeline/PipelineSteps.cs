@@ -27,7 +27,7 @@ public static class PipelineSteps
     public static FlowAction Goto(PipelineTable table) => FlowAction.GotoTable((byte)table);
 
     /// <summary>The Classifier actions for a packet from a known source: load the source class, VNI and conntrack zone.</summary>
-    public static ActionList Enter(
+    public static ActionList Classify(
         NetworkParameters network, PacketSource source, PipelineTable next, bool fromNode = false) =>
     [
         FlowAction.Load(RegisterLayout.SourceAndNode, RegisterLayout.Encode(source, fromNode)),
@@ -51,13 +51,13 @@ public static class PipelineSteps
         Goto(next),
     ];
 
-    public static Match OfNetwork(this Match match, NetworkParameters network) =>
+    public static Match InNetwork(this Match match, NetworkParameters network) =>
         match.Reg(RegisterLayout.Network, network.Vni.Value);
 
     /// <summary>Matches packets of all routed networks, by the conntrack zone that they share.</summary>
-    public static Match OfRouted(this Match match, NetworkParameters network) => match.Reg(RegisterLayout.Zone, network.ConntrackZone);
+    public static Match InRoutedNetworks(this Match match, NetworkParameters network) => match.Reg(RegisterLayout.Zone, network.ConntrackZone);
 
-    public static Match OfSource(this Match match, PacketSource source) =>
+    public static Match FromSource(this Match match, PacketSource source) =>
         match.Reg(RegisterLayout.Source, (uint)source);
 
     public static Match From(this Match match, Fabric.Messages.OfPort port) =>
@@ -76,11 +76,11 @@ public static class PipelineSteps
     public static Match To(this Match match, IpAddress address) => match.To(HostCidr(address));
 
     /// <summary>A request for the MAC of an address: an ARP request or a neighbour solicitation.</summary>
-    public static Match AsksFor(this Match match, Cidr block) => block.IsV6
+    public static Match ArpNdRequestFor(this Match match, Cidr block) => block.IsV6
         ? match.Icmp6().IcmpV6Type(NdType.Solicitation).NdTarget(block.Network.ToNet(), block.PrefixLength)
         : match.Arp().ArpTpa(block.Network.ToNet(), block.PrefixLength);
 
-    public static Match AsksFor(this Match match, IpAddress address) => match.AsksFor(HostCidr(address));
+    public static Match ArpNdRequestFor(this Match match, IpAddress address) => match.ArpNdRequestFor(HostCidr(address));
 
     public static Match Family(bool v6) => v6 ? Match.Any.Ipv6() : Match.Any.Ip();
 

@@ -16,21 +16,21 @@ public static class PodFlows
     {
         ArgumentNullException.ThrowIfNull(network);
         ArgumentNullException.ThrowIfNull(pod);
-        var cookie = new Cookie(FlowKind.Pod, pod.CauseSet);
+        var cookie = new Cookie(FlowKind.Pod, pod.OwnerId);
         var flows = ImmutableArray.CreateBuilder<Flow>();
         flows.Add(Flow(cookie, PipelineTable.Classifier, FlowPriority.Classifier.KnownSource,
             Match.Any.From(pod.Port),
-            [.. pod.Meter is { } meter ? [FlowAction.Meter(meter)] : ActionList.Drop, .. Enter(network, PacketSource.Pod, PipelineTable.SpoofGuard)]));
+            [.. pod.Meter is { } meter ? [FlowAction.Meter(meter)] : ActionList.Drop, .. Classify(network, PacketSource.Pod, PipelineTable.SpoofGuard)]));
         AddSpoofGuard(flows, cookie, pod);
         foreach (var address in pod.Addresses)
         {
             flows.Add(Flow(cookie, PipelineTable.ArpNdResponder, FlowPriority.ArpNdResponder.OwnAddress,
-                Match.Any.From(pod.Port).AsksFor(address)));
+                Match.Any.From(pod.Port).ArpNdRequestFor(address)));
         }
 
         foreach (var address in pod.Addresses)
         {
-            flows.Add(Flow(cookie, PipelineTable.Forward, FlowPriority.Forward.LocalAddress, Match.Any.OfNetwork(network).To(address),
+            flows.Add(Flow(cookie, PipelineTable.Forward, FlowPriority.Forward.LocalAddress, Match.Any.InNetwork(network).To(address),
                 [.. SetMacs(network, pod), .. DecrementTtl(network), .. OutputTo(pod)]));
         }
 
@@ -49,11 +49,11 @@ public static class PodFlows
     {
         const PipelineTable table = PipelineTable.SpoofGuard;
         var mac = pod.Mac.ToEthAddr();
-        var own = Match.Any.From(pod.Port).EthSrc(mac);
+        var fromPod = Match.Any.From(pod.Port).EthSrc(mac);
         foreach (var address in pod.Addresses.Where(a => !a.IsV6))
         {
-            flows.Add(Flow(cookie, table, FlowPriority.SpoofGuard.OwnResolution,
-                own.Arp().ArpOp(1).ArpSpa(address.ToNet()).ArpSha(mac), Goto(PipelineTable.ArpNdResponder)));
+            flows.Add(Flow(cookie, table, FlowPriority.SpoofGuard.OwnArpNd,
+                fromPod.Arp().ArpOp(1).ArpSpa(address.ToNet()).ArpSha(mac), Goto(PipelineTable.ArpNdResponder)));
         }
 
         // Allow the link-local source address only for neighbor solicitations: routers do not forward it (RFC 4291, 2.5.6).
@@ -62,15 +62,15 @@ public static class PodFlows
             ndSources.Add(pod.Mac.LinkLocal());
         foreach (var address in ndSources)
         {
-            flows.Add(Flow(cookie, table, FlowPriority.SpoofGuard.OwnResolution,
-                own.Icmp6().Ipv6Src(address.ToNet()).IcmpV6Type(NdType.Solicitation).IcmpV6Code(0).NdSll(mac),
+            flows.Add(Flow(cookie, table, FlowPriority.SpoofGuard.OwnArpNd,
+                fromPod.Icmp6().Ipv6Src(address.ToNet()).IcmpV6Type(NdType.Solicitation).IcmpV6Code(0).NdSll(mac),
                 Goto(PipelineTable.ArpNdResponder)));
         }
 
         foreach (var address in pod.Addresses)
         {
             flows.Add(Flow(cookie, table, FlowPriority.SpoofGuard.OwnAddress,
-                own.From(address), Goto(PipelineTable.ArpNdResponder)));
+                fromPod.From(address), Goto(PipelineTable.ArpNdResponder)));
         }
     }
 }
@@ -91,5 +91,5 @@ public sealed record PodEndpoint
     public uint? Meter { get; init; }
 
     /// <summary>The owner id in the cookies of its flows.</summary>
-    public ulong CauseSet { get; init; }
+    public ulong OwnerId { get; init; }
 }

@@ -48,20 +48,20 @@ public static class ReservationCheck
         _ => uint.MaxValue,
     };
 
-    private static bool Collide(Reservation one, Reservation other) => (one.Kind, other.Kind) switch
+    private static bool Collide(Reservation first, Reservation other) => (first.Kind, other.Kind) switch
     {
-        (NumberKind.PacketMark, NumberKind.PacketMarkBit) => SetsBit(one, other),
-        (NumberKind.PacketMarkBit, NumberKind.PacketMark) => SetsBit(other, one),
-        (NumberKind.Priority, NumberKind.Priority) => Overlap(one, other) && !MaySharePriority(one, other),
-        _ => Overlap(one, other),
+        (NumberKind.PacketMark, NumberKind.PacketMarkBit) => SetsBit(first, other),
+        (NumberKind.PacketMarkBit, NumberKind.PacketMark) => SetsBit(other, first),
+        (NumberKind.Priority, NumberKind.Priority) => Overlap(first, other) && !MaySharePriority(first, other),
+        _ => Overlap(first, other),
     };
 
-    private static bool Overlap(Reservation one, Reservation other) =>
-        one.Kind == other.Kind && one.Table == other.Table && one.Field == other.Field && one.First <= other.Last && other.First <= one.Last;
+    private static bool Overlap(Reservation first, Reservation other) =>
+        first.Kind == other.Kind && first.Table == other.Table && first.Field == other.Field && first.First <= other.Last && other.First <= first.Last;
 
     /// <summary>An owner knows its own matches, so it may give disjoint flows the same priority.</summary>
-    private static bool MaySharePriority(Reservation one, Reservation other) =>
-        one.Owner == other.Owner || one.SharedWith == other.Owner || other.SharedWith == one.Owner;
+    private static bool MaySharePriority(Reservation first, Reservation other) =>
+        first.Owner == other.Owner || first.SharedWith == other.Owner || other.SharedWith == first.Owner;
 
     /// <summary>Whether any mark of a range has one of the bits set.</summary>
     private static bool SetsBit(Reservation marks, Reservation bits)

@@ -36,8 +36,8 @@ public sealed class Reservations(string owner)
     /// Reserves a priority that another owner uses too. No packet may match flows of both, because OpenFlow does not define which one applies. Give
     /// the reason in a comment.
     /// </summary>
-    public Reservations SharedPriority(PipelineTable table, ushort priority, string with) =>
-        Add(new(owner, NumberKind.Priority, priority, priority) { Table = (byte)table, SharedWith = with });
+    public Reservations SharedPriority(PipelineTable table, ushort priority, string otherOwner) =>
+        Add(new(owner, NumberKind.Priority, priority, priority) { Table = (byte)table, SharedWith = otherOwner });
 
     /// <exception cref="ArgumentException">A field is not reg0 to reg15, ct_mark or ct_label. An alias such as xreg0 would hide a collision.</exception>
     public Reservations Bits(params ReadOnlySpan<Subfield> subfields)

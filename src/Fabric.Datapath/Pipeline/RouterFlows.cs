@@ -24,12 +24,12 @@ public static class RouterFlows
     public static ImmutableArray<Flow> For(NetworkParameters network)
     {
         ArgumentNullException.ThrowIfNull(network);
-        var cookie = new Cookie(FlowKind.Bridge, network.CauseSet);
+        var cookie = new Cookie(FlowKind.Bridge, network.OwnerId);
         var router = network.VirtualMac.ToEthAddr();
         return
         [
             .. network.RouterAddresses.Select(address => Flow(cookie, PipelineTable.ArpNdResponder, FlowPriority.ArpNdResponder.Echo,
-                MatchEchoRequest(Match.Any.OfNetwork(network).EthDst(router), address.IsV6).To(address),
+                MatchEchoRequest(Match.Any.InNetwork(network).EthDst(router), address.IsV6).To(address),
                 FlowAction.Move(OxmField.EthSrc, OxmField.EthDst),
                 FlowAction.SetField(OxmField.EthSrc, router),
                 address.IsV6 ? FlowAction.Move(OxmField.Ipv6Src, OxmField.Ipv6Dst) : FlowAction.Move(OxmField.IpSrc, OxmField.IpDst),
@@ -41,8 +41,8 @@ public static class RouterFlows
 
     /// <summary>The flows that deliver packets from other routed networks to a pod; none if its network is not routed.</summary>
     internal static IEnumerable<Flow> ForPod(NetworkParameters network, PodEndpoint pod) => network.IsRouted
-        ? pod.Addresses.Select(address => Flow(new Cookie(FlowKind.Pod, pod.CauseSet), PipelineTable.Forward, FlowPriority.Forward.Routed,
-            Match.Any.OfRouted(network).To(address),
+        ? pod.Addresses.Select(address => Flow(new Cookie(FlowKind.Pod, pod.OwnerId), PipelineTable.Forward, FlowPriority.Forward.Routed,
+            Match.Any.InRoutedNetworks(network).To(address),
             [
                 .. PodFlows.SetMacs(network, pod), FlowAction.DecTtl, FlowAction.Load(RegisterLayout.Network, network.Vni.Value),
                 .. PodFlows.OutputTo(pod),

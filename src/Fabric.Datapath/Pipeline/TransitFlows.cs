@@ -19,14 +19,14 @@ public static class TransitFlows
     public static ImmutableArray<Flow> For(NetworkParameters network)
     {
         ArgumentNullException.ThrowIfNull(network);
-        var cookie = new Cookie(FlowKind.Bridge, network.CauseSet);
+        var cookie = new Cookie(FlowKind.Bridge, network.OwnerId);
         return
         [
-            .. network.Transits.SelectMany(t => new[]
+            .. network.TransitPods.SelectMany(t => new[]
             {
-                ArpNdResponder.Answer(cookie, FlowPriority.ArpNdResponder.TransitResolution,
-                    Match.Any.OfSource(PacketSource.Pod).OfNetwork(network), t.Mac, new Cidr(t.Address, t.Address.Width)),
-                Flow(cookie, PipelineTable.ArpNdResponder, FlowPriority.ArpNdResponder.ToRouter, Family(v6: false).OfNetwork(network).EthDst(t.Mac.ToEthAddr()),
+                ArpNdResponder.ReplyFlow(cookie, FlowPriority.ArpNdResponder.TransitResolution,
+                    Match.Any.FromSource(PacketSource.Pod).InNetwork(network), t.Mac, new Cidr(t.Address, t.Address.Width)),
+                Flow(cookie, PipelineTable.ArpNdResponder, FlowPriority.ArpNdResponder.ToRouter, Family(v6: false).InNetwork(network).EthDst(t.Mac.ToEthAddr()),
                     Goto(PipelineTable.Conntrack)),
             }),
         ];
@@ -37,19 +37,19 @@ public static class TransitFlows
     {
         ArgumentNullException.ThrowIfNull(network);
         ArgumentNullException.ThrowIfNull(pod);
-        if (network.Transits.FirstOrDefault(t => t.Mac == pod.Mac && pod.Addresses.Contains(t.Address)) is not { } transit)
+        if (network.TransitPods.FirstOrDefault(t => t.Mac == pod.Mac && pod.Addresses.Contains(t.Address)) is not { } transit)
             return [];
-        var cookie = new Cookie(FlowKind.Pod, pod.CauseSet);
+        var cookie = new Cookie(FlowKind.Pod, pod.OwnerId);
         var mac = pod.Mac.ToEthAddr();
-        var own = Match.Any.From(pod.Port).EthSrc(mac);
+        var fromPod = Match.Any.From(pod.Port).EthSrc(mac);
         return
         [
             // Drop other source addresses of this network: their owners send on it directly.
             .. network.ClusterCidrs.Where(c => !c.IsV6).Select(c => Flow(cookie, PipelineTable.SpoofGuard, FlowPriority.SpoofGuard.TransitSourceOnNetwork,
-                own.From(c))),
+                fromPod.From(c))),
             .. transit.Sources.Select(s => Flow(cookie, PipelineTable.SpoofGuard, FlowPriority.SpoofGuard.TransitSource,
-                MatchSource(own, s), Goto(PipelineTable.ArpNdResponder))),
-            Flow(cookie, PipelineTable.Forward, FlowPriority.Forward.TransitNextHop, Family(v6: false).OfNetwork(network).EthDst(mac),
+                MatchSource(fromPod, s), Goto(PipelineTable.ArpNdResponder))),
+            Flow(cookie, PipelineTable.Forward, FlowPriority.Forward.TransitNextHop, Family(v6: false).InNetwork(network).EthDst(mac),
                 [FlowAction.SetField(OxmField.EthSrc, network.VirtualMac.Bits), .. PodFlows.OutputTo(pod)]),
         ];
     }
@@ -59,20 +59,20 @@ public static class TransitFlows
     {
         ArgumentNullException.ThrowIfNull(network);
         ArgumentNullException.ThrowIfNull(peer);
-        var cookie = new Cookie(FlowKind.Peer, peer.CauseSet);
+        var cookie = new Cookie(FlowKind.Peer, peer.OwnerId);
         var pairs = PeerFlows.VtepPairs(network, peer);
-        var transits = network.Transits.Where(t => t.Node == node).ToArray();
+        var transits = network.TransitPods.Where(t => t.Node == node).ToArray();
         if (pairs.Count == 0 || transits.Length == 0)
             return [];
         return
         [
-            .. from pair in PeerFlows.Inbound(network, peer)
+            .. from pair in PeerFlows.InboundVtepPair(network, peer)
                from source in transits.SelectMany(t => t.Sources).Distinct().Order()
                select Flow(cookie, PipelineTable.Classifier, FlowPriority.Classifier.TransitForwarded,
                    MatchSource(PeerFlows.MatchOuter(Match.Any.From(network.TunnelPort).TunId(network.Vni.Value), pair.Vtep, pair.Own), source),
-                   [.. Enter(network, PacketSource.Tunnel, PipelineTable.Conntrack)]),
+                   [.. Classify(network, PacketSource.Tunnel, PipelineTable.Conntrack)]),
             .. transits.Select(t => Flow(cookie, PipelineTable.Forward, FlowPriority.Forward.TransitNextHop,
-                Family(v6: false).OfSource(PacketSource.Pod).OfNetwork(network).EthDst(t.Mac.ToEthAddr()),
+                Family(v6: false).FromSource(PacketSource.Pod).InNetwork(network).EthDst(t.Mac.ToEthAddr()),
             [
                 FlowAction.SetField(OxmField.EthSrc, network.VirtualMac.Bits),
                 FlowAction.SetField(OxmField.TunId, network.Vni.Value),

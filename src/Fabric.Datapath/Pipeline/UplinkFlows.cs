@@ -25,23 +25,23 @@ public static class UplinkFlows
         ArgumentNullException.ThrowIfNull(network);
         if (network.Uplink is not { } uplink)
             return [];
-        var cookie = new Cookie(FlowKind.Bridge, network.CauseSet);
+        var cookie = new Cookie(FlowKind.Bridge, network.OwnerId);
         var flows = ImmutableArray.CreateBuilder<Flow>();
-        var enter = Enter(network, PacketSource.Uplink, PipelineTable.ArpNdResponder);
+        var classify = Classify(network, PacketSource.Uplink, PipelineTable.ArpNdResponder);
         if (uplink.VlanId is { } vlan)
         {
             flows.Add(Flow(cookie, PipelineTable.Classifier, FlowPriority.Classifier.UplinkTagged,
-                Match.Any.From(uplink.Port).VlanVid(vlan), [FlowAction.PopVlan, .. enter]));
+                Match.Any.From(uplink.Port).VlanVid(vlan), [FlowAction.PopVlan, .. classify]));
             flows.Add(Flow(cookie, PipelineTable.Output, FlowPriority.Output.UplinkTagged,
-                Match.Any.OfNetwork(network).Reg(RegisterLayout.OutPort, uplink.Port.Value),
+                Match.Any.InNetwork(network).Reg(RegisterLayout.OutPort, uplink.Port.Value),
                 FlowAction.PushVlan(), FlowAction.SetVlan(vlan), FlowAction.Output(RegisterLayout.OutPort)));
         }
         else
         {
-            flows.Add(Flow(cookie, PipelineTable.Classifier, FlowPriority.Classifier.UplinkUntagged, Match.Any.From(uplink.Port), [.. enter]));
+            flows.Add(Flow(cookie, PipelineTable.Classifier, FlowPriority.Classifier.UplinkUntagged, Match.Any.From(uplink.Port), [.. classify]));
         }
-        AddResolution(flows, cookie, network, uplink);
-        AddSources(flows, cookie, network, uplink);
+        AddArpNd(flows, cookie, network, uplink);
+        AddSpoofGuard(flows, cookie, network, uplink);
         AddForward(flows, cookie, network, uplink);
         return flows.ToImmutable();
     }
@@ -53,31 +53,31 @@ public static class UplinkFlows
         ArgumentNullException.ThrowIfNull(pod);
         if (network.Uplink is not { } uplink)
             return [];
-        var cookie = new Cookie(FlowKind.Pod, pod.CauseSet);
+        var cookie = new Cookie(FlowKind.Pod, pod.OwnerId);
         var flows = ImmutableArray.CreateBuilder<Flow>();
         var mac = pod.Mac.ToEthAddr();
-        var own = Match.Any.From(pod.Port).EthSrc(mac);
-        var fromOutside = Match.Any.OfSource(PacketSource.Uplink).OfNetwork(network);
+        var fromPod = Match.Any.From(pod.Port).EthSrc(mac);
+        var fromUplink = Match.Any.FromSource(PacketSource.Uplink).InNetwork(network);
         var toPod = new[] { FlowAction.Load(RegisterLayout.OutPort, pod.Port.Value), Goto(PipelineTable.Output) };
         foreach (var address in pod.Addresses)
         {
             // ARP and NDP requests from the LAN reach the pod itself, so allow its replies.
-            flows.Add(Flow(cookie, PipelineTable.SpoofGuard, FlowPriority.SpoofGuard.OwnResolution, address.IsV6
-                ? own.Icmp6().Ipv6Src(address.ToNet()).IcmpV6Type(NdType.Advertisement).IcmpV6Code(0).NdTarget(address.ToNet())
-                : own.Arp().ArpOp(2).ArpSpa(address.ToNet()).ArpSha(mac), Goto(PipelineTable.ArpNdResponder)));
-            flows.Add(Flow(cookie, PipelineTable.ArpNdResponder, FlowPriority.ArpNdResponder.UplinkToPod, fromOutside.AsksFor(address), toPod));
+            flows.Add(Flow(cookie, PipelineTable.SpoofGuard, FlowPriority.SpoofGuard.OwnArpNd, address.IsV6
+                ? fromPod.Icmp6().Ipv6Src(address.ToNet()).IcmpV6Type(NdType.Advertisement).IcmpV6Code(0).NdTarget(address.ToNet())
+                : fromPod.Arp().ArpOp(2).ArpSpa(address.ToNet()).ArpSha(mac), Goto(PipelineTable.ArpNdResponder)));
+            flows.Add(Flow(cookie, PipelineTable.ArpNdResponder, FlowPriority.ArpNdResponder.UplinkToPod, fromUplink.ArpNdRequestFor(address), toPod));
             if (!address.IsV6)
                 flows.Add(Flow(cookie, PipelineTable.ArpNdResponder, FlowPriority.ArpNdResponder.UplinkAnnouncement,
-                    Match.Any.From(pod.Port).AsksFor(address), [.. OutputTo(uplink)]));
+                    Match.Any.From(pod.Port).ArpNdRequestFor(address), [.. OutputTo(uplink)]));
             // The sender and the pod are on one LAN, so MACs and TTL stay unchanged.
-            flows.Add(Flow(cookie, PipelineTable.Forward, FlowPriority.Forward.UplinkFromOutside, fromOutside.To(address),
+            flows.Add(Flow(cookie, PipelineTable.Forward, FlowPriority.Forward.UplinkFromExternal, fromUplink.To(address),
                 FlowAction.Load(RegisterLayout.OutPort, pod.Port.Value), Goto(AfterForward)));
         }
         // Match by MAC, because a neighbor advertisement may be sent to the pod's link-local address.
         if (pod.Addresses.Any(a => a.IsV6))
         {
             flows.Add(Flow(cookie, PipelineTable.ArpNdResponder, FlowPriority.ArpNdResponder.UplinkToPod,
-                fromOutside.Icmp6().IcmpV6Type(NdType.Advertisement).EthDst(mac), toPod));
+                fromUplink.Icmp6().IcmpV6Type(NdType.Advertisement).EthDst(mac), toPod));
         }
         return flows.ToImmutable();
     }
@@ -87,46 +87,46 @@ public static class UplinkFlows
     {
         ArgumentNullException.ThrowIfNull(network);
         ArgumentNullException.ThrowIfNull(peer);
-        var cookie = new Cookie(FlowKind.Peer, peer.CauseSet);
-        return network.Uplink is null ? [] : [.. peer.PodCidrs.SelectMany(b => new[] { Answer(cookie, network, b), DropSpoofed(cookie, network, b) })];
+        var cookie = new Cookie(FlowKind.Peer, peer.OwnerId);
+        return network.Uplink is null ? [] : [.. peer.PodCidrs.SelectMany(b => new[] { ReplyFlow(cookie, network, b), DropSpoofed(cookie, network, b) })];
     }
 
-    private static void AddResolution(ImmutableArray<Flow>.Builder flows, Cookie cookie, NetworkParameters network, Uplink uplink)
+    private static void AddArpNd(ImmutableArray<Flow>.Builder flows, Cookie cookie, NetworkParameters network, Uplink uplink)
     {
         const PipelineTable table = PipelineTable.ArpNdResponder;
-        var fromPod = Match.Any.OfSource(PacketSource.Pod).OfNetwork(network);
-        var fromOutside = Match.Any.OfSource(PacketSource.Uplink).OfNetwork(network);
-        foreach (var outside in uplink.Outside)
-            flows.Add(Flow(cookie, table, FlowPriority.ArpNdResponder.UplinkOutsideAddress, fromPod.AsksFor(outside), [.. OutputTo(uplink)]));
+        var fromPod = Match.Any.FromSource(PacketSource.Pod).InNetwork(network);
+        var fromUplink = Match.Any.FromSource(PacketSource.Uplink).InNetwork(network);
+        foreach (var external in uplink.ExternalCidrs)
+            flows.Add(Flow(cookie, table, FlowPriority.ArpNdResponder.UplinkExternalAddress, fromPod.ArpNdRequestFor(external), [.. OutputTo(uplink)]));
         foreach (var block in uplink.Blocks)
-            flows.Add(Answer(cookie, network, block));
+            flows.Add(ReplyFlow(cookie, network, block));
         foreach (var v6 in Families(network))
         {
-            foreach (var resolve in Resolution(v6))
+            foreach (var resolve in ArpNdMatches(v6))
             {
                 flows.Add(Flow(cookie, table, FlowPriority.ArpNdResponder.UplinkOtherAddress, resolve(fromPod), [.. OutputTo(uplink)]));
-                flows.Add(Flow(cookie, table, FlowPriority.ArpNdResponder.UplinkOtherAddress, resolve(fromOutside)));
+                flows.Add(Flow(cookie, table, FlowPriority.ArpNdResponder.UplinkOtherAddress, resolve(fromUplink)));
             }
             // Admit any unicast MAC, because pods and external hosts address each other directly.
-            flows.Add(Flow(cookie, table, FlowPriority.ArpNdResponder.UplinkToOutside,
-                Family(v6).OfNetwork(network).EthDst(s_zeroMac, s_groupBit), Goto(PipelineTable.Conntrack)));
+            flows.Add(Flow(cookie, table, FlowPriority.ArpNdResponder.UplinkToExternal,
+                Family(v6).InNetwork(network).EthDst(s_zeroMac, s_groupBit), Goto(PipelineTable.Conntrack)));
         }
     }
 
     /// <summary>Drops packets from the LAN that spoof a pod's address, because policies identify pods by address.</summary>
-    private static void AddSources(ImmutableArray<Flow>.Builder flows, Cookie cookie, NetworkParameters network, Uplink uplink)
+    private static void AddSpoofGuard(ImmutableArray<Flow>.Builder flows, Cookie cookie, NetworkParameters network, Uplink uplink)
     {
-        foreach (var outside in uplink.Outside)
+        foreach (var external in uplink.ExternalCidrs)
         {
-            flows.Add(Flow(cookie, PipelineTable.ArpNdResponder, FlowPriority.ArpNdResponder.UplinkSourceOutside,
-                Match.Any.OfSource(PacketSource.Uplink).OfNetwork(network).From(outside).EthDst(s_zeroMac, s_groupBit), Goto(PipelineTable.Conntrack)));
+            flows.Add(Flow(cookie, PipelineTable.ArpNdResponder, FlowPriority.ArpNdResponder.UplinkExternalSource,
+                Match.Any.FromSource(PacketSource.Uplink).InNetwork(network).From(external).EthDst(s_zeroMac, s_groupBit), Goto(PipelineTable.Conntrack)));
         }
         foreach (var block in uplink.Blocks)
             flows.Add(DropSpoofed(cookie, network, block));
     }
 
     /// <summary>The matches for ARP or neighbor discovery packets.</summary>
-    private static Func<Match, Match>[] Resolution(bool v6) => v6
+    private static Func<Match, Match>[] ArpNdMatches(bool v6) => v6
         ? [m => m.Icmp6().IcmpV6Type(NdType.Solicitation), m => m.Icmp6().IcmpV6Type(NdType.Advertisement)]
         : [m => m.Arp()];
 
@@ -134,25 +134,25 @@ public static class UplinkFlows
     {
         const PipelineTable table = PipelineTable.Forward;
         FlowAction[] toUplink = [FlowAction.Load(RegisterLayout.OutPort, uplink.Port.Value), Goto(AfterForward)];
-        flows.Add(Flow(cookie, table, FlowPriority.Forward.UplinkNotLocal, Match.Any.OfSource(PacketSource.Uplink).OfNetwork(network)));
-        var fromPod = Match.Any.OfSource(PacketSource.Pod).OfNetwork(network);
-        foreach (var outside in uplink.Outside)
-            flows.Add(Flow(cookie, table, FlowPriority.Forward.UplinkOutsideInBlock, fromPod.To(outside), toUplink));
+        flows.Add(Flow(cookie, table, FlowPriority.Forward.UplinkNotLocal, Match.Any.FromSource(PacketSource.Uplink).InNetwork(network)));
+        var fromPod = Match.Any.FromSource(PacketSource.Pod).InNetwork(network);
+        foreach (var external in uplink.ExternalCidrs)
+            flows.Add(Flow(cookie, table, FlowPriority.Forward.UplinkExternalInBlock, fromPod.To(external), toUplink));
         // The virtual router answers for the whole block, also for addresses that no pod has now.
         foreach (var block in uplink.Blocks)
             flows.Add(Flow(cookie, table, FlowPriority.Forward.UplinkUnusedAddress, fromPod.To(block)));
         foreach (var v6 in Families(network))
-            flows.Add(Flow(cookie, table, FlowPriority.Forward.ToUplink, Family(v6).OfSource(PacketSource.Pod).OfNetwork(network), toUplink));
+            flows.Add(Flow(cookie, table, FlowPriority.Forward.ToUplink, Family(v6).FromSource(PacketSource.Pod).InNetwork(network), toUplink));
     }
 
     private static IEnumerable<bool> Families(NetworkParameters network) => network.ClusterCidrs.Select(c => c.IsV6).Distinct().Order();
 
-    private static Flow Answer(Cookie cookie, NetworkParameters network, Cidr block) =>
-        ArpNdResponder.Answer(cookie, FlowPriority.ArpNdResponder.UplinkPodAddress, Match.Any.OfSource(PacketSource.Pod).OfNetwork(network), network, block);
+    private static Flow ReplyFlow(Cookie cookie, NetworkParameters network, Cidr block) =>
+        ArpNdResponder.ReplyFlow(cookie, FlowPriority.ArpNdResponder.UplinkPodAddress, Match.Any.FromSource(PacketSource.Pod).InNetwork(network), network, block);
 
     private static Flow DropSpoofed(Cookie cookie, NetworkParameters network, Cidr block) =>
         Flow(cookie, PipelineTable.ArpNdResponder, FlowPriority.ArpNdResponder.UplinkSourceInBlock,
-            Match.Any.OfSource(PacketSource.Uplink).OfNetwork(network).From(block));
+            Match.Any.FromSource(PacketSource.Uplink).InNetwork(network).From(block));
 
     private static ActionList OutputTo(Uplink uplink) =>
         [FlowAction.Load(RegisterLayout.OutPort, uplink.Port.Value), Goto(PipelineTable.Output)];
@@ -168,7 +168,7 @@ public sealed record Uplink
     public required ushort? VlanId { get; init; }
 
     /// <summary>The addresses of the network's subnets that no pod can have.</summary>
-    public required ImmutableArray<Cidr> Outside { get; init; }
+    public required ImmutableArray<Cidr> ExternalCidrs { get; init; }
 
     /// <summary>The parts of the network's subnets that this node assigns to its pods.</summary>
     public required ImmutableArray<Cidr> Blocks { get; init; }

@@ -24,7 +24,7 @@ internal sealed class AuditTimer : IDisposable
         ITimer Start(TimeSpan period, Action reset) => time.CreateTimer(_ => loop.Post(_ => (reset + audit)(), null), null, period, period);
     }
 
-    public void FlowsChangedByOthers()
+    public void ScheduleEarlyAudit()
     {
         if (_isEarlyDue || _earlyAudits == MaxEarlyAudits)
             return;

@@ -11,8 +11,8 @@ namespace Fabric.Datapath.Reconcile;
 /// A flush scans the whole conntrack table, so it runs concurrently with the reconciler's passes. Requests that arrive meanwhile are batched into the
 /// next flush. Lives on the event loop.
 /// </remarks>
-/// <param name="ended">Called when a flush has ended, so that a pass begins the next one.</param>
-internal sealed class ConnectionCleanup(ISwitch ovs, FlowPlan plan, Action ended)
+/// <param name="onFlushed">Called when a flush has ended, so that a pass begins the next one.</param>
+internal sealed class ConnectionCleanup(ISwitch ovs, FlowPlan plan, Action onFlushed)
 {
     private readonly HashSet<(AttachmentId, int)> _flushed = [];
     private readonly List<CtFlush> _stale = [];
@@ -26,7 +26,7 @@ internal sealed class ConnectionCleanup(ISwitch ovs, FlowPlan plan, Action ended
     /// <summary>Begins a flush unless one is running.</summary>
     /// <param name="state">A state whose flows are on the bridge, so that no packet creates the connections again.</param>
     /// <exception cref="SwitchException">The last flush has failed. The next call repeats it.</exception>
-    public void Begin(BridgeEvent.BridgeConfigured bridge, NodeState state, CancellationToken cancellationToken)
+    public void StartFlush(BridgeEvent.BridgeConfigured bridge, NodeState state, CancellationToken cancellationToken)
     {
         if (_failure is { } failure)
         {
@@ -64,15 +64,15 @@ internal sealed class ConnectionCleanup(ISwitch ovs, FlowPlan plan, Action ended
             return;
         }
         _isRunning = false;
-        ended();
+        onFlushed();
     }
 
     private IEnumerable<ZonedAddress> AddressesOf(PortState port, BridgeEvent.BridgeConfigured bridge, NodeState state)
     {
         // A port whose network the node has left has no zone. Its connections were flushed before the node left.
-        if (state.ZoneOf(port, bridge) is not { } own)
+        if (state.ZoneOf(port, bridge) is not { } networkZone)
             return [];
-        int[] zones = [own, .. own == bridge.ConntrackZone ? plan.Sources.SelectMany(source => source.ConntrackZones) : []];
+        int[] zones = [networkZone, .. networkZone == bridge.ConntrackZone ? plan.Sources.SelectMany(source => source.ConntrackZones) : []];
         return zones.SelectMany(_ => port.Addresses, (zone, address) => new ZonedAddress((ushort)zone, address.Address));
     }
 

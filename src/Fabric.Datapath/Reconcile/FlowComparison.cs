@@ -18,9 +18,9 @@ public sealed record FlowComparison(
 
     public bool IsEqual => Foreign.IsEmpty && Missing.IsEmpty;
 
-    public static FlowComparison Of(ImmutableArray<Flow> actual, ImmutableArray<PlannedFlow> wanted)
+    public static FlowComparison Of(ImmutableArray<Flow> actual, ImmutableArray<PlannedFlow> desired)
     {
-        var byText = wanted.ToDictionary(f => f.Text.Id);
+        var byText = desired.ToDictionary(f => f.Text.Id);
         var installed = new HashSet<long>();
         var foreign = ImmutableArray.CreateBuilder<PlannedFlow>();
         foreach (var flow in actual)
@@ -31,7 +31,7 @@ public sealed record FlowComparison(
             else
                 foreign.Add(planned);
         }
-        var missing = wanted.Where(f => !installed.Contains(f.Text.Id)).ToImmutableArray();
+        var missing = desired.Where(f => !installed.Contains(f.Text.Id)).ToImmutableArray();
         var replaced = missing.Select(f => f.Flow.Key).ToHashSet();
         return new FlowComparison(
             foreign.ToImmutable(), missing, [.. foreign.Select(f => f.Flow).Where(f => !replaced.Contains(f.Key))]);

@@ -33,7 +33,7 @@ public sealed class FlowPlan(IEnumerable<IFlowSource> sources)
     private ImmutableSortedDictionary<NetworkName, NetworkEvent.NetworkJoined>? _networksSeen;
     private ImmutableSortedDictionary<PersistenceId, TunnelEvent.TunnelOpened>? _networkTunnelsSeen;
     private NetworkParameters? _network;
-    private (BridgeEvent.BridgeConfigured? Bridge, bool HasMeters) _started;
+    private (BridgeEvent.BridgeConfigured? Bridge, bool HasMeters) _lastReset;
 
     public ImmutableArray<IFlowSource> Sources { get; } = [.. sources];
 
@@ -45,17 +45,17 @@ public sealed class FlowPlan(IEnumerable<IFlowSource> sources)
     /// <summary>
     /// The ports whose flows must be removed while these parts are refused. Deletions succeed even in a full table, so this always isolates the pod.
     /// </summary>
-    internal IEnumerable<PersistenceId> BlockedBy(IEnumerable<RefusedPart> parts) =>
-        parts.SelectMany(part => RefusalSources.SelectMany(source => source.UnprotectedBy(part))).Distinct().Select(Port.Id);
+    internal IEnumerable<PersistenceId> PortsBlockedBy(IEnumerable<RefusedPart> parts) =>
+        parts.SelectMany(part => RefusalSources.SelectMany(source => source.UnprotectedAttachments(part))).Distinct().Select(Port.Id);
 
     internal bool IsFilter(PersistenceId owner) => RefusalSources.Any(source => source.IsFilter(owner));
 
     /// <summary>The desired flows by owner. An owner whose input is unchanged since the last call keeps the same array instance.</summary>
-    public Plan For(NodeState state)
+    public Plan Compute(NodeState state)
     {
         if (state.Bridge.Configured is not { } bridge)
             return Plan.Empty;
-        if (!ReferenceEquals(bridge, _started.Bridge) || HasMeters != _started.HasMeters || Sources.Any(source => source.IsOutdated(state)))
+        if (!ReferenceEquals(bridge, _lastReset.Bridge) || HasMeters != _lastReset.HasMeters || Sources.Any(source => source.IsOutdated(state)))
             Reset(bridge, state);
         if (!ReferenceEquals(state.Networks, _networksSeen))
             PlanNetworks(bridge, state.Networks);
@@ -73,7 +73,7 @@ public sealed class FlowPlan(IEnumerable<IFlowSource> sources)
     // Everything depends on the bridge's parameters.
     private void Reset(BridgeEvent.BridgeConfigured bridge, NodeState state)
     {
-        _started = (bridge, HasMeters);
+        _lastReset = (bridge, HasMeters);
         _network = NetworkOf(bridge);
         foreach (var source in Sources)
             source.Start(state, _network, HasMeters);
@@ -86,7 +86,7 @@ public sealed class FlowPlan(IEnumerable<IFlowSource> sources)
         _networksSeen = null;
         _networkTunnelsSeen = null;
         _plan = Plan.Empty.SetItem(
-            Fabric.Entities.Bridge.Id(bridge.Bridge), Planned([.. BridgeFlows.For(_network), .. GatewayFlows.For(_network)]));
+            Fabric.Entities.Bridge.Id(bridge.Bridge), ToPlannedFlows([.. BridgeFlows.For(_network), .. GatewayFlows.For(_network)]));
     }
 
     private void PlanNetworks(
@@ -97,9 +97,9 @@ public sealed class FlowPlan(IEnumerable<IFlowSource> sources)
         foreach (var joined in networks.Values.Where(n => !_networks.ContainsKey(n.Network)))
         {
             var owner = OwnerOf(joined.Network);
-            var parameters = NetworkOf(bridge, joined, CauseOf(owner));
+            var parameters = NetworkOf(bridge, joined, OwnerIdOf(owner));
             _networks[joined.Network] = (joined, parameters);
-            _plan = _plan.SetItem(owner, Planned(
+            _plan = _plan.SetItem(owner, ToPlannedFlows(
                 [.. BridgeFlows.ForExtraNetwork(parameters), .. RouterFlows.For(parameters), .. UplinkFlows.For(parameters), .. TransitFlows.For(parameters)]));
         }
         _networksSeen = networks;
@@ -129,12 +129,12 @@ public sealed class FlowPlan(IEnumerable<IFlowSource> sources)
         var plan = _plan.ToBuilder();
         foreach (var (peer, tunnel) in tunnels)
         {
-            if (_tunnels.TryGetValue(peer, out var known) && ReferenceEquals(known.Tunnel, tunnel))
+            if (_tunnels.TryGetValue(peer, out var cached) && ReferenceEquals(cached.Tunnel, tunnel))
                 continue;
             var owner = Tunnel.Id(peer);
             _tunnels[peer] = (tunnel, owner);
-            plan[owner] = Planned(PeerFlows.For(_network!,
-                new Peer { Vteps = tunnel.Vteps, PodCidrs = tunnel.PodCidrs, Key = tunnel.Key, VtepMacs = tunnel.VtepMacs, CauseSet = CauseOf(owner) }));
+            plan[owner] = ToPlannedFlows(PeerFlows.For(_network!,
+                new Peer { Vteps = tunnel.Vteps, PodCidrs = tunnel.PodCidrs, Key = tunnel.Key, VtepMacs = tunnel.VtepMacs, OwnerId = OwnerIdOf(owner) }));
         }
         if (_tunnels.Count > tunnels.Count)
         {
@@ -160,11 +160,11 @@ public sealed class FlowPlan(IEnumerable<IFlowSource> sources)
         foreach (var (owner, tunnel) in tunnels)
         {
             if (NetworkOf(tunnel) is not { } network
-                || _networkTunnels.TryGetValue(owner, out var known) && ReferenceEquals(known.Tunnel, tunnel) && known.Network == network)
+                || _networkTunnels.TryGetValue(owner, out var cached) && ReferenceEquals(cached.Tunnel, tunnel) && cached.Network == network)
                 continue;
             _networkTunnels[owner] = (tunnel, network);
-            var peer = new Peer { Vteps = tunnel.Vteps, PodCidrs = tunnel.PodCidrs, CauseSet = CauseOf(owner) };
-            plan[owner] = Planned(
+            var peer = new Peer { Vteps = tunnel.Vteps, PodCidrs = tunnel.PodCidrs, OwnerId = OwnerIdOf(owner) };
+            plan[owner] = ToPlannedFlows(
                 [.. PeerFlows.For(network, peer), .. UplinkFlows.ForPeer(network, peer), .. TransitFlows.ForPeer(network, peer, tunnel.Peer)]);
         }
         _plan = plan.ToImmutable();
@@ -180,20 +180,20 @@ public sealed class FlowPlan(IEnumerable<IFlowSource> sources)
             return null;
         if (_networks.Values.FirstOrDefault(n => n.Joined.IsRouted).Parameters is not { } routed)
             return null;
-        return routed with { Vni = vni, ClusterCidrs = [], RouterAddresses = [], Uplink = null, Transits = [], CauseSet = 0 };
+        return routed with { Vni = vni, ClusterCidrs = [], RouterAddresses = [], Uplink = null, TransitPods = [], OwnerId = 0 };
     }
 
     private void PlanPorts(ImmutableSortedDictionary<AttachmentId, PortState> ports)
     {
         var plan = _plan.ToBuilder();
-        var wanted = 0;
+        var desiredCount = 0;
         foreach (var (attachment, port) in ports)
         {
-            if (!port.IsWanted || NetworkOf(port) is not { } network)
+            if (!port.IsDesired || NetworkOf(port) is not { } network)
                 continue;
-            wanted++;
+            desiredCount++;
             // Once the addresses are known, the flows depend on the request alone.
-            if (_ports.TryGetValue(attachment, out var known) && ReferenceEquals(known.Request, port.Request))
+            if (_ports.TryGetValue(attachment, out var cached) && ReferenceEquals(cached.Request, port.Request))
                 continue;
             var owner = Port.Id(attachment);
             _ports[attachment] = (port.Request!, owner);
@@ -203,15 +203,15 @@ public sealed class FlowPlan(IEnumerable<IFlowSource> sources)
                 Mac = port.Request!.Mac,
                 Addresses = [.. port.Addresses.Select(a => a.Address)],
                 Meter = MeterReconciler.MeterOf(port)?.Id,
-                CauseSet = CauseOf(owner),
+                OwnerId = OwnerIdOf(owner),
             };
-            plan[owner] = Planned([.. PodFlows.For(network, pod), .. UplinkFlows.ForPod(network, pod), .. TransitFlows.ForPod(network, pod),
+            plan[owner] = ToPlannedFlows([.. PodFlows.For(network, pod), .. UplinkFlows.ForPod(network, pod), .. TransitFlows.ForPod(network, pod),
                 .. ReferenceEquals(network, _network) ? Sources.SelectMany(source => source.ForPod(network, pod)) : []]);
         }
-        if (_ports.Count > wanted)
+        if (_ports.Count > desiredCount)
         {
             foreach (var attachment in _ports.Keys.Where(
-                         a => !(ports.TryGetValue(a, out var port) && port.IsWanted && NetworkOf(port) is not null)).ToArray())
+                         a => !(ports.TryGetValue(a, out var port) && port.IsDesired && NetworkOf(port) is not null)).ToArray())
             {
                 _ports.Remove(attachment, out var removed);
                 plan.Remove(removed.Owner);
@@ -224,15 +224,15 @@ public sealed class FlowPlan(IEnumerable<IFlowSource> sources)
     private NetworkParameters? NetworkOf(PortState port) =>
         port.Request?.Virtual is { } v ? _networks.GetValueOrDefault(v.Network).Parameters : _network;
 
-    private static ImmutableArray<PlannedFlow> Planned(IEnumerable<Flow> flows) => [.. flows.Select(PlannedFlow.Of)];
+    private static ImmutableArray<PlannedFlow> ToPlannedFlows(IEnumerable<Flow> flows) => [.. flows.Select(PlannedFlow.Of)];
 
-    public static ulong CauseOf(PersistenceId id) => (ulong)CauseSet.Of(id).Id;
+    public static ulong OwnerIdOf(PersistenceId id) => (ulong)CookieCause.Of(id).Id;
 
     /// <summary>
     /// A virtual network's parameters. It shares only the tunnel port, the overlay's UDP port and this node's VTEPs with the default network.
     /// </summary>
     private static NetworkParameters NetworkOf(
-        BridgeEvent.BridgeConfigured bridge, NetworkEvent.NetworkJoined joined, ulong cause) => new()
+        BridgeEvent.BridgeConfigured bridge, NetworkEvent.NetworkJoined joined, ulong ownerId) => new()
     {
         VirtualMac = VirtualMac.Value,
         Vni = joined.Vni,
@@ -243,15 +243,15 @@ public sealed class FlowPlan(IEnumerable<IFlowSource> sources)
         LocalVteps = bridge.Vteps,
         TunnelEndpoints = TunnelPortSpec.EndpointsOf(bridge),
         SetsTunnelSource = bridge.SetsTunnelSource,
-        CauseSet = cause,
+        OwnerId = ownerId,
         IsRouted = joined.IsRouted,
-        Transits = joined.Transits ?? [],
+        TransitPods = joined.Transits ?? [],
         RouterAddresses = joined.IsRouted ? [.. joined.Subnets.Select(s => s.Gateway)] : [],
         Uplink = joined.Uplink is not { } uplink ? null : new Uplink
         {
             Port = uplink.OfPort,
             VlanId = uplink.VlanId,
-            Outside = [.. joined.Subnets.SelectMany(s => s.Excluded.Append(new Cidr(s.Gateway, s.Gateway.Width))).Distinct()],
+            ExternalCidrs = [.. joined.Subnets.SelectMany(s => s.Excluded.Append(new Cidr(s.Gateway, s.Gateway.Width))).Distinct()],
             Blocks = joined.Blocks,
         },
     };
@@ -273,6 +273,6 @@ public sealed class FlowPlan(IEnumerable<IFlowSource> sources)
         {
             Port = bridge.GatewayOfPort, Mac = bridge.GatewayMac, PodCidrs = bridge.PodCidrs,
         },
-        CauseSet = CauseOf(Fabric.Entities.Bridge.Id(bridge.Bridge)),
+        OwnerId = OwnerIdOf(Fabric.Entities.Bridge.Id(bridge.Bridge)),
     };
 }

@@ -8,7 +8,7 @@ namespace Fabric.Datapath.Reconcile;
 
 /// <summary>Programs the planned flows and groups, either incrementally or by comparing them with a dump of the bridge.</summary>
 internal sealed class FlowProgrammer(
-    ISwitch ovs, NodeFold fold, FlowPlan planner, ProgrammedGroups groups, ReconcileLog log, TimeProvider time, IReconcileObserver observer)
+    ISwitch ovs, NodeProjection projection, FlowPlan planner, ProgrammedGroups groups, ReconcileLog log, TimeProvider time, IReconcileObserver observer)
 {
     private readonly FlowSender _sender = new(ovs, planner);
     private readonly RefusedFlows _refused = new(planner);
@@ -18,19 +18,19 @@ internal sealed class FlowProgrammer(
     public ImmutableArray<FlowRefusal> Refusals { get; private set; } = [];
 
     /// <summary>Why Open vSwitch refused the attachment's flows, or null.</summary>
-    public string? RefusalOf(AttachmentId attachment) => FlowRefusal.Of(attachment, _refused.Parts, fold.State, planner);
+    public string? RefusalOf(AttachmentId attachment) => FlowRefusal.Of(attachment, _refused.Parts, projection.State, planner);
 
     public void RetryRefused() => _refused.RetryAll();
 
     /// <summary>Sends the difference between what is programmed and the plan, in one bundle.</summary>
-    public async Task ChangeAsync(BridgeEvent.BridgeConfigured bridge, NodeState state, CancellationToken cancellationToken)
+    public async Task ApplyChangesAsync(BridgeEvent.BridgeConfigured bridge, NodeState state, CancellationToken cancellationToken)
     {
-        var plan = planner.For(state);
-        var change = Programmed.ChangeTo(_refused.Without(plan));
-        var groupChanges = groups.ChangeTo(state, _refused.DueIn(plan));
+        var plan = planner.Compute(state);
+        var change = Programmed.Diff(_refused.ExcludeFrom(plan));
+        var groupChanges = groups.Diff(state, _refused.OwnersToRetry(plan));
         if (change.IsEmpty && groupChanges.Change.IsEmpty)
         {
-            NoteRefusals(plan, [], [], state);
+            RecordRefusals(plan, [], [], state);
             Programmed.Confirm(change);
             Confirm(state);
             return;
@@ -38,11 +38,11 @@ internal sealed class FlowProgrammer(
         var sent = time.GetUtcNow();
         // Look up the cause now: events that are applied while Open vSwitch works belong to later changes.
         var cause = log.CauseOf(change.Owners);
-        var (removed, added) = Programmed.ToSend(change);
+        var (removed, added) = Programmed.ToFlowMods(change);
         var refused = await _sender.SendAsync(removed, added, groupChanges, change.Plan, cancellationToken);
-        var onBridge = NoteRefusals(plan, refused, change.Removed, state);
+        var onBridge = RecordRefusals(plan, refused, change.Removed, state);
         if (!refused.IsEmpty)
-            change = Programmed.ChangeTo(onBridge);
+            change = Programmed.Diff(onBridge);
         Programmed.Confirm(change);
         Confirm(state);
         if (!change.IsEmpty)
@@ -52,42 +52,42 @@ internal sealed class FlowProgrammer(
     /// <summary>After a lost session, dumps the bridge and sends the difference from the plan in one bundle.</summary>
     public async Task ResyncAsync(BridgeEvent.BridgeConfigured bridge, NodeState state, string reason, CancellationToken cancellationToken)
     {
-        var plan = planner.For(state);
+        var plan = planner.Compute(state);
         var dump = await DumpAsync(state, cancellationToken);
         var comparison = FlowComparison.Of(dump.Flows, [.. plan.Values.SelectMany(f => f)]);
         var sent = time.GetUtcNow();
         var refused = comparison.IsEqual && dump.MissingGroups.Set.IsEmpty && dump.Learned.IsEmpty ? [] : await _sender.SendAsync(
             comparison.ToRemove, [.. comparison.Missing.Select(f => f.Flow), .. dump.Learned], dump.MissingGroups, plan, cancellationToken);
-        plan = NoteRefusals(plan, refused, comparison.Foreign, fold.State);
+        plan = RecordRefusals(plan, refused, comparison.Foreign, projection.State);
         if (!refused.IsEmpty)
             comparison = FlowComparison.Of(dump.Flows, [.. plan.Values.SelectMany(f => f)]);
         groups.Confirm(state);
-        await PruneAsync(bridge, dump, dump.MissingGroups, removes: true, cancellationToken);
+        await PruneAsync(bridge, dump, dump.MissingGroups, deleteGroups: true, cancellationToken);
         log.RecordResync(bridge, plan, Programmed.All, comparison, reason, sent);
         Programmed.Reset(plan);
     }
 
     /// <summary>Compares the bridge with what was programmed, because the plan may already be newer, and records the drift.</summary>
-    public async Task AuditAsync(BridgeEvent.BridgeConfigured bridge, bool repairs, CancellationToken cancellationToken)
+    public async Task AuditAsync(BridgeEvent.BridgeConfigured bridge, bool repairDrift, CancellationToken cancellationToken)
     {
         var dump = await DumpAsync(groups.State, cancellationToken);
         var comparison = FlowComparison.Of(dump.Flows, [.. Programmed.All]);
         var sent = time.GetUtcNow();
         // The groups of a refused owner are sent when it is tried again.
-        var missing = dump.MissingGroups with { Set = dump.MissingGroups.Set.RemoveAll(g => _refused.Has(g.Owner)) };
+        var missing = dump.MissingGroups with { Set = dump.MissingGroups.Set.RemoveAll(g => _refused.Contains(g.Owner)) };
         // If a repair is refused, the pass fails, and the resynchronization that follows isolates the refusal.
-        if (repairs && !(comparison.IsEqual && missing.Set.IsEmpty))
+        if (repairDrift && !(comparison.IsEqual && missing.Set.IsEmpty))
             await ovs.ChangeFlowsAsync(comparison.ToRemove, [.. comparison.Missing.Select(f => f.Flow), .. dump.Learned], missing.Change, cancellationToken);
         else if (!dump.Learned.IsEmpty)
             await ovs.ChangeFlowsAsync([], dump.Learned, GroupChange.None, cancellationToken);
-        await PruneAsync(bridge, dump, missing, repairs, cancellationToken);
-        log.RecordDrift(bridge, comparison, repairs ? sent : null);
+        await PruneAsync(bridge, dump, missing, repairDrift, cancellationToken);
+        log.RecordDrift(bridge, comparison, repairDrift ? sent : null);
     }
 
     private void Confirm(NodeState state)
     {
         groups.Confirm(state);
-        fold.Origins.ProgrammedThrough = state.Ordering;
+        projection.Origins.ProgrammedThrough = state.Ordering;
     }
 
     private async Task<Dump> DumpAsync(NodeState state, CancellationToken cancellationToken)
@@ -95,7 +95,7 @@ internal sealed class FlowProgrammer(
         var (missing, foreign) = await groups.CompareAsync(await ovs.DumpGroupsAsync(cancellationToken), state);
         ImmutableArray<uint> unplanned = [.. foreign.Select(g => g.Id)];
         List<Flow> flows = [.. await ovs.DumpFlowsAsync(null, cancellationToken)];
-        ImmutableArray<Flow> learned = [.. planner.Sources.SelectMany(source => source.Claim(flows, foreign, state))];
+        ImmutableArray<Flow> learned = [.. planner.Sources.SelectMany(source => source.ClaimUnplanned(flows, foreign, state))];
         return new Dump([.. flows], learned, missing, unplanned, foreign);
     }
 
@@ -103,26 +103,26 @@ internal sealed class FlowProgrammer(
     /// Deletes unplanned groups, and reports foreign groups and ports. It must run after the flows are repaired: deleting a group also deletes the
     /// flows that refer to it, including a planned flow that another program redirected to it.
     /// </summary>
-    private async Task PruneAsync(BridgeEvent.BridgeConfigured bridge, Dump dump, PlannedGroups replaced, bool removes, CancellationToken cancellationToken)
+    private async Task PruneAsync(BridgeEvent.BridgeConfigured bridge, Dump dump, PlannedGroups replaced, bool deleteGroups, CancellationToken cancellationToken)
     {
-        foreach (var group in removes ? dump.UnplannedGroups.Except(replaced.Set.Select(g => g.Group.Id)) : [])
+        foreach (var group in deleteGroups ? dump.UnplannedGroups.Except(replaced.Set.Select(g => g.Group.Id)) : [])
             await ovs.DeleteGroupAsync(group, cancellationToken);
-        log.RecordForeign(bridge, dump.ForeignGroups, removes, ovs.ForeignPorts);
+        log.RecordForeign(bridge, dump.ForeignGroups, deleteGroups, ovs.ForeignPorts);
     }
 
     /// <inheritdoc cref="RefusedFlows.Record"/>
-    private Plan NoteRefusals(Plan plan, ImmutableArray<RefusedPart> refused, ImmutableArray<PlannedFlow> before, NodeState state)
+    private Plan RecordRefusals(Plan plan, ImmutableArray<RefusedPart> refused, ImmutableArray<PlannedFlow> before, NodeState state)
     {
-        var known = _refused.Parts;
+        var previousParts = _refused.Parts;
         var onBridge = _refused.Record(plan, refused, before);
-        if (known == _refused.Parts)
+        if (previousParts == _refused.Parts)
             return onBridge;
-        var now = FlowRefusal.Of(_refused.Parts, state, planner);
-        foreach (var refusal in now.Except(Refusals))
+        var current = FlowRefusal.Of(_refused.Parts, state, planner);
+        foreach (var refusal in current.Except(Refusals))
             observer.FlowsRefused(refusal);
-        if (now.IsEmpty && !Refusals.IsEmpty)
-            observer.NoFlowsRefused();
-        Refusals = now;
+        if (current.IsEmpty && !Refusals.IsEmpty)
+            observer.RefusalsCleared();
+        Refusals = current;
         return onBridge;
     }
 

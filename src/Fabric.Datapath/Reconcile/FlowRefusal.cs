@@ -34,7 +34,7 @@ public sealed record FlowRefusal(string Kind, string? Namespace, string Name, st
         ];
         var filters = plan.RefusalSources.SelectMany(source => source.FiltersOf(attachment)).ToHashSet();
         return parts.FirstOrDefault(part => owners.Contains(part.Owner) || part.Flows.Any(f => filters.Contains(f.Flow.Key))
-                || plan.BlockedBy([part]).Contains(Port.Id(attachment))) is { } found
+                || plan.PortsBlockedBy([part]).Contains(Port.Id(attachment))) is { } found
             ? ObjectsOf(found, state, plan).FirstOrDefault(new FlowRefusal(found.Owner.Kind, null, found.Owner.Key, found.Reason)).ToString()
             : null;
     }
@@ -44,13 +44,13 @@ public sealed record FlowRefusal(string Kind, string? Namespace, string Name, st
         port?.Request?.Pod is { } pod ? [new FlowRefusal(Pod, pod.Namespace, pod.Name, reason)] : [];
 
     private static IEnumerable<FlowRefusal> BlockedPods(RefusedPart part, NodeState state, FlowPlan plan) =>
-        plan.RefusalSources.SelectMany(source => source.UnprotectedBy(part)).SelectMany(attachment =>
+        plan.RefusalSources.SelectMany(source => source.UnprotectedAttachments(part)).SelectMany(attachment =>
             OfPod(state.Ports.GetValueOrDefault(attachment), $"{part.Reason}; all traffic of the pod is blocked until it can be filtered"));
 
     private static IEnumerable<FlowRefusal> ObjectsOf(RefusedPart part, NodeState state, FlowPlan plan) => part.Owner.Kind switch
     {
         Port.PersistenceKind => OfPod(state.Ports.GetValueOrDefault(AttachmentId.Parse(part.Owner.Key)), part.Reason),
         FlowPlan.NetworkKind => [new FlowRefusal(Network, null, part.Owner.Key, part.Reason)],
-        _ => plan.RefusalSources.SelectMany(source => source.ObjectsOf(part, state)),
+        _ => plan.RefusalSources.SelectMany(source => source.AffectedObjects(part, state)),
     };
 }

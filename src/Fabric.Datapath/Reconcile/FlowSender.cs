@@ -20,13 +20,13 @@ internal sealed class FlowSender(ISwitch ovs, FlowPlan planner)
     {
         if (await TrySendAsync(removed, added, groups.Change, cancellationToken) is null)
             return [];
-        var rest = added.ToHashSet();
+        var unowned = added.ToHashSet();
         var refused = ImmutableArray.CreateBuilder<RefusedPart>();
-        var parts = PartsOf(plan, rest, groups).ToLookup(part => planner.IsFilter(part.Owner));
+        var parts = PartsOf(plan, unowned, groups).ToLookup(part => planner.IsFilter(part.Owner));
         // Send policy filters first, so that no pod forwards unfiltered traffic. They stay in one bundle unless one of them is refused.
         if (parts[true].Any())
             await SendOrSplitAsync([.. parts[true]], refused, cancellationToken);
-        var blocked = planner.BlockedBy(refused).ToHashSet();
+        var blocked = planner.PortsBlockedBy(refused).ToHashSet();
         // The previous version of a refused filter may allow more, so delete it too.
         if (refused.Count > 0)
         {
@@ -35,7 +35,7 @@ internal sealed class FlowSender(ISwitch ovs, FlowPlan planner)
         }
         foreach (var kind in parts[false].Where(part => !blocked.Contains(part.Owner)).GroupBy(part => part.Owner.Kind))
             await SendOrSplitAsync([.. kind], refused, cancellationToken);
-        await ovs.ChangeFlowsAsync(removed, [.. added.Where(rest.Contains)], new GroupChange([], groups.Deleted), cancellationToken);
+        await ovs.ChangeFlowsAsync(removed, [.. added.Where(unowned.Contains)], new GroupChange([], groups.Deleted), cancellationToken);
         return refused.ToImmutable();
     }
 

@@ -12,8 +12,8 @@ namespace Fabric.Datapath.Reconcile;
 /// Lives on the event loop. Also runs every minute, to restore deleted routes. State changes that do not affect the gateway, such as a new pod
 /// without host ports, cause no work.
 /// </remarks>
-public sealed class GatewayReconciler(IKernel kernel, NodeFold fold, Reconciler reconciler, ImmutableArray<Cidr> notMasqueraded,
-    ImmutableArray<Cidr> serviceCidrs, IEnumerable<HostFeature> features, TimeProvider time, ILogger<GatewayReconciler> log)
+public sealed class GatewayReconciler(IKernel kernel, NodeProjection projection, Reconciler reconciler, ImmutableArray<Cidr> noMasqueradeCidrs,
+    ImmutableArray<Cidr> serviceCidrs, IEnumerable<HostSetupFactory> features, TimeProvider time, ILogger<GatewayReconciler> log)
 {
     private static readonly TimeSpan ResyncInterval = TimeSpan.FromMinutes(1);
 
@@ -37,7 +37,7 @@ public sealed class GatewayReconciler(IKernel kernel, NodeFold fold, Reconciler 
     public string? Fault { get; private set; } = "not configured yet";
 
     /// <summary>A warning about foreign routes into the cluster CIDRs; null if there are none.</summary>
-    public string? ForeignRoutes { get; private set; }
+    public string? ForeignRoutesWarning { get; private set; }
 
     /// <summary>Called when the state has changed.</summary>
     public void Wake() => _wake.Set();
@@ -88,14 +88,14 @@ public sealed class GatewayReconciler(IKernel kernel, NodeFold fold, Reconciler 
         while (true)
         {
             var pause = ResyncInterval;
-            if (fold.State.Bridge.Configured is { } bridge && reconciler.IsInSync && !await PassAsync(bridge, cancellationToken))
+            if (projection.State.Bridge.Configured is { } bridge && reconciler.IsInSync && !await ReconcileAsync(bridge, cancellationToken))
                 pause = RetryDelay;
             await using var timer = time.CreateTimer(static self => ((GatewayReconciler)self!).Invalidate(), this, pause, Timeout.InfiniteTimeSpan);
             await _wake.WaitAsync(cancellationToken);
         }
     }
 
-    private async Task<bool> PassAsync(BridgeEvent.BridgeConfigured bridge, CancellationToken cancellationToken)
+    private async Task<bool> ReconcileAsync(BridgeEvent.BridgeConfigured bridge, CancellationToken cancellationToken)
     {
         var waiting = _waiting.ToArray();
         _waiting.Clear();
@@ -111,15 +111,15 @@ public sealed class GatewayReconciler(IKernel kernel, NodeFold fold, Reconciler 
     }
 
     private bool IsUpToDate(BridgeEvent.BridgeConfigured bridge) => _applied is { } applied
-        && ReferenceEquals(applied.Bridge, bridge) && ReferenceEquals(applied.Tunnels, fold.State.Tunnels)
-        && applied.Request.HostPorts.SequenceEqual(HostPorts()) && applied.Request.Features.SequenceEqual(Setups())
+        && ReferenceEquals(applied.Bridge, bridge) && ReferenceEquals(applied.Tunnels, projection.State.Tunnels)
+        && applied.Request.HostPorts.SequenceEqual(HostPorts()) && applied.Request.Features.SequenceEqual(FeatureSetups())
         && time.GetElapsedTime(applied.At) < ResyncInterval;
 
     private async Task<KernelException?> TryApplyAsync(BridgeEvent.BridgeConfigured bridge, CancellationToken cancellationToken)
     {
         var request = RequestFor(bridge);
         // Set this first, so that a call of Invalidate during the work is not overwritten.
-        _applied = (bridge, fold.State.Tunnels, request, time.GetTimestamp());
+        _applied = (bridge, projection.State.Tunnels, request, time.GetTimestamp());
         try
         {
             var result = await kernel.ConfigureGatewayAsync(request, cancellationToken);
@@ -145,30 +145,30 @@ public sealed class GatewayReconciler(IKernel kernel, NodeFold fold, Reconciler 
             : $"other programs' routes overlap pod addresses, and are left in place: {string.Join(", ", routes.Take(MaxListedRoutes))}"
                 + (routes.Length > MaxListedRoutes ? $" and {routes.Length - MaxListedRoutes} more" : "")
                 + "; this node does not reach Fabric's pods there: delete the routes if they are unused, or use another cluster CIDR";
-        if (warning is not null && warning != ForeignRoutes)
+        if (warning is not null && warning != ForeignRoutesWarning)
             log.LogWarning("{Problem}", warning);
-        else if (warning is null && ForeignRoutes is not null)
+        else if (warning is null && ForeignRoutesWarning is not null)
             log.LogInformation("no foreign route covers pod addresses any more");
-        ForeignRoutes = warning;
+        ForeignRoutesWarning = warning;
     }
 
     /// <summary>The host ports of all pods that forward or are about to.</summary>
     private ImmutableArray<PodHostPort> HostPorts()
     {
-        var ports = fold.State.Ports;
-        if (_hostPorts is not { } known || !ReferenceEquals(known.Ports, ports))
+        var ports = projection.State.Ports;
+        if (_hostPorts is not { } cached || !ReferenceEquals(cached.Ports, ports))
         {
-            _hostPorts = known = (ports,
+            _hostPorts = cached = (ports,
             [
                 .. from port in ports.Values
-                   where port is { IsWanted: true, IsOrphaned: false, Request.Virtual: null }
-                   from wanted in port.Request!.Runtime.HostPorts
+                   where port is { IsDesired: true, IsOrphaned: false, Request.Virtual: null }
+                   from hostPort in port.Request!.Runtime.HostPorts
                    from address in port.Addresses.Select(a => a.Address).DistinctBy(a => a.IsV6)
-                   where wanted.Serves(address.IsV6)
-                   select new PodHostPort(wanted, address),
+                   where hostPort.AppliesToFamily(address.IsV6)
+                   select new PodHostPort(hostPort, address),
             ]);
         }
-        return known.HostPorts;
+        return cached.HostPorts;
     }
 
     private GatewayRequest RequestFor(BridgeEvent.BridgeConfigured bridge) => new(
@@ -177,15 +177,15 @@ public sealed class GatewayReconciler(IKernel kernel, NodeFold fold, Reconciler 
         bridge.PodMtuBytes,
         bridge.PodCidrs,
         bridge.ClusterCidrs,
-        notMasqueraded,
+        noMasqueradeCidrs,
         bridge.Overlay,
         bridge.OverlayPort,
-        [.. bridge.Vteps.Concat(fold.State.Tunnels.Values.SelectMany(t => t.Vteps)).Distinct().Order()])
+        [.. bridge.Vteps.Concat(projection.State.Tunnels.Values.SelectMany(t => t.Vteps)).Distinct().Order()])
     {
         HostPorts = HostPorts(),
         ServiceCidrs = serviceCidrs,
-        Features = Setups(),
+        Features = FeatureSetups(),
     };
 
-    private ImmutableArray<IHostSetup> Setups() => [.. features.Select(feature => feature(fold.State))];
+    private ImmutableArray<IHostSetup> FeatureSetups() => [.. features.Select(feature => feature(projection.State))];
 }

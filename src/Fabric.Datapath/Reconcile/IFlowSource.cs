@@ -31,11 +31,11 @@ public interface IFlowSource
     IEnumerable<Meter> MetersOf(NodeState state) => [];
 
     /// <summary>The owners whose groups may differ between two states. Comparing with <see cref="NodeState.Initial"/> gives all groups.</summary>
-    IEnumerable<GroupUpdate> GroupsSince(NodeState before, NodeState now) => [];
+    IEnumerable<GroupUpdate> DiffGroups(NodeState before, NodeState now) => [];
 
     /// <summary>Removes the feature's learned flows and outdated groups from a dump of the bridge, so that they are not reported as drift.</summary>
     /// <returns>Learned flows to write again.</returns>
-    ImmutableArray<Flow> Claim(List<Flow> flows, List<GroupDescription> unplanned, NodeState state) => [];
+    ImmutableArray<Flow> ClaimUnplanned(List<Flow> flows, List<GroupDescription> unplanned, NodeState state) => [];
 
     /// <summary>Additional conntrack zones with connections of pods on the default network. They are flushed when a pod is detached.</summary>
     IEnumerable<int> ConntrackZones => [];
@@ -45,9 +45,9 @@ public interface IFlowSource
 public sealed record GroupUpdate(PersistenceId Owner, IEnumerable<GroupDescription> Before, IEnumerable<GroupDescription> After)
 {
     /// <summary>The connections to flush once the bridge has the change.</summary>
-    public IEnumerable<CtFlush> Stale { get; init; } = [];
+    public IEnumerable<CtFlush> StaleConnections { get; init; } = [];
 
-    /// <summary>Whether learned flows are outdated by the change, so that an audit must call <see cref="IFlowSource.Claim"/>.</summary>
+    /// <summary>Whether learned flows are outdated by the change, so that an audit must call <see cref="IFlowSource.ClaimUnplanned"/>.</summary>
     public bool NeedsAudit { get; init; }
 }
 
@@ -55,7 +55,7 @@ public sealed record GroupUpdate(PersistenceId Owner, IEnumerable<GroupDescripti
 public interface IRefusalSource
 {
     /// <summary>The objects that the flows were for; none if the flows are another feature's.</summary>
-    IEnumerable<FlowRefusal> ObjectsOf(RefusedPart part, NodeState state);
+    IEnumerable<FlowRefusal> AffectedObjects(RefusedPart part, NodeState state);
 
     /// <summary>Whether an owner's flows filter pods' traffic. After a refusal they are sent first, and each succeeds or fails individually.</summary>
     bool IsFilter(PersistenceId owner) => false;
@@ -64,5 +64,5 @@ public interface IRefusalSource
     IEnumerable<FlowKey> FiltersOf(AttachmentId attachment) => [];
 
     /// <summary>The attachments whose traffic would pass unfiltered without the flows, as of the last plan. They lose their own flows instead.</summary>
-    IEnumerable<AttachmentId> UnprotectedBy(RefusedPart part) => [];
+    IEnumerable<AttachmentId> UnprotectedAttachments(RefusedPart part) => [];
 }

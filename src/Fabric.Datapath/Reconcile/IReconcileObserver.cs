@@ -7,15 +7,15 @@ public interface IReconcileObserver
 {
     void SwitchLost(string reason);
 
-    void SwitchBack(int ports, int flows, TimeSpan outage);
+    void SwitchRecovered(int ports, int flows, TimeSpan outage);
 
-    void PassFailed(string operation, string message);
+    void ReconcileFailed(string operation, string message);
 
     /// <summary>Called once for a refusal, however often it is tried again.</summary>
     void FlowsRefused(FlowRefusal refusal);
 
     /// <summary>Called when the last refused flow has been accepted or is no longer wanted.</summary>
-    void NoFlowsRefused();
+    void RefusalsCleared();
 
     void DriftFound(int foreign, int missing, bool repaired);
 

@@ -12,7 +12,7 @@ namespace Fabric.Datapath.Reconcile;
 /// Lives on the event loop. Changes by a firewall's reload, by NetworkManager or by hand are repaired soon after the kernel reports them. An event of
 /// the port says what was found.
 /// </remarks>
-public sealed class LinkReconciler(IKernel kernel, NodeFold fold, IEntityHost host, TimeProvider time, ILogger<LinkReconciler> log)
+public sealed class LinkReconciler(IKernel kernel, NodeProjection projection, IEntityHost host, TimeProvider time, ILogger<LinkReconciler> log)
 {
     private static readonly TimeSpan ResyncInterval = TimeSpan.FromMinutes(1);
 
@@ -21,7 +21,7 @@ public sealed class LinkReconciler(IKernel kernel, NodeFold fold, IEntityHost ho
     private readonly AsyncSignal _wake = new();
 
     /// <summary>Attachments whose links the agent itself is changing. They briefly differ from the journal, and must not be repaired.</summary>
-    public ISet<AttachmentId> Changing { get; } = new HashSet<AttachmentId>();
+    public ISet<AttachmentId> UpdatesInProgress { get; } = new HashSet<AttachmentId>();
 
     /// <summary>Called when something in the node's network has changed.</summary>
     public void Wake() => _wake.Set();
@@ -39,7 +39,7 @@ public sealed class LinkReconciler(IKernel kernel, NodeFold fold, IEntityHost ho
         while (true)
         {
             var pause = ResyncInterval;
-            if (await RepairAsync(fold.State.Ports.Values, cancellationToken) is { } failure)
+            if (await RepairAsync(projection.State.Ports.Values, cancellationToken) is { } failure)
             {
                 log.LogWarning("the pods' veth pairs can't be checked or repaired; retrying: {Reason}", failure);
                 pause = RetryDelay;
@@ -52,14 +52,14 @@ public sealed class LinkReconciler(IKernel kernel, NodeFold fold, IEntityHost ho
     /// <returns>Null on success; else the error message.</returns>
     public async Task<string?> RepairAsync(IEnumerable<PortState> ports, CancellationToken cancellationToken)
     {
-        ImmutableArray<HostLinkRequest> wanted =
+        ImmutableArray<HostLinkRequest> desired =
         [
-            .. ports.Where(p => p is { Stage: PortStage.Ready, IsOrphaned: false } && !Changing.Contains(p.Request!.Attachment))
+            .. ports.Where(p => p is { Stage: PortStage.Ready, IsOrphaned: false } && !UpdatesInProgress.Contains(p.Request!.Attachment))
                 .Select(p => RequestFor(p.Request!, p.Ready!.HostIfIndex, MacOf(p))),
         ];
         try
         {
-            foreach (var repair in await kernel.RepairLinksAsync(wanted, cancellationToken))
+            foreach (var repair in await kernel.RepairLinksAsync(desired, cancellationToken))
             {
                 log.LogWarning("the host-side veth of {Attachment} was repaired: {Findings}", repair.Attachment, string.Join(", ", repair.Findings));
                 host.Tell(Port.Id(repair.Attachment), new Port.Command.LinkRepaired(repair.Findings), CorrelationId.None);

@@ -10,7 +10,7 @@ namespace Fabric.Datapath.Reconcile;
 /// else reports the new MAC.
 /// </summary>
 /// <remarks>Lives on the event loop. CHECK finds later changes.</remarks>
-public sealed class MacWatcher(IKernel kernel, IEntityHost host, TimeProvider time, IPlumberObserver observer)
+public sealed class MacWatcher(IKernel kernel, IEntityHost host, TimeProvider time, IPortDriverObserver observer)
 {
     /// <summary>Far longer than a plugin chain runs, but limited, because the watch keeps a deleted pod's namespace alive.</summary>
     private static readonly TimeSpan WatchDuration = TimeSpan.FromSeconds(10);

@@ -15,23 +15,23 @@ internal sealed class MeterReconciler(ISwitch ovs, FlowPlan plan)
     private ImmutableSortedDictionary<uint, Meter> _meters = ImmutableSortedDictionary<uint, Meter>.Empty;
 
     /// <summary>Whether the bridge must be read before the next change.</summary>
-    public bool MayDiffer { get; set; } = true;
+    public bool NeedsDump { get; set; } = true;
 
     /// <summary>The meter for a port's egress bandwidth limit; null if it has none.</summary>
-    public static Meter? MeterOf(PortState port) => port is { IsWanted: true, OfPort: { } number } && port.Request!.Runtime.Bandwidth?.Egress is { } limit
+    public static Meter? MeterOf(PortState port) => port is { IsDesired: true, OfPort: { } number } && port.Request!.Runtime.Bandwidth?.Egress is { } limit
         ? new Meter((uint)number.Value, (uint)(limit.BitsPerSecond / 1000), (uint)(limit.BurstBits / 1000))
         : null;
 
     public async Task SetAsync(NodeState state, CancellationToken cancellationToken)
     {
-        var wanted = WantedMeters(state);
+        var desired = DesiredMeters(state);
         // Most nodes have no meters, so skip the dump.
-        if (wanted.IsEmpty && _meters.IsEmpty)
+        if (desired.IsEmpty && _meters.IsEmpty)
             return;
-        if (MayDiffer)
+        if (NeedsDump)
             _meters = (await ovs.DumpMetersAsync(cancellationToken)).ToImmutableSortedDictionary(m => m.Id, m => m);
-        MayDiffer = false;
-        foreach (var meter in wanted.Where(m => _meters.GetValueOrDefault(m.Id) != m))
+        NeedsDump = false;
+        foreach (var meter in desired.Where(m => _meters.GetValueOrDefault(m.Id) != m))
         {
             try
             {
@@ -56,14 +56,14 @@ internal sealed class MeterReconciler(ISwitch ovs, FlowPlan plan)
     {
         if (_meters.IsEmpty)
             return;
-        foreach (var extra in _meters.Keys.Except(WantedMeters(state).Select(m => m.Id)).ToArray())
+        foreach (var extra in _meters.Keys.Except(DesiredMeters(state).Select(m => m.Id)).ToArray())
         {
             await ovs.DeleteMeterAsync(extra, cancellationToken);
             _meters = _meters.Remove(extra);
         }
     }
 
-    private ImmutableArray<Meter> WantedMeters(NodeState state) => [.. state.Ports.Values.Select(MeterOf).OfType<Meter>(), .. FeatureMeters(state)];
+    private ImmutableArray<Meter> DesiredMeters(NodeState state) => [.. state.Ports.Values.Select(MeterOf).OfType<Meter>(), .. FeatureMeters(state)];
 
     private IEnumerable<Meter> FeatureMeters(NodeState state) => plan.HasMeters ? plan.Sources.SelectMany(source => source.MetersOf(state)).Distinct() : [];
 }

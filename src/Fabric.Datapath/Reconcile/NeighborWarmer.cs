@@ -21,21 +21,21 @@ public sealed class NeighborWarmer(SolicitNeighbors solicit, Func<NodeState> sta
     private static readonly TimeSpan Interval = TimeSpan.FromMinutes(4);
 
     private readonly AsyncSignal _wake = new();
-    private HashSet<IpAddress> _warm = [];
-    private (object Tunnels, object NetworkTunnels, object? Bridge) _seen;
+    private HashSet<IpAddress> _resolved = [];
+    private (object Tunnels, object NetworkTunnels, object? Bridge) _lastInputs;
 
     /// <summary>Called when the node's state has changed.</summary>
     public void Wake()
     {
-        if (!ReferenceEquals(_seen.Tunnels, state().Tunnels) || !ReferenceEquals(_seen.NetworkTunnels, state().NetworkTunnels)
-            || !ReferenceEquals(_seen.Bridge, state().Bridge.Configured))
+        if (!ReferenceEquals(_lastInputs.Tunnels, state().Tunnels) || !ReferenceEquals(_lastInputs.NetworkTunnels, state().NetworkTunnels)
+            || !ReferenceEquals(_lastInputs.Bridge, state().Bridge.Configured))
             _wake.Set();
     }
 
     /// <summary>Resolves all peers again.</summary>
     public void Invalidate()
     {
-        _warm = [];
+        _resolved = [];
         _wake.Set();
     }
 
@@ -44,28 +44,28 @@ public sealed class NeighborWarmer(SolicitNeighbors solicit, Func<NodeState> sta
         while (true)
         {
             var began = time.GetTimestamp();
-            while (Interval - time.GetElapsedTime(began) is var left && left > TimeSpan.Zero)
+            while (Interval - time.GetElapsedTime(began) is var remaining && remaining > TimeSpan.Zero)
             {
                 await WarmAsync(state(), cancellationToken);
-                await _wake.WaitAsync(left + TimeSpan.FromMilliseconds(1), time, cancellationToken);
+                await _wake.WaitAsync(remaining + TimeSpan.FromMilliseconds(1), time, cancellationToken);
             }
-            _warm = [];
+            _resolved = [];
         }
     }
 
-    private async Task WarmAsync(NodeState now, CancellationToken cancellationToken)
+    private async Task WarmAsync(NodeState current, CancellationToken cancellationToken)
     {
-        _seen = (now.Tunnels, now.NetworkTunnels, now.Bridge.Configured);
-        if (now.Bridge.Configured is not { } bridge || DatapathTypes.IsKernel(bridge.DatapathType))
+        _lastInputs = (current.Tunnels, current.NetworkTunnels, current.Bridge.Configured);
+        if (current.Bridge.Configured is not { } bridge || DatapathTypes.IsKernel(bridge.DatapathType))
             return;
-        var vteps = now.Tunnels.Values.Concat(now.NetworkTunnels.Values).SelectMany(tunnel => tunnel.Vteps).Distinct().Take(MaxVteps + 1).ToHashSet();
+        var vteps = current.Tunnels.Values.Concat(current.NetworkTunnels.Values).SelectMany(tunnel => tunnel.Vteps).Distinct().Take(MaxVteps + 1).ToHashSet();
         if (vteps.Count > MaxVteps)
             return;
-        ImmutableArray<IpAddress> cold = [.. vteps.Except(_warm)];
-        _warm = vteps;
-        if (!cold.IsEmpty && await SolicitAsync(cold, cancellationToken) is [var first, ..] failures)
+        ImmutableArray<IpAddress> unresolved = [.. vteps.Except(_resolved)];
+        _resolved = vteps;
+        if (!unresolved.IsEmpty && await SolicitAsync(unresolved, cancellationToken) is [var first, ..] failures)
             log.LogWarning("the MACs of {Failed} of {Peers} peers can't be resolved, so a first packet to them may be lost: {Reason}",
-                failures.Length, cold.Length, first);
+                failures.Length, unresolved.Length, first);
     }
 
     private async Task<ImmutableArray<string>> SolicitAsync(ImmutableArray<IpAddress> vteps, CancellationToken cancellationToken)

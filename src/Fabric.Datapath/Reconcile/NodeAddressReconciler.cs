@@ -10,8 +10,8 @@ namespace Fabric.Datapath.Reconcile;
 
 /// <summary>Keeps the journal's list of the node's own addresses equal to the kernel's, because isolated pods reach the node at each of them.</summary>
 /// <remarks>Lives on the event loop.</remarks>
-/// <param name="read">As <see cref="Drivers.LocalAddresses.Read"/>; called on any thread.</param>
-public sealed class NodeAddressReconciler(Func<ImmutableArray<IpAddress>> read, NodeFold fold, IEntityHost host, TimeProvider time,
+/// <param name="readAddresses">As <see cref="Drivers.LocalAddresses.Read"/>; called on any thread.</param>
+public sealed class NodeAddressReconciler(Func<ImmutableArray<IpAddress>> readAddresses, NodeProjection projection, IEntityHost host, TimeProvider time,
     ILogger<NodeAddressReconciler> log)
 {
     private static readonly TimeSpan ResyncInterval = TimeSpan.FromMinutes(1);
@@ -25,8 +25,8 @@ public sealed class NodeAddressReconciler(Func<ImmutableArray<IpAddress>> read, 
 
     public async Task RunAsync(CancellationToken cancellationToken)
     {
-        object? seen = null;
-        fold.Changed += OnStateChanged;
+        object? lastBridge = null;
+        projection.Changed += OnStateChanged;
         try
         {
             while (true)
@@ -37,33 +37,33 @@ public sealed class NodeAddressReconciler(Func<ImmutableArray<IpAddress>> read, 
         }
         finally
         {
-            fold.Changed -= OnStateChanged;
+            projection.Changed -= OnStateChanged;
         }
 
         // The list is part of the bridge's configuration, so it can only be written once the bridge is configured.
         void OnStateChanged()
         {
-            if (!ReferenceEquals(seen, fold.State.Bridge.Configured))
+            if (!ReferenceEquals(lastBridge, projection.State.Bridge.Configured))
                 Wake();
-            seen = fold.State.Bridge.Configured;
+            lastBridge = projection.State.Bridge.Configured;
         }
     }
 
     private async Task ReconcileAsync(CancellationToken cancellationToken)
     {
-        if (fold.State.Bridge.Configured is not { } bridge)
+        if (projection.State.Bridge.Configured is not { } bridge)
             return;
         ImmutableArray<IpAddress> current;
         try
         {
-            current = await Task.Run(read, cancellationToken);
+            current = await Task.Run(readAddresses, cancellationToken);
         }
         catch (Exception e) when (e is NetlinkException or SystemCallException)
         {
             log.LogWarning("the node's addresses can't be read; using the previous list until the next retry: {Reason}", e.Message);
             return;
         }
-        ImmutableArray<IpAddress> extra = [.. current.Except(OwnAddresses.Of(bridge with { NodeAddresses = null })).Order()];
+        ImmutableArray<IpAddress> extra = [.. current.Except(LocalNodeAddresses.Of(bridge with { NodeAddresses = null })).Order()];
         if (extra.SequenceEqual(bridge.NodeAddresses ?? []))
             return;
         var answer = await host.AskAsync(

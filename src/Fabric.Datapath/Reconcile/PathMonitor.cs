@@ -9,30 +9,30 @@ namespace Fabric.Datapath.Reconcile;
 internal sealed class PathMonitor(ISwitch ovs, ReconcileLog log, IReconcileObserver observer, Action wake)
 {
     private readonly Dictionary<NodeName, bool> _pathIsUp = [];
-    private ImmutableSortedDictionary<NodeName, TunnelEvent.TunnelOpened>? _pathsFor;
+    private ImmutableSortedDictionary<NodeName, TunnelEvent.TunnelOpened>? _syncedTunnels;
 
     /// <summary>Runs after everything that pods wait for, because Open vSwitch takes long to add a port for each of a thousand peers.</summary>
-    public async Task WatchAsync(BridgeEvent.BridgeConfigured bridge, NodeState state, bool isEnabled, bool isDue, CancellationToken cancellationToken)
+    public async Task SyncSessionsAsync(BridgeEvent.BridgeConfigured bridge, NodeState state, bool isEnabled, bool force, CancellationToken cancellationToken)
     {
-        if (isEnabled ? !isDue && ReferenceEquals(_pathsFor, state.Tunnels) : ovs.Paths.IsEmpty)
+        if (isEnabled ? !force && ReferenceEquals(_syncedTunnels, state.Tunnels) : ovs.BfdSessions.IsEmpty)
             return;
-        var own = TunnelPortSpec.EndpointsOf(bridge);
-        if (await ovs.SyncBfdPortsAsync(isEnabled ? [.. PathsTo(state.Tunnels.Values, own)] : [], cancellationToken))
+        var localVteps = TunnelPortSpec.EndpointsOf(bridge);
+        if (await ovs.SyncBfdPortsAsync(isEnabled ? [.. PathsTo(state.Tunnels.Values, localVteps)] : [], cancellationToken))
         {
-            _pathsFor = state.Tunnels;
+            _syncedTunnels = state.Tunnels;
         }
         else
         {
             // Continue in the next pass, so that pending work for pods runs first.
-            _pathsFor = null;
+            _syncedTunnels = null;
             wake();
         }
     }
 
     /// <summary>For each peer, the VTEP pair that pod traffic uses (<see cref="Pipeline.PeerFlows"/>).</summary>
-    private static IEnumerable<BfdPath> PathsTo(IEnumerable<TunnelEvent.TunnelOpened> tunnels, ImmutableArray<IpAddress> own) =>
+    private static IEnumerable<BfdPath> PathsTo(IEnumerable<TunnelEvent.TunnelOpened> tunnels, ImmutableArray<IpAddress> localVteps) =>
         from tunnel in tunnels
-        let pair = (from vtep in tunnel.Vteps from local in own where local.IsV6 == vtep.IsV6 select (vtep, local)).Take(1).ToArray()
+        let pair = (from vtep in tunnel.Vteps from local in localVteps where local.IsV6 == vtep.IsV6 select (vtep, local)).Take(1).ToArray()
         where pair.Length == 1
         select new BfdPath(tunnel.Peer, pair[0].local, pair[0].vtep);
 
@@ -40,9 +40,9 @@ internal sealed class PathMonitor(ISwitch ovs, ReconcileLog log, IReconcileObser
     /// Reports paths that went down or came up again. A path that is up when it is first seen is not reported, so a restart of the agent reports
     /// nothing. A new path that is not up yet is not reported either.
     /// </summary>
-    public void Report()
+    public void ReportChanges()
     {
-        foreach (var path in ovs.Paths.Values)
+        foreach (var path in ovs.BfdSessions.Values)
         {
             if (!_pathIsUp.TryGetValue(path.Peer, out var wasUp))
             {
@@ -56,7 +56,7 @@ internal sealed class PathMonitor(ISwitch ovs, ReconcileLog log, IReconcileObser
             observer.PathChanged(path);
             log.Record(new NodeEvent.PeerPathChanged(path.Peer, state, path.Diagnostic));
         }
-        foreach (var gone in _pathIsUp.Keys.Where(p => !ovs.Paths.ContainsKey(p)).ToArray())
+        foreach (var gone in _pathIsUp.Keys.Where(p => !ovs.BfdSessions.ContainsKey(p)).ToArray())
             _pathIsUp.Remove(gone);
     }
 }

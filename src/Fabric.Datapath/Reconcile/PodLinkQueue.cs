@@ -11,7 +11,7 @@ namespace Fabric.Datapath.Reconcile;
 public sealed class PodLinkQueue(IKernel kernel, TimeProvider time)
 {
     private readonly Dictionary<AttachmentId, Task<PodLinkResult>> _attaching = [];
-    private readonly LinkBatches _batches = new(time);
+    private readonly LinkBatcher _batches = new(time);
 
     /// <param name="isInBurst">Whether other pods are being attached. A single pod does not wait for a batch.</param>
     public async Task<PodLinkResult> AttachAsync(PodLinkRequest link, Sandbox sandbox, bool isInBurst, CancellationToken cancellationToken)

@@ -8,8 +8,8 @@ namespace Fabric.Datapath.Reconcile;
 
 /// <summary>Adds and removes pods' ports for the <see cref="Reconciler"/>. Ports are added concurrently with its passes.</summary>
 /// <remarks>Lives on the event loop.</remarks>
-/// <param name="wanted">Gives the newest desired state.</param>
-internal sealed class PodPorts(ISwitch ovs, Func<NodeState> wanted, TimeProvider time)
+/// <param name="desired">Gives the newest desired state.</param>
+internal sealed class PodPorts(ISwitch ovs, Func<NodeState> desired, TimeProvider time)
 {
     /// <summary>The longest that a transaction waits for the links of other pods that are being attached.</summary>
     private static readonly TimeSpan MaxWaitForLinks = TimeSpan.FromMilliseconds(100);
@@ -26,7 +26,7 @@ internal sealed class PodPorts(ISwitch ovs, Func<NodeState> wanted, TimeProvider
 
     private Task _adding = Task.CompletedTask;
 
-    public void LinkAppeared(InterfaceName name)
+    public void OnLinkAdded(InterfaceName name)
     {
         _links.Add(name);
         _linksChanged.Set();
@@ -34,7 +34,7 @@ internal sealed class PodPorts(ISwitch ovs, Func<NodeState> wanted, TimeProvider
         _misnumbered.Remove(name);
     }
 
-    public void LinkVanished(InterfaceName name)
+    public void OnLinkRemoved(InterfaceName name)
     {
         _links.Remove(name);
         _refused.Remove(name);
@@ -77,15 +77,15 @@ internal sealed class PodPorts(ISwitch ovs, Func<NodeState> wanted, TimeProvider
     /// with a wrong OpenFlow number, which the next pass adds again.
     /// </summary>
     /// <remarks>On the kernel datapath, a new port gets the number of another one if that port's interface vanishes in the same moment.</remarks>
-    public async Task RemoveAsync(NodeState state, CancellationToken cancellationToken)
+    public async Task RemoveStaleAsync(NodeState state, CancellationToken cancellationToken)
     {
         // A port may have been added concurrently, for a state newer than this pass's.
-        var newest = wanted();
+        var newest = desired();
         var misnumbered = ovs.Ports.Values.Where(p => IsMisnumbered(p, newest) && _links.Contains(p.Name) && !IsReplacement(p)).ToList();
         foreach (var port in misnumbered)
             _misnumbered[port.Name] = port.InterfaceUuid;
         var extra = ovs.Ports.Values
-            .Where(p => p.Attachment is { } a && !IsWantedIn(state, a) && !IsWantedIn(newest, a))
+            .Where(p => p.Attachment is { } a && !IsDesiredIn(state, a) && !IsDesiredIn(newest, a))
             .Concat(misnumbered)
             .Select(p => p.Name)
             .ToImmutableArray();
@@ -97,11 +97,11 @@ internal sealed class PodPorts(ISwitch ovs, Func<NodeState> wanted, TimeProvider
     {
         var submitted = new HashSet<InterfaceName>();
         // Links that appear while a transaction is under way go into the next one together.
-        while (Missing(wanted(), submitted).Any())
+        while (MissingPorts(desired(), submitted).Any())
         {
             await WaitForOtherLinksAsync(cancellationToken);
-            var state = wanted();
-            ImmutableArray<DesiredPort> missing = [.. Missing(state, submitted).Select(p => new DesiredPort(
+            var state = desired();
+            ImmutableArray<DesiredPort> missing = [.. MissingPorts(state, submitted).Select(p => new DesiredPort(
                 p.Request!.HostInterface, p.Request.Attachment, p.OfPort!.Value, p.Request.Mac, p.Request.Pod, PortRecord.Of(p, state).Encode()))];
             if (missing.IsEmpty)
                 return;
@@ -117,24 +117,24 @@ internal sealed class PodPorts(ISwitch ovs, Func<NodeState> wanted, TimeProvider
         var began = time.GetTimestamp();
         while (!_timedOut.IsSupersetOf(PendingLinks()))
         {
-            if (MaxWaitForLinks - time.GetElapsedTime(began) is { Ticks: > 0 } left)
-                await _linksChanged.WaitAsync(left, time, cancellationToken);
+            if (MaxWaitForLinks - time.GetElapsedTime(began) is { Ticks: > 0 } remaining)
+                await _linksChanged.WaitAsync(remaining, time, cancellationToken);
             else
                 _timedOut = [.. PendingLinks()];
         }
     }
 
-    private IEnumerable<InterfaceName> PendingLinks() => wanted().Ports.Values
+    private IEnumerable<InterfaceName> PendingLinks() => desired().Ports.Values
         .Where(p => p is { Stage: PortStage.Plumbing, OfPort: not null }).Select(p => p.Request!.HostInterface).Where(name => !_links.Contains(name));
 
-    private IEnumerable<PortState> Missing(NodeState state, HashSet<InterfaceName> submitted) => state.Ports.Values
-        .Where(p => p.IsWanted && p.OfPort is not null && _links.Contains(p.Request!.HostInterface)
+    private IEnumerable<PortState> MissingPorts(NodeState state, HashSet<InterfaceName> submitted) => state.Ports.Values
+        .Where(p => p.IsDesired && p.OfPort is not null && _links.Contains(p.Request!.HostInterface)
             && !ovs.Ports.ContainsKey(p.Request.HostInterface) && !submitted.Contains(p.Request.HostInterface)
             && !_refused.ContainsKey(p.Request.HostInterface));
 
     private static bool IsMisnumbered(SwitchPort port, NodeState state) =>
-        port is { Attachment: { } attachment, OfPort: { } given }
-        && state.Ports.TryGetValue(attachment, out var wanted) && wanted is { IsWanted: true, OfPort: { } requested } && given != requested;
+        port is { Attachment: { } attachment, OfPort: { } actual }
+        && state.Ports.TryGetValue(attachment, out var desired) && desired is { IsDesired: true, OfPort: { } requested } && actual != requested;
 
-    private static bool IsWantedIn(NodeState state, AttachmentId attachment) => state.Ports.TryGetValue(attachment, out var port) && port.IsWanted;
+    private static bool IsDesiredIn(NodeState state, AttachmentId attachment) => state.Ports.TryGetValue(attachment, out var port) && port.IsDesired;
 }

@@ -16,20 +16,20 @@ public sealed class PrefixPlan<TPath>(string source, Func<Peer, TPath, Cidr, IEn
     where TPath : struct, IEquatable<TPath>
 {
     private readonly Dictionary<NodeName, PlannedPeer> _peers = [];
-    private (object? Prefixes, object? Tunnels, object? Paths) _seen;
+    private (object? Prefixes, object? Tunnels, object? Paths) _lastInputs;
 
     /// <param name="paths">The immutable input of <paramref name="pathOf"/>.</param>
     public Plan Update<TPaths>(Plan plan, NodeState state, TPaths paths, Func<TPaths, TunnelEvent.TunnelOpened, TPath> pathOf)
         where TPaths : class
     {
         var prefixes = state.Prefixes;
-        if (ReferenceEquals(_seen.Prefixes, prefixes) && ReferenceEquals(_seen.Tunnels, state.Tunnels) && ReferenceEquals(_seen.Paths, paths))
+        if (ReferenceEquals(_lastInputs.Prefixes, prefixes) && ReferenceEquals(_lastInputs.Tunnels, state.Tunnels) && ReferenceEquals(_lastInputs.Paths, paths))
             return plan;
-        _seen = (prefixes, state.Tunnels, paths);
+        _lastInputs = (prefixes, state.Tunnels, paths);
         foreach (var node in prefixes.Nodes.Union(_peers.Keys).ToList())
         {
-            if (state.Tunnels.GetValueOrDefault(node) is { Key: null } tunnel && prefixes.Of(node) is { IsEmpty: false } own)
-                plan = PlanPeer(plan, tunnel, pathOf(paths, tunnel), own);
+            if (state.Tunnels.GetValueOrDefault(node) is { Key: null } tunnel && prefixes.ForNode(node) is { IsEmpty: false } peerPrefixes)
+                plan = PlanPeer(plan, tunnel, pathOf(paths, tunnel), peerPrefixes);
             else if (_peers.Remove(node))
                 plan = plan.Remove(OwnerOf(node));
         }
@@ -41,12 +41,12 @@ public sealed class PrefixPlan<TPath>(string source, Func<Peer, TPath, Cidr, IEn
 
     private Plan PlanPeer(Plan plan, TunnelEvent.TunnelOpened tunnel, TPath path, ImmutableSortedSet<Cidr> prefixes)
     {
-        var known = _peers.GetValueOrDefault(tunnel.Peer) is { } last && ReferenceEquals(last.Tunnel, tunnel) && last.Path.Equals(path) ? last : null;
-        if (ReferenceEquals(known?.Prefixes, prefixes))
+        var cached = _peers.GetValueOrDefault(tunnel.Peer) is { } last && ReferenceEquals(last.Tunnel, tunnel) && last.Path.Equals(path) ? last : null;
+        if (ReferenceEquals(cached?.Prefixes, prefixes))
             return plan;
-        var peer = new Peer { Vteps = tunnel.Vteps, PodCidrs = tunnel.PodCidrs, CauseSet = FlowPlan.CauseOf(Tunnel.Id(tunnel.Peer)) };
+        var peer = new Peer { Vteps = tunnel.Vteps, PodCidrs = tunnel.PodCidrs, OwnerId = FlowPlan.OwnerIdOf(Tunnel.Id(tunnel.Peer)) };
         var flows = prefixes.ToDictionary(
-            prefix => prefix, prefix => known?.Flows.GetValueOrDefault(prefix) ?? [.. flowsOf(peer, path, prefix).Select(PlannedFlow.Of)]);
+            prefix => prefix, prefix => cached?.Flows.GetValueOrDefault(prefix) ?? [.. flowsOf(peer, path, prefix).Select(PlannedFlow.Of)]);
         _peers[tunnel.Peer] = new PlannedPeer(tunnel, path, prefixes, flows);
         return plan.SetItem(OwnerOf(tunnel.Peer), [.. prefixes.SelectMany(prefix => flows[prefix])]);
     }

@@ -19,7 +19,7 @@ public sealed class ProgrammedFlows
     public bool HasAny(PersistenceId owner) => _programmed.TryGetValue(owner, out var flows) && flows.Length > 0;
 
     /// <summary>The difference between the programmed flows and a plan. An unchanged plan or owner is detected by reference.</summary>
-    public FlowChange ChangeTo(Plan plan)
+    public FlowChange Diff(Plan plan)
     {
         if (ReferenceEquals(plan, _programmed))
             return new FlowChange([], [], [], plan);
@@ -80,7 +80,7 @@ public sealed class ProgrammedFlows
     /// OpenFlow deletes a flow by its key, regardless of its owner. So a key that is also added is not deleted: the addition replaces the flow. Two
     /// owners may also share a key, as when an address moves between peers. If one of them removes it, the other's flow is sent again instead.
     /// </remarks>
-    public (ImmutableArray<Flow> Removed, ImmutableArray<Flow> Added) ToSend(FlowChange change)
+    public (ImmutableArray<Flow> Removed, ImmutableArray<Flow> Added) ToFlowMods(FlowChange change)
     {
         var added = change.Added.Select(f => f.Flow).ToList();
         var replaced = added.Select(f => f.Key).ToHashSet();

@@ -9,8 +9,8 @@ namespace Fabric.Datapath.Reconcile;
 /// <summary>
 /// Tracks the bridge's OpenFlow groups by keeping the state that they were computed from. The groups themselves are neither cached nor journalled.
 /// </summary>
-/// <param name="audit">Requests an audit.</param>
-internal sealed class ProgrammedGroups(FlowPlan plan, ConnectionCleanup connections, Action audit)
+/// <param name="requestAudit">Requests an audit.</param>
+internal sealed class ProgrammedGroups(FlowPlan plan, ConnectionCleanup connections, Action requestAudit)
 {
     private const int BatchSize = 200;
 
@@ -19,16 +19,16 @@ internal sealed class ProgrammedGroups(FlowPlan plan, ConnectionCleanup connecti
 
     /// <summary>The group changes needed to reach a state.</summary>
     /// <param name="retried">Owners that were refused, whose groups may be missing.</param>
-    public PlannedGroups ChangeTo(NodeState state, ImmutableArray<PersistenceId> retried)
+    public PlannedGroups Diff(NodeState state, ImmutableArray<PersistenceId> retried)
     {
-        List<(PersistenceId, GroupDescription)> set = [.. retried.IsEmpty ? [] : All(state, retried.ToHashSet().Contains)];
+        List<(PersistenceId, GroupDescription)> set = [.. retried.IsEmpty ? [] : DesiredGroups(state, retried.ToHashSet().Contains)];
         var deleted = new List<uint>();
-        foreach (var update in Between(State, state))
+        foreach (var update in UpdatesBetween(State, state))
         {
             var before = update.Before.ToDictionary(g => g.Id);
             foreach (var group in update.After)
             {
-                if (!before.Remove(group.Id, out var known) || !known.Equals(group))
+                if (!before.Remove(group.Id, out var existing) || !existing.Equals(group))
                     set.Add((update.Owner, group));
             }
             deleted.AddRange(before.Keys);
@@ -39,11 +39,11 @@ internal sealed class ProgrammedGroups(FlowPlan plan, ConnectionCleanup connecti
     /// <summary>Notes that the bridge has the groups of a state.</summary>
     public void Confirm(NodeState state)
     {
-        foreach (var update in Between(State, state))
+        foreach (var update in UpdatesBetween(State, state))
         {
-            connections.Add(update.Stale);
+            connections.Add(update.StaleConnections);
             if (update.NeedsAudit)
-                audit();
+                requestAudit();
         }
         State = state;
     }
@@ -55,12 +55,12 @@ internal sealed class ProgrammedGroups(FlowPlan plan, ConnectionCleanup connecti
         var installed = actual.ToDictionary(g => g.Id);
         var missing = new List<(PersistenceId, GroupDescription)>();
         var compared = 0;
-        foreach (var (owner, group) in All(state, _ => true))
+        foreach (var (owner, group) in DesiredGroups(state, _ => true))
         {
             // There may be tens of thousands of groups, so yield to other work on the event loop.
             if (++compared % BatchSize == 0)
                 await Task.Yield();
-            if (installed.TryGetValue(group.Id, out var known) && known.Equals(group))
+            if (installed.TryGetValue(group.Id, out var existing) && existing.Equals(group))
                 installed.Remove(group.Id);
             else
                 missing.Add((owner, group));
@@ -68,10 +68,10 @@ internal sealed class ProgrammedGroups(FlowPlan plan, ConnectionCleanup connecti
         return (new PlannedGroups([.. missing], []), [.. installed.Values]);
     }
 
-    private IEnumerable<(PersistenceId Owner, GroupDescription Group)> All(NodeState state, Func<PersistenceId, bool> includes) =>
-        Between(NodeState.Initial, state).Where(update => includes(update.Owner)).SelectMany(update => update.After, (update, group) => (update.Owner, group));
+    private IEnumerable<(PersistenceId Owner, GroupDescription Group)> DesiredGroups(NodeState state, Func<PersistenceId, bool> includes) =>
+        UpdatesBetween(NodeState.Initial, state).Where(update => includes(update.Owner)).SelectMany(update => update.After, (update, group) => (update.Owner, group));
 
-    private IEnumerable<GroupUpdate> Between(NodeState before, NodeState now) => plan.Sources.SelectMany(source => source.GroupsSince(before, now));
+    private IEnumerable<GroupUpdate> UpdatesBetween(NodeState before, NodeState now) => plan.Sources.SelectMany(source => source.DiffGroups(before, now));
 }
 
 /// <summary>A change of groups, with the owner of each group that is set.</summary>

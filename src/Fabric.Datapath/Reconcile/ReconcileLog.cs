@@ -9,7 +9,7 @@ namespace Fabric.Datapath.Reconcile;
 /// <summary>Records in the journal what the reconciler has found and done, each change of flows with its cause.</summary>
 /// <param name="detachedEarly">The correlation ids of the DELs that are not journalled yet.</param>
 internal sealed class ReconcileLog(
-    NodeFold fold, IEntityHost host, IReadOnlyDictionary<AttachmentId, CorrelationId> detachedEarly, TimeProvider time, IReconcileObserver observer)
+    NodeProjection projection, IEntityHost host, IReadOnlyDictionary<AttachmentId, CorrelationId> detachedEarly, TimeProvider time, IReconcileObserver observer)
 {
     private const int MaxListedGroups = 20;
 
@@ -51,14 +51,14 @@ internal sealed class ReconcileLog(
     /// Records a history gap, from the previous agent's last event to this agent's first dump, if the bridge's flows differ from the journal's. The
     /// previous agent may have been killed or unable to write, or another program may have changed flows or restarted Open vSwitch.
     /// </summary>
-    private void RecordHistoryGap(ImmutableArray<PlannedFlow> wanted, FlowComparison comparison, DateTimeOffset now)
+    private void RecordHistoryGap(ImmutableArray<PlannedFlow> desired, FlowComparison comparison, DateTimeOffset now)
     {
-        if (fold.PreviousRunEnd is not { } last)
+        if (projection.PreviousRunEnd is not { } last)
             return;
-        var recorded = fold.State.Flows.Programmed;
-        if (fold.State.Drift is { } drift)
+        var recorded = projection.State.Flows.Programmed;
+        if (projection.State.Drift is { } drift)
             recorded = recorded.Except(IdsOf(drift.Found.Missing)).Union(IdsOf(drift.Found.Found));
-        var installed = wanted.Except(comparison.Missing).Concat(comparison.Foreign).Select(f => f.Text.Id).ToImmutableSortedSet();
+        var installed = desired.Except(comparison.Missing).Concat(comparison.Foreign).Select(f => f.Text.Id).ToImmutableSortedSet();
         if (!installed.SetEquals(recorded))
             Record(new NodeEvent.HistoryMissing(last - MaxRecordDelay, now, "the flows changed while no agent recorded them"));
     }
@@ -75,7 +75,7 @@ internal sealed class ReconcileLog(
         if (isNew)
             observer.DriftFound(comparison.Foreign.Length, comparison.Missing.Length, repairedAt is not null);
         // Also record if the journal disagrees about whether there is drift, because an earlier event may have been lost.
-        if (isNew || comparison.IsEqual != fold.State.Drift is null)
+        if (isNew || comparison.IsEqual != projection.State.Drift is null)
             Record(bridge, comparison.ToDrift(repairedAt), EventCause.None);
     }
 
@@ -90,31 +90,31 @@ internal sealed class ReconcileLog(
     public void RecordResync(
         BridgeEvent.BridgeConfigured bridge, Plan plan, IEnumerable<PlannedFlow> before, FlowComparison comparison, string reason, DateTimeOffset sent)
     {
-        ImmutableArray<PlannedFlow> wanted = [.. plan.Values.SelectMany(f => f)];
+        ImmutableArray<PlannedFlow> desired = [.. plan.Values.SelectMany(f => f)];
         if (!_hasRecorded)
-            RecordHistoryGap(wanted, comparison, sent);
-        var recorded = _hasRecorded ? before.Select(f => f.Text.Id).ToImmutableSortedSet() : fold.State.Flows.Programmed;
+            RecordHistoryGap(desired, comparison, sent);
+        var recorded = _hasRecorded ? before.Select(f => f.Text.Id).ToImmutableSortedSet() : projection.State.Flows.Programmed;
         var cause = CauseOfResync(plan, recorded, comparison);
         _hasRecorded = true;
-        var now = wanted.Select(f => f.Text.Id).ToImmutableSortedSet();
+        var desiredIds = desired.Select(f => f.Text.Id).ToImmutableSortedSet();
         var foreign = comparison.Foreign.Where(f => !recorded.Contains(f.Text.Id)).ToImmutableArray();
         _lastDrift = "";
         // Record this even if nothing was foreign: drift that an audit had found and left is gone now.
-        if (foreign.Length > 0 || fold.State.Drift is not null)
+        if (foreign.Length > 0 || projection.State.Drift is not null)
             Record(bridge, (comparison with { Foreign = foreign, Missing = [] }).ToDrift(sent), EventCause.None);
-        if (recorded.SetEquals(now))
+        if (recorded.SetEquals(desiredIds))
         {
             if (!comparison.Missing.IsEmpty)
             {
-                Record(bridge, new FlowEvent.FlowsReprogrammed(comparison.Missing.Length, FlowComparison.Digest(now), reason, sent,
-                    time.GetUtcNow()), fold.Origins.Interruption);
+                Record(bridge, new FlowEvent.FlowsReprogrammed(comparison.Missing.Length, FlowComparison.Digest(desiredIds), reason, sent,
+                    time.GetUtcNow()), projection.Origins.ResyncCause);
             }
             return;
         }
-        var added = now.Except(recorded);
-        Record(bridge, new FlowEvent.FlowsChanged([.. recorded.Except(now)], [.. added], reason, sent, time.GetUtcNow())
+        var added = desiredIds.Except(recorded);
+        Record(bridge, new FlowEvent.FlowsChanged([.. recorded.Except(desiredIds)], [.. added], reason, sent, time.GetUtcNow())
         {
-            Texts = [.. wanted.Where(f => added.Contains(f.Text.Id)).Select(f => (f.Text.Id, f.Text.Text))],
+            Texts = [.. desired.Where(f => added.Contains(f.Text.Id)).Select(f => (f.Text.Id, f.Text.Text))],
         }, cause);
     }
 
@@ -122,15 +122,15 @@ internal sealed class ReconcileLog(
     private EventCause CauseOfResync(Plan plan, ImmutableSortedSet<long> recorded, FlowComparison comparison)
     {
         var added = plan.Where(o => o.Value.Any(f => !recorded.Contains(f.Text.Id))).Select(o => o.Key);
-        var removed = fold.Origins.OwnersOf(comparison.Foreign.Where(f => recorded.Contains(f.Text.Id)).Select(f => f.Flow.Cookie));
-        return fold.Origins.Of([.. added.Concat(removed)]);
+        var removed = projection.Origins.OwnersOf(comparison.Foreign.Where(f => recorded.Contains(f.Text.Id)).Select(f => f.Flow.Cookie));
+        return projection.Origins.CauseOf([.. added.Concat(removed)]);
     }
 
     /// <summary>The cause of a change of flows. A detachment that the journal does not have yet has only its request as cause.</summary>
     public EventCause CauseOf(ImmutableArray<PersistenceId> owners) =>
         owners is [{ Kind: Port.PersistenceKind } port, ..] && detachedEarly.TryGetValue(AttachmentId.Parse(port.Key), out var request)
             ? new EventCause(request, null)
-            : fold.Origins.Of(owners);
+            : projection.Origins.CauseOf(owners);
 
     private static string Reason(FlowChange change) =>
         change.Owners.Length <= 3 ? string.Join(", ", change.Owners) : $"{change.Owners[0]} and {change.Owners.Length - 1} others";
@@ -140,7 +140,7 @@ internal sealed class ReconcileLog(
 
     public void Record(NodeEvent e)
     {
-        if (fold.State.Agent is { } agent)
-            host.Tell(NodeLife.Id(agent.Node), new NodeLife.Record(e), CorrelationId.None);
+        if (projection.State.Agent is { } agent)
+            host.Tell(AgentLifecycle.Id(agent.Node), new AgentLifecycle.Record(e), CorrelationId.None);
     }
 }

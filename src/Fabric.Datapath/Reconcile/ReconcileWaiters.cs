@@ -6,7 +6,7 @@ using Fabric.Messages;
 namespace Fabric.Datapath.Reconcile;
 
 /// <summary>Tracks the callers that wait for an attachment to forward, for its removal, or for an audit (a check of the bridge's flows for drift).</summary>
-internal sealed class ReconcileWaiters(NodeFold fold, ISwitch ovs, Reconciler reconciler)
+internal sealed class ReconcileWaiters(NodeProjection projection, ISwitch ovs, Reconciler reconciler)
 {
     private enum Until
     {
@@ -29,13 +29,13 @@ internal sealed class ReconcileWaiters(NodeFold fold, ISwitch ovs, Reconciler re
     }
 
     /// <summary>Assigns all pending audit requests to the pass that is starting. If it fails, the next pass completes them.</summary>
-    public void AuditBegins()
+    public void OnAuditStarted()
     {
         _runningAudits.AddRange(_pendingAudits);
         _pendingAudits.Clear();
     }
 
-    public void AuditDone()
+    public void OnAuditCompleted()
     {
         foreach (var audit in _runningAudits)
             audit.TrySetResult();
@@ -52,29 +52,29 @@ internal sealed class ReconcileWaiters(NodeFold fold, ISwitch ovs, Reconciler re
         AddAsync(attachment, Until.Gone, cancellationToken);
 
     /// <summary>Ends every waiter whose condition holds, or can't hold any more.</summary>
-    public void Settle() => _waiters.RemoveAll(IsSettled);
+    public void CompleteReady() => _waiters.RemoveAll(TryComplete);
 
     private Task<SwitchPort?> AddAsync(AttachmentId attachment, Until until, CancellationToken cancellationToken)
     {
         var waiter = new Waiter(attachment, until, new(TaskCreationOptions.RunContinuationsAsynchronously));
-        if (!IsSettled(waiter))
+        if (!TryComplete(waiter))
             _waiters.Add(waiter);
         reconciler.Wake();
         return waiter.Completion.OrCancelledAsync(cancellationToken);
     }
 
-    private bool IsSettled(Waiter waiter)
+    private bool TryComplete(Waiter waiter)
     {
         // The wait was cancelled.
         if (waiter.Completion.Task.IsCompleted)
             return true;
-        var port = fold.State.Ports.GetValueOrDefault(waiter.Attachment, PortState.Absent);
-        return waiter.Until == Until.Forwarding ? IsForwarding(waiter, port) : IsGone(waiter, port);
+        var port = projection.State.Ports.GetValueOrDefault(waiter.Attachment, PortState.Absent);
+        return waiter.Until == Until.Forwarding ? TryCompleteForwarding(waiter, port) : TryCompleteRemoval(waiter, port);
     }
 
-    private bool IsForwarding(Waiter waiter, PortState port)
+    private bool TryCompleteForwarding(Waiter waiter, PortState port)
     {
-        if (!port.IsWanted || reconciler.IsDetachedEarly(waiter.Attachment))
+        if (!port.IsDesired || reconciler.IsDetachedEarly(waiter.Attachment))
             return waiter.Completion.TrySetCanceled();
         if (reconciler.RefusalOf(port.Request!.HostInterface) is { } refusal)
         {
@@ -95,9 +95,9 @@ internal sealed class ReconcileWaiters(NodeFold fold, ISwitch ovs, Reconciler re
             $"Open vSwitch gave it ofport {ofPort} instead of {port.OfPort}, which another port has", isTransient: false));
     }
 
-    private bool IsGone(Waiter waiter, PortState port)
+    private bool TryCompleteRemoval(Waiter waiter, PortState port)
     {
-        if (port.IsWanted && !reconciler.IsDetachedEarly(waiter.Attachment))
+        if (port.IsDesired && !reconciler.IsDetachedEarly(waiter.Attachment))
             return waiter.Completion.TrySetCanceled();
         var gone = reconciler.IsInSync
             && !reconciler.Programmed.HasAny(Port.Id(waiter.Attachment))

@@ -17,7 +17,7 @@ namespace Fabric.Datapath.Reconcile;
 public sealed class Reconciler
 {
     private readonly ISwitch _switch;
-    private readonly NodeFold _fold;
+    private readonly NodeProjection _projection;
     private readonly FlowPlan _plan;
     private readonly TimeProvider _time;
     private readonly IReconcileObserver _observer;
@@ -36,24 +36,24 @@ public sealed class Reconciler
     private int _gatewayMtuBytes;
     private bool _auditDue;
     private bool _stopping;
-    private CancellationToken _running;
+    private CancellationToken _stoppingToken;
     private long _lostAt;
     private string _lossReason = "the agent was not connected yet";
 
-    public Reconciler(ISwitch ovs, NodeFold fold, FlowPlan plan, IEntityHost host, TimeProvider time, IReconcileObserver observer)
+    public Reconciler(ISwitch ovs, NodeProjection projection, FlowPlan plan, IEntityHost host, TimeProvider time, IReconcileObserver observer)
     {
         _switch = ovs;
-        _fold = fold;
+        _projection = projection;
         _plan = plan;
         _time = time;
         _observer = observer;
         _lostAt = time.GetTimestamp();
-        _waiters = new ReconcileWaiters(fold, ovs, this);
+        _waiters = new ReconcileWaiters(projection, ovs, this);
         _outageTimeout = new OvsOutageTimeout(time, Loop);
         _ports = new PodPorts(ovs, DesiredState, time);
         _connections = new ConnectionCleanup(ovs, plan, OnFlushed);
-        _log = new ReconcileLog(fold, host, _detachedEarly, time, observer);
-        _flows = new FlowProgrammer(ovs, fold, plan, new ProgrammedGroups(plan, _connections, AuditNow), _log, time, observer);
+        _log = new ReconcileLog(projection, host, _detachedEarly, time, observer);
+        _flows = new FlowProgrammer(ovs, projection, plan, new ProgrammedGroups(plan, _connections, AuditNow), _log, time, observer);
         _meters = new MeterReconciler(ovs, plan);
         _paths = new PathMonitor(ovs, _log, observer, Wake);
         ovs.Changed = OnSwitchChanged;
@@ -68,10 +68,10 @@ public sealed class Reconciler
     public event Action? Reconciled;
 
     /// <summary>Whether Open vSwitch is connected and has been resynchronized in this session.</summary>
-    public bool IsInSync => _switch is { IsConnected: true, BridgeFault: null } && !_needsResync;
+    public bool IsInSync => _switch is { IsConnected: true, BridgeDrift: null } && !_needsResync;
 
     /// <summary>Why the bridge may not forward; null while <see cref="IsInSync"/>.</summary>
-    public string? Outage => IsInSync ? null : $"Open vSwitch does not answer, or is not in sync yet{(Fault is null ? "" : $": {Fault}")}";
+    public string? OutageReason => IsInSync ? null : $"Open vSwitch does not answer, or is not in sync yet{(Fault is null ? "" : $": {Fault}")}";
 
     /// <summary>Why the last pass failed; null while <see cref="IsInSync"/>, and before the first failure.</summary>
     public string? Fault { get; private set; }
@@ -97,16 +97,16 @@ public sealed class Reconciler
     public void Wake() => _wake.Set();
 
     /// <summary>Called when the host's end of an attachment exists, so that its port can be added.</summary>
-    public void LinkAppeared(InterfaceName name)
+    public void OnLinkAdded(InterfaceName name)
     {
-        _ports.LinkAppeared(name);
+        _ports.OnLinkAdded(name);
         // Don't leave this to the next pass: Open vSwitch takes longest for a port, and a bundle may be under way now.
         if (IsInSync)
-            _ports.StartAdding(_running);
+            _ports.StartAdding(_stoppingToken);
         Wake();
     }
 
-    public void LinkVanished(InterfaceName name) => _ports.LinkVanished(name);
+    public void OnLinkRemoved(InterfaceName name) => _ports.OnLinkRemoved(name);
 
     /// <summary>Removes an attachment from the desired state before the detachment is journalled, because a DEL does not wait for the disk.</summary>
     /// <param name="correlation">The correlation id of the DEL.</param>
@@ -117,7 +117,7 @@ public sealed class Reconciler
     }
 
     /// <summary>Called when the journal has the detachment.</summary>
-    public void DetachmentJournalled(AttachmentId attachment) => _detachedEarly.Remove(attachment);
+    public void OnDetachJournalled(AttachmentId attachment) => _detachedEarly.Remove(attachment);
 
     internal bool IsDetachedEarly(AttachmentId attachment) => _detachedEarly.ContainsKey(attachment);
 
@@ -132,7 +132,7 @@ public sealed class Reconciler
 
     /// <summary>Whether the connections of a detaching attachment's addresses have been flushed.</summary>
     internal bool HasFlushed(AttachmentId attachment) =>
-        !_fold.State.Ports.TryGetValue(attachment, out var port) || port.Stage != PortStage.Unplumbing && !IsDetachedEarly(attachment)
+        !_projection.State.Ports.TryGetValue(attachment, out var port) || port.Stage != PortStage.Unplumbing && !IsDetachedEarly(attachment)
         || _connections.HasFlushed(port);
 
     /// <summary>Completes once the attachment's port is open with its number and its flows are confirmed.</summary>
@@ -174,26 +174,26 @@ public sealed class Reconciler
     public async Task RunAsync(CancellationToken cancellationToken)
     {
         using var audits = new AuditTimer(AuditInterval, _time, Loop, AuditNow);
-        _switch.FlowsChangedExternally = audits.FlowsChangedByOthers;
+        _switch.FlowsChangedExternally = audits.ScheduleEarlyAudit;
         // A session that is lost while the agent stops is not reported.
         await using var stopping = cancellationToken.Register(static self => ((Reconciler)self!)._stopping = true, this);
-        _running = cancellationToken;
+        _stoppingToken = cancellationToken;
         _outageTimeout.Start();
         var backoff = new Backoff(TimeSpan.FromMilliseconds(50), TimeSpan.FromSeconds(5));
         while (true)
         {
             try
             {
-                if (_fold.State.Bridge.Configured is { } bridge)
+                if (_projection.State.Bridge.Configured is { } bridge)
                 {
-                    await PassAsync(bridge, cancellationToken);
+                    await ReconcileAsync(bridge, cancellationToken);
                     backoff.Reset();
                 }
                 await _wake.WaitAsync(cancellationToken);
             }
             catch (SwitchException e) when (e.IsTransient || _wasInSync)
             {
-                _observer.PassFailed(e.Operation, e.Message);
+                _observer.ReconcileFailed(e.Operation, e.Message);
                 Fault = $"{e.Operation}: {e.Message}";
                 OnSwitchLost(e.Message);
                 await Task.Delay(backoff.Next(), _time, cancellationToken);
@@ -214,16 +214,16 @@ public sealed class Reconciler
     {
         if (!_switch.IsConnected)
             OnSwitchLost("the connection to Open vSwitch was lost");
-        else if (_switch.BridgeFault is { } fault)
+        else if (_switch.BridgeDrift is { } fault)
             OnSwitchLost(fault);
-        _paths.Report();
-        _waiters.Settle();
+        _paths.ReportChanges();
+        _waiters.CompleteReady();
         Wake();
     }
 
     private void OnFlushed()
     {
-        _waiters.Settle();
+        _waiters.CompleteReady();
         Wake();
     }
 
@@ -240,13 +240,13 @@ public sealed class Reconciler
         _outageTimeout.Start();
     }
 
-    private async Task PassAsync(BridgeEvent.BridgeConfigured bridge, CancellationToken cancellationToken)
+    private async Task ReconcileAsync(BridgeEvent.BridgeConfigured bridge, CancellationToken cancellationToken)
     {
         // This pass serves only the audits requested so far: when a later request comes, it may have read the flows already.
         var (isAudit, resynced) = (_auditDue, false);
         _auditDue = false;
-        _waiters.AuditBegins();
-        _meters.MayDiffer |= isAudit || !IsInSync;
+        _waiters.OnAuditStarted();
+        _meters.NeedsDump |= isAudit || !IsInSync;
         if (!IsInSync)
         {
             _flows.RetryRefused();
@@ -257,7 +257,7 @@ public sealed class Reconciler
             var desired = DesiredState();
             await _meters.SetAsync(desired, cancellationToken);
             await _flows.ResyncAsync(bridge, desired, _lossReason, cancellationToken);
-            await _switch.FlowsRestoredAsync(cancellationToken);
+            await _switch.CompleteFlowRestoreAsync(cancellationToken);
             (_needsResync, Fault, resynced) = (false, null, true);
             _outageTimeout.Reset();
         }
@@ -269,27 +269,27 @@ public sealed class Reconciler
         }
         if (_gatewayMtuBytes != bridge.PodMtuBytes)
         {
-            await _switch.ResizeGatewayAsync(bridge, cancellationToken);
+            await _switch.SetGatewayMtuAsync(bridge, cancellationToken);
             _gatewayMtuBytes = bridge.PodMtuBytes;
         }
         if (resynced || isAudit)
             _ports.RetryRefused();
         // Use one state for the rest of the pass, and report only that state as reconciled. The next pass handles later changes.
         var state = DesiredState();
-        _ports.StartAdding(_running);
+        _ports.StartAdding(_stoppingToken);
         await _meters.SetAsync(state, cancellationToken);
-        await _flows.ChangeAsync(bridge, state, cancellationToken);
+        await _flows.ApplyChangesAsync(bridge, state, cancellationToken);
         await _meters.PruneAsync(state, cancellationToken);
-        _connections.Begin(bridge, state, cancellationToken);
-        _waiters.Settle();
+        _connections.StartFlush(bridge, state, cancellationToken);
+        _waiters.CompleteReady();
         await _ports.FinishAddingAsync();
-        await _ports.RemoveAsync(state, cancellationToken);
-        await _paths.WatchAsync(bridge, state, UsesBfd, resynced || isAudit, cancellationToken);
+        await _ports.RemoveStaleAsync(state, cancellationToken);
+        await _paths.SyncSessionsAsync(bridge, state, UsesBfd, resynced || isAudit, cancellationToken);
         ReconciledOrdering = state.Ordering;
         Reconciled?.Invoke();
-        _waiters.Settle();
+        _waiters.CompleteReady();
         if (isAudit || resynced)
-            _waiters.AuditDone();
+            _waiters.OnAuditCompleted();
         if (resynced)
         {
             _wasInSync = true;
@@ -300,10 +300,10 @@ public sealed class Reconciler
     /// <summary>The newest state, in which early detachments are already under way (<see cref="DetachEarly"/>).</summary>
     private NodeState DesiredState()
     {
-        var state = _fold.State;
+        var state = _projection.State;
         foreach (var attachment in _detachedEarly.Keys)
         {
-            if (state.Ports.TryGetValue(attachment, out var port) && port.IsWanted)
+            if (state.Ports.TryGetValue(attachment, out var port) && port.IsDesired)
                 state = state with { Ports = state.Ports.SetItem(attachment, port with { Stage = PortStage.Unplumbing }) };
         }
         return state;
@@ -312,7 +312,7 @@ public sealed class Reconciler
     private void OnSwitchRecovered()
     {
         var outage = _time.GetElapsedTime(_lostAt);
-        _observer.SwitchBack(_switch.Ports.Count, Programmed.Count, outage);
+        _observer.SwitchRecovered(_switch.Ports.Count, Programmed.Count, outage);
         _log.Record(new NodeEvent.SwitchRecovered(_switch.Ports.Count, Programmed.Count, outage));
         Resynchronised?.Invoke();
     }

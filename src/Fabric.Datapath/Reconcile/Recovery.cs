@@ -9,18 +9,18 @@ namespace Fabric.Datapath.Reconcile;
 
 /// <summary>Cleans up after a restart or reboot: unfinished attachments, and leaked links, addresses and port numbers.</summary>
 /// <remarks>Lives on the event loop. Each finding becomes an event of the entity that it concerns.</remarks>
-public sealed class Recovery(NodeFold fold, IEntityHost host, IKernel kernel, Reconciler reconciler, ILogger<Recovery> log)
+public sealed class Recovery(NodeProjection projection, IEntityHost host, IKernel kernel, Reconciler reconciler, ILogger<Recovery> log)
 {
     /// <summary>Runs once, before the first ADD is served.</summary>
     /// <param name="started">The agent's start event, which is recorded as the cause of each repair.</param>
     public async Task RunAsync(string bootId, Causation? started, CancellationToken cancellationToken)
     {
-        var state = fold.State;
-        var links = await kernel.ListAsync(cancellationToken);
+        var state = projection.State;
+        var links = await kernel.ListHostLinksAsync(cancellationToken);
         foreach (var link in links)
         {
             if (state.Ports.ContainsKey(link.Attachment))
-                reconciler.LinkAppeared(link.Name);
+                reconciler.OnLinkAdded(link.Name);
         }
         foreach (var (attachment, port) in state.Ports)
         {
@@ -28,21 +28,21 @@ public sealed class Recovery(NodeFold fold, IEntityHost host, IKernel kernel, Re
             host.Activate(Port.Id(attachment));
             if (port.Request!.BootId != bootId)
                 Tell(attachment, new Port.Command.Detach(attachment, "the machine was rebooted"), started);
-            else if (port.Request.MadeWith is { } first && !state.Ports.ContainsKey(attachment with { IfName = first }))
-                Tell(attachment, new Port.Command.Detach(attachment, $"the ADD of {first}, which requested this interface, did not complete"), started);
+            else if (port.Request.MadeWith is { } primary && !state.Ports.ContainsKey(attachment with { IfName = primary }))
+                Tell(attachment, new Port.Command.Detach(attachment, $"the ADD of {primary}, which requested this interface, did not complete"), started);
         }
         ReleaseLeakedAllocations(state, started);
-        FindOrphans(links, started);
+        MarkOrphans(links, started);
         await RemoveLeakedLinksAsync(state, links, cancellationToken);
     }
 
     /// <summary>Looks for attachments whose interface has disappeared without a DEL.</summary>
-    public async Task LookForOrphansAsync(CancellationToken cancellationToken) => FindOrphans(await kernel.ListAsync(cancellationToken), null);
+    public async Task DetectOrphansAsync(CancellationToken cancellationToken) => MarkOrphans(await kernel.ListHostLinksAsync(cancellationToken), null);
 
-    private void FindOrphans(ImmutableArray<HostLink> links, Causation? cause)
+    private void MarkOrphans(ImmutableArray<HostLink> links, Causation? cause)
     {
         var existing = links.Select(l => l.Attachment).ToHashSet();
-        foreach (var (attachment, port) in fold.State.Ports)
+        foreach (var (attachment, port) in projection.State.Ports)
         {
             if (port.Stage == PortStage.Ready && !port.IsOrphaned && !existing.Contains(attachment) && !reconciler.IsDetachedEarly(attachment))
                 Tell(attachment, new Port.Command.Orphan($"{port.Request!.HostInterface} and the pod's interface are gone"), cause);
@@ -55,9 +55,9 @@ public sealed class Recovery(NodeFold fold, IEntityHost host, IKernel kernel, Re
     /// </summary>
     private void ReleaseLeakedAllocations(NodeState state, Causation? cause)
     {
-        foreach (var (pool, held) in state.Pools)
+        foreach (var (pool, poolState) in state.Pools)
         {
-            foreach (var attachment in held.Allocator.Held.Keys.Where(a => !state.Ports.ContainsKey(a)))
+            foreach (var attachment in poolState.Allocator.Held.Keys.Where(a => !state.Ports.ContainsKey(a)))
             {
                 log.LogWarning("{Pool}: {Attachment} holds an address but is not attached; the address is released", pool, attachment);
                 host.Tell(pool, new AddressPool.Command.Release(attachment), CorrelationId.None, cause);
@@ -68,7 +68,7 @@ public sealed class Recovery(NodeFold fold, IEntityHost host, IKernel kernel, Re
         foreach (var attachment in state.Bridge.Allocator.Held.Keys.Where(a => !state.Ports.ContainsKey(a)))
         {
             log.LogWarning("bridge {Bridge}: {Attachment} holds an ofport but is not attached; the ofport is released", bridge.Bridge, attachment);
-            host.Tell(Bridge.Id(bridge.Bridge), new Bridge.Command.FreeOfPort(attachment), CorrelationId.None, cause);
+            host.Tell(Bridge.Id(bridge.Bridge), new Bridge.Command.ReleaseOfPort(attachment), CorrelationId.None, cause);
         }
     }
 

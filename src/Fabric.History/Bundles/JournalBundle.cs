@@ -79,7 +79,7 @@ public static class JournalBundle
     /// <summary>Finds the first event that a bundle needs to cover a time, including the state at that time.</summary>
     /// <returns>The last event up to then; null if the journal begins later.</returns>
     public static async Task<EventBound?> FindStartAsync(NodeHistory history, DateTimeOffset time, CancellationToken cancellationToken) =>
-        history.Horizon.FirstTime < time ? new EventBound((await history.MomentAsync(new EventBound(null, time), cancellationToken)).Ordering, null) : null;
+        history.Extent.FirstTime < time ? new EventBound((await history.FindMomentAsync(new EventBound(null, time), cancellationToken)).Ordering, null) : null;
 
     /// <summary>Unpacks a bundle into a folder, creating the folder if necessary.</summary>
     /// <returns>The journal's path there.</returns>
@@ -87,7 +87,7 @@ public static class JournalBundle
     public static async Task<string> UnpackAsync(string bundle, string folder, CancellationToken cancellationToken)
     {
         var path = Path.Combine(folder, "journal.db");
-        string[] files = [path, .. FeatureJournal.All.Select(journal => journal.PathBeside(path))];
+        string[] files = [path, .. FeatureJournal.All.Select(journal => journal.SiblingPath(path))];
         if (files.FirstOrDefault(File.Exists) is { } existing)
             throw new HistoryException($"{existing} already exists: name another folder");
         Directory.CreateDirectory(folder);
@@ -118,13 +118,13 @@ public static class JournalBundle
     {
         try
         {
-            await using var featureHistory = await journal.OpenBesideAsync(history.Path, cancellationToken);
+            await using var featureHistory = await journal.OpenSiblingAsync(history.Path, cancellationToken);
             if (featureHistory is null)
                 return null;
-            until ??= FeatureJournal.TimeOf(history, (await history.MomentAsync(new EventBound(range.Through, null), cancellationToken)).Time);
-            var end = await journal.AtAsync(featureHistory, until, cancellationToken);
-            var begin = range.After < history.Horizon.FirstOrdering ? null : await journal.AtAsync(
-                featureHistory, (await history.MomentAsync(new EventBound(range.After, null), cancellationToken)).Time, cancellationToken);
+            until ??= FeatureJournal.QueryTime(history, (await history.FindMomentAsync(new EventBound(range.Through, null), cancellationToken)).Time);
+            var end = await journal.StateAtAsync(featureHistory, until, cancellationToken);
+            var begin = range.After < history.Extent.FirstOrdering ? null : await journal.StateAtAsync(
+                featureHistory, (await history.FindMomentAsync(new EventBound(range.After, null), cancellationToken)).Time, cancellationToken);
             if (end is null)
                 return "its retention has dropped the events of that period";
             if (end.Ordering == 0)
@@ -153,7 +153,7 @@ public static class JournalBundle
                 File.Move(rest, part, overwrite: true);
                 hasMore = await SplitTailAsync(part, rest, cancellationToken);
                 if (await OwnerOfAsync(part, cancellationToken) is { } journal)
-                    File.Move(part, journal.PathBeside(path));
+                    File.Move(part, journal.SiblingPath(path));
             }
         }
         finally
@@ -193,24 +193,24 @@ public static class JournalBundle
     private static async Task<JournalRange> RangeAsync(
         NodeHistory history, EventBound? since, EventBound? until, CancellationToken cancellationToken)
     {
-        var horizon = history.Horizon;
-        var last = until is null || until.Time > horizon.LastTime || until.Ordering > horizon.LastOrdering
-            ? horizon.LastOrdering
-            : (await history.MomentAsync(until, cancellationToken)).Ordering;
-        var fromStart = since is null || since.Time < horizon.FirstTime || since.Ordering <= horizon.FirstOrdering;
-        var first = fromStart ? horizon.FirstOrdering
-            : since!.Ordering ?? (await history.MomentAsync(since, cancellationToken)).Ordering + 1;
+        var extent = history.Extent;
+        var last = until is null || until.Time > extent.LastTime || until.Ordering > extent.LastOrdering
+            ? extent.LastOrdering
+            : (await history.FindMomentAsync(until, cancellationToken)).Ordering;
+        var fromStart = since is null || since.Time < extent.FirstTime || since.Ordering <= extent.FirstOrdering;
+        var first = fromStart ? extent.FirstOrdering
+            : since!.Ordering ?? (await history.FindMomentAsync(since, cancellationToken)).Ordering + 1;
         if (first > last)
             throw new HistoryException($"the journal at {history.Path} has no event from {since} to {until?.ToString() ?? "now"}");
         // Dropped events survive only in the journal's state snapshots, which may refer to any interned string: copy them all.
-        if (fromStart && (last == horizon.LastOrdering || horizon.DroppedThrough > 0))
+        if (fromStart && (last == extent.LastOrdering || extent.DroppedThrough > 0))
             return new JournalRange(0, last, null, null);
         var state = fromStart ? NodeState.Initial : await TryStateAsync(history, first - 1, cancellationToken);
         if (state is null)
             return new JournalRange(first - 1, last, null, null);
-        var texts = LiveTexts.Of(state);
-        await foreach (var e in history.EventsAsync(first, last, cancellationToken))
-            texts.UnionWith(LiveTexts.Of(e.Envelope.Stream, e.Event));
+        var texts = ReferencedTextIds.Of(state);
+        await foreach (var e in history.ReadEventsAsync(first, last, cancellationToken))
+            texts.UnionWith(ReferencedTextIds.Of(e.Envelope.Stream, e.Event));
         return fromStart ? new JournalRange(0, last, null, texts) : new JournalRange(first - 1, last, NodeStateSnapshot.Of(state), texts);
     }
 
@@ -219,7 +219,7 @@ public static class JournalBundle
     {
         try
         {
-            return (await history.StateAsync(new EventBound(ordering, null), cancellationToken)).State;
+            return (await history.StateAtAsync(new EventBound(ordering, null), cancellationToken)).State;
         }
         catch (HistoryException)
         {

@@ -41,10 +41,10 @@ internal sealed class PayloadRedactor(Redaction redaction)
                 writer.WriteEndArray();
                 break;
             case JsonValueKind.String:
-                writer.WriteStringValue(redaction.Value(value.GetString()!, field.Json?.Type, field.Values));
+                writer.WriteStringValue(redaction.RedactValue(value.GetString()!, field.Json?.Type, field.Values));
                 break;
             case JsonValueKind.Number when field.Values == Sensitive.FlowId && value.TryGetInt64(out var id):
-                writer.WriteNumberValue(redaction.FlowId(id));
+                writer.WriteNumberValue(redaction.RedactFlowId(id));
                 break;
             default:
                 value.WriteTo(writer);
@@ -56,7 +56,7 @@ internal sealed class PayloadRedactor(Redaction redaction)
     {
         if (parent.Json is { Kind: JsonTypeInfoKind.Dictionary, KeyType: { } key })
         {
-            writer.WritePropertyName(redaction.Key(property.Name, key, parent.Keys == Sensitive.Text ? Field.KindOf(key) : parent.Keys));
+            writer.WritePropertyName(redaction.RedactKey(property.Name, key, parent.Keys == Sensitive.Text ? Field.KindOf(key) : parent.Keys));
             Write(writer, property.Value, parent.Element());
         }
         else if (Find(parent.Json, property.Name, owner) is { } field)
@@ -82,7 +82,7 @@ internal sealed class PayloadRedactor(Redaction redaction)
             _fields[type] = fields = type.Properties.Where(p => p.Get is not null)
                 .ToDictionary(p => p.Name, p => Field.Of(InfoOf(type, p.PropertyType), Field.DeclarationOf(p.AttributeProvider)));
         }
-        return fields.GetValueOrDefault(name) ?? (type.Type == typeof(NodeState) && StoredTypes.OfSlice(name) is { } slice ? Field.Of(slice, null) : null);
+        return fields.GetValueOrDefault(name) ?? (type.Type == typeof(NodeState) && StoredTypes.FindSlice(name) is { } slice ? Field.Of(slice, null) : null);
     }
 
     private static JsonTypeInfo? InfoOf(JsonTypeInfo owner, Type? type) =>

@@ -8,53 +8,53 @@ namespace Fabric.History;
 public sealed partial class Redaction
 {
     /// <summary>Redacts a stored string according to its type or its declared sensitivity.</summary>
-    internal string Value(string text, Type? type, Sensitive kind) => type switch
+    internal string RedactValue(string text, Type? type, Sensitive kind) => type switch
     {
-        _ when type == typeof(NodeName) => Node(text),
+        _ when type == typeof(NodeName) => RedactNode(text),
         _ when type == typeof(PersistenceId) && PersistenceId.TryParse(text, null, out var stream) => Stream(stream).Value,
-        _ when type == typeof(AttachmentId) => Attachment(text),
-        _ when type == typeof(ContainerId) => Id(text),
-        _ when type == typeof(NetworkName) => Network(text),
-        _ => Value(text, kind),
+        _ when type == typeof(AttachmentId) => RedactAttachment(text),
+        _ when type == typeof(ContainerId) => RedactId(text),
+        _ when type == typeof(NetworkName) => RedactNetwork(text),
+        _ => RedactValue(text, kind),
     };
 
     /// <summary>
     /// Redacts a dictionary key. Snapshots name ports and tunnels only in keys, so these are redacted as stream ids, which also maps their flow cookies.
     /// </summary>
-    internal string Key(string text, Type type, Sensitive kind)
+    internal string RedactKey(string text, Type type, Sensitive kind)
     {
         if (type == typeof(AttachmentId))
             return Stream(new PersistenceId(Port.PersistenceKind, text)).Key;
         if (type == typeof(NodeName))
             return Stream(new PersistenceId(Tunnel.PersistenceKind, text)).Key;
-        return Value(text, type, kind);
+        return RedactValue(text, type, kind);
     }
 
-    internal long FlowId(long id) => _textIds.GetValueOrDefault(id, pseudonyms.Number(id));
+    internal long RedactFlowId(long id) => _textIds.GetValueOrDefault(id, pseudonyms.Number(id));
 
-    private string Value(string text, Sensitive kind) => kind switch
+    private string RedactValue(string text, Sensitive kind) => kind switch
     {
         Sensitive.No => text,
-        Sensitive.Text or Sensitive.FlowId => FreeText(text),
+        Sensitive.Text or Sensitive.FlowId => RedactText(text),
         Sensitive.Identifier => RedactIdentifier(text),
-        Sensitive.Description => Description(text),
-        Sensitive.Node => Node(text),
+        Sensitive.Description => RedactDescription(text),
+        Sensitive.Node => RedactNode(text),
         Sensitive.Namespace => MapName("ns", text),
         Sensitive.Pod => MapName("pod", text),
-        Sensitive.PodKey => PodKey(text),
+        Sensitive.PodKey => RedactPodKey(text),
         Sensitive.Service => text.Split('/') is [var ns, var name] ? $"{MapName("ns", ns)}/{MapName("service", name)}" : MapName("service", text),
-        Sensitive.Network => Network(text),
-        Sensitive.Uid => Id(text),
+        Sensitive.Network => RedactNetwork(text),
+        Sensitive.Uid => RedactId(text),
         Sensitive.Label => RedactLabel(text),
-        Sensitive.Selector => Selector(text),
-        Sensitive.Domain => string.Join(',', text.Split(',').Select(Domain)),
+        Sensitive.Selector => RedactSelector(text),
+        Sensitive.Domain => string.Join(',', text.Split(',').Select(RedactDomain)),
     };
 
     /// <summary>Redacts each DNS label separately, so that wildcard patterns still match the same names.</summary>
-    private string Domain(string name)
+    private string RedactDomain(string name)
     {
         if (name.StartsWith("*.", StringComparison.Ordinal))
-            return $"*.{Domain(name[2..])}";
+            return $"*.{RedactDomain(name[2..])}";
 
         var redacted = string.Join('.', name.Split('.').Select(label => pseudonyms.Name("dns", label)));
         // A single label may be a common word, so don't register it for replacement in other texts.
@@ -62,11 +62,11 @@ public sealed partial class Redaction
     }
 
     /// <summary>Redacts the name as a stream id, because the network's flow cookies are derived from that id.</summary>
-    private string Network(string name) =>
-        NetworkName.TryParse(name, null, out _) ? Stream(new PersistenceId(Owners.NetworkKind, name)).Key : RedactIdentifier(name);
+    private string RedactNetwork(string name) =>
+        NetworkName.TryParse(name, null, out _) ? Stream(new PersistenceId(FlowOwners.NetworkKind, name)).Key : RedactIdentifier(name);
 
     /// <summary>Redacts <c>NAMESPACE/NAME</c>, which has the suffix <c>@NETWORK</c> on a virtual network.</summary>
-    private string PodKey(string key)
+    private string RedactPodKey(string key)
     {
         if (key.Split('/') is not [var ns, var name])
             return RedactIdentifier(key);
@@ -76,11 +76,11 @@ public sealed partial class Redaction
     }
 
     /// <summary>A selector, such as the name of a set. Its labels get the same pseudonyms as in objects.</summary>
-    private string Selector(string text) => ReplaceParts(text, SelectorValues(), RedactIdentifier, match =>
+    private string RedactSelector(string text) => ReplaceParts(text, SelectorValues(), RedactIdentifier, match =>
         string.Join(',', match.Value.Split(',').Select(value => match.Groups["ns"].Success ? MapName("ns", value) : RedactLabel(value))));
 
     /// <summary>Redacts a description, including references such as <c>Pod NAMESPACE/NAME</c> to objects that appear nowhere else.</summary>
-    private string Description(string text) => ReplaceParts(text, Objects(), part => FreeText(part), match =>
+    private string RedactDescription(string text) => ReplaceParts(text, ObjectReferences(), part => RedactText(part), match =>
     {
         var ns = match.Groups["ns"] is { Success: true, Value: var nsName } ? $"{MapName("ns", nsName)}/" : "";
         var (kind, name) = (match.Groups["kind"].Value, match.Groups["name"].Value);
@@ -91,7 +91,7 @@ public sealed partial class Redaction
             "Namespace" => MapName("ns", name),
             // Without a namespace, the word after the kind is ordinary text, not an object name.
             "Service" or "EndpointSlice" when ns.Length > 0 => MapName(kind.ToLowerInvariant(), name),
-            _ => FreeText(name),
+            _ => RedactText(name),
         }}";
     });
 
@@ -113,5 +113,5 @@ public sealed partial class Redaction
 
     [GeneratedRegex(@"\b(?<kind>Pod|Node|Namespace|Service|EndpointSlice|[A-Za-z]*NetworkPolicy) ((?<ns>[a-z0-9-]+)/)?(?<name>[a-z0-9]([a-z0-9.-]*[a-z0-9])?)",
         RegexOptions.ExplicitCapture)]
-    private static partial Regex Objects();
+    private static partial Regex ObjectReferences();
 }

@@ -42,84 +42,84 @@ public sealed partial class Redaction(Pseudonyms pseudonyms) : IJournalRewriter
 
     /// <summary>Replaces addresses, ids and the names learned so far in any text, such as a line of a log.</summary>
     /// <remarks>Method signatures in stack traces are kept: they contain no user data, and their words are not in the vocabulary.</remarks>
-    public string Redact(string text) => ReplaceParts(text, StackFrame(), part => CookieText().Replace(FreeText(part), RedactCookie), frame => frame.Value);
+    public string Redact(string text) => ReplaceParts(text, StackFrame(), part => CookieText().Replace(RedactText(part), RedactCookie), frame => frame.Value);
 
     /// <summary>Replaces a label value, even if it is a common word.</summary>
     public string RedactLabel(string value) => pseudonyms.Name(GenericKind, value);
 
     /// <summary>Replaces addresses and words outside the vocabulary. Learned names that are common words are kept.</summary>
-    public string RedactIdentifier(string text) => FreeText(text, Replace.Unknown);
+    public string RedactIdentifier(string text) => RedactText(text, Replace.Unknown);
 
     /// <summary>Redacts JSON according to the type that it was serialized from.</summary>
     public ReadOnlyMemory<byte> RedactJson(ReadOnlyMemory<byte> json, JsonTypeInfo? type) => (_payloads ??= new PayloadRedactor(this)).Redact(json, type);
 
-    public void Learn(EventEnvelope e) => Event(e);
+    public void Prescan(EventEnvelope e) => RewriteEvent(e);
 
-    public void Learn(Snapshot snapshot) => Snapshot(snapshot);
+    public void Prescan(Snapshot snapshot) => RewriteSnapshot(snapshot);
 
-    public InternedText Text(InternedText text)
+    public InternedText RewriteText(InternedText text)
     {
         if (text.Text.StartsWith(CausePrefix, StringComparison.Ordinal)
             && PersistenceId.TryParse(text.Text.AsSpan(CausePrefix.Length), null, out var entity))
         {
-            var cause = CauseSet.Of(Stream(entity));
+            var cause = CookieCause.Of(Stream(entity));
             return new InternedText(cause.Id, cause.Text);
         }
         // A flow's text contains no names: replace only addresses and causes.
-        var redacted = InternedText.Of(CookieText().Replace(FreeText(text.Text, Replace.Nothing), RedactCookie));
+        var redacted = InternedText.Of(CookieText().Replace(RedactText(text.Text, Replace.Nothing), RedactCookie));
         _textIds[text.Id] = redacted.Id;
         return redacted;
     }
 
-    public EventEnvelope Event(EventEnvelope e) => e with
+    public EventEnvelope RewriteEvent(EventEnvelope e) => e with
     {
         Stream = Stream(e.Stream),
-        CommitId = Commit(e.CommitId),
+        CommitId = RedactCommit(e.CommitId),
         Causation = e.Causation is { } cause ? new Causation(Stream(cause.Stream), cause.SequenceNr) : null,
         ObjectRef = RedactObject(e.ObjectRef),
         Payload = RedactJson(e.Payload, StoredTypes.Find(e.Manifest)),
         Event = null,
     };
 
-    public Snapshot Snapshot(Snapshot snapshot) => snapshot with { Payload = RedactJson(snapshot.Payload, StoredTypes.Find(snapshot.Manifest)) };
+    public Snapshot RewriteSnapshot(Snapshot snapshot) => snapshot with { Payload = RedactJson(snapshot.Payload, StoredTypes.Find(snapshot.Manifest)) };
 
-    private CommitId Commit(CommitId commit) => commit with { Writer = Node(commit.Writer) };
+    private CommitId RedactCommit(CommitId commit) => commit with { Writer = RedactNode(commit.Writer) };
 
     public PersistenceId Stream(PersistenceId stream)
     {
         var redacted = stream.Kind switch
         {
-            "port" => new PersistenceId(stream.Kind, Attachment(stream.Key)),
-            _ when IsPerNode(stream) => new PersistenceId(stream.Kind, Node(stream.Key)),
+            "port" => new PersistenceId(stream.Kind, RedactAttachment(stream.Key)),
+            _ when IsPerNode(stream) => new PersistenceId(stream.Kind, RedactNode(stream.Key)),
             ClusterObserver.PersistenceKind when PersistenceId.TryParse(stream.Key, null, out var source) => ClusterObserver.Id(Stream(source)),
             // tunnel/PEER, or tunnel/NETWORK/PEER in a virtual network.
             "tunnel" when stream.Key.LastIndexOf('/') + 1 is var peer =>
-                new PersistenceId(stream.Kind, RedactIdentifier(stream.Key[..peer]) + Node(stream.Key[peer..])),
+                new PersistenceId(stream.Kind, RedactIdentifier(stream.Key[..peer]) + RedactNode(stream.Key[peer..])),
             _ => new PersistenceId(RedactIdentifier(stream.Kind), RedactIdentifier(stream.Key)),
         };
         if (redacted != stream)
-            _causeIds.TryAdd(CauseSet.Of(stream).Id, CauseSet.Of(redacted).Id);
+            _causeIds.TryAdd(CookieCause.Of(stream).Id, CookieCause.Of(redacted).Id);
         // Flow cookies may refer to this node's streams in feature journals, so map those too.
-        foreach (var journal in stream.Kind == NodeLife.PersistenceKind && redacted != stream ? FeatureJournal.All : [])
+        foreach (var journal in stream.Kind == AgentLifecycle.PersistenceKind && redacted != stream ? FeatureJournal.All : [])
             Stream(new PersistenceId(journal.Events.StreamKind!, stream.Key));
         return redacted;
     }
 
     private static bool IsPerNode(PersistenceId stream) =>
-        stream.Kind is NodeLife.PersistenceKind or NodeNetworks.PersistenceKind || InstalledFeatures.Of<FeatureEvents>().Any(f => f.StreamKind == stream.Kind);
+        stream.Kind is AgentLifecycle.PersistenceKind or NodeNetworks.PersistenceKind || InstalledFeatures.Of<FeatureEvents>().Any(f => f.StreamKind == stream.Kind);
 
-    private string Node(string name) => MapName("node", name);
+    private string RedactNode(string name) => MapName("node", name);
 
     private string MapName(string kind, string name) => _replacements[name] = pseudonyms.Name(kind, name);
 
-    private string Id(string id) => id.Length == 0 ? id : _replacements[id] = pseudonyms.Id(id);
+    private string RedactId(string id) => id.Length == 0 ? id : _replacements[id] = pseudonyms.Id(id);
 
     // CONTAINER/IFNAME
-    private string Attachment(string text) => text.IndexOf('/') is > 0 and var end ? Id(text[..end]) + RedactIdentifier(text[end..]) : Id(text);
+    private string RedactAttachment(string text) => text.IndexOf('/') is > 0 and var end ? RedactId(text[..end]) + RedactIdentifier(text[end..]) : RedactId(text);
 
     private ObjectRef? RedactObject(ObjectRef? o) => o is null ? null : o with
     {
-        Kind = RedactIdentifier(o.Kind), Namespace = MapName("ns", o.Namespace), Name = MapName(o.Kind == "Node" ? "node" : "pod", o.Name), Uid = Id(o.Uid),
+        Kind = RedactIdentifier(o.Kind), Namespace = MapName("ns", o.Namespace), Name = MapName(o.Kind == "Node" ? "node" : "pod", o.Name), Uid = RedactId(o.Uid),
     };
 
     /// <summary>A cookie holds its cause as a number derived from the entity's name, so it changes with the name.</summary>
@@ -134,33 +134,33 @@ public sealed partial class Redaction(Pseudonyms pseudonyms) : IJournalRewriter
     }
 
     /// <summary>Redacts free text token by token.</summary>
-    private string FreeText(string text, Replace replace = Replace.UnknownAndNames) => Token().Replace(LoadedVtep().Replace(text, Vtep), match =>
+    private string RedactText(string text, Replace replace = Replace.UnknownAndNames) => Token().Replace(LoadedVtep().Replace(text, RedactVtep), match =>
     {
         var token = match.Value;
         if (match.Groups["mac"].Success && MacAddress.TryParse(token, null, out var mac))
             return pseudonyms.Mac(mac).ToString();
         if (match.Groups["ip"].Success)
-            return Address(token);
+            return RedactAddress(token);
         if (replace == Replace.Nothing)
             return token;
         if (match.Groups["id"].Success)
-            return replace == Replace.Unknown ? token : Id(token);
+            return replace == Replace.Unknown ? token : RedactId(token);
         var word = _replacements.ContainsKey(token) ? token : token.TrimEnd('.');
         if (replace == Replace.UnknownAndNames && _replacements.TryGetValue(word, out var replacement))
             return replacement + token[word.Length..];
         return (Vocabulary.Covers(word) ? word : pseudonyms.Name(GenericKind, word)) + token[word.Length..];
     });
 
-    private string Vtep(Match match) =>
+    private string RedactVtep(Match match) =>
         $"{pseudonyms.Address(IpAddress.V4(uint.Parse(match.Value, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture))).Bits:x}";
 
     /// <summary>Redacts ADDRESS or ADDRESS/PREFIX. If a CIDR has no host bits set, neither has its pseudonym.</summary>
-    private string Address(string token)
+    private string RedactAddress(string token)
     {
         var end = token.IndexOf('/') is > 0 and var slash ? slash : token.Length;
         // In a sentence, punctuation may follow an IPv6 address.
         if (!IpAddress.TryParse(token.AsSpan(0, end), null, out var address))
-            return token is [_, .., ':' or '.'] ? Address(token[..^1]) + token[^1] : token;
+            return token is [_, .., ':' or '.'] ? RedactAddress(token[..^1]) + token[^1] : token;
         var redacted = pseudonyms.Address(address);
         return Cidr.TryParse(token, null, out var cidr) ? $"{new Cidr(redacted, cidr.PrefixLength)}" : $"{redacted}{token[end..]}";
     }

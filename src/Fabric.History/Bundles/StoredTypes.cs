@@ -15,18 +15,18 @@ internal static class StoredTypes
     public static JsonTypeInfo? Find(string manifest) => s_byManifest.GetValueOrDefault(manifest);
 
     /// <summary>The type of a feature's property in the snapshot of a node's state.</summary>
-    public static JsonTypeInfo? OfSlice(string name) => InstalledFeatures.Of<IStateSlice>().FirstOrDefault(slice => slice.Stored?.Name == name)?.Stored?.Type;
+    public static JsonTypeInfo? FindSlice(string name) => InstalledFeatures.Of<IStateSlice>().FirstOrDefault(slice => slice.SnapshotProperty?.Name == name)?.SnapshotProperty?.Type;
 
     private static IEnumerable<(string Manifest, JsonTypeInfo Json)> Collect()
     {
         var features = InstalledFeatures.Of<FeatureEvents>();
-        EventCatalog[] catalogs = [NodeEvents.Catalog, ClusterEvents.Catalog, .. features.Select(feature => feature.OwnCatalog).OfType<EventCatalog>()];
+        EventCatalog[] catalogs = [NodeEvents.Catalog, ClusterEvents.Catalog, .. features.Select(feature => feature.SeparateCatalog).OfType<EventCatalog>()];
         return
         [
             .. catalogs.SelectMany(catalog => catalog.Declarations, (_, e) => (e.Manifest, e.Json)),
-            (NodeStateSnapshot.Manifest, NodeStateJson.Default.NodeState), FollowedStreams.Membership.Stored,
-            new Port().StoredState(), new AddressPool().StoredState(), new Bridge().StoredState(), new Tunnel().StoredState(), new NodeNetworks().StoredState(),
-            new FlowRecorder().StoredState(), new NodeLife().StoredState(), new ClusterObserver().StoredState(),
+            (NodeStateSnapshot.Manifest, NodeStateJson.Default.NodeState), FollowedStreams.Membership.SnapshotFormat,
+            new Port().SnapshotContract(), new AddressPool().SnapshotContract(), new Bridge().SnapshotContract(), new Tunnel().SnapshotContract(), new NodeNetworks().SnapshotContract(),
+            new FlowRecorder().SnapshotContract(), new AgentLifecycle().SnapshotContract(), new ClusterObserver().SnapshotContract(),
             .. features.SelectMany(feature => feature.Snapshots),
         ];
     }

@@ -8,7 +8,7 @@ namespace Fabric.History;
 /// <summary>Explains how an IP address was used at a moment, as seen by this node, and which events led to that.</summary>
 public sealed class AddressCauses(NodeHistory history)
 {
-    private readonly Causes _causes = new(history);
+    private readonly CauseFinder _causes = new(history);
 
     /// <returns>At least one finding; several where networks share addresses.</returns>
     /// <exception cref="JournalException">The journal is damaged.</exception>
@@ -32,17 +32,17 @@ public sealed class AddressCauses(NodeHistory history)
         foreach (var (attachment, port) in past.State.Ports.Where(p => p.Value.Addresses.Any(a => a.Address == address)))
         {
             var owner = Port.Id(attachment);
-            var assigned = await LastAsync(owner, past.Moment,
+            var assigned = await FindLastEventAsync(owner, past.Moment,
                 e => e is PortEvent.AddressAssigned a && a.Address.Address == address || e is PortEvent.AttachmentRequested, cancellationToken);
             found.Add(new AddressFinding(
-                $"{address} is {Owners.DisplayName(past.State, owner)}'s{NetworkSuffix(port.Request)}, {DescribeStage(port)}",
+                $"{address} is {FlowOwners.DisplayName(past.State, owner)}'s{NetworkSuffix(port.Request)}, {DescribeStage(port)}",
                 await ChainAsync(assigned, cancellationToken)));
         }
         foreach (var (pool, state) in past.State.Pools)
         {
             if (!state.Allocator.IsQuarantined(address, past.Moment.Time) || state.Cidr is null && state.BlockOf(address) is not { Claim: null })
                 continue;
-            var released = await LastAsync(pool, past.Moment, e => e is PoolEvent.AddressReleased r && r.Address == address, cancellationToken);
+            var released = await FindLastEventAsync(pool, past.Moment, e => e is PoolEvent.AddressReleased r && r.Address == address, cancellationToken);
             found.Add(new AddressFinding($"{address} is quarantined in {pool} until {FormatTime(state.Allocator.Quarantined[address] + Allocator<IpAddress>.Quarantine)}: "
                 + "no pod has it, and no pod gets it before then", await ChainAsync(released, cancellationToken)));
         }
@@ -55,7 +55,7 @@ public sealed class AddressCauses(NodeHistory history)
             return [];
         if (LocalRole(bridge, address) is not { } role)
             return [];
-        var configured = await LastAsync(Bridge.Id(bridge.Bridge), past.Moment, e => e is BridgeEvent.BridgeConfigured, cancellationToken);
+        var configured = await FindLastEventAsync(Bridge.Id(bridge.Bridge), past.Moment, e => e is BridgeEvent.BridgeConfigured, cancellationToken);
         return [new AddressFinding($"{address} is {role}", await ChainAsync(configured, cancellationToken))];
     }
 
@@ -65,7 +65,7 @@ public sealed class AddressCauses(NodeHistory history)
             return "this node's own address, at which its tunnels end";
         if (ReservedRole(bridge.PodCidrs, address) is { } reserved)
             return $"{reserved} this node's block";
-        return OwnAddresses.Of(bridge).Contains(address) ? "this node's own address" : null;
+        return LocalNodeAddresses.Of(bridge).Contains(address) ? "this node's own address" : null;
     }
 
     private async Task<List<AddressFinding>> FindOnPeersAsync(IpAddress address, PastState past, CancellationToken cancellationToken)
@@ -84,7 +84,7 @@ public sealed class AddressCauses(NodeHistory history)
             else
                 text = $"{address} is in node {tunnel.Peer}'s block {block}{InNetwork(tunnel.Network)}: that node's journal knows which pod has it";
             if (text is not null)
-                found.Add(new AddressFinding(text, await _causes.OfEntityAsync(Tunnel.Id(tunnel.Peer, tunnel.Network), past.Moment, cancellationToken)));
+                found.Add(new AddressFinding(text, await _causes.ExplainEntityAsync(Tunnel.Id(tunnel.Peer, tunnel.Network), past.Moment, cancellationToken)));
         }
         return found;
     }
@@ -103,7 +103,7 @@ public sealed class AddressCauses(NodeHistory history)
                 text = $"{address} is reserved in {block.Subnet}";
             else
                 text = $"{address} is free: it is in this node's block {block.Cidr}, and no pod has it";
-            var opened = await LastAsync(pool, past.Moment,
+            var opened = await FindLastEventAsync(pool, past.Moment,
                 e => e is PoolEvent.PoolOpened || e is PoolEvent.BlockAdded added && added.Block == block, cancellationToken);
             found.Add(new AddressFinding(text, await ChainAsync(opened, cancellationToken)));
         }
@@ -151,7 +151,7 @@ public sealed class AddressCauses(NodeHistory history)
 
     private static string FormatTime(DateTimeOffset time) => Rfc3339TimeConverter.Text(time);
 
-    private async Task<RecordedEvent?> LastAsync(
+    private async Task<RecordedEvent?> FindLastEventAsync(
         PersistenceId stream, Moment moment, Predicate<IEvent> predicate, CancellationToken cancellationToken)
     {
         await foreach (var e in history.ReadBackwardAsync(stream, moment.Ordering, cancellationToken))
@@ -164,7 +164,7 @@ public sealed class AddressCauses(NodeHistory history)
 
     private async Task<CauseChain> ChainAsync(RecordedEvent? e, CancellationToken cancellationToken) => e is null
         ? CauseChain.Empty with { Missing = "the journal no longer has the events that led to it" }
-        : await _causes.OfEventAsync(e, cancellationToken);
+        : await _causes.ExplainEventAsync(e, cancellationToken);
 }
 
 /// <summary>One use of an address, and its cause.</summary>

@@ -16,18 +16,18 @@ public sealed class AttachmentFinder(NodeHistory history)
     /// </param>
     public async Task<ImmutableArray<AttachmentId>> FindAsync(string name, CancellationToken cancellationToken)
     {
-        if (name.Split('/') is [var ns, var pod] && await OfPodAsync(ns, pod, cancellationToken) is { IsEmpty: false } ofPod)
-            return ofPod;
-        var byId = Attachments(await history.StreamsAsync($"{Port.PersistenceKind}/{name}", cancellationToken));
+        if (name.Split('/') is [var ns, var pod] && await FindByPodAsync(ns, pod, cancellationToken) is { IsEmpty: false } byPod)
+            return byPod;
+        var byId = Attachments(await history.ListStreamsAsync($"{Port.PersistenceKind}/{name}", cancellationToken));
         return byId.IsEmpty && name.StartsWith(HostInterfaceName.Prefix, StringComparison.Ordinal)
-            ? [.. Attachments(await history.StreamsAsync($"{Port.PersistenceKind}/", cancellationToken))
+            ? [.. Attachments(await history.ListStreamsAsync($"{Port.PersistenceKind}/", cancellationToken))
                 .Where(a => HostInterfaceName.Of(a).Value == name)]
             : byId;
     }
 
-    private async Task<ImmutableArray<AttachmentId>> OfPodAsync(string ns, string name, CancellationToken cancellationToken)
+    private async Task<ImmutableArray<AttachmentId>> FindByPodAsync(string ns, string name, CancellationToken cancellationToken)
     {
-        var events = await history.FindAsync(new EventSearch(new EventCriterion.About(PodKind, ns, name)), cancellationToken);
+        var events = await history.FindAsync(new EventSearch(new EventCriterion.AboutObject(PodKind, ns, name)), cancellationToken);
         return Attachments(events.Where(e => e.Event is PortEvent).Select(e => e.Envelope.Stream).Distinct());
     }
 

@@ -12,7 +12,7 @@ public sealed class FlowFinder(NodeHistory history)
     /// <summary>Limits a response to a readable length.</summary>
     public const int MaxCauses = 20;
 
-    private readonly Causes _causes = new(history);
+    private readonly CauseFinder _causes = new(history);
 
     /// <exception cref="JournalException">The journal is damaged.</exception>
     public async Task<FlowFindings> FindAsync(FlowQuery query, PastState past, CancellationToken cancellationToken)
@@ -27,21 +27,21 @@ public sealed class FlowFinder(NodeHistory history)
         var findings = ImmutableArray.CreateBuilder<FlowFinding>();
         foreach (var group in groups.OrderByDescending(g => g.Key.Ordering).Take(MaxCauses))
         {
-            var cause = await _causes.OfFlowAsync(group.First().Value, group.Key.Cookie, past.State, cancellationToken);
-            findings.Add(new FlowFinding([.. group.Select(t => t.Value).Order(StringComparer.Ordinal)], cause.Owner, cause.Words, cause.Chain));
+            var cause = await _causes.ExplainFlowAsync(group.First().Value, group.Key.Cookie, past.State, cancellationToken);
+            findings.Add(new FlowFinding([.. group.Select(t => t.Value).Order(StringComparer.Ordinal)], cause.Owner, cause.OwnerName, cause.Chain));
         }
         return new FlowFindings(findings.ToImmutable(), groups.Count - findings.Count, null, null);
     }
 
     private async Task<FlowFindings> ExplainNoMatchAsync(FlowQuery query, PastState past, CancellationToken cancellationToken)
     {
-        var drift = await DriftAsync(query, past, cancellationToken);
+        var drift = await FindDriftAsync(query, past, cancellationToken);
         var owner = query.Cookie is { } cookie ? await _causes.OwnerOfAsync(cookie, cancellationToken) : null;
         if (owner is null)
             return new FlowFindings([], 0, UnknownFlowMessage(query, drift is not null), drift);
-        var ownerName = Owners.DisplayName(past.State, owner);
+        var ownerName = FlowOwners.DisplayName(past.State, owner);
         return new FlowFindings(
-            [new FlowFinding([], owner, ownerName, await _causes.OfEntityAsync(owner.Value, past.Moment, cancellationToken))], 0,
+            [new FlowFinding([], owner, ownerName, await _causes.ExplainEntityAsync(owner.Value, past.Moment, cancellationToken))], 0,
             $"no flow with this cookie was on the bridge then; the cookie stands for {ownerName}", drift);
     }
 
@@ -57,11 +57,11 @@ public sealed class FlowFinder(NodeHistory history)
     }
 
     /// <summary>The newest event that reports such a flow as drift.</summary>
-    private async Task<CauseLink?> DriftAsync(FlowQuery query, PastState past, CancellationToken cancellationToken)
+    private async Task<CauseLink?> FindDriftAsync(FlowQuery query, PastState past, CancellationToken cancellationToken)
     {
         if (past.State.Bridge.Configured is not { } bridge)
             return null;
-        var criterion = new EventCriterion.All(new EventCriterion.Of(FlowRecorder.Id(bridge.Bridge)), new EventCriterion.Named("drift-found"));
+        var criterion = new EventCriterion.All(new EventCriterion.InStream(FlowRecorder.Id(bridge.Bridge)), new EventCriterion.ManifestName("drift-found"));
         var search = new EventSearch(criterion, Through: past.Moment.Ordering, NewestFirst: true);
         foreach (var e in await history.FindAsync(search, cancellationToken))
         {

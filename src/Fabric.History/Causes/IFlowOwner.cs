@@ -19,6 +19,6 @@ public interface IFlowOwner : IContribution
     Task<IEnumerable<PersistenceId>> StreamsOfAsync(NodeHistory history, PersistenceId owner, CancellationToken cancellationToken);
 
     /// <summary>Owners that appear in no event. Their cookies can't be resolved through the journal's interned texts.</summary>
-    Task<IEnumerable<PersistenceId>> UnnamedOwnersAsync(NodeHistory history, CancellationToken cancellationToken) =>
+    Task<IEnumerable<PersistenceId>> UnrecordedOwnersAsync(NodeHistory history, CancellationToken cancellationToken) =>
         Task.FromResult<IEnumerable<PersistenceId>>([]);
 }

@@ -13,12 +13,12 @@ public sealed class PortFinder(NodeHistory history)
     /// <exception cref="JournalException">The journal is damaged.</exception>
     public async Task<ImmutableArray<PortFinding>> FindAsync(string name, PastState past, CancellationToken cancellationToken)
     {
-        var causes = new Causes(history);
+        var causes = new CauseFinder(history);
         var detached = new List<PortFinding>();
         var existing = ImmutableArray.CreateBuilder<PortFinding>();
         foreach (var attachment in await new AttachmentFinder(history).FindAsync(name, cancellationToken))
         {
-            var chain = await causes.OfEntityAsync(Port.Id(attachment), past.Moment, cancellationToken);
+            var chain = await causes.ExplainEntityAsync(Port.Id(attachment), past.Moment, cancellationToken);
             if (past.State.Ports.TryGetValue(attachment, out var port))
                 existing.Add(new PortFinding(attachment, Describe(attachment, port), chain));
             else if (!chain.Links.IsEmpty)

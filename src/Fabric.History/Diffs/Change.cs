@@ -10,7 +10,7 @@ public sealed record Change(ChangeEntry Entry, CauseSelector? Events)
     public const string Changed = "changed";
 
     /// <summary>Compares the state items of two moments.</summary>
-    public static IEnumerable<Change> Of(IEnumerable<StateItem> before, IEnumerable<StateItem> after)
+    public static IEnumerable<Change> Diff(IEnumerable<StateItem> before, IEnumerable<StateItem> after)
     {
         var old = before.ToDictionary(t => (t.Kind, t.Key));
         foreach (var item in after)

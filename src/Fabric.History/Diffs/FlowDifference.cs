@@ -6,7 +6,7 @@ namespace Fabric.History;
 /// <summary>The flows that differ between two moments, each with its owner.</summary>
 internal static class FlowDifference
 {
-    public static async Task<IEnumerable<Change>> OfAsync(
+    public static async Task<IEnumerable<Change>> ComputeAsync(
         NodeHistory history, NodeState before, NodeState after, DiffScope scope, CancellationToken cancellationToken)
     {
         var removed = before.Flows.Programmed.Except(after.Flows.Programmed);
@@ -21,7 +21,7 @@ internal static class FlowDifference
         string change, DiffScope scope, CancellationToken cancellationToken)
     {
         var texts = await history.Journal.ReadTextsAsync(ids, cancellationToken);
-        var flows = texts.Values.Select(FlowText.Of).OrderBy(f => f.Table).ThenByDescending(f => f.Priority)
+        var flows = texts.Values.Select(FlowText.Parse).OrderBy(f => f.Table).ThenByDescending(f => f.Priority)
             .ThenBy(f => f.Text, StringComparer.Ordinal).ToArray();
         var owners = await FlowCauses.FindAsync(history.Journal, state, flows.Select(f => f.Cookie), cancellationToken);
         return
@@ -35,5 +35,5 @@ internal static class FlowDifference
         state.Ports.GetValueOrDefault(AttachmentId.Parse(port.Key))?.Request?.Pod?.ToString();
 
     private static CauseSelector EventsOf(NodeState state, PersistenceId owner) =>
-        owner.Kind == Owners.NetworkKind && state.Agent is { } agent ? new CauseSelector(NodeNetworks.Id(agent.Node), owner.Key) : new CauseSelector(owner);
+        owner.Kind == FlowOwners.NetworkKind && state.Agent is { } agent ? new CauseSelector(NodeNetworks.Id(agent.Node), owner.Key) : new CauseSelector(owner);
 }

@@ -13,45 +13,45 @@ public sealed class NodeDifference
     private readonly DiffScope _scope;
     private readonly PastState _before;
     private readonly PastState _after;
-    private readonly Causes _causes;
+    private readonly CauseFinder _causes;
 
     private NodeDifference(NodeHistory history, DiffScope scope, PastState before, PastState after)
     {
         _history = history;
         _scope = scope;
         (_before, _after) = before.Moment.Ordering <= after.Moment.Ordering ? (before, after) : (after, before);
-        _causes = new Causes(history);
+        _causes = new CauseFinder(history);
     }
 
     private long From => _before.Moment.Ordering;
 
     private long Through => _after.Moment.Ordering;
 
-    /// <param name="other">The journal's newest moment if null; which of the two is the earlier one does not matter.</param>
+    /// <param name="to">The journal's newest moment if null; which of the two is the earlier one does not matter.</param>
     /// <exception cref="HistoryException">One of the moments is outside the journal's range.</exception>
     /// <exception cref="JournalException">The journal is damaged.</exception>
-    public static async Task<DiffAnswer> BetweenAsync(
-        NodeHistory history, EventBound one, EventBound? other, DiffScope scope, CancellationToken cancellationToken)
+    public static async Task<DiffResult> ComputeAsync(
+        NodeHistory history, EventBound from, EventBound? to, DiffScope scope, CancellationToken cancellationToken)
     {
-        var first = await history.StateAsync(one, cancellationToken);
-        var second = await history.StateAsync(await history.MomentAsync(other, cancellationToken), cancellationToken, near: first);
-        return await new NodeDifference(history, scope, first, second).AnswerAsync(cancellationToken);
+        var first = await history.StateAtAsync(from, cancellationToken);
+        var second = await history.StateAtAsync(await history.FindMomentAsync(to, cancellationToken), cancellationToken, baseState: first);
+        return await new NodeDifference(history, scope, first, second).BuildResultAsync(cancellationToken);
     }
 
-    private async Task<DiffAnswer> AnswerAsync(CancellationToken cancellationToken)
+    private async Task<DiffResult> BuildResultAsync(CancellationToken cancellationToken)
     {
         var node = _after.State.Agent?.Node ?? throw new HistoryException($"no agent had started yet at #{Through}");
         var members = (Before: await PastMembers.ReadAsync(_history.Journal, From, cancellationToken),
             After: await PastMembers.ReadAsync(_history.Journal, Through, cancellationToken));
         if (members.Before is null || members.After is null)
             members = (null, null);
-        Change[] items = [.. Change.Of(
+        Change[] items = [.. Change.Diff(
             StateItems.Of(_before.State, members.Before).Where(_scope.Includes), StateItems.Of(_after.State, members.After).Where(_scope.Includes))];
-        var flows = await FlowDifference.OfAsync(_history, _before.State, _after.State, _scope, cancellationToken);
-        return new DiffAnswer(node, PastAnswers.AsOf(_history, _before), PastAnswers.AsOf(_history, _after),
+        var flows = await FlowDifference.ComputeAsync(_history, _before.State, _after.State, _scope, cancellationToken);
+        return new DiffResult(node, HistoricalResults.AsOf(_history, _before), HistoricalResults.AsOf(_history, _after),
             await GroupAsync([.. items, .. flows], cancellationToken),
             await CountTransientPodsAsync(cancellationToken),
-            members.After is { } known ? await FindFlappingMembersAsync(known, items, cancellationToken) : []);
+            members.After is { } finalMembers ? await FindFlappingMembersAsync(finalMembers, items, cancellationToken) : []);
     }
 
     private async Task<ImmutableArray<ChangeGroup>> GroupAsync(IEnumerable<Change> differences, CancellationToken cancellationToken)
@@ -62,7 +62,7 @@ public sealed class NodeDifference
         {
             CauseEntry? cause = null;
             if (difference.Events is { } selector && !causes.TryGetValue(selector, out cause))
-                causes[selector] = cause = await CauseAsync(selector, cancellationToken);
+                causes[selector] = cause = await FindCauseAsync(selector, cancellationToken);
             groups.Add((cause, difference.Entry));
         }
         var merged = GroupsOf(groups);
@@ -85,7 +85,7 @@ public sealed class NodeDifference
     }
 
     /// <summary>Finds the root cause of the last event between the moments that explains the change; null if there is none.</summary>
-    private async Task<CauseEntry?> CauseAsync(CauseSelector selector, CancellationToken cancellationToken)
+    private async Task<CauseEntry?> FindCauseAsync(CauseSelector selector, CancellationToken cancellationToken)
     {
         RecordedEvent? last = null;
         await foreach (var e in _history.ReadBackwardAsync(selector.Stream, Through, cancellationToken))
@@ -101,7 +101,7 @@ public sealed class NodeDifference
         }
         if (last is null)
             return null;
-        var chain = await _causes.OfEventAsync(last, cancellationToken);
+        var chain = await _causes.ExplainEventAsync(last, cancellationToken);
         var origin = chain.Origin!;
         return new CauseEntry(origin.Ordering, origin.Time, origin.Entity, origin.Text, origin.Correlation, chain.Object);
     }
@@ -121,7 +121,7 @@ public sealed class NodeDifference
             return await CountAllocationsAsync(transient, cancellationToken);
         }
         // Count the events without reading them: a week of a busy node has more than 50,000.
-        var taken = new EventCriterion.All(new EventCriterion.Of(Bridge.Id(bridge.Bridge)), new EventCriterion.Named("ofport-taken"));
+        var taken = new EventCriterion.All(new EventCriterion.InStream(Bridge.Id(bridge.Bridge)), new EventCriterion.ManifestName("ofport-taken"));
         var byHasOfPort = _before.State.Ports.Keys.Union(_after.State.Ports.Keys).Where(a => !HasOfPort(_before, a)).ToLookup(a => HasOfPort(_after, a));
         return (int)await _history.CountAsync(new EventSearch(taken, From + 1, Through), cancellationToken)
             - byHasOfPort[true].Count() - await CountAllocationsAsync(byHasOfPort[false], cancellationToken);
@@ -136,7 +136,7 @@ public sealed class NodeDifference
         var count = 0;
         foreach (var attachment in attachments)
         {
-            var assigned = new EventCriterion.All(new EventCriterion.Of(Port.Id(attachment)), new EventCriterion.Named("ofport-assigned"));
+            var assigned = new EventCriterion.All(new EventCriterion.InStream(Port.Id(attachment)), new EventCriterion.ManifestName("ofport-assigned"));
             count += (int)await _history.CountAsync(new EventSearch(assigned, From + 1, Through), cancellationToken);
         }
         return count;

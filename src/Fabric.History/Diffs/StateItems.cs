@@ -17,7 +17,7 @@ internal static class StateItems
     private static IEnumerable<StateItem> Ports(NodeState state) => state.Ports.Select(p => new StateItem(
         "port", p.Key.ToString(), p.Value.Request?.Pod is { } pod ? $"{pod} {p.Key.IfName}" : p.Key.ToString(),
         [
-            ("stage", Names.Of(p.Value.Stage)), ("addresses", Join(p.Value.Addresses)), ("ofport", $"{p.Value.OfPort}"),
+            ("stage", EnumNames.Of(p.Value.Stage)), ("addresses", Join(p.Value.Addresses)), ("ofport", $"{p.Value.OfPort}"),
             ("interface", $"{p.Value.Request?.HostInterface}"), ("MAC", $"{p.Value.Request?.Mac}"),
             ("network", NetworkOf(p.Value)),
         ], new CauseSelector(Port.Id(p.Key)), p.Value.Request?.Pod));
@@ -27,10 +27,10 @@ internal static class StateItems
 
     private static IEnumerable<StateItem> Addresses(NodeState state) =>
         from pool in state.Pools
-        from held in pool.Value.Allocator.Holders
-        let pod = state.Ports.GetValueOrDefault(held.Value)?.Request?.Pod
-        select new StateItem("address", $"{pool.Key} {held.Key}", held.Key.ToString(),
-            [("held by", pod?.ToString() ?? held.Value.ToString())], new CauseSelector(Port.Id(held.Value)), pod);
+        from allocation in pool.Value.Allocator.Holders
+        let pod = state.Ports.GetValueOrDefault(allocation.Value)?.Request?.Pod
+        select new StateItem("address", $"{pool.Key} {allocation.Key}", allocation.Key.ToString(),
+            [("held by", pod?.ToString() ?? allocation.Value.ToString())], new CauseSelector(Port.Id(allocation.Value)), pod);
 
     private static IEnumerable<StateItem> Peers(NodeState state) =>
         state.Tunnels.Values.Select(t => (Stream: Tunnel.Id(t.Peer), Tunnel: t))
@@ -43,7 +43,7 @@ internal static class StateItems
         if (state.Agent is { } agent)
         {
             foreach (var cidr in state.PodCidrs)
-                yield return new StateItem("pod CIDR", $"{cidr}", $"{cidr}", [], new CauseSelector(NodeLife.Id(agent.Node)));
+                yield return new StateItem("pod CIDR", $"{cidr}", $"{cidr}", [], new CauseSelector(AgentLifecycle.Id(agent.Node)));
             foreach (var n in state.Networks.Values)
             {
                 yield return new StateItem("network", n.Network.Value, n.Network.Value,
@@ -55,7 +55,7 @@ internal static class StateItems
         {
             yield return new StateItem("bridge", b.Bridge, b.Bridge,
                 [
-                    ("pipeline", $"{b.PipelineVersion}"), ("overlay", $"{Names.Of(b.Overlay)} {b.OverlayPort}"), ("VNI", $"{b.Vni}"),
+                    ("pipeline", $"{b.PipelineVersion}"), ("overlay", $"{EnumNames.Of(b.Overlay)} {b.OverlayPort}"), ("VNI", $"{b.Vni}"),
                     ("MTU", $"{b.MtuBytes}"), ("VTEP", Join(b.Vteps)), ("further addresses", Join(b.NodeAddresses ?? [])),
                     ("cluster CIDRs", Join(b.ClusterCidrs)), ("pod CIDRs", Join(b.PodCidrs)),
                 ], new CauseSelector(Bridge.Id(b.Bridge)));
@@ -65,7 +65,7 @@ internal static class StateItems
     private static IEnumerable<StateItem> Members(NodeState state, PastMembers members) =>
         members.WithPodCidrs(state).Where(m => !m.IsFormer).Select(m => new StateItem(Member, m.Node.Value, m.Node.Value,
             [
-                ("state", Names.Of(m.State)), ("uid", m.Uid), ("version", m.Version), ("underlay", Join(m.UnderlayAddresses)),
+                ("state", EnumNames.Of(m.State)), ("uid", m.Uid), ("version", m.Version), ("underlay", Join(m.UnderlayAddresses)),
                 ("drained", m.IsDrained ? "yes" : "no"),
             ], new CauseSelector(ClusterObserver.Id(members.Source), m.Node.Value)));
 

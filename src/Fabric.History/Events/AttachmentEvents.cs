@@ -16,7 +16,7 @@ internal sealed class AttachmentEvents(INodeJournal journal, EventQuery query, E
         var found = new SortedDictionary<long, EventEnvelope>();
         foreach (var port in await PortsAsync(cancellationToken))
         {
-            var ofPort = new EventCriterion.Of(port);
+            var ofPort = new EventCriterion.InStream(port);
             var events = await journal.FindAsync(new EventSearch(ofPort, Through: through), cancellationToken);
             if (events.IsEmpty)
                 continue;
@@ -50,7 +50,7 @@ internal sealed class AttachmentEvents(INodeJournal journal, EventQuery query, E
     {
         if (query.Pod?.Split('/') is [var ns, var name])
         {
-            var criterion = new EventCriterion.About("Pod", ns, name);
+            var criterion = new EventCriterion.AboutObject("Pod", ns, name);
             foreach (var e in await journal.FindAsync(new EventSearch(criterion), cancellationToken))
             {
                 if (e.Stream.Kind == Entities.Port.PersistenceKind)
@@ -59,7 +59,7 @@ internal sealed class AttachmentEvents(INodeJournal journal, EventQuery query, E
         }
         else if (query.Container is { } container)
         {
-            var criterion = new EventCriterion.OfStreams($"{Entities.Port.PersistenceKind}/{container}");
+            var criterion = new EventCriterion.InStreamsWithPrefix($"{Entities.Port.PersistenceKind}/{container}");
             foreach (var e in await journal.FindAsync(new EventSearch(criterion), cancellationToken))
                 filter.AddAttachment(AttachmentId.Parse(e.Stream.Key), null);
         }

@@ -47,7 +47,7 @@ public sealed class EventFilter(EventQuery query, EventCatalog catalog)
     {
         var all = new List<EventCriterion>();
         if (query.Entity is { } entity)
-            all.Add(new EventCriterion.Of(entity));
+            all.Add(new EventCriterion.InStream(entity));
         if (query.Correlation is { } correlation)
             all.Add(new EventCriterion.CausedBy(correlation));
         if (query.Kind is { } kind)
@@ -55,7 +55,7 @@ public sealed class EventFilter(EventQuery query, EventCatalog catalog)
         if (query.Node is { } node)
         {
             all.Add(new EventCriterion.Any(
-                new EventCriterion.Of(new PersistenceId("tunnel", node.Value)), new EventCriterion.Of(new PersistenceId("node", node.Value)),
+                new EventCriterion.InStream(new PersistenceId("tunnel", node.Value)), new EventCriterion.InStream(new PersistenceId("node", node.Value)),
                 new EventCriterion.All(new EventCriterion.OfKind("observed"), new EventCriterion.PayloadContains($"\"node\":\"{node}\""))));
         }
         return new EventCriterion.All([.. all]);
@@ -63,8 +63,8 @@ public sealed class EventFilter(EventQuery query, EventCatalog catalog)
 
     private static EventCriterion OfKind(string kind)
     {
-        if (InstalledFeatures.Of<FeatureEvents>().FirstOrDefault(f => f.StreamKind == kind && f.OwnCatalog is null) is { } feature)
-            return new EventCriterion.OfStreams(feature.StreamPrefix);
+        if (InstalledFeatures.Of<FeatureEvents>().FirstOrDefault(f => f.StreamKind == kind && f.SeparateCatalog is null) is { } feature)
+            return new EventCriterion.InStreamsWithPrefix(feature.StreamPrefix);
         return EventQuery.StreamKinds.Contains(kind) ? new EventCriterion.OfKind(kind) : EventNames.Named(kind);
     }
 
@@ -73,7 +73,7 @@ public sealed class EventFilter(EventQuery query, EventCatalog catalog)
         if (e.Stream.Kind == PortKind && AttachmentId.TryParse(e.Stream.Key, null, out var port))
             return MatchesPort(e, port);
         // Events of pools and bridges name the attachment. Other events match by the request that caused them.
-        return Decoded(e) switch
+        return Decode(e) switch
         {
             PoolEvent.AddressAllocated a => _attachments.Contains(a.Attachment),
             PoolEvent.AddressReleased a => _attachments.Contains(a.Attachment),
@@ -88,7 +88,7 @@ public sealed class EventFilter(EventQuery query, EventCatalog catalog)
     {
         if (!_attachments.Contains(port))
         {
-            var pod = query.Pod is not null && Decoded(e) is PortEvent.AttachmentRequested requested ? requested.Pod : null;
+            var pod = query.Pod is not null && Decode(e) is PortEvent.AttachmentRequested requested ? requested.Pod : null;
             if (!IsSubject(port, pod))
                 return false;
             _attachments.Add(port);
@@ -102,6 +102,6 @@ public sealed class EventFilter(EventQuery query, EventCatalog catalog)
         (query.Pod is null || pod?.ToString() == query.Pod)
         && (query.Container is not { } container || attachment.Container.Value.StartsWith(container, StringComparison.Ordinal));
 
-    private IEvent? Decoded(EventEnvelope e) =>
+    private IEvent? Decode(EventEnvelope e) =>
         e.Event ?? (catalog.TryDecode(e.Manifest, e.Payload.Span, out var decoded) ? decoded : null);
 }

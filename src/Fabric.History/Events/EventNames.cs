@@ -9,17 +9,17 @@ public static class EventNames
     /// <summary>A legacy name also matches the events that used to be stored under it.</summary>
     public static EventCriterion Named(string name)
     {
-        var renamed = NodeEvents.Catalog.Declarations.Where(e => e.Earlier is not null)
-            .Select(e => (e.Name, Form: EventDeclaration.NameOf(e.Earlier!.Manifest), e.Earlier.Mark)).ToList();
+        var renamed = NodeEvents.Catalog.Declarations.Where(e => e.Legacy is not null)
+            .Select(e => (e.Name, Form: EventDeclaration.NameOf(e.Legacy!.Manifest), e.Legacy.Discriminator)).ToList();
         return new EventCriterion.Any(
         [
-            new EventCriterion.Named(name),
+            new EventCriterion.ManifestName(name),
             .. ClusterEvents.Catalog.Declarations.Where(e => e.Name == name).Select(e =>
-                new EventCriterion.All(new EventCriterion.Named("cluster-event-observed"),
+                new EventCriterion.All(new EventCriterion.ManifestName("cluster-event-observed"),
                     new EventCriterion.PayloadContains($"\"manifest\":\"{e.Manifest}\""))),
             .. renamed.Where(e => e.Name == name)
-            .Select(e => new EventCriterion.All(new EventCriterion.Named(e.Form), new EventCriterion.PayloadContains(e.Mark))),
-            .. renamed.Where(e => e.Form == name).Select(e => new EventCriterion.Named(e.Name)),
+            .Select(e => new EventCriterion.All(new EventCriterion.ManifestName(e.Form), new EventCriterion.PayloadContains(e.Discriminator))),
+            .. renamed.Where(e => e.Form == name).Select(e => new EventCriterion.ManifestName(e.Name)),
         ]);
     }
 }

@@ -10,7 +10,7 @@ internal static class PodEventSearch
 
     /// <summary>A substring search that may give false positives: check them with <see cref="IPodEvent.IsAbout"/>.</summary>
     public static EventCriterion Mentioning(string podName) => new EventCriterion.All(
-        new EventCriterion.Any([.. Features.Select(feature => new EventCriterion.OfStreams(feature.StreamPrefix))]),
+        new EventCriterion.Any([.. Features.Select(feature => new EventCriterion.InStreamsWithPrefix(feature.StreamPrefix))]),
             new EventCriterion.PayloadContains(podName));
 
     public static string? StageOf(IEvent e) => Features.FirstOrDefault(feature => feature.StreamKind == (e as IObservedEvent)?.Source.Kind)?.TimelineStage;

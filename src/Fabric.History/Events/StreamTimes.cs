@@ -11,16 +11,16 @@ namespace Fabric.History;
 /// <remarks>Thread-safe. Events after the state's journal position are ignored, so that the times match the state.</remarks>
 public sealed class StreamTimes(INodeJournal journal, EventCatalog catalog)
 {
-    public async Task<Dictionary<AttachmentId, PortTimes>> PortsAsync(NodeState state, CancellationToken cancellationToken)
+    public async Task<Dictionary<AttachmentId, PortTimes>> ReadPortTimesAsync(NodeState state, CancellationToken cancellationToken)
     {
         var times = new Dictionary<AttachmentId, PortTimes>();
         foreach (var attachment in state.Ports.Keys.Concat(state.Pools.Values.SelectMany(p => p.Allocator.Held.Keys)).Distinct())
-            times[attachment] = await PortAsync(attachment, state.Ordering, cancellationToken);
+            times[attachment] = await ReadPortAsync(attachment, state.Ordering, cancellationToken);
         return times;
     }
 
     /// <param name="network">A virtual network; null for the default one.</param>
-    public async Task<Dictionary<NodeName, DateTimeOffset>> TunnelsAsync(
+    public async Task<Dictionary<NodeName, DateTimeOffset>> ReadTunnelTimesAsync(
         NodeState state, NetworkName? network, CancellationToken cancellationToken)
     {
         var times = new Dictionary<NodeName, DateTimeOffset>();
@@ -38,7 +38,7 @@ public sealed class StreamTimes(INodeJournal journal, EventCatalog catalog)
         return times;
     }
 
-    private async Task<PortTimes> PortAsync(AttachmentId attachment, long through, CancellationToken cancellationToken)
+    private async Task<PortTimes> ReadPortAsync(AttachmentId attachment, long through, CancellationToken cancellationToken)
     {
         var port = PortState.Absent;
         DateTimeOffset? since = null;

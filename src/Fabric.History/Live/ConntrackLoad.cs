@@ -18,10 +18,10 @@ public sealed record ConntrackLoad(string DatapathType, ImmutableArray<Conntrack
     private const string MaxSysctl = "net/netfilter/nf_conntrack_max";
 
     /// <summary>The limit that is closest to being reached.</summary>
-    public ConntrackLimit? Closest => Limits.IsEmpty ? null : Limits.MaxBy(UsageOf);
+    public ConntrackLimit? NearestLimit => Limits.IsEmpty ? null : Limits.MaxBy(UsageOf);
 
     /// <summary>The used fraction of that limit; 1 if it is reached.</summary>
-    public double Usage => Closest is { } closest ? UsageOf(closest) : 0;
+    public double Usage => NearestLimit is { } closest ? UsageOf(closest) : 0;
 
     public bool IsFull => Usage >= 1;
 
@@ -30,12 +30,12 @@ public sealed record ConntrackLoad(string DatapathType, ImmutableArray<Conntrack
     {
         get
         {
-            if (Closest is not { } limit || Usage < WarningRatio)
+            if (NearestLimit is not { } limit || Usage < WarningRatio)
                 return null;
-            var where = limit.Zone is { } zone ? $" in zone {zone}" : "";
+            var zoneSuffix = limit.Zone is { } zone ? $" in zone {zone}" : "";
             return (IsFull
-                ? $"the conntrack table is full: it has reached its limit of {limit.Most} connections{where}, so new connections fail, probes included"
-                : $"the conntrack table is nearly full: it is above 90% of its limit of {limit.Most} connections{where}, at which new connections fail")
+                ? $"the conntrack table is full: it has reached its limit of {limit.Most} connections{zoneSuffix}, so new connections fail, probes included"
+                : $"the conntrack table is nearly full: it is above 90% of its limit of {limit.Most} connections{zoneSuffix}, at which new connections fail")
                 + $"; raise the limit ({RemedyFor(limit)})";
         }
     }
@@ -50,16 +50,16 @@ public sealed record ConntrackLoad(string DatapathType, ImmutableArray<Conntrack
         int[] services = state.ProxyScope == ServiceScope.Off ? [] : [NodeNetworks.ServiceZone];
         int[] zones = [.. state.Networks.Values.Select(n => n.ConntrackZone).Append(bridge.ConntrackZone).Concat(services).Distinct().Order()];
         var limits = await ConntrackLimits.ReadAsync(UnixctlClient.Find(runDirectory), bridge.DatapathType, zones, cancellationToken);
-        return new ConntrackLoad(bridge.DatapathType, limits.Any(l => l.Zone is null) || OfKernel(settings) is not { } total
+        return new ConntrackLoad(bridge.DatapathType, limits.Any(l => l.Zone is null) || ReadKernelLimit(settings) is not { } total
             ? limits
             : limits.Insert(0, total));
     }
 
     /// <summary>The number of connections that the kernel tracks, including the host's own; null if it does not track connections.</summary>
-    public static long? TrackedByKernel(Sysctl settings) => ReadNumber(settings, CountSysctl);
+    public static long? ReadKernelCount(Sysctl settings) => ReadNumber(settings, CountSysctl);
 
-    private static ConntrackLimit? OfKernel(Sysctl settings) =>
-        TrackedByKernel(settings) is { } tracked && ReadNumber(settings, MaxSysctl) is > 0 and var max ? new ConntrackLimit(null, tracked, max) : null;
+    private static ConntrackLimit? ReadKernelLimit(Sysctl settings) =>
+        ReadKernelCount(settings) is { } tracked && ReadNumber(settings, MaxSysctl) is > 0 and var max ? new ConntrackLimit(null, tracked, max) : null;
 
     private static long? ReadNumber(Sysctl settings, string name) =>
         settings.Exists(name) && long.TryParse(settings.Read(name), NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number : null;

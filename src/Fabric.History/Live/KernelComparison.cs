@@ -7,11 +7,11 @@ namespace Fabric.History;
 /// <summary>Compares a node's desired state with the kernel: pod links and addresses, and the gateway device.</summary>
 public static class KernelComparison
 {
-    public static IEnumerable<Difference> Of(NodeState state, LiveKernel live) =>
-        [.. state.Ports.Where(p => p.Value.Stage == PortStage.Ready).SelectMany(p => OfPod(p.Key, p.Value, live)),
-            .. state.Bridge.Configured is { } bridge ? OfGateway(bridge, state.ProxyScope, live.Gateway) : []];
+    public static IEnumerable<Difference> Compare(NodeState state, LiveKernel live) =>
+        [.. state.Ports.Where(p => p.Value.Stage == PortStage.Ready).SelectMany(p => ComparePod(p.Key, p.Value, live)),
+            .. state.Bridge.Configured is { } bridge ? CompareGateway(bridge, state.ProxyScope, live.Gateway) : []];
 
-    private static IEnumerable<Difference> OfPod(AttachmentId attachment, PortState port, LiveKernel live)
+    private static IEnumerable<Difference> ComparePod(AttachmentId attachment, PortState port, LiveKernel live)
     {
         var stream = Port.Id(attachment);
         var ready = new EventReference.Event(stream, "attachment-ready");
@@ -51,11 +51,11 @@ public static class KernelComparison
         }
     }
 
-    private static IEnumerable<Difference> OfGateway(BridgeEvent.BridgeConfigured bridge, ServiceScope scope, LiveGateway? live)
+    private static IEnumerable<Difference> CompareGateway(BridgeEvent.BridgeConfigured bridge, ServiceScope scope, LiveGateway? live)
     {
         var cause = new EventReference.Event(Bridge.Id(bridge.Bridge), "bridge-configured");
         var name = bridge.Gateway.Value;
-        Difference Mismatch(string what, string? expected, string? found) => new(what, name, expected, found, cause);
+        Difference Mismatch(string kind, string? expected, string? found) => new(kind, name, expected, found, cause);
 
         if (live is null)
         {

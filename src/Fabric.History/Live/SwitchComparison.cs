@@ -12,14 +12,14 @@ namespace Fabric.History;
 public static class SwitchComparison
 {
     /// <param name="texts">The texts of the state's flows.</param>
-    public static IEnumerable<Difference> Of(NodeState state, ImmutableDictionary<long, string> texts, LiveSwitch live) =>
-        state.Bridge.Configured is { } bridge ? [.. Flows(state, texts, live), .. Groups(state, live), .. Ports(state, bridge, live.Rows)] : [];
+    public static IEnumerable<Difference> Compare(NodeState state, ImmutableDictionary<long, string> texts, LiveSwitch live) =>
+        state.Bridge.Configured is { } bridge ? [.. CompareFlows(state, texts, live), .. CompareGroups(state, live), .. ComparePorts(state, bridge, live.Rows)] : [];
 
     /// <summary>Whether a flow is Fabric's but deliberately not journalled. Among Fabric's flows, only those from learn actions have timeouts.</summary>
     private static bool IsLearned(Flow flow) =>
         Cookie.IsUnplanned(flow.Cookie) || (flow.IdleTimeout > 0 || flow.HardTimeout > 0) && Cookie.TryRead(flow.Cookie, out _);
 
-    private static IEnumerable<Difference> Flows(NodeState state, ImmutableDictionary<long, string> texts, LiveSwitch live)
+    private static IEnumerable<Difference> CompareFlows(NodeState state, ImmutableDictionary<long, string> texts, LiveSwitch live)
     {
         // A flow of the same table, priority and match with other actions is one difference, not two.
         var foreign = live.Flows.Where(f => !state.Flows.Programmed.Contains(f.Key) && !IsLearned(f.Value))
@@ -38,7 +38,7 @@ public static class SwitchComparison
             yield return new Difference("foreign flow", $"table {flow.Table}", null, flow.ToString(), null);
     }
 
-    private static IEnumerable<Difference> Groups(NodeState state, LiveSwitch live)
+    private static IEnumerable<Difference> CompareGroups(NodeState state, LiveSwitch live)
     {
         var (actual, features) = (live.Groups.ToDictionary(group => group.Id), InstalledFeatures.Of<IGroupOwner>());
         foreach (var (group, subject, cause) in features.SelectMany(feature => feature.GroupsOf(state)))
@@ -50,10 +50,10 @@ public static class SwitchComparison
             yield return new Difference("foreign group", $"group {group.Id}", null, group.ToString(), null);
     }
 
-    private static IEnumerable<Difference> Ports(NodeState state, BridgeEvent.BridgeConfigured bridge, OpenVSwitchView rows)
+    private static IEnumerable<Difference> ComparePorts(NodeState state, BridgeEvent.BridgeConfigured bridge, OpenVSwitchView rows)
     {
         var actual = rows.PortsOf(bridge.Bridge).Where(p => p.Name != bridge.Bridge).ToDictionary(p => p.Name);
-        var expected = SystemPorts(bridge).Concat(state.Ports.Values.Where(p => p is { Stage: PortStage.Ready, OfPort: not null }).Select(OfPod)).ToArray();
+        var expected = SystemPorts(bridge).Concat(state.Ports.Values.Where(p => p is { Stage: PortStage.Ready, OfPort: not null }).Select(ExpectedPodPort)).ToArray();
         foreach (var port in expected)
         {
             if (!actual.Remove(port.Name, out var row) || !rows.Interfaces.TryGetValue(port.Name, out var device))
@@ -95,7 +95,7 @@ public static class SwitchComparison
         ];
     }
 
-    private static Port OfPod(PortState port) => new(port.Request!.HostInterface.Value, port.OfPort!.Value, "",
+    private static Port ExpectedPodPort(PortState port) => new(port.Request!.HostInterface.Value, port.OfPort!.Value, "",
         ImmutableSortedDictionary<string, string>.Empty, new EventReference.Event(Entities.Port.Id(port.Request.Attachment), "attachment-ready"));
 
     private static string FormatOptions(ImmutableSortedDictionary<string, string> options) => string.Join(' ', options.Select(o => $"{o.Key}={o.Value}"));

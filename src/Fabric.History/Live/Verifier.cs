@@ -19,25 +19,25 @@ public sealed class Verifier(string journal, string database, string runDirector
     public async Task<Verification> VerifyAsync(CancellationToken cancellationToken)
     {
         // Skip causes in the first pass: its differences are never shown, and finding a cause may scan the whole journal.
-        var (found, delay) = await CompareAsync(withCauses: false, cancellationToken);
-        if (delay > TimeSpan.Zero && !found.Differences.IsEmpty)
+        var (result, delay) = await CompareAsync(withCauses: false, cancellationToken);
+        if (delay > TimeSpan.Zero && !result.Differences.IsEmpty)
             await Task.Delay(delay, time, cancellationToken);
-        for (var passes = 1; passes < MaxPasses && !found.Differences.IsEmpty; passes++)
+        for (var passes = 1; passes < MaxPasses && !result.Differences.IsEmpty; passes++)
         {
-            var (ordering, previous) = (found.Ordering, found.Differences.Select(d => d with { Because = null }).ToHashSet());
-            var (again, _) = await CompareAsync(withCauses: true, cancellationToken);
-            found = again with { Differences = [.. again.Differences.Where(d => previous.Contains(d with { Because = null }))] };
-            if (found.Ordering == ordering)
+            var (ordering, previous) = (result.Ordering, result.Differences.Select(d => d with { Because = null }).ToHashSet());
+            var (recheck, _) = await CompareAsync(withCauses: true, cancellationToken);
+            result = recheck with { Differences = [.. recheck.Differences.Where(d => previous.Contains(d with { Because = null }))] };
+            if (result.Ordering == ordering)
                 break;
         }
-        return found;
+        return result;
     }
 
     private async Task<(Verification Found, TimeSpan RecordingDelay)> CompareAsync(bool withCauses, CancellationToken cancellationToken)
     {
         await using var history = await NodeHistory.OpenAsync(journal, cancellationToken);
-        var past = await FeatureStates.CompleteAsync(history, await history.StateAsync((EventBound?)null, cancellationToken), cancellationToken);
-        if (past.StoppedAt is { } stop)
+        var past = await FeatureStates.LoadAllAsync(history, await history.StateAtAsync((EventBound?)null, cancellationToken), cancellationToken);
+        if (past.StopReason is { } stop)
             throw new HistoryException($"{stop}: verify with the version that wrote it, or a newer one");
         var state = past.State;
         if (state.Bridge.Configured is not { } bridge)
@@ -47,8 +47,8 @@ public sealed class Verifier(string journal, string database, string runDirector
         var texts = await history.Journal.ReadTextsAsync([.. state.Flows.Programmed], cancellationToken);
         Difference[] all =
         [
-            .. SwitchComparison.Of(state, texts, ovs), .. InstalledFeatures.Of<IPortDetails>().SelectMany(f => f.Compare(state, ovs.Rows)),
-            .. KernelComparison.Of(state, kernel),
+            .. SwitchComparison.Compare(state, texts, ovs), .. InstalledFeatures.Of<IPortDetails>().SelectMany(f => f.Compare(state, ovs.Rows)),
+            .. KernelComparison.Compare(state, kernel),
         ];
         if (!withCauses)
             all = [.. all.Select(d => d with { Cause = null })];
@@ -66,11 +66,11 @@ public sealed class Verifier(string journal, string database, string runDirector
                     ? EventEntries.Of(e.Envelope, NodeHistory.Catalog, withPayload: false)
                     : groupCauses.GetValueOrDefault(reference);
             }
-            differences.Add(new DifferenceEntry(d.What, d.Subject, d.Wanted, d.Found, cause) { Remedy = d.Remedy });
+            differences.Add(new DifferenceEntry(d.Kind, d.Subject, d.Expected, d.Actual, cause) { Remedy = d.Remedy });
         }
         var ready = state.Ports.Values.Count(p => p.Stage == PortStage.Ready);
-        var found = new Verification(time.GetUtcNow(), history.Path, state.Ordering, bridge.Bridge, state.Flows.Programmed.Count, ready,
+        var result = new Verification(time.GetUtcNow(), history.Path, state.Ordering, bridge.Bridge, state.Flows.Programmed.Count, ready,
             ready - kernel.Pods.Count, differences.ToImmutable());
-        return (found, FeatureJournal.All.Select(featureJournal => featureJournal.RecordingDelay(state)).DefaultIfEmpty().Max());
+        return (result, FeatureJournal.All.Select(featureJournal => featureJournal.RecordingDelay(state)).DefaultIfEmpty().Max());
     }
 }

@@ -16,7 +16,7 @@ public abstract class FeatureJournal : IContribution
 
     public abstract string FileName { get; }
 
-    /// <summary>The feature's events, which must have a <see cref="FeatureEvents.OwnCatalog"/>.</summary>
+    /// <summary>The feature's events, which must have a <see cref="FeatureEvents.SeparateCatalog"/>.</summary>
     public abstract FeatureEvents Events { get; }
 
     /// <summary>The persistence id of the snapshots of the whole journal's state.</summary>
@@ -53,15 +53,15 @@ public abstract class FeatureJournal : IContribution
     /// <summary>
     /// The time at which to query a feature journal. The node's latest moment gives null (latest), because the feature journal may have newer events.
     /// </summary>
-    public static DateTimeOffset? TimeOf(NodeHistory node, DateTimeOffset time) => time == node.Horizon.LastTime ? null : time;
+    public static DateTimeOffset? QueryTime(NodeHistory node, DateTimeOffset time) => time == node.Extent.LastTime ? null : time;
 
-    public string PathBeside(string nodeJournal) => Path.Combine(Path.GetDirectoryName(Path.GetFullPath(nodeJournal))!, FileName);
+    public string SiblingPath(string nodeJournal) => Path.Combine(Path.GetDirectoryName(Path.GetFullPath(nodeJournal))!, FileName);
 
     /// <returns>Null if the feature journal is missing or empty.</returns>
     /// <exception cref="JournalException">The journal is damaged.</exception>
-    public async Task<NodeHistory?> OpenBesideAsync(string nodeJournal, CancellationToken cancellationToken)
+    public async Task<NodeHistory?> OpenSiblingAsync(string nodeJournal, CancellationToken cancellationToken)
     {
-        var path = PathBeside(nodeJournal);
+        var path = SiblingPath(nodeJournal);
         try
         {
             return File.Exists(path) ? await OpenAsync(path, cancellationToken) : null;
@@ -75,20 +75,20 @@ public abstract class FeatureJournal : IContribution
     /// <exception cref="HistoryException">There is no such file, or it holds no event.</exception>
     /// <exception cref="JournalException">The journal is damaged.</exception>
     public Task<NodeHistory> OpenAsync(string path, CancellationToken cancellationToken) =>
-        NodeHistory.OpenAsync(path, Events.OwnCatalog!, SnapshotId, cancellationToken);
+        NodeHistory.OpenAsync(path, Events.SeparateCatalog!, SnapshotId, cancellationToken);
 
     /// <summary>The state after the last event up to an ordering.</summary>
     /// <exception cref="JournalException">The journal is damaged.</exception>
     public async Task<PastSlice> ReadAsync(INodeJournal journal, long through, CancellationToken cancellationToken)
     {
-        var (stored, catalog) = (await journal.ReadSnapshotAtAsync(SnapshotId, through, cancellationToken), Events.OwnCatalog!);
+        var (stored, catalog) = (await journal.ReadSnapshotAtAsync(SnapshotId, through, cancellationToken), Events.SeparateCatalog!);
         var past = stored is null ? new PastSlice(Empty, 0, null) : new PastSlice(Read(stored), stored.SequenceNr, null);
         await foreach (var e in journal.ReadAllAsync(past.Ordering + 1, cancellationToken))
         {
             if (e.Ordering > through)
                 break;
             if (!catalog.TryDecode(e.Manifest, e.Payload.Span, out var decoded))
-                return past with { StoppedAt = $"event #{e.Ordering} of {Title} is {e.Manifest}, which this version does not know" };
+                return past with { StopReason = $"event #{e.Ordering} of {Title} is {e.Manifest}, which this version does not know" };
             past = new PastSlice(Apply(past.State, e.SequenceNr, decoded), e.Ordering, null);
         }
         return past;
@@ -97,22 +97,22 @@ public abstract class FeatureJournal : IContribution
     /// <summary>The state at a time; empty before the first event ever written.</summary>
     /// <param name="time">Null for the latest state.</param>
     /// <returns>Null if the journal has dropped events that it needs.</returns>
-    public async Task<PastSlice?> AtAsync(NodeHistory history, DateTimeOffset? time, CancellationToken cancellationToken)
+    public async Task<PastSlice?> StateAtAsync(NodeHistory history, DateTimeOffset? time, CancellationToken cancellationToken)
     {
         // An export of an idle period has a snapshot but no events.
-        if (history.Horizon.FirstTime is null)
-            return await ReadAsync(history.Journal, history.Horizon.LastOrdering, cancellationToken);
-        var ordering = time < history.Horizon.FirstTime ? history.Horizon.FirstOrdering - 1
-            : (await history.MomentAsync(time is null ? null : new EventBound(null, time), cancellationToken)).Ordering;
-        return await ReadAsync(history.Journal, ordering, cancellationToken) is var past && past.Ordering >= history.Horizon.DroppedThrough ? past : null;
+        if (history.Extent.FirstTime is null)
+            return await ReadAsync(history.Journal, history.Extent.LastOrdering, cancellationToken);
+        var ordering = time < history.Extent.FirstTime ? history.Extent.FirstOrdering - 1
+            : (await history.FindMomentAsync(time is null ? null : new EventBound(null, time), cancellationToken)).Ordering;
+        return await ReadAsync(history.Journal, ordering, cancellationToken) is var past && past.Ordering >= history.Extent.DroppedThrough ? past : null;
     }
 
     /// <summary>The first state that can be rebuilt.</summary>
-    public async Task<PastSlice> FirstAsync(NodeHistory history, CancellationToken cancellationToken) =>
-        await ReadAsync(history.Journal, await history.FirstStateAsync(cancellationToken) ?? history.Horizon.LastOrdering, cancellationToken);
+    public async Task<PastSlice> EarliestStateAsync(NodeHistory history, CancellationToken cancellationToken) =>
+        await ReadAsync(history.Journal, await history.FirstStateOrderingAsync(cancellationToken) ?? history.Extent.LastOrdering, cancellationToken);
 }
 
 /// <summary>A feature's state, rebuilt from its journal.</summary>
 /// <param name="Ordering">The ordering of the last applied event; 0 if there is none.</param>
-/// <param name="StoppedAt">Null if the state is complete. Otherwise it names an event that this version does not know.</param>
-public sealed record PastSlice(IStateSlice State, long Ordering, string? StoppedAt);
+/// <param name="StopReason">Null if the state is complete. Otherwise it names an event that this version does not know.</param>
+public sealed record PastSlice(IStateSlice State, long Ordering, string? StopReason);

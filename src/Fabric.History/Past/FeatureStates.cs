@@ -15,14 +15,14 @@ public static class FeatureStates
 {
     /// <summary>A feature's state stays empty if its journal has dropped the required events.</summary>
     /// <exception cref="JournalException">A journal is damaged.</exception>
-    public static async Task<PastState> CompleteAsync(NodeHistory history, PastState past, CancellationToken cancellationToken)
+    public static async Task<PastState> LoadAllAsync(NodeHistory history, PastState past, CancellationToken cancellationToken)
     {
         foreach (var journal in FeatureJournal.All.Where(journal => journal.IsPartOfState))
         {
-            await using var featureHistory = await journal.OpenBesideAsync(history.Path, cancellationToken);
+            await using var featureHistory = await journal.OpenSiblingAsync(history.Path, cancellationToken);
             if (featureHistory is not null
-                && await journal.AtAsync(featureHistory, FeatureJournal.TimeOf(history, past.Moment.Time), cancellationToken) is { } slice)
-                past = past with { State = past.State.With(slice.State), StoppedAt = past.StoppedAt ?? slice.StoppedAt };
+                && await journal.StateAtAsync(featureHistory, FeatureJournal.QueryTime(history, past.Moment.Time), cancellationToken) is { } slice)
+                past = past with { State = past.State.With(slice.State), StopReason = past.StopReason ?? slice.StopReason };
         }
         return await LoadAsync(history, past, cancellationToken);
     }

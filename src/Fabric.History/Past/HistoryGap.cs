@@ -8,7 +8,7 @@ public sealed record HistoryGap(DateTimeOffset From, DateTimeOffset To, string R
 {
     /// <summary>Finds the events that report a gap.</summary>
     public static EventCriterion Criterion { get; } =
-        new EventCriterion.Any(new EventCriterion.Named("history-gap"), new EventCriterion.Named("history-missing"));
+        new EventCriterion.Any(new EventCriterion.ManifestName("history-gap"), new EventCriterion.ManifestName("history-missing"));
 
     /// <summary>The gap that an event reports; null for any other event.</summary>
     public static HistoryGap? FromEvent(IEvent e) => e switch

@@ -8,15 +8,15 @@ namespace Fabric.History;
 public sealed partial class NodeHistory
 {
     /// <summary>Reads an event by its ordering (its position in the journal); null if it was dropped or its type is unknown.</summary>
-    public async Task<RecordedEvent?> EventAsync(long ordering, CancellationToken cancellationToken)
+    public async Task<RecordedEvent?> ReadEventAsync(long ordering, CancellationToken cancellationToken)
     {
-        await foreach (var e in EventsAsync(ordering, ordering, cancellationToken))
+        await foreach (var e in ReadEventsAsync(ordering, ordering, cancellationToken))
             return e;
         return null;
     }
 
     /// <summary>Reads an event by its sequence number; null if it was dropped or its type is unknown.</summary>
-    public async Task<RecordedEvent?> EventAsync(PersistenceId stream, long sequenceNr, CancellationToken cancellationToken)
+    public async Task<RecordedEvent?> ReadEventAsync(PersistenceId stream, long sequenceNr, CancellationToken cancellationToken)
     {
         await foreach (var e in _journal.ReadAsync(stream, sequenceNr, cancellationToken))
             return e.SequenceNr == sequenceNr && Decode(e) is { } decoded ? new RecordedEvent(e, decoded) : null;
@@ -56,22 +56,22 @@ public sealed partial class NodeHistory
         PersistenceId stream, long fromOrdering, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         var before = await BisectAsync(stream, e => e.Ordering < fromOrdering, cancellationToken);
-        await foreach (var e in StreamAsync(stream, before + 1, cancellationToken))
+        await foreach (var e in ReadStreamAsync(stream, before + 1, cancellationToken))
             yield return e;
     }
 
     /// <summary>Streams whose names begin with the prefix, by name. Some may have no event left.</summary>
-    public ValueTask<ImmutableArray<PersistenceId>> StreamsAsync(string prefix, CancellationToken cancellationToken) =>
+    public ValueTask<ImmutableArray<PersistenceId>> ListStreamsAsync(string prefix, CancellationToken cancellationToken) =>
         _journal.FindStreamsAsync(prefix, cancellationToken);
 
     /// <summary>This node's copy of a cluster event; null if it has none.</summary>
-    public async Task<RecordedEvent?> CopyOfAsync(Causation clusterEvent, CancellationToken cancellationToken)
+    public async Task<RecordedEvent?> FindLocalCopyAsync(Causation clusterEvent, CancellationToken cancellationToken)
     {
         var copies = new PersistenceId(ObservedKind, clusterEvent.Stream.Value);
         // The copies are in the order of their sequence numbers, but with gaps.
         var nr = await BisectAsync(copies, e => Decode(e) is IObservedEvent o && o.SequenceNr <= clusterEvent.SequenceNr,
             cancellationToken);
-        return nr > 0 && await EventAsync(copies, nr, cancellationToken) is { Event: IObservedEvent found } copy
+        return nr > 0 && await ReadEventAsync(copies, nr, cancellationToken) is { Event: IObservedEvent found } copy
             && found.SequenceNr == clusterEvent.SequenceNr ? copy : null;
     }
 

@@ -25,8 +25,8 @@ public sealed partial class NodeHistory : IAsyncDisposable
     /// <summary>The persistence id of the snapshots of the whole journal's state.</summary>
     private readonly PersistenceId _snapshotId;
 
-    private NodeHistory(string path, SqliteNodeJournal journal, JournalHorizon horizon, EventCatalog events, PersistenceId snapshotId) =>
-        (Path, _journal, Horizon, _events, _snapshotId) = (path, journal, horizon, events, snapshotId);
+    private NodeHistory(string path, SqliteNodeJournal journal, JournalExtent extent, EventCatalog events, PersistenceId snapshotId) =>
+        (Path, _journal, Extent, _events, _snapshotId) = (path, journal, extent, events, snapshotId);
 
     public string Path { get; }
 
@@ -38,7 +38,7 @@ public sealed partial class NodeHistory : IAsyncDisposable
     public EventCatalog Events => _events;
 
     /// <summary>The journal's retained range at the time it was opened.</summary>
-    public JournalHorizon Horizon { get; }
+    public JournalExtent Extent { get; }
 
     /// <exception cref="HistoryException">There is no such file, or it holds no event.</exception>
     /// <exception cref="JournalException">The file is not a journal, is damaged, or has a newer format.</exception>
@@ -56,10 +56,10 @@ public sealed partial class NodeHistory : IAsyncDisposable
         var journal = SqliteNodeJournal.OpenReadOnly(path);
         try
         {
-            var horizon = await journal.ReadHorizonAsync(cancellationToken);
-            return horizon.LastOrdering == 0
+            var extent = await journal.ReadExtentAsync(cancellationToken);
+            return extent.LastOrdering == 0
                 ? throw new HistoryException($"the journal at {path} is empty")
-                : new NodeHistory(path, journal, horizon, events, snapshotId);
+                : new NodeHistory(path, journal, extent, events, snapshotId);
         }
         catch
         {
@@ -71,55 +71,55 @@ public sealed partial class NodeHistory : IAsyncDisposable
     /// <summary>The moment of an ordering or a time; the newest one if <paramref name="at"/> is null.</summary>
     /// <remarks>A time means HLC time, which never goes back when the host's clock does.</remarks>
     /// <exception cref="HistoryException">The moment is outside the journal's range.</exception>
-    public async Task<Moment> MomentAsync(EventBound? at, CancellationToken cancellationToken)
+    public async Task<Moment> FindMomentAsync(EventBound? at, CancellationToken cancellationToken)
     {
         if (at?.Ordering is { } ordering)
         {
-            if (ordering > Horizon.LastOrdering || ordering < Horizon.FirstOrdering)
+            if (ordering > Extent.LastOrdering || ordering < Extent.FirstOrdering)
                 throw OutOfRange($"#{ordering}");
-            return new Moment(ordering, (await FirstFromAsync(ordering, cancellationToken))!.Hlc.Time, null);
+            return new Moment(ordering, (await ReadFirstEventAsync(ordering, cancellationToken))!.Hlc.Time, null);
         }
         if (at?.Time is not { } time)
-            return new Moment(Horizon.LastOrdering, Horizon.LastTime!.Value, null);
-        var last = await LastBeforeAsync(time, cancellationToken);
-        if (last < Horizon.FirstOrdering)
+            return new Moment(Extent.LastOrdering, Extent.LastTime!.Value, null);
+        var last = await FindOrderingAtAsync(time, cancellationToken);
+        if (last < Extent.FirstOrdering)
             throw OutOfRange(at.ToString());
-        return new Moment(last, time, await GapAsync(last, time, cancellationToken));
+        return new Moment(last, time, await FindGapAsync(last, time, cancellationToken));
     }
 
     /// <summary>Rebuilds the state at a moment from the last snapshot and the events after it.</summary>
-    /// <param name="near">A state rebuilt earlier. Replay starts from it if it lies between the snapshot and the moment.</param>
+    /// <param name="baseState">A state rebuilt earlier. Replay starts from it if it lies between the snapshot and the moment.</param>
     /// <exception cref="HistoryException">Events that it needs were dropped by the journal's retention.</exception>
-    public async Task<PastState> StateAsync(Moment moment, CancellationToken cancellationToken, PastState? near = null)
+    public async Task<PastState> StateAtAsync(Moment moment, CancellationToken cancellationToken, PastState? baseState = null)
     {
         var stored = await _journal.ReadSnapshotAtAsync(NodeStateSnapshot.Id, moment.Ordering, cancellationToken);
-        var state = near is { StoppedAt: null } && near.State.Ordering <= moment.Ordering && near.State.Ordering >= (stored?.SequenceNr ?? 0)
-            ? near.State
+        var state = baseState is { StopReason: null } && baseState.State.Ordering <= moment.Ordering && baseState.State.Ordering >= (stored?.SequenceNr ?? 0)
+            ? baseState.State
             : NodeStateSnapshot.Read(stored) ?? NodeState.Initial;
-        if (state.Ordering < Horizon.DroppedThrough)
+        if (state.Ordering < Extent.DroppedThrough)
             throw await StateDroppedErrorAsync(moment, cancellationToken);
-        string? stoppedAt = null;
-        await foreach (var e in EnvelopesAsync(state.Ordering + 1, moment.Ordering, cancellationToken))
+        string? stopReason = null;
+        await foreach (var e in ReadEnvelopesAsync(state.Ordering + 1, moment.Ordering, cancellationToken))
         {
             if (Decode(e) is not { } decoded)
             {
-                stoppedAt = $"event #{e.Ordering} is {e.Manifest}, which this version does not know";
+                stopReason = $"event #{e.Ordering} is {e.Manifest}, which this version does not know";
                 break;
             }
             state = state.Apply(e, decoded);
         }
-        return new PastState(moment, state, stoppedAt);
+        return new PastState(moment, state, stopReason);
     }
 
     /// <summary>The state at a time, an ordering, or now.</summary>
-    public async Task<PastState> StateAsync(EventBound? at, CancellationToken cancellationToken) =>
-        await StateAsync(await MomentAsync(at, cancellationToken), cancellationToken);
+    public async Task<PastState> StateAtAsync(EventBound? at, CancellationToken cancellationToken) =>
+        await StateAtAsync(await FindMomentAsync(at, cancellationToken), cancellationToken);
 
     /// <summary>Reads an inclusive range of orderings. Unknown event types are skipped.</summary>
-    public async IAsyncEnumerable<RecordedEvent> EventsAsync(
+    public async IAsyncEnumerable<RecordedEvent> ReadEventsAsync(
         long from, long through, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        await foreach (var e in EnvelopesAsync(from, through, cancellationToken))
+        await foreach (var e in ReadEnvelopesAsync(from, through, cancellationToken))
         {
             if (Decode(e) is { } decoded)
                 yield return new RecordedEvent(e, decoded);
@@ -127,7 +127,7 @@ public sealed partial class NodeHistory : IAsyncDisposable
     }
 
     /// <summary>Reads a stream's events, oldest first. Unknown event types are skipped.</summary>
-    public async IAsyncEnumerable<RecordedEvent> StreamAsync(
+    public async IAsyncEnumerable<RecordedEvent> ReadStreamAsync(
         PersistenceId stream, long fromSequenceNr, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         await foreach (var e in _journal.ReadAsync(stream, fromSequenceNr, cancellationToken))
@@ -140,7 +140,7 @@ public sealed partial class NodeHistory : IAsyncDisposable
     public ValueTask<JournalSummary> SummarizeAsync(CancellationToken cancellationToken) => _journal.SummarizeAsync(cancellationToken);
 
     /// <summary>All periods during which the journal could not be written, oldest first.</summary>
-    public async Task<ImmutableArray<HistoryGap>> GapsAsync(CancellationToken cancellationToken)
+    public async Task<ImmutableArray<HistoryGap>> ListGapsAsync(CancellationToken cancellationToken)
     {
         var gaps = new HashSet<HistoryGap>();
         foreach (var e in await FindAsync(new EventSearch(HistoryGap.Criterion), cancellationToken))
@@ -157,11 +157,11 @@ public sealed partial class NodeHistory : IAsyncDisposable
         switch (reference)
         {
             case EventReference.Text text when await _journal.ReadTextOrderingAsync(text.Id, cancellationToken) is { } ordering:
-                await foreach (var e in EventsAsync(ordering, ordering, cancellationToken))
+                await foreach (var e in ReadEventsAsync(ordering, ordering, cancellationToken))
                     return e;
                 return null;
             case EventReference.Event { Stream: var stream, Name: var name }:
-                var criterion = new EventCriterion.All(new EventCriterion.Of(stream), new EventCriterion.Named(name));
+                var criterion = new EventCriterion.All(new EventCriterion.InStream(stream), new EventCriterion.ManifestName(name));
                 return (await FindAsync(new EventSearch(criterion, Limit: 1, NewestFirst: true), cancellationToken)).FirstOrDefault();
             default:
                 return null;
@@ -176,9 +176,9 @@ public sealed partial class NodeHistory : IAsyncDisposable
     internal ValueTask ScanAsync(long from, long through, Action<EventHeader> visit, CancellationToken cancellationToken) =>
         _journal.ScanAsync(from, through, visit, cancellationToken);
 
-    /// <inheritdoc cref="SqliteNodeJournal.ReadEachAsync"/>
+    /// <inheritdoc cref="SqliteNodeJournal.ReadAtPositionsAsync"/>
     internal ValueTask<ImmutableArray<EventEnvelope>?> ReadEachAsync(IReadOnlyCollection<long> orderings, CancellationToken cancellationToken) =>
-        _journal.ReadEachAsync(orderings, cancellationToken);
+        _journal.ReadAtPositionsAsync(orderings, cancellationToken);
 
     internal ValueTask CopyAsync(string path, JournalRange range, IJournalRewriter? rewriter, CancellationToken cancellationToken) =>
         _journal.CopyAsync(path, range, rewriter, cancellationToken);
@@ -190,7 +190,7 @@ public sealed partial class NodeHistory : IAsyncDisposable
         _journal.FindTextsAsync(isWanted, cancellationToken);
 
     /// <summary>Reads an inclusive range of orderings, without decoding the events.</summary>
-    public async IAsyncEnumerable<EventEnvelope> EnvelopesAsync(
+    public async IAsyncEnumerable<EventEnvelope> ReadEnvelopesAsync(
         long from, long through, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         var batch = new List<EventEnvelope>();
@@ -212,7 +212,7 @@ public sealed partial class NodeHistory : IAsyncDisposable
 
     private IEvent? Decode(EventEnvelope e) => _events.TryDecode(e.Manifest, e.Payload.Span, out var decoded) ? decoded : null;
 
-    private async Task<EventEnvelope?> FirstFromAsync(long ordering, CancellationToken cancellationToken)
+    private async Task<EventEnvelope?> ReadFirstEventAsync(long ordering, CancellationToken cancellationToken)
     {
         await foreach (var e in _journal.ReadAllAsync(ordering, cancellationToken))
             return e;
@@ -220,19 +220,19 @@ public sealed partial class NodeHistory : IAsyncDisposable
     }
 
     /// <summary>The highest ordering up to which no event is later than the time.</summary>
-    private async Task<long> LastBeforeAsync(DateTimeOffset time, CancellationToken cancellationToken)
+    private async Task<long> FindOrderingAtAsync(DateTimeOffset time, CancellationToken cancellationToken)
     {
-        var (low, high) = (Horizon.FirstOrdering, Horizon.LastOrdering + 1);
+        var (low, high) = (Extent.FirstOrdering, Extent.LastOrdering + 1);
         while (low < high)
         {
             var middle = low + (high - low) / 2;
-            var e = await FirstFromAsync(middle, cancellationToken);
+            var e = await ReadFirstEventAsync(middle, cancellationToken);
             if (e is null || e.Hlc.Time > time)
                 high = middle;
             else
                 low = e.Ordering + 1;
         }
-        await foreach (var e in EnvelopesAsync(Math.Max(Horizon.FirstOrdering, low - MaxReordering), low - 1, cancellationToken))
+        await foreach (var e in ReadEnvelopesAsync(Math.Max(Extent.FirstOrdering, low - MaxReordering), low - 1, cancellationToken))
         {
             if (e.Hlc.Time > time)
                 return e.Ordering - 1;
@@ -241,10 +241,10 @@ public sealed partial class NodeHistory : IAsyncDisposable
     }
 
     /// <summary>Finds the gap that contains a time. A gap is recorded only after it ends, so the following events are searched.</summary>
-    private async Task<HistoryGap?> GapAsync(long last, DateTimeOffset time, CancellationToken cancellationToken)
+    private async Task<HistoryGap?> FindGapAsync(long last, DateTimeOffset time, CancellationToken cancellationToken)
     {
         const int Lookahead = 256;
-        await foreach (var e in EventsAsync(last + 1, last + Lookahead, cancellationToken))
+        await foreach (var e in ReadEventsAsync(last + 1, last + Lookahead, cancellationToken))
         {
             if (HistoryGap.FromEvent(e.Event) is { } gap && gap.From <= time)
                 return gap;
@@ -253,32 +253,32 @@ public sealed partial class NodeHistory : IAsyncDisposable
     }
 
     /// <summary>The earliest ordering whose state can be rebuilt; null if there is none.</summary>
-    /// <remarks>The event with this ordering may have been dropped; <see cref="MomentAsync"/> then refuses the ordering.</remarks>
-    public async Task<long?> FirstStateAsync(CancellationToken cancellationToken) => Horizon.DroppedThrough == 0
-        ? Horizon.FirstOrdering
-        : await FindSnapshotAsync(Horizon.DroppedThrough, cancellationToken);
+    /// <remarks>The event with this ordering may have been dropped; <see cref="FindMomentAsync"/> then refuses the ordering.</remarks>
+    public async Task<long?> FirstStateOrderingAsync(CancellationToken cancellationToken) => Extent.DroppedThrough == 0
+        ? Extent.FirstOrdering
+        : await FindSnapshotAsync(Extent.DroppedThrough, cancellationToken);
 
     /// <summary>The earliest time whose state can be rebuilt; the journal's newest time if there is none.</summary>
     public async Task<DateTimeOffset> FirstStateTimeAsync(CancellationToken cancellationToken)
     {
-        var time = Horizon.LastTime!.Value;
-        if (await FirstStateAsync(cancellationToken) is not { } state || await FirstFromAsync(state, cancellationToken) is not { } first)
+        var time = Extent.LastTime!.Value;
+        if (await FirstStateOrderingAsync(cancellationToken) is not { } state || await ReadFirstEventAsync(state, cancellationToken) is not { } first)
             return time;
         // The state at a time includes all events up to that time. Timestamps may be slightly out of order, so take the maximum over this event and those just
         // before it.
         time = first.Hlc.Time;
-        await foreach (var e in EnvelopesAsync(Math.Max(Horizon.FirstOrdering, first.Ordering - MaxReordering), first.Ordering, cancellationToken))
+        await foreach (var e in ReadEnvelopesAsync(Math.Max(Extent.FirstOrdering, first.Ordering - MaxReordering), first.Ordering, cancellationToken))
             time = e.Hlc.Time > time ? e.Hlc.Time : time;
         return time;
     }
 
     private HistoryException OutOfRange(string position) => new(
-        $"{position} is outside the journal at {Path}, which reaches from #{Horizon.FirstOrdering} ({Rfc3339TimeConverter.Text(Horizon.FirstTime!.Value)}) "
-        + $"to #{Horizon.LastOrdering} ({Rfc3339TimeConverter.Text(Horizon.LastTime!.Value)})");
+        $"{position} is outside the journal at {Path}, which reaches from #{Extent.FirstOrdering} ({Rfc3339TimeConverter.Text(Extent.FirstTime!.Value)}) "
+        + $"to #{Extent.LastOrdering} ({Rfc3339TimeConverter.Text(Extent.LastTime!.Value)})");
 
     private async Task<HistoryException> StateDroppedErrorAsync(Moment moment, CancellationToken cancellationToken) => new(
         $"the state at #{moment.Ordering} can't be rebuilt: the journal at {Path} has dropped events before it. "
-        + (await FirstStateAsync(cancellationToken) is { } first ? $"The earliest available state is at #{first}" : "No state is available")
+        + (await FirstStateOrderingAsync(cancellationToken) is { } first ? $"The earliest available state is at #{first}" : "No state is available")
         + "; fabric events shows the earlier events that are still retained");
 }
 
@@ -289,7 +289,7 @@ public sealed partial class NodeHistory : IAsyncDisposable
 public sealed record Moment(long Ordering, DateTimeOffset Time, HistoryGap? Gap);
 
 /// <summary>A node's state at a moment.</summary>
-/// <param name="StoppedAt">
+/// <param name="StopReason">
 /// Null if the state is complete. Otherwise it names an event that this version does not know, and the state is the one before that event.
 /// </param>
-public sealed record PastState(Moment Moment, NodeState State, string? StoppedAt);
+public sealed record PastState(Moment Moment, NodeState State, string? StopReason);

@@ -25,12 +25,12 @@ public sealed class NodeTopology
     public ImmutableArray<JournalSecond> Seconds { get; }
 
     /// <summary>Indexes a journal in one pass over its events' headers.</summary>
-    /// <param name="earlier">A previous index of the same journal. Only the events since its last snapshot are scanned again.</param>
+    /// <param name="previous">A previous index of the same journal. Only the events since its last snapshot are scanned again.</param>
     /// <exception cref="JournalException">The journal is damaged.</exception>
-    public static async Task<NodeTopology> ReadAsync(NodeHistory history, SharedDecoder decoder, NodeTopology? earlier, CancellationToken cancellationToken)
+    public static async Task<NodeTopology> ReadAsync(NodeHistory history, SharedDecoder decoder, NodeTopology? previous, CancellationToken cancellationToken)
     {
-        var (last, previousScan) = (history.Horizon.LastOrdering, earlier?._intervals[^1]);
-        var intervals = earlier?._intervals[..^1].ToList() ?? [];
+        var (last, previousScan) = (history.Extent.LastOrdering, previous?._intervals[^1]);
+        var intervals = previous?._intervals[..^1].ToList() ?? [];
         for (long? next = previousScan?.Start ?? 0; next is { } start; previousScan = null)
         {
             next = await history.FindSnapshotAsync(start + 1, cancellationToken) is { } snapshot && snapshot <= last ? snapshot : null;
@@ -42,9 +42,9 @@ public sealed class NodeTopology
     /// <param name="through">The ordering (journal position) of the last event to include.</param>
     /// <returns>Null if the journal's retention has dropped events that it needs.</returns>
     /// <exception cref="JournalException">The journal is damaged.</exception>
-    public async Task<NodeState?> AtAsync(long through, CancellationToken cancellationToken) =>
-        _intervals.Last(interval => interval.Start <= through) is var found && found.Start >= _history.Horizon.DroppedThrough
-            ? await found.AtAsync(_history, _decoder, through, cancellationToken)
+    public async Task<NodeState?> StateAtAsync(long through, CancellationToken cancellationToken) =>
+        _intervals.Last(interval => interval.Start <= through) is var found && found.Start >= _history.Extent.DroppedThrough
+            ? await found.StateAtAsync(_history, _decoder, through, cancellationToken)
             : null;
 }
 

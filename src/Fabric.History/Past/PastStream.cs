@@ -7,8 +7,8 @@ using Fabric.Messages;
 namespace Fabric.History;
 
 /// <summary>A cluster stream's state as a node knew it at a past moment.</summary>
-/// <param name="StoppedAt">Null if the state is complete. Otherwise names the first event that could not be applied, and why.</param>
-public sealed record PastStream<TState>(PersistenceId Source, TState State, string? StoppedAt);
+/// <param name="StopReason">Null if the state is complete. Otherwise names the first event that could not be applied, and why.</param>
+public sealed record PastStream<TState>(PersistenceId Source, TState State, string? StopReason);
 
 /// <summary>Rebuilds a cluster stream's state from the copies of its events in a node's journal.</summary>
 public static class PastStreams
@@ -38,6 +38,6 @@ public static class PastStreams
         }
         return Result(null);
 
-        PastStream<TState> Result(string? stoppedAt) => new(stored.Source, state, stoppedAt);
+        PastStream<TState> Result(string? stopReason) => new(stored.Source, state, stopReason);
     }
 }

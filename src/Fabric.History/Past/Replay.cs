@@ -15,33 +15,33 @@ public static class Replay
     /// <summary>The state before the first event that is replayed.</summary>
     /// <param name="from">Null, or before the journal's beginning: the earliest state that can be rebuilt.</param>
     /// <exception cref="HistoryException">Events that the state needs were dropped.</exception>
-    public static async Task<NodeState> StartAsync(NodeHistory history, EventBound? from, CancellationToken cancellationToken)
+    public static async Task<NodeState> InitialStateAsync(NodeHistory history, EventBound? from, CancellationToken cancellationToken)
     {
-        var horizon = history.Horizon;
-        if (from is null || from.Time < horizon.FirstTime || from.Ordering <= horizon.FirstOrdering)
+        var extent = history.Extent;
+        if (from is null || from.Time < extent.FirstTime || from.Ordering <= extent.FirstOrdering)
         {
-            if (horizon.DroppedThrough == 0)
+            if (extent.DroppedThrough == 0)
                 return NodeState.Initial;
             // The event of the earliest state may have been dropped, so its moment can't be looked up.
-            var earliest = await history.FirstStateAsync(cancellationToken) ?? horizon.FirstOrdering;
-            return (await history.StateAsync(new Moment(earliest, horizon.FirstTime!.Value, null), cancellationToken)).State;
+            var earliest = await history.FirstStateOrderingAsync(cancellationToken) ?? extent.FirstOrdering;
+            return (await history.StateAtAsync(new Moment(earliest, extent.FirstTime!.Value, null), cancellationToken)).State;
         }
         else if (from.Ordering is { } first)
         {
             // The named event is replayed too, so start with the state before it.
             from = new EventBound(first - 1, null);
         }
-        return (await history.StateAsync(from, cancellationToken)).State;
+        return (await history.StateAtAsync(from, cancellationToken)).State;
     }
 
     public static async IAsyncEnumerable<ReplayedEvent> RunAsync(
         NodeHistory history, NodeState start, long through, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         var state = start;
-        await foreach (var e in history.EventsAsync(start.Ordering + 1, through, cancellationToken))
+        await foreach (var e in history.ReadEventsAsync(start.Ordering + 1, through, cancellationToken))
         {
             var next = state.Apply(e.Envelope, e.Event);
-            yield return new ReplayedEvent(e, next, [.. StateChanges.Of(e, state, next)]);
+            yield return new ReplayedEvent(e, next, [.. StateChanges.Describe(e, state, next)]);
             state = next;
         }
     }

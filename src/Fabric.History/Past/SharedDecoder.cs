@@ -21,14 +21,14 @@ public sealed class SharedDecoder
         var stored = new CacheKey(e.Manifest, e.Payload);
         if (!e.Manifest.StartsWith("tunnel-opened/", StringComparison.Ordinal) && !e.Manifest.StartsWith("cluster-event-observed/", StringComparison.Ordinal))
             return Read(stored);
-        if (_decoded.TryGetValue(stored, out var known))
-            return known;
+        if (_decoded.TryGetValue(stored, out var decoded))
+            return decoded;
         if (Interlocked.Increment(ref _count) % MaxEvents == 0)
             _decoded.Clear();
         return _decoded.GetOrAdd(stored, Read);
     }
 
-    private static IEvent? Read(CacheKey e) => NodeEvents.Catalog.TryDecode(e.Manifest, e.Payload.Span, out var known) ? known : null;
+    private static IEvent? Read(CacheKey e) => NodeEvents.Catalog.TryDecode(e.Manifest, e.Payload.Span, out var decoded) ? decoded : null;
 
     private sealed record CacheKey(string Manifest, ReadOnlyMemory<byte> Payload)
     {

@@ -23,12 +23,12 @@ internal sealed class SnapshotInterval
 
     private readonly List<JournalSecond> _seconds = [];
     private readonly List<Attachment> _attachments = [];
-    private readonly List<long> _others = [];
+    private readonly List<long> _otherEvents = [];
 
     /// <summary>The orderings of copied cluster events, for each stream where only the offset matters. These are most events in a large cluster.</summary>
     private readonly List<List<long>> _copies = [];
 
-    /// <summary>The states after 0, 16, 32 … of <see cref="_others"/>.</summary>
+    /// <summary>The states after 0, 16, 32 … of <see cref="_otherEvents"/>.</summary>
     private NodeState?[] _checkpoints = [];
 
     private SnapshotInterval(long start) => Start = start;
@@ -44,20 +44,20 @@ internal sealed class SnapshotInterval
     {
         var (interval, existing, copies) = (new SnapshotInterval(start), new Dictionary<long, Attachment>(), new Dictionary<long, List<long>>());
         await history.ScanAsync(start + 1, through, header => interval.Add(header, existing, copies), cancellationToken);
-        var firsts = await history.ReadEachAsync([.. copies.Values.Select(stream => stream[0])], cancellationToken);
+        var firstCopies = await history.ReadEachAsync([.. copies.Values.Select(stream => stream[0])], cancellationToken);
         foreach (var (index, stream) in copies.Values.Index())
         {
             // Earlier formats store a feature's events as copies too.
-            if (firsts is { } read && decoder.Decode(read[index]) is ClusterEventObserved
+            if (firstCopies is { } read && decoder.Decode(read[index]) is ClusterEventObserved
                 { Source.Kind: Membership.PersistenceKind or PodCidr.PersistenceKind or VtepMesh.PersistenceKind })
                 interval._copies.Add(stream);
             else
-                interval._others.AddRange(stream);
+                interval._otherEvents.AddRange(stream);
         }
-        interval._others.Sort();
-        interval._checkpoints = new NodeState?[interval._others.Count / CheckpointEvery + 1];
+        interval._otherEvents.Sort();
+        interval._checkpoints = new NodeState?[interval._otherEvents.Count / CheckpointEvery + 1];
         // Retention may have dropped events since, and the positions would differ.
-        if (previousScan is not null && firsts is not null && start >= history.Horizon.DroppedThrough)
+        if (previousScan is not null && firstCopies is not null && start >= history.Extent.DroppedThrough)
         {
             Array.Copy(previousScan._checkpoints, interval._checkpoints, Math.Min(previousScan._checkpoints.Length, interval._checkpoints.Length));
             foreach (var (old, now) in previousScan._attachments.Zip(interval._attachments))
@@ -67,13 +67,13 @@ internal sealed class SnapshotInterval
     }
 
     /// <returns>Null if the journal has dropped an event since it was scanned.</returns>
-    public async Task<NodeState?> AtAsync(NodeHistory history, SharedDecoder decoder, long through, CancellationToken cancellationToken)
+    public async Task<NodeState?> StateAtAsync(NodeHistory history, SharedDecoder decoder, long through, CancellationToken cancellationToken)
     {
         var existing = _attachments.Where(a => a.Events[0] <= through && through < a.DetachedAt)
             .Select(a => (Attachment: a, Count: CountThrough(a.Events, through), a.Cached)).ToArray();
         long[] missing = [.. existing.Where(a => a.Cached?.Count != a.Count).SelectMany(a => a.Attachment.Events.Take(a.Count))];
         long[] lastCopies = [.. _copies.Where(stream => stream[0] <= through).Select(stream => stream[CountThrough(stream, through) - 1])];
-        if (await ReplayOthersAsync(history, decoder, CountThrough(_others, through), cancellationToken) is not { } state
+        if (await ReplayOthersAsync(history, decoder, CountThrough(_otherEvents, through), cancellationToken) is not { } state
             || await history.ReadEachAsync(lastCopies, cancellationToken) is not { } copies
             || await history.ReadEachAsync(missing, cancellationToken) is not { } events)
         {
@@ -83,22 +83,22 @@ internal sealed class SnapshotInterval
         var (ordering, hlc) = (state.Ordering, state.Hlc);
         foreach (var copy in copies)
         {
-            if (decoder.Decode(copy) is { } known)
-                state = state.Apply(copy, known);
+            if (decoder.Decode(copy) is { } decoded)
+                state = state.Apply(copy, decoded);
             if (copy.Ordering > ordering)
                 (ordering, hlc) = (copy.Ordering, copy.Hlc);
         }
         foreach (var (attachment, count, cached) in existing)
         {
-            var folded = cached;
-            if (folded?.Count != count)
+            var replayed = cached;
+            if (replayed?.Count != count)
             {
-                attachment.Cached = folded = Fold(events.AsSpan(next, count), decoder);
+                attachment.Cached = replayed = ReplayPort(events.AsSpan(next, count), decoder);
                 next += count;
             }
-            ports[folded.Id] = folded.Port;
-            if (folded.Ordering > ordering)
-                (ordering, hlc) = (folded.Ordering, folded.Hlc);
+            ports[replayed.Id] = replayed.Port;
+            if (replayed.Ordering > ordering)
+                (ordering, hlc) = (replayed.Ordering, replayed.Hlc);
         }
         return state with { Ports = ports.ToImmutable(), Ordering = ordering, Hlc = hlc };
     }
@@ -120,7 +120,7 @@ internal sealed class SnapshotInterval
         else if (name == "detached" && existing.Remove(header.Stream, out var detached))
             detached.DetachedAt = header.Ordering;
         else
-            (existing.GetValueOrDefault(header.Stream)?.Events ?? _others).Add(header.Ordering);
+            (existing.GetValueOrDefault(header.Stream)?.Events ?? _otherEvents).Add(header.Ordering);
     }
 
     private async Task<NodeState?> ReplayOthersAsync(NodeHistory history, SharedDecoder decoder, int count, CancellationToken cancellationToken)
@@ -128,7 +128,7 @@ internal sealed class SnapshotInterval
         _checkpoints[0] ??= await SnapshotAsync(history, cancellationToken);
         var checkpoint = Array.FindLastIndex(_checkpoints, count / CheckpointEvery, known => known is not null);
         var applied = checkpoint * CheckpointEvery;
-        if (checkpoint < 0 || await history.ReadEachAsync(_others[applied..count], cancellationToken) is not { } events)
+        if (checkpoint < 0 || await history.ReadEachAsync(_otherEvents[applied..count], cancellationToken) is not { } events)
             return null;
         var state = _checkpoints[checkpoint]!;
         foreach (var e in events)
@@ -152,15 +152,15 @@ internal sealed class SnapshotInterval
         return state?.Ordering == Start ? state with { Flows = NodeState.Initial.Flows } : null;
     }
 
-    private static FoldedPort Fold(ReadOnlySpan<EventEnvelope> events, SharedDecoder decoder)
+    private static ReplayedPort ReplayPort(ReadOnlySpan<EventEnvelope> events, SharedDecoder decoder)
     {
         var port = PortState.Absent;
         foreach (var e in events)
         {
-            if (decoder.Decode(e) is PortEvent known)
-                port = port.Apply(known);
+            if (decoder.Decode(e) is PortEvent portEvent)
+                port = port.Apply(portEvent);
         }
-        return new FoldedPort(events.Length, AttachmentId.Parse(events[0].Stream.Key), port, events[^1].Ordering, events[^1].Hlc);
+        return new ReplayedPort(events.Length, AttachmentId.Parse(events[0].Stream.Key), port, events[^1].Ordering, events[^1].Hlc);
     }
 
     private static int CountThrough(List<long> orderings, long through) => orderings.BinarySearch(through) is var at && at >= 0 ? at + 1 : ~at;
@@ -172,9 +172,9 @@ internal sealed class SnapshotInterval
 
         public long DetachedAt { get; set; } = long.MaxValue;
 
-        public FoldedPort? Cached { get; set; }
+        public ReplayedPort? Cached { get; set; }
     }
 
     /// <summary>An attachment after its first <paramref name="Count"/> events, with the ordering and time of the last one.</summary>
-    private sealed record FoldedPort(int Count, AttachmentId Id, PortState Port, long Ordering, Hlc Hlc);
+    private sealed record ReplayedPort(int Count, AttachmentId Id, PortState Port, long Ordering, Hlc Hlc);
 }

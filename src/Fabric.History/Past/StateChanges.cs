@@ -6,11 +6,11 @@ namespace Fabric.History;
 /// <summary>Describes how one event changed a node's state, with one line for each change.</summary>
 public static class StateChanges
 {
-    public static IEnumerable<string> Of(RecordedEvent e, NodeState before, NodeState after) =>
+    public static IEnumerable<string> Describe(RecordedEvent e, NodeState before, NodeState after) =>
     [
-        .. ReferenceEquals(before.Ports, after.Ports) ? [] : OfPort(e.Envelope.Stream, before, after),
-        .. ReferenceEquals(before.Pools, after.Pools) ? [] : OfPool(e.Envelope.Stream, before, after),
-        .. OfBridge(before, after),
+        .. ReferenceEquals(before.Ports, after.Ports) ? [] : DescribePort(e.Envelope.Stream, before, after),
+        .. ReferenceEquals(before.Pools, after.Pools) ? [] : DescribePool(e.Envelope.Stream, before, after),
+        .. DescribeBridge(before, after),
         .. CountChanged("flows", before.Flows.Programmed.Count, after.Flows.Programmed.Count),
         .. CountChanged("tunnels", before.Tunnels.Count + before.NetworkTunnels.Count, after.Tunnels.Count + after.NetworkTunnels.Count),
         .. CountChanged("virtual networks", before.Networks.Count, after.Networks.Count),
@@ -22,7 +22,7 @@ public static class StateChanges
         .. Changed("agent's incarnation", before.Agent?.Incarnation, after.Agent?.Incarnation),
     ];
 
-    private static IEnumerable<string> OfPort(PersistenceId stream, NodeState before, NodeState after)
+    private static IEnumerable<string> DescribePort(PersistenceId stream, NodeState before, NodeState after)
     {
         var attachment = AttachmentId.Parse(stream.Key);
         var previous = before.Ports.GetValueOrDefault(attachment, PortState.Absent);
@@ -36,7 +36,7 @@ public static class StateChanges
         ];
     }
 
-    private static IEnumerable<string> OfPool(PersistenceId pool, NodeState before, NodeState after)
+    private static IEnumerable<string> DescribePool(PersistenceId pool, NodeState before, NodeState after)
     {
         var (previous, current) = (before.Pools.GetValueOrDefault(pool), after.Pools.GetValueOrDefault(pool));
         return
@@ -48,7 +48,7 @@ public static class StateChanges
         static string? BlocksOf(AddressPool.State? state) => state is { Blocks.IsEmpty: false } ? state.ListBlocks() : null;
     }
 
-    private static IEnumerable<string> OfBridge(NodeState before, NodeState after) => ReferenceEquals(before.Bridge, after.Bridge) ? [] :
+    private static IEnumerable<string> DescribeBridge(NodeState before, NodeState after) => ReferenceEquals(before.Bridge, after.Bridge) ? [] :
     [
         .. ReferenceEquals(before.Bridge.Configured, after.Bridge.Configured)
             ? []

@@ -9,40 +9,40 @@ namespace Fabric.History;
 /// <summary>Lists the successive assignments of an IP address.</summary>
 public sealed class AddressHistory(NodeHistory history)
 {
-    private readonly Causes _causes = new(history);
+    private readonly CauseFinder _causes = new(history);
 
     /// <returns>Oldest first in each pool; empty if the retained events never assign the address.</returns>
     /// <exception cref="JournalException">The journal is damaged.</exception>
-    public async Task<ImmutableArray<AddressHolding>> OfAsync(IpAddress address, CancellationToken cancellationToken)
+    public async Task<ImmutableArray<AddressAllocationPeriod>> ListAllocationsAsync(IpAddress address, CancellationToken cancellationToken)
     {
-        var assignments = ImmutableArray.CreateBuilder<AddressHolding>();
-        foreach (var pool in await history.StreamsAsync($"{AddressPool.PersistenceKind}/", cancellationToken))
+        var assignments = ImmutableArray.CreateBuilder<AddressAllocationPeriod>();
+        foreach (var pool in await history.ListStreamsAsync($"{AddressPool.PersistenceKind}/", cancellationToken))
         {
             if (Port.IsPoolOf(pool, address))
-                assignments.AddRange(await InPoolAsync(pool, address, cancellationToken));
+                assignments.AddRange(await ListInPoolAsync(pool, address, cancellationToken));
         }
         return assignments.ToImmutable();
     }
 
-    private async Task<List<AddressHolding>> InPoolAsync(PersistenceId pool, IpAddress address, CancellationToken cancellationToken)
+    private async Task<List<AddressAllocationPeriod>> ListInPoolAsync(PersistenceId pool, IpAddress address, CancellationToken cancellationToken)
     {
-        var found = new List<AddressHolding>();
-        var criterion = new EventCriterion.All(new EventCriterion.Of(pool), new EventCriterion.PayloadContains($"\"{address}\""));
+        var found = new List<AddressAllocationPeriod>();
+        var criterion = new EventCriterion.All(new EventCriterion.InStream(pool), new EventCriterion.PayloadContains($"\"{address}\""));
         foreach (var e in await history.FindAsync(new EventSearch(criterion), cancellationToken))
         {
             if (e.Event is PoolEvent.AddressAllocated allocated && allocated.Address == address)
             {
-                var chain = await _causes.OfEventAsync(e, cancellationToken);
-                found.Add(new AddressHolding(
+                var chain = await _causes.ExplainEventAsync(e, cancellationToken);
+                found.Add(new AddressAllocationPeriod(
                     pool, allocated.Attachment, chain.Object, e.Envelope.WallTime, e.Ordering, null, null, null, allocated.EndedRest));
             }
             else if (e.Event is PoolEvent.AddressReleased released && released.Address == address)
             {
-                var chain = await _causes.OfEventAsync(e, cancellationToken);
+                var chain = await _causes.ExplainEventAsync(e, cancellationToken);
                 var assignment = found.Count > 0 && found[^1] is { To: null } last && last.Attachment == released.Attachment ? last : null;
                 if (assignment is not null)
                     found.RemoveAt(found.Count - 1);
-                found.Add((assignment ?? new AddressHolding(pool, released.Attachment, chain.Object, null, null, null, null, null, false)) with
+                found.Add((assignment ?? new AddressAllocationPeriod(pool, released.Attachment, chain.Object, null, null, null, null, null, false)) with
                 {
                     To = e.Envelope.WallTime, ToOrdering = e.Ordering, Why = await ReleaseReasonAsync(chain, cancellationToken),
                 });
@@ -56,7 +56,7 @@ public sealed class AddressHistory(NodeHistory history)
     {
         foreach (var link in chain.Links.Where(l => l.Entity.Kind == Port.PersistenceKind))
         {
-            if (await history.EventAsync(link.Ordering, cancellationToken) is
+            if (await history.ReadEventAsync(link.Ordering, cancellationToken) is
                 { Event: PortEvent.DetachRequested or PortEvent.AttachmentFailed or PortEvent.AttachmentOrphaned } end)
                 return end.Event.Describe();
         }
@@ -70,7 +70,7 @@ public sealed class AddressHistory(NodeHistory history)
 /// <param name="To">Null if the attachment still holds it.</param>
 /// <param name="Why">Why the address was released; null if it was not.</param>
 /// <param name="EndedRest">Whether the address's quarantine was cut short because the pool was exhausted.</param>
-public sealed record AddressHolding(PersistenceId Pool, AttachmentId Attachment, ObjectRef? Pod, DateTimeOffset? From, long? FromOrdering,
+public sealed record AddressAllocationPeriod(PersistenceId Pool, AttachmentId Attachment, ObjectRef? Pod, DateTimeOffset? From, long? FromOrdering,
     DateTimeOffset? To, long? ToOrdering, string? Why, bool EndedRest)
 {
     /// <summary>Set only if the response covers several nodes.</summary>

@@ -16,10 +16,10 @@ public static class PrefixHistory
     {
         if (InstalledFeatures.Of<IRoutedPrefixSource>().FirstOrDefault() is not { } source)
             return [];
-        var streams = (await history.StreamsAsync($"{ClusterObserver.PersistenceKind}/{source.StreamKind}/", cancellationToken)).ToList();
+        var streams = (await history.ListStreamsAsync($"{ClusterObserver.PersistenceKind}/{source.StreamKind}/", cancellationToken)).ToList();
         if (streams.Count == 0)
             return [];
-        var state = (await history.StateAsync(at: null, cancellationToken)).State;
+        var state = (await history.StateAtAsync(at: null, cancellationToken)).State;
         var owners = state.Prefixes.All.Values.Select(route => new PrefixOwner(route.Prefix, route.Node, null)).ToList();
         foreach (var stream in streams)
         {

@@ -17,12 +17,12 @@ public sealed class Timelines(NodeHistory history)
 
     /// <returns>Oldest first.</returns>
     /// <exception cref="JournalException">The journal is damaged.</exception>
-    public async Task<ImmutableArray<TimelineRun>> OfAsync(AttachmentId attachment, CancellationToken cancellationToken)
+    public async Task<ImmutableArray<TimelineAttempt>> ListAttemptsAsync(AttachmentId attachment, CancellationToken cancellationToken)
     {
-        var runs = ImmutableArray.CreateBuilder<TimelineRun>();
+        var attempts = ImmutableArray.CreateBuilder<TimelineAttempt>();
         var events = new List<RecordedEvent>();
         ObjectRef? pod = null;
-        await foreach (var e in history.StreamAsync(Port.Id(attachment), 1, cancellationToken))
+        await foreach (var e in history.ReadStreamAsync(Port.Id(attachment), 1, cancellationToken))
         {
             if (StartsAttempt(e.Event) && !(events is [{ Event: PortEvent.AttachmentOrphaned }] && e.Event is PortEvent.DetachRequested))
                 await EndAttemptAsync(e.Ordering);
@@ -30,16 +30,16 @@ public sealed class Timelines(NodeHistory history)
             pod ??= e.Envelope.ObjectRef;
         }
         await EndAttemptAsync(long.MaxValue);
-        return [.. runs.Select(r => r with { Pod = pod })];
+        return [.. attempts.Select(r => r with { Pod = pod })];
 
         async Task EndAttemptAsync(long next)
         {
             // An attempt whose beginning the journal has dropped has no start to measure from.
             if (events.Count > 0 && StartsAttempt(events[0].Event))
             {
-                runs.Add(BuildRun(attachment,
+                attempts.Add(BuildAttempt(attachment,
                 [
-                    .. events, .. await BundlesAsync(attachment, events, next, cancellationToken),
+                    .. events, .. await FindBundlesAsync(attachment, events, next, cancellationToken),
                         .. await FindFeatureEventsAsync(events, pod, next, cancellationToken),
                 ]));
             }
@@ -48,19 +48,19 @@ public sealed class Timelines(NodeHistory history)
     }
 
     /// <summary>Finds a request's attachments in the cause chain of its last event; empty if there are none.</summary>
-    public async Task<ImmutableArray<AttachmentId>> OfRequestAsync(CorrelationId correlation, CancellationToken cancellationToken)
+    public async Task<ImmutableArray<AttachmentId>> FindAttachmentsAsync(CorrelationId correlation, CancellationToken cancellationToken)
     {
         var search = new EventSearch(new EventCriterion.CausedBy(correlation), Limit: 1, NewestFirst: true);
         if (await history.FindAsync(search, cancellationToken) is not [var newest])
             return [];
-        var chain = await new Causes(history).OfEventAsync(newest, cancellationToken);
+        var chain = await new CauseFinder(history).ExplainEventAsync(newest, cancellationToken);
         return [.. chain.Links.Where(l => l.Entity.Kind == Port.PersistenceKind).Select(l => AttachmentId.Parse(l.Entity.Key)).Distinct()];
     }
 
     private static bool StartsAttempt(IEvent e) =>
         e is PortEvent.AttachmentRequested or PortEvent.DetachRequested or PortEvent.AttachmentOrphaned;
 
-    private static TimelineRun BuildRun(AttachmentId attachment, IEnumerable<RecordedEvent> events)
+    private static TimelineAttempt BuildAttempt(AttachmentId attachment, IEnumerable<RecordedEvent> events)
     {
         var all = events.OrderBy(TimeOf).ThenBy(e => e.Ordering).ToList();
         var first = all[0];
@@ -71,7 +71,7 @@ public sealed class Timelines(NodeHistory history)
             stages.Add(new TimelineStage(name, (at - TimeOf(first)).TotalMilliseconds, (at - before).TotalMilliseconds, ordering, text));
             before = at;
         }
-        return new TimelineRun(attachment, null, first.Event is PortEvent.AttachmentRequested ? Attach : Detach,
+        return new TimelineAttempt(attachment, null, first.Event is PortEvent.AttachmentRequested ? Attach : Detach,
             all.Select(e => e.Envelope.Correlation).FirstOrDefault(c => c != CorrelationId.None, CorrelationId.None),
             first.Envelope.WallTime, stages.ToImmutable(),
             all.Select(e => e.Event).OfType<PortEvent.AttachmentFailed>().FirstOrDefault() is { } failed ? $"{failed.Stage}: {failed.Message}" : null,
@@ -102,19 +102,19 @@ public sealed class Timelines(NodeHistory history)
     {
         if (pod is null)
             return [];
-        var during = new EventSearch(PodEventSearch.Mentioning(pod.Name), events[0].Ordering, Math.Min(next - 1, events[^1].Ordering));
-        return (await history.FindAsync(during, cancellationToken))
+        var search = new EventSearch(PodEventSearch.Mentioning(pod.Name), events[0].Ordering, Math.Min(next - 1, events[^1].Ordering));
+        return (await history.FindAsync(search, cancellationToken))
             .Where(e => e.Event is IPodEvent change && change.IsAbout($"{pod.Namespace}/{pod.Name}"));
     }
 
     /// <summary>The OpenFlow bundles that changed the attachment's flows during these events or shortly after.</summary>
     /// <param name="next">The ordering at which the next attempt begins.</param>
-    private async Task<List<RecordedEvent>> BundlesAsync(
+    private async Task<List<RecordedEvent>> FindBundlesAsync(
         AttachmentId attachment, List<RecordedEvent> events, long next, CancellationToken cancellationToken)
     {
         var bundles = new List<RecordedEvent>();
-        var cause = (ulong)CauseSet.Of(Port.Id(attachment)).Id;
-        var flows = await history.StreamsAsync($"{FlowRecorder.PersistenceKind}/", cancellationToken);
+        var cause = (ulong)CookieCause.Of(Port.Id(attachment)).Id;
+        var flows = await history.ListStreamsAsync($"{FlowRecorder.PersistenceKind}/", cancellationToken);
         foreach (var stream in flows)
         {
             await foreach (var e in history.ReadForwardAsync(stream, events[0].Ordering, cancellationToken))
@@ -152,7 +152,7 @@ public sealed class Timelines(NodeHistory history)
         PortEvent.PortUnplumbed => "removed",
         PortEvent.DetachDelayed => "delayed",
         PortEvent.DetachRetried => "tried again",
-        PortEvent.HoldingReleased => "given back",
+        PortEvent.AllocationReleased => "given back",
         PortEvent.Detached => "detached",
         FlowEvent.FlowsChanged => "flows confirmed",
         _ => PodEventSearch.StageOf(e) ?? "other",
@@ -163,7 +163,7 @@ public sealed class Timelines(NodeHistory history)
 /// <param name="Operation"><c>attach</c> or <c>detach</c>.</param>
 /// <param name="Failure">Why it failed; null if it did not.</param>
 /// <param name="IsOver">False if the attempt was still in progress at the journal's end.</param>
-public sealed record TimelineRun(AttachmentId Attachment, ObjectRef? Pod, string Operation, CorrelationId Correlation, DateTimeOffset Began,
+public sealed record TimelineAttempt(AttachmentId Attachment, ObjectRef? Pod, string Operation, CorrelationId Correlation, DateTimeOffset Began,
     ImmutableArray<TimelineStage> Stages, string? Failure, bool IsOver)
 {
     /// <summary>From the request to the last stage.</summary>

@@ -11,7 +11,7 @@ public sealed record Destination
     public ImmutableArray<object> Findings { get; init; } = [];
 
     /// <summary>The node at which a packet from outside the cluster enters; null if that is not known.</summary>
-    public PastNode? Entry { get; init; }
+    public PastNode? IngressNode { get; init; }
 
     /// <summary>Why the packet can't reach any pod; null if resolving the target found no problem.</summary>
     public string? Fault { get; init; }

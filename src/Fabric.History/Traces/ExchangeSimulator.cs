@@ -22,34 +22,34 @@ public sealed class ExchangeSimulator(IPacketTracer tracer)
     /// <summary>
     /// Traces the packet to its target. For a Service, returns the exchange with the first endpoint that fails, or with the first endpoint if all reply.
     /// </summary>
-    public async ValueTask<Exchange> SendAsync(
+    public async ValueTask<Exchange> SimulateAsync(
         ImmutableArray<PastNode> nodes, PacketQuery query, CancellationToken cancellationToken)
     {
         var destination = ITraceStep.All.Aggregate(Destination.Untranslated, (found, step) => step.Resolve(found, nodes, query));
         if (destination.Fault is { } fault)
             return new Exchange(fault, null, null, false, false) { Destination = destination };
         if (destination.Endpoints is null)
-            return await SendToAsync(nodes, query, cancellationToken);
+            return await SimulateEndpointAsync(nodes, query, cancellationToken);
         var results = ImmutableArray.CreateBuilder<Exchange>();
         foreach (var endpoint in destination.Endpoints.Take(MaxEndpoints))
         {
-            results.Add(await SendToAsync(nodes, endpoint, cancellationToken));
+            results.Add(await SimulateEndpointAsync(nodes, endpoint, cancellationToken));
             if (!results[^1].IsAnswered)
                 break;
         }
         return (results[^1].IsAnswered ? results[0] : results[^1]) with { Destination = destination, Endpoints = results.ToImmutable() };
     }
 
-    private async ValueTask<Exchange> SendToAsync(
+    private async ValueTask<Exchange> SimulateEndpointAsync(
         ImmutableArray<PastNode> nodes, PacketQuery query, CancellationToken cancellationToken)
     {
-        if (PacketLocator.Find(nodes, query, out var missing) is not var (from, source, target, attachment))
-            return new Exchange(missing, null, null, false, false);
-        var ends = new TracedEnds(Headers.ConnectionOf(query, source, target), from.Attachment, attachment);
+        if (PacketLocator.Find(nodes, query, out var reason) is not var (from, source, target, attachment))
+            return new Exchange(reason, null, null, false, false);
+        var ends = new TracedEndpoints(Headers.ConnectionOf(query, source, target), from.Attachment, attachment);
         var marks = new Dictionary<NodeName, uint>();
         var packet = Headers.Of(query, from, source, target);
         if (from.Vtep is { } vtep)
-            packet = Arrival(packet, PeerPath.Tunnel, from.Node.Bridge!.Vni, vtep, from.Node, sender: null);
+            packet = ArrivingPacket(packet, PeerPath.Tunnel, from.Node.Bridge!.Vni, vtep, from.Node, sender: null);
         var state = query.IsEstablished ? CtStates.Est : CtStates.New;
         var requestPath = await TracePathAsync(nodes, from.Node, from.DisplayName, packet, state, marks, ends, cancellationToken);
         if (!Reaches(requestPath, attachment))
@@ -60,36 +60,36 @@ public sealed class ExchangeSimulator(IPacketTracer tracer)
 
     /// <param name="attachment">Null if the destination is not a known pod. It then counts as reached through the host or a known peer.</param>
     private static bool Reaches(PacketPath path, AttachmentId? attachment) => attachment is null
-        ? path.End is PacketOutcome.ToHost or PacketOutcome.SentToPeer { Peer: not null }
-        : path.End is PacketOutcome.Delivered delivered && delivered.Attachment == attachment;
+        ? path.Outcome is PacketOutcome.ToHost or PacketOutcome.SentToPeer { Peer: not null }
+        : path.Outcome is PacketOutcome.Delivered delivered && delivered.Attachment == attachment;
 
     private async ValueTask<PacketPath> TraceReplyAsync(
-        ImmutableArray<PastNode> nodes, PacketPath requestPath, Dictionary<NodeName, uint> marks, TracedEnds ends, CancellationToken cancellationToken)
+        ImmutableArray<PastNode> nodes, PacketPath requestPath, Dictionary<NodeName, uint> marks, TracedEndpoints ends, CancellationToken cancellationToken)
     {
         var last = requestPath.Hops[^1];
         var output = ((TraceVerdict.Sent)last.Trace.Verdict).Outputs[0];
         var packet = Headers.Reply(output.Packet, output.Port.Value);
-        if (requestPath.End is PacketOutcome.Delivered delivered)
+        if (requestPath.Outcome is PacketOutcome.Delivered delivered)
         {
             var next = NextHops.MacOf(delivered.Node, delivered.Node.State.Ports[delivered.Attachment], Headers.TargetOf(packet));
             if (next != VirtualMac.Value)
                 packet = packet.With(OxmField.EthDst, next.Bits);
         }
-        if (requestPath.End is PacketOutcome.SentToPeer toPeer)
-            packet = Arrival(packet, toPeer.Path, VniOf(output.Packet, last.Node), toPeer.Vtep, last.Node, sender: null);
-        packet = ITraceStep.All.Aggregate(packet, (reply, step) => step.Reply(requestPath.End, output.Packet, reply));
-        return await TracePathAsync(nodes, last.Node, last.Out!, packet, CtStates.Est | CtStates.Rpl, marks, ends, cancellationToken);
+        if (requestPath.Outcome is PacketOutcome.SentToPeer toPeer)
+            packet = ArrivingPacket(packet, toPeer.Path, VniOf(output.Packet, last.Node), toPeer.Vtep, last.Node, sender: null);
+        packet = ITraceStep.All.Aggregate(packet, (reply, step) => step.AdjustReply(requestPath.Outcome, output.Packet, reply));
+        return await TracePathAsync(nodes, last.Node, last.OutPort!, packet, CtStates.Est | CtStates.Rpl, marks, ends, cancellationToken);
     }
 
     private async ValueTask<PacketPath> TracePathAsync(ImmutableArray<PastNode> nodes, PastNode node, string from, Packet packet, CtStates state,
-        Dictionary<NodeName, uint> marks, TracedEnds ends, CancellationToken cancellationToken)
+        Dictionary<NodeName, uint> marks, TracedEndpoints ends, CancellationToken cancellationToken)
     {
         var hops = ImmutableArray.CreateBuilder<Hop>();
         while (true)
         {
             var connection = new ConnectionState(state, state == CtStates.New ? 0 : marks.GetValueOrDefault(node.Name));
             var traced = await tracer.TraceAsync(node, packet, connection, cancellationToken);
-            var trace = IgnoreControllerCopy(ITraceStep.All.Aggregate(traced, (current, step) => step.Complete(current)));
+            var trace = IgnoreControllerCopy(ITraceStep.All.Aggregate(traced, (current, step) => step.AdjustTrace(current)));
             if (state == CtStates.New && DropIfConntrackFull(node, trace) is var (truncated, dropped))
             {
                 hops.Add(new Hop(node, from, truncated, null));
@@ -97,33 +97,33 @@ public sealed class ExchangeSimulator(IPacketTracer tracer)
             }
             marks[node.Name] = MarkAfter(trace, marks.GetValueOrDefault(node.Name));
             var explained = trace.Verdict is TraceVerdict.Sent { Outputs: [var first, ..] } ? first.Packet : packet;
-            var end = ITraceStep.All.Aggregate(OutcomeOf(node, trace), (current, step) => step.Explain(current, explained, ends));
-            hops.Add(new Hop(node, from, trace, DescribeOutput(end)));
-            if (end is PacketOutcome.Delivered transit && hops.Count < MaxHops
+            var outcome = ITraceStep.All.Aggregate(OutcomeOf(node, trace), (current, step) => step.Explain(current, explained, ends));
+            hops.Add(new Hop(node, from, trace, DescribeOutput(outcome)));
+            if (outcome is PacketOutcome.Delivered transit && hops.Count < MaxHops
                 && ((TraceVerdict.Sent)trace.Verdict).Outputs[0].Packet is var received
                 && NextHops.EgressPort(node, transit.Attachment, Headers.TargetOf(received)) is { } egressPort)
             {
                 (from, packet) = (transit.DisplayName, Headers.Forwarded(received, node, egressPort));
                 continue;
             }
-            if (end is not PacketOutcome.SentToPeer toPeer || nodes.FirstOrDefault(n => n.Bridge?.Vteps.Contains(toPeer.Vtep) == true) is not { } next)
-                return new PacketPath(hops.ToImmutable(), end);
+            if (outcome is not PacketOutcome.SentToPeer toPeer || nodes.FirstOrDefault(n => n.Bridge?.Vteps.Contains(toPeer.Vtep) == true) is not { } next)
+                return new PacketPath(hops.ToImmutable(), outcome);
             if (hops.Count == MaxHops)
                 return new PacketPath(hops.ToImmutable(), new PacketOutcome.Unknown(node, "the packet is in a forwarding loop between nodes"));
             var sent = ((TraceVerdict.Sent)trace.Verdict).Outputs[0].Packet;
             if (!toPeer.Path.IsTunneled && next.Bridge!.DirectMtuBytes is null)
                 return new PacketPath(hops.ToImmutable(),
                     new PacketOutcome.Unknown(next, $"{node.Name} routes it directly, and this node accepts only tunnels"));
-            packet = Arrival(sent, toPeer.Path, VniOf(sent, node), LocalVtep(node, toPeer.Vtep), next, node);
+            packet = ArrivingPacket(sent, toPeer.Path, VniOf(sent, node), LocalVtep(node, toPeer.Vtep), next, node);
             (from, node) = ($"{toPeer.Path.Name} from {node.Name}", next);
         }
     }
 
-    private static Packet Arrival(Packet packet, PeerPath path, Vni vni, IpAddress vtep, PastNode node, PastNode? sender) =>
+    private static Packet ArrivingPacket(Packet packet, PeerPath path, Vni vni, IpAddress vtep, PastNode node, PastNode? sender) =>
         ITraceStep.All.Aggregate(
             path.IsTunneled ? Headers.FromTunnel(packet, node.Bridge!.TunnelOfPort.Value, vni, vtep, LocalVtep(node, vtep))
                 : packet.With(OxmField.InPort, node.Bridge!.GatewayOfPort.Value),
-            (current, step) => step.Arrive(current, path, node, sender));
+            (current, step) => step.AdjustArrival(current, path, node, sender));
 
     /// <summary>
     /// Drops a connection's first packet at the first <c>ct</c> action if the conntrack table is full; null if it is not, or no flow uses conntrack.
@@ -133,8 +133,8 @@ public sealed class ExchangeSimulator(IPacketTracer tracer)
         var before = trace.Steps.TakeWhile(s => !UsesConntrack(s)).Count();
         if (node.Conntrack is not { IsFull: true, Fault: { } fault } || before == trace.Steps.Length)
             return null;
-        var end = new TraceVerdict.Dropped(DropReason.ByFlow, trace.Steps[before].Table, trace.Steps[before].Flow);
-        return (trace with { Steps = trace.Steps[..(before + 1)], Verdict = end }, new PacketOutcome.Dropped(node, end) { ConntrackFault = fault });
+        var outcome = new TraceVerdict.Dropped(DropReason.ByFlow, trace.Steps[before].Table, trace.Steps[before].Flow);
+        return (trace with { Steps = trace.Steps[..(before + 1)], Verdict = outcome }, new PacketOutcome.Dropped(node, outcome) { ConntrackFault = fault });
 
         static bool UsesConntrack(TraceStep step) => step.Flow?.Actions.Any(a => a is CtAction) == true;
     }
@@ -168,7 +168,7 @@ public sealed class ExchangeSimulator(IPacketTracer tracer)
             : new PacketOutcome.Unknown(node, $"output port {output.Port} is not in the journal");
     }
 
-    private static string? DescribeOutput(PacketOutcome end) => end switch
+    private static string? DescribeOutput(PacketOutcome outcome) => outcome switch
     {
         PacketOutcome.Delivered delivered => delivered.DisplayName,
         PacketOutcome.ToHost => "the host",
@@ -193,12 +193,12 @@ public sealed class ExchangeSimulator(IPacketTracer tracer)
 }
 
 /// <summary>The traces of a packet and its reply.</summary>
-/// <param name="Missing">Why the packet can't be sent at that moment. If set, both traces are null.</param>
-/// <param name="Answer">Null if the packet did not arrive.</param>
-public sealed record Exchange(string? Missing, PacketPath? Packet, PacketPath? Answer, bool HasArrived, bool IsAnswered)
+/// <param name="NotSentReason">Why the packet can't be sent at that moment. If set, both traces are null.</param>
+/// <param name="Reply">Null if the packet did not arrive.</param>
+public sealed record Exchange(string? NotSentReason, PacketPath? Packet, PacketPath? Reply, bool HasArrived, bool IsAnswered)
 {
     /// <summary>Null if the source or target could not be resolved.</summary>
-    public TracedEnds? Ends { get; init; }
+    public TracedEndpoints? Ends { get; init; }
 
     public Destination Destination { get; init; } = Destination.Untranslated;
 
@@ -206,22 +206,22 @@ public sealed record Exchange(string? Missing, PacketPath? Packet, PacketPath? A
     public ImmutableArray<Exchange> Endpoints { get; init; } = [];
 
     /// <summary>False if source or target is on none of the nodes.</summary>
-    public bool HasEnds => Missing is null || !Destination.Findings.IsEmpty;
+    public bool HasSourceAndTarget => NotSentReason is null || !Destination.Findings.IsEmpty;
 
     /// <summary>The outcome in one sentence.</summary>
     public override string ToString() => this switch
     {
-        { Missing: { } missing } => missing,
-        { HasArrived: false } => Packet!.End.ToString()!,
-        { IsAnswered: false } => $"{Packet!.End}, but the answer is {Answer!.End}",
-        _ => $"{Packet!.End}, and answered",
+        { NotSentReason: { } reason } => reason,
+        { HasArrived: false } => Packet!.Outcome.ToString()!,
+        { IsAnswered: false } => $"{Packet!.Outcome}, but the answer is {Reply!.Outcome}",
+        _ => $"{Packet!.Outcome}, and answered",
     };
 
     /// <summary>The outcome of the packet or reply that failed; null if both arrived, or nothing was traced.</summary>
     public PacketOutcome? Fault => this switch
     {
-        { Missing: not null } or { IsAnswered: true } => null,
-        { HasArrived: true } => Answer!.End,
-        _ => Packet!.End,
+        { NotSentReason: not null } or { IsAnswered: true } => null,
+        { HasArrived: true } => Reply!.Outcome,
+        _ => Packet!.Outcome,
     };
 }

@@ -86,7 +86,7 @@ public static class Headers
         new[] { OxmField.TunId, OxmField.TunSrc, OxmField.TunDst, OxmField.TunIpv6Src, OxmField.TunIpv6Dst }
             .Aggregate(packet, (p, field) => p.With(field, 0));
 
-    private static Packet Swap(Packet packet, OxmField one, OxmField other) => packet.With(one, packet[other]).With(other, packet[one]);
+    private static Packet Swap(Packet packet, OxmField first, OxmField second) => packet.With(first, packet[second]).With(second, packet[first]);
 
     private static (OxmField Source, OxmField Target)? PortsOf(Packet packet) => (byte)packet[OxmField.NwProto] switch
     {

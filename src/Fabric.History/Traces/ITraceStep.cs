@@ -11,13 +11,13 @@ public interface ITraceStep : IContribution
 {
     static IReadOnlyList<ITraceStep> All => InstalledFeatures.Of<ITraceStep>();
 
-    static async Task<ImmutableArray<string>> NotesAsync(
+    static async Task<ImmutableArray<string>> CollectNotesAsync(
         Exchange exchange, IReadOnlyDictionary<NodeName, NodeHistory> histories, DateTimeOffset at, CancellationToken cancellationToken)
     {
         var notes = ImmutableArray.CreateBuilder<string>();
         foreach (var step in All)
         {
-            if (await step.NoteAsync(exchange, histories, at, cancellationToken) is { } note)
+            if (await step.GetNoteAsync(exchange, histories, at, cancellationToken) is { } note)
                 notes.Add(note);
         }
 
@@ -31,24 +31,24 @@ public interface ITraceStep : IContribution
     IEnumerable<Flow> UnplannedFlows(NodeState state, FlowTables recorded) => [];
 
     /// <summary>Corrects the trace on one bridge where the agent, rather than a flow, handles the packet.</summary>
-    PacketTrace Complete(PacketTrace trace) => trace;
+    PacketTrace AdjustTrace(PacketTrace trace) => trace;
 
     /// <summary>Adds the feature's explanation to a packet's outcome on one bridge.</summary>
     /// <param name="packet">The packet as it left the bridge; as it arrived, if it was dropped.</param>
-    PacketOutcome Explain(PacketOutcome end, Packet packet, TracedEnds ends) => end;
+    PacketOutcome Explain(PacketOutcome end, Packet packet, TracedEndpoints ends) => end;
 
     /// <summary>Adjusts a packet that arrives from another node: at the tunnel port, or on a direct path at the gateway port.</summary>
     /// <param name="sender">Null if the sending node's journal is not available.</param>
-    Packet Arrive(Packet packet, PeerPath path, PastNode node, PastNode? sender) => packet;
+    Packet AdjustArrival(Packet packet, PeerPath path, PastNode node, PastNode? sender) => packet;
 
     /// <summary>Adjusts the reply to the packet that left the last bridge as <paramref name="sent"/>.</summary>
-    Packet Reply(PacketOutcome end, Packet sent, Packet reply) => reply;
+    Packet AdjustReply(PacketOutcome end, Packet sent, Packet reply) => reply;
 
     /// <summary>Describes a flow's purpose more precisely than its owner's name does; null if the feature can't.</summary>
-    string? Describe(Flow flow, PastNode node, TracedEnds? ends) => null;
+    string? Describe(Flow flow, PastNode node, TracedEndpoints? ends) => null;
 
     /// <summary>Adds the feature's details to the output of <c>fabric trace</c>.</summary>
-    TraceAnswer AddTo(TraceAnswer answer, Exchange exchange) => answer;
+    TraceResult AddTo(TraceResult result, Exchange exchange) => result;
 
     /// <summary>The events that led to the exchange's failure; null if the feature has not caused it.</summary>
     Task<CauseChain?> FindCauseAsync(Exchange exchange, IReadOnlyDictionary<NodeName, NodeHistory> histories, CancellationToken cancellationToken) =>
@@ -56,7 +56,7 @@ public interface ITraceStep : IContribution
 
     /// <summary>A one-sentence note on the outcome, from the feature's history; null if there is none.</summary>
     /// <param name="at">The time that the trace describes.</param>
-    Task<string?> NoteAsync(Exchange exchange, IReadOnlyDictionary<NodeName, NodeHistory> histories, DateTimeOffset at, CancellationToken cancellationToken) =>
+    Task<string?> GetNoteAsync(Exchange exchange, IReadOnlyDictionary<NodeName, NodeHistory> histories, DateTimeOffset at, CancellationToken cancellationToken) =>
         Task.FromResult<string?>(null);
 
     /// <summary>The causes of an event in the feature's own journal; null for any other event.</summary>
@@ -66,7 +66,7 @@ public interface ITraceStep : IContribution
     string? RemedyFor(Exchange exchange) => null;
 
     /// <summary>Whether an event may change what <see cref="Resolve"/> finds.</summary>
-    bool IsChangedBy(IEvent e, PastNode before, PastNode after, Exchange last, PacketQuery query) => false;
+    bool IsAffectedBy(IEvent e, PastNode before, PastNode after, Exchange last, PacketQuery query) => false;
 
     /// <summary>The cluster-scoped object that decides the verdict regardless of namespaced configuration; null if there is none.</summary>
     string? FindOverride(Exchange exchange) => null;

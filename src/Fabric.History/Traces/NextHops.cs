@@ -17,7 +17,7 @@ internal static class NextHops
     /// <param name="ingress">The ingress interface.</param>
     public static PortState? EgressPort(PastNode node, AttachmentId ingress, IpAddress destination)
     {
-        var interfaces = node.State.Ports.Where(p => p.Key.Container == ingress.Container && p.Value.IsWanted).Select(p => p.Value).ToArray();
+        var interfaces = node.State.Ports.Where(p => p.Key.Container == ingress.Container && p.Value.IsDesired).Select(p => p.Value).ToArray();
         if (node.State.Ports[ingress].Request?.Chains?.Forwards != true || interfaces.Any(p => p.Addresses.Any(a => a.Address == destination)))
             return null;
         return interfaces.FirstOrDefault(p => p.Request!.Virtual is { } virtualPort

@@ -49,10 +49,10 @@ internal sealed class NodeTimeline : IAsyncDisposable
         var timeline = new NodeTimeline(history);
         try
         {
-            var past = await FeatureStates.LoadAsync(history, await history.StateAsync(from, cancellationToken), cancellationToken);
-            timeline.Node = await PastNode.OfAsync(past, timeline._texts, cancellationToken);
+            var past = await FeatureStates.LoadAsync(history, await history.StateAtAsync(from, cancellationToken), cancellationToken);
+            timeline.Node = await PastNode.FromStateAsync(past, timeline._texts, cancellationToken);
             timeline._cursors.Add(new Cursor(history));
-            await timeline._cursors[0].StartAsync(from.Ordering, through?.Ordering ?? history.Horizon.LastOrdering, cancellationToken);
+            await timeline._cursors[0].StartAsync(from.Ordering, through?.Ordering ?? history.Extent.LastOrdering, cancellationToken);
             foreach (var journal in FeatureJournal.All.Where(journal => journal.IsPartOfState))
                 await timeline.AddAsync(journal, from.Time, through?.Time, cancellationToken);
             return timeline;
@@ -88,18 +88,18 @@ internal sealed class NodeTimeline : IAsyncDisposable
 
     private async Task AddAsync(FeatureJournal journal, DateTimeOffset from, DateTimeOffset? through, CancellationToken cancellationToken)
     {
-        if (await journal.OpenBesideAsync(History.Path, cancellationToken) is not { } featureHistory)
+        if (await journal.OpenSiblingAsync(History.Path, cancellationToken) is not { } featureHistory)
             return;
         var cursor = new Cursor(featureHistory) { Journal = journal, End = through };
         _cursors.Add(cursor);
-        if (await journal.AtAsync(featureHistory, from, cancellationToken) is not { } first)
+        if (await journal.StateAtAsync(featureHistory, from, cancellationToken) is not { } first)
         {
-            first = await journal.FirstAsync(featureHistory, cancellationToken);
+            first = await journal.EarliestStateAsync(featureHistory, cancellationToken);
             cursor.Gap = new HistoryGap(from, await featureHistory.FirstStateTimeAsync(cancellationToken),
                 $"the journal of {journal.Title} of {Node.Name} has dropped its events of that time");
         }
         Node = Node.With(Node.State.With(cursor.State = first.State), Node.Flows);
-        await cursor.StartAsync(first.Ordering, featureHistory.Horizon.LastOrdering, cancellationToken);
+        await cursor.StartAsync(first.Ordering, featureHistory.Extent.LastOrdering, cancellationToken);
     }
 
     private async Task ApplyNodeEventAsync(RecordedEvent e, CancellationToken cancellationToken)
@@ -142,7 +142,7 @@ internal sealed class NodeTimeline : IAsyncDisposable
 
         public ValueTask StartAsync(long after, long last, CancellationToken cancellationToken)
         {
-            _events = history.EventsAsync(after + 1, last, cancellationToken).GetAsyncEnumerator(cancellationToken);
+            _events = history.ReadEventsAsync(after + 1, last, cancellationToken).GetAsyncEnumerator(cancellationToken);
             return MoveAsync();
         }
 

@@ -13,18 +13,18 @@ public static class PacketLocator
 {
     private sealed record End(PastNode? Node, AttachmentId? Id, PortState? Port, IpAddress Address);
 
-    /// <returns>The ingress port and both addresses; null if they can't be resolved, with the reason in <paramref name="missing"/>.</returns>
+    /// <returns>The ingress port and both addresses; null if they can't be resolved, with the reason in <paramref name="error"/>.</returns>
     public static (PacketLocation From, IpAddress Source, IpAddress Target, AttachmentId? TargetAttachment)? Find(
-        ImmutableArray<PastNode> nodes, PacketQuery query, out string? missing)
+        ImmutableArray<PastNode> nodes, PacketQuery query, out string? error)
     {
-        var sources = FindEnds(nodes, query.Source).RemoveAll(e => e.Port is null && IsFree(nodes, e.Address));
-        var targets = FindEnds(nodes, query.Target);
+        var sources = FindEndpoints(nodes, query.Source).RemoveAll(e => e.Port is null && IsPodAddress(nodes, e.Address));
+        var targets = FindEndpoints(nodes, query.Target);
         if (sources.IsEmpty || targets.IsEmpty)
         {
-            missing = NotAttachedMessage(sources.IsEmpty ? query.Source : query.Target, nodes);
+            error = NotAttachedMessage(sources.IsEmpty ? query.Source : query.Target, nodes);
             return null;
         }
-        missing = null;
+        error = null;
         foreach (var source in sources)
         {
             foreach (var target in targets.Where(t => t.Address.IsV6 == source.Address.IsV6 && (SameNetwork(source, t) || IsRouted(source) && IsRouted(t)))
@@ -35,21 +35,21 @@ public static class PacketLocator
             }
         }
         if (!sources.Any(s => targets.Any(t => t.Address.IsV6 == s.Address.IsV6)))
-            missing = $"{query.Source} and {query.Target} have no addresses of the same family";
+            error = $"{query.Source} and {query.Target} have no addresses of the same family";
         else if (sources.Concat(targets).All(e => e.Port is null))
-            missing = $"neither {query.Source} nor {query.Target} is a pod of {Names(nodes)}";
+            error = $"neither {query.Source} nor {query.Target} is a pod of {Names(nodes)}";
         else
-            missing = $"{query.Source} and {query.Target} are in different networks";
+            error = $"{query.Source} and {query.Target} are in different networks";
         return null;
     }
 
-    private static ImmutableArray<End> FindEnds(ImmutableArray<PastNode> nodes, PacketEnd end)
+    private static ImmutableArray<End> FindEndpoints(ImmutableArray<PastNode> nodes, PacketEndpoint end)
     {
         ImmutableArray<End> attached =
         [
             .. from node in nodes
             from port in node.State.Ports
-            where port.Value.IsWanted && port.Value.OfPort is not null && end.Matches(port.Value)
+            where port.Value.IsDesired && port.Value.OfPort is not null && end.Matches(port.Value)
             // A pod has one interface on the default network; prefer that one.
             orderby port.Value.Request!.Virtual is null ? 0 : 1
             from address in port.Value.Addresses
@@ -63,11 +63,11 @@ public static class PacketLocator
     /// <summary>
     /// Whether the address is routed to a node and is not one of the two that are reserved for the gateway (docs/reference/pod-network.md).
     /// </summary>
-    private static bool IsFree(ImmutableArray<PastNode> nodes, IpAddress address) => nodes.Any(n =>
-        n.State.IsRoutedHere(address) && !GatewayLayout.Addresses(n.State.PodCidrs).Any(own => own.Value == address));
+    private static bool IsPodAddress(ImmutableArray<PastNode> nodes, IpAddress address) => nodes.Any(n =>
+        n.State.IsRoutedLocally(address) && !GatewayLayout.Addresses(n.State.PodCidrs).Any(local => local.Value == address));
 
-    private static bool SameNetwork(End one, End other) => one.Port is null || other.Port is null
-        || one.Port.Request!.Virtual?.Network == other.Port.Request!.Virtual?.Network;
+    private static bool SameNetwork(End first, End second) => first.Port is null || second.Port is null
+        || first.Port.Request!.Virtual?.Network == second.Port.Request!.Virtual?.Network;
 
     /// <summary>Whether the cluster router connects the endpoint's network to others.</summary>
     private static bool IsRouted(End end) =>
@@ -79,7 +79,7 @@ public static class PacketLocator
         {
             return new PacketLocation(source.Node!, port.OfPort!.Value.Value, port.Request!.Mac, source.Id, DisplayNameOf(source.Id!.Value, port));
         }
-        var host = nodes.FirstOrDefault(n => n.State.IsRoutedHere(source.Address)) ?? target.Node;
+        var host = nodes.FirstOrDefault(n => n.State.IsRoutedLocally(source.Address)) ?? target.Node;
         if (host?.Bridge is not { } bridge)
             return null;
         var peer = host.State.PeerOf(source.Address);
@@ -87,22 +87,22 @@ public static class PacketLocator
             return new PacketLocation(host, bridge.GatewayOfPort.Value, bridge.GatewayMac, null, "the host");
         return new PacketLocation(host, bridge.TunnelOfPort.Value, VirtualMac.Value, null, $"the tunnel from {peer.Peer}")
         {
-            Vtep = peer.Vteps.FirstOrDefault(v => bridge.Vteps.Any(own => own.IsV6 == v.IsV6)),
+            Vtep = peer.Vteps.FirstOrDefault(v => bridge.Vteps.Any(local => local.IsV6 == v.IsV6)),
         };
     }
 
     public static string DisplayNameOf(AttachmentId id, PortState port) =>
         port.Request?.Pod is { } pod ? $"pod {pod}" : $"container {id.Container}";
 
-    private static string NotAttachedMessage(PacketEnd end, ImmutableArray<PastNode> nodes) => $"{end} is not attached to {Names(nodes)}";
+    private static string NotAttachedMessage(PacketEndpoint end, ImmutableArray<PastNode> nodes) => $"{end} is not attached to {Names(nodes)}";
 
     private static string Names(ImmutableArray<PastNode> nodes) => string.Join(", ", nodes.Select(n => n.Name));
 
     /// <summary>Whether an address belongs to no pod and no node.</summary>
-    public static bool IsOutside(ImmutableArray<PastNode> nodes, IpAddress address) => !nodes.Any(node => IsInCluster(node, address));
+    public static bool IsExternal(ImmutableArray<PastNode> nodes, IpAddress address) => !nodes.Any(node => IsInCluster(node, address));
 
     private static bool IsInCluster(PastNode node, IpAddress address) =>
-        node.State.Bridge.Configured is { } bridge && (OwnAddresses.Of(bridge).Contains(address) || bridge.ClusterCidrs.Any(c => c.Contains(address)))
+        node.State.Bridge.Configured is { } bridge && (LocalNodeAddresses.Of(bridge).Contains(address) || bridge.ClusterCidrs.Any(c => c.Contains(address)))
         || node.State.Tunnels.Values.Any(t => t.Vteps.Contains(address))
         || node.State.Ports.Values.Any(p => p.Addresses.Any(a => a.Address == address));
 }

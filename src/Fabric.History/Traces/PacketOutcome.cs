@@ -73,12 +73,12 @@ public abstract record PacketOutcome
 }
 
 /// <summary>A packet's path across bridges, and its outcome.</summary>
-public sealed record PacketPath(ImmutableArray<Hop> Hops, PacketOutcome End);
+public sealed record PacketPath(ImmutableArray<Hop> Hops, PacketOutcome Outcome);
 
 /// <summary>A packet's path through one node's bridge.</summary>
-/// <param name="In">A description of the input port.</param>
-/// <param name="Out">A description of the output port; null if the packet was not output.</param>
-public sealed record Hop(PastNode Node, string In, PacketTrace Trace, string? Out);
+/// <param name="InPort">A description of the input port.</param>
+/// <param name="OutPort">A description of the output port; null if the packet was not output.</param>
+public sealed record Hop(PastNode Node, string InPort, PacketTrace Trace, string? OutPort);
 
 /// <summary>Why a feature's flow drops a packet. Features subclass it to add details.</summary>
 /// <param name="Remedy">A suggested fix; null if there is none.</param>

@@ -6,7 +6,7 @@ namespace Fabric.History;
 /// <summary>Specifies the packet to trace.</summary>
 /// <param name="Port">The destination port; null for ICMP.</param>
 /// <param name="IsEstablished">Whether the packet belongs to an established connection.</param>
-public sealed record PacketQuery(PacketEnd Source, PacketEnd Target, PacketProtocol Protocol, ushort? Port, bool IsEstablished)
+public sealed record PacketQuery(PacketEndpoint Source, PacketEndpoint Target, PacketProtocol Protocol, ushort? Port, bool IsEstablished)
 {
     /// <summary>As in <c>default/web-0 → 10.244.2.7, tcp port 80, the first packet of a connection</c>.</summary>
     public override string ToString() => string.Create(CultureInfo.InvariantCulture,
@@ -15,7 +15,7 @@ public sealed record PacketQuery(PacketEnd Source, PacketEnd Target, PacketProto
 
     /// <summary>The first packet of a connection between two addresses.</summary>
     public static PacketQuery Between(IpAddress source, IpAddress target, PacketProtocol protocol, ushort? port) =>
-        new(new PacketEnd(null, source), new PacketEnd(null, target), protocol, port, IsEstablished: false);
+        new(new PacketEndpoint(null, source), new PacketEndpoint(null, target), protocol, port, IsEstablished: false);
 }
 
 /// <summary>The protocols that can be traced, with their IANA protocol numbers.</summary>

@@ -26,13 +26,13 @@ public sealed record PastNode(NodeName Name, NodeState State, RecordedFlows Flow
     /// <summary>Reads a node's state and flows.</summary>
     /// <exception cref="HistoryException">The journal does not reach back that far, or no agent has started in it.</exception>
     public static async Task<PastNode> ReadAsync(NodeHistory history, Moment moment, FlowTexts texts, CancellationToken cancellationToken) =>
-        await OfAsync(await FeatureStates.CompleteAsync(history, await history.StateAsync(moment, cancellationToken), cancellationToken), texts,
+        await FromStateAsync(await FeatureStates.LoadAllAsync(history, await history.StateAtAsync(moment, cancellationToken), cancellationToken), texts,
             cancellationToken);
 
     /// <summary>Reads the flows of a state that is already loaded.</summary>
     /// <param name="past">A state that <see cref="FeatureStates"/> has completed.</param>
     /// <exception cref="HistoryException">No agent had started by then.</exception>
-    public static async Task<PastNode> OfAsync(PastState past, FlowTexts texts, CancellationToken cancellationToken)
+    public static async Task<PastNode> FromStateAsync(PastState past, FlowTexts texts, CancellationToken cancellationToken)
     {
         var name = past.State.Agent?.Node
             ?? throw new HistoryException($"no agent had started at #{past.State.Ordering} of {texts.Path}");
@@ -49,7 +49,7 @@ public sealed record PastNode(NodeName Name, NodeState State, RecordedFlows Flow
     {
         foreach (var (id, port) in State.Ports)
         {
-            if (port.IsWanted && port.OfPort?.Value == ofPort)
+            if (port.IsDesired && port.OfPort?.Value == ofPort)
                 return (id, port);
         }
         return null;
@@ -60,10 +60,10 @@ public sealed record PastNode(NodeName Name, NodeState State, RecordedFlows Flow
     /// </remarks>
     private static ImmutableArray<GroupDescription> GroupsOf(NodeState state, FlowTables tables)
     {
-        ImmutableArray<GroupDescription> known =
+        ImmutableArray<GroupDescription> groups =
             [.. InstalledFeatures.Of<IGroupOwner>().SelectMany(feature => feature.GroupsOf(state)).Select(owned => owned.Group)];
         var referenced = tables.All.SelectMany(flow => flow.Actions).OfType<GroupAction>().Select(group => group.Id);
-        return [.. known, .. referenced.Except(known.Select(group => group.Id)).Select(id => new GroupDescription(id, GroupType.Select, []))];
+        return [.. groups, .. referenced.Except(groups.Select(group => group.Id)).Select(id => new GroupDescription(id, GroupType.Select, []))];
     }
 
     private static FlowTables WithUnplanned(NodeState state, FlowTables recorded) =>

@@ -6,9 +6,9 @@ namespace Fabric.History;
 /// <summary>Suggests how an operator can fix the effect of an event that broke connectivity.</summary>
 public static class Remedies
 {
-    public static string? Of(VerdictFlip flip, CauseChain cause) => flip switch
+    public static string? Suggest(VerdictFlip flip, CauseChain cause) => flip switch
     {
-        { IsForBetter: true, WasBrief: false } => null,
+        { IsRecovery: true, WasTransient: false } => null,
         { Event.Event: FlowEvent.DriftFound { Repaired: true } } => "nothing is left to undo: the agent has repaired it; find out who changed the bridge",
         { Event.Event: FlowEvent.DriftFound drift } => drift.FoundCount > 0
             ? $"delete the foreign flow: {CommandFor(flip)}; or run the agent with --drift repair"
@@ -17,8 +17,8 @@ public static class Remedies
         { After.Fault: PacketOutcome.Dropped { Explanation.Remedy: { } remedy } } => remedy,
         { After.Fault: PacketOutcome.DroppedByHost refused } => refused.Remedy,
         _ when ITraceStep.All.Select(step => step.RemedyFor(flip.After)).OfType<string>().LastOrDefault() is { } remedy => remedy,
-        { After.Missing: { } missing } => $"attach it: {missing}",
-        _ => cause.Links.Select(link => OfEntity(link.Entity)).FirstOrDefault(remedy => remedy is not null),
+        { After.NotSentReason: { } missing } => $"attach it: {missing}",
+        _ => cause.Links.Select(link => SuggestForEntity(link.Entity)).FirstOrDefault(remedy => remedy is not null),
     };
 
     /// <summary>The command that deletes the foreign flow which an event reports; null if it reports none.</summary>
@@ -26,7 +26,7 @@ public static class Remedies
         ? $"ovs-ofctl --strict del-flows {flip.Node.Bridge?.Bridge} '{KeyOf(flow)}'"
         : null;
 
-    private static string? OfEntity(PersistenceId entity) => entity.Kind switch
+    private static string? SuggestForEntity(PersistenceId entity) => entity.Kind switch
     {
         Port.PersistenceKind => "the attachment is gone: its pod must be started again",
         Tunnel.PersistenceKind => $"bring {entity.Key[(entity.Key.LastIndexOf('/') + 1)..]} back into the cluster: fabric members shows its state",

@@ -27,8 +27,8 @@ public static class RuleReplay
                 var first = await history.FirstStateTimeAsync(cancellationToken);
                 if (until < first)
                     continue;
-                var from = await history.MomentAsync(new EventBound(null, first > since ? first : since), cancellationToken);
-                var through = until is null ? null : await history.MomentAsync(new EventBound(null, until), cancellationToken);
+                var from = await history.FindMomentAsync(new EventBound(null, first > since ? first : since), cancellationToken);
+                var through = until is null ? null : await history.FindMomentAsync(new EventBound(null, until), cancellationToken);
                 timelines.Add(await NodeTimeline.StartAsync(history, from, through, cancellationToken));
             }
             return timelines.Count == 0 ? [] : await ReplayAsync(timelines, [.. packets.Distinct()], cancellationToken);
@@ -46,7 +46,7 @@ public static class RuleReplay
         var (simulator, latest) = (new ExchangeSimulator(new RecordedTracer()), new Exchange[packets.Length]);
         var results = new Dictionary<PacketQuery, List<RuleResult>>();
         foreach (var (index, packet) in packets.Index())
-            results[packet] = [new RuleResult(latest[index] = await simulator.SendAsync(Verdicts.NodesOf(timelines), packet, cancellationToken), null)];
+            results[packet] = [new RuleResult(latest[index] = await simulator.SimulateAsync(Verdicts.NodesOf(timelines), packet, cancellationToken), null)];
         while (Verdicts.Earliest(timelines) is { } timeline)
         {
             var (e, before) = (timeline.Next!, timeline.Node);
@@ -56,15 +56,15 @@ public static class RuleReplay
                 if (!Verdicts.MayChangeVerdict(e.Event, before, timeline, latest[index], packet))
                     continue;
                 var (nodes, last) = (Verdicts.NodesOf(timelines), latest[index]);
-                var now = latest[index] = await simulator.SendAsync(nodes, packet, cancellationToken);
-                if (now.ToString() != last.ToString())
-                    results[packet].Add(new(now,
-                        new VerdictFlip(timeline.History, timeline.Node, e, last, now, nodes.Replace(timeline.Node, before), nodes, false)));
+                var current = latest[index] = await simulator.SimulateAsync(nodes, packet, cancellationToken);
+                if (current.ToString() != last.ToString())
+                    results[packet].Add(new(current,
+                        new VerdictFlip(timeline.History, timeline.Node, e, last, current, nodes.Replace(timeline.Node, before), nodes, false)));
             }
         }
         // The reason for a drop can change while the flow stays the same.
         foreach (var (packet, outcomes) in results.Where(result => !result.Value[^1].Exchange.IsAnswered))
-            outcomes[^1] = outcomes[^1] with { Exchange = await simulator.SendAsync(Verdicts.NodesOf(timelines), packet, cancellationToken) };
+            outcomes[^1] = outcomes[^1] with { Exchange = await simulator.SimulateAsync(Verdicts.NodesOf(timelines), packet, cancellationToken) };
         return results;
     }
 }

@@ -29,6 +29,6 @@ public sealed class ScratchTracer(ScratchSwitch scratch) : IPacketTracer
     }
 
     private static IEnumerable<int> PortsOf(PastNode node) => node.State.Ports.Values
-        .Where(p => p.IsWanted && p.OfPort is not null).Select(p => (int)p.OfPort!.Value.Value)
+        .Where(p => p.IsDesired && p.OfPort is not null).Select(p => (int)p.OfPort!.Value.Value)
         .Concat(node.Bridge is { } bridge ? [bridge.GatewayOfPort.Value, bridge.TunnelOfPort.Value] : []);
 }

@@ -8,5 +8,5 @@ public static class TableNames
 {
     public static string Of(byte table) => Enum.IsDefined((PipelineTable)table)
         ? ((PipelineTable)table).ToString()
-        : FeatureTable.All.FirstOrDefault(known => (byte)known.Number == table)?.Name ?? table.ToString(CultureInfo.InvariantCulture);
+        : FeatureTable.All.FirstOrDefault(feature => (byte)feature.Number == table)?.Name ?? table.ToString(CultureInfo.InvariantCulture);
 }

@@ -12,15 +12,15 @@ public sealed class TraceReport(IReadOnlyDictionary<NodeName, NodeHistory> histo
 {
     private readonly Dictionary<(NodeName Node, ulong Cookie), string> _owners = [];
 
-    public async Task<TraceAnswer> OfAsync(
+    public async Task<TraceResult> BuildAsync(
         PacketQuery query, Exchange exchange, ImmutableArray<TracedNode> nodes, string tracerName, CancellationToken cancellationToken)
     {
-        var answer = new TraceAnswer(query.ToString(), tracerName, nodes, exchange.HasArrived, exchange.IsAnswered, exchange.ToString(),
+        var answer = new TraceResult(query.ToString(), tracerName, nodes, exchange.HasArrived, exchange.IsAnswered, exchange.ToString(),
             await DescribePathAsync(exchange.Packet, exchange.Ends, cancellationToken),
-            await DescribePathAsync(exchange.Answer, exchange.Ends, cancellationToken),
-            await CauseAsync(exchange, cancellationToken))
+            await DescribePathAsync(exchange.Reply, exchange.Ends, cancellationToken),
+            await FindCauseAsync(exchange, cancellationToken))
         {
-            Notes = await ITraceStep.NotesAsync(exchange, histories, nodes.Select(n => n.Time).DefaultIfEmpty().Max(), cancellationToken),
+            Notes = await ITraceStep.CollectNotesAsync(exchange, histories, nodes.Select(n => n.Time).DefaultIfEmpty().Max(), cancellationToken),
             Warnings = [.. (exchange.Packet?.Hops ?? []).Select(hop => hop.Node).DistinctBy(n => n.Name)
                 .Where(n => n.Conntrack is { IsFull: false, Fault: not null }).Select(n => $"{n.Name}: {n.Conntrack!.Fault}")],
         };
@@ -28,7 +28,7 @@ public sealed class TraceReport(IReadOnlyDictionary<NodeName, NodeHistory> histo
     }
 
     /// <summary>The cause chain of the flow that dropped the packet or its reply; null if no recorded flow did.</summary>
-    public async Task<CauseChain?> CauseAsync(Exchange exchange, CancellationToken cancellationToken)
+    public async Task<CauseChain?> FindCauseAsync(Exchange exchange, CancellationToken cancellationToken)
     {
         foreach (var step in ITraceStep.All)
         {
@@ -40,7 +40,7 @@ public sealed class TraceReport(IReadOnlyDictionary<NodeName, NodeHistory> histo
         var history = histories[end.Node.Name];
         return end.Node.State.Drift is { } drift && drift.Found.Found.Any(f => Flow.TryParse(f, out var found, out _) && found.Key == flow.Key)
             ? await FindDriftEventAsync(history, end.Node, cancellationToken)
-            : (await new Causes(history).OfFlowAsync(flow.ToString(), flow.Cookie, end.Node.State, cancellationToken)).Chain;
+            : (await new CauseFinder(history).ExplainFlowAsync(flow.ToString(), flow.Cookie, end.Node.State, cancellationToken)).Chain;
     }
 
     /// <summary>Returns the event that detected a foreign flow. The journal can't know who added the flow.</summary>
@@ -54,7 +54,7 @@ public sealed class TraceReport(IReadOnlyDictionary<NodeName, NodeHistory> histo
         return null;
     }
 
-    private async Task<TracedJourney?> DescribePathAsync(PacketPath? path, TracedEnds? ends, CancellationToken cancellationToken)
+    private async Task<TracedPath?> DescribePathAsync(PacketPath? path, TracedEndpoints? ends, CancellationToken cancellationToken)
     {
         if (path is null)
             return null;
@@ -63,25 +63,25 @@ public sealed class TraceReport(IReadOnlyDictionary<NodeName, NodeHistory> histo
         {
             var steps = ImmutableArray.CreateBuilder<TracedStep>();
             foreach (var step in hop.Trace.Steps)
-                steps.Add(await StepAsync(hop.Node, step, ends, cancellationToken));
-            hops.Add(new TracedHop(hop.Node.Name, hop.In, steps.ToImmutable(), hop.Out));
+                steps.Add(await DescribeStepAsync(hop.Node, step, ends, cancellationToken));
+            hops.Add(new TracedHop(hop.Node.Name, hop.InPort, steps.ToImmutable(), hop.OutPort));
         }
-        return new TracedJourney(hops.ToImmutable(), path.End.ToString()!);
+        return new TracedPath(hops.ToImmutable(), path.Outcome.ToString()!);
     }
 
-    private async Task<TracedStep> StepAsync(PastNode node, TraceStep step, TracedEnds? ends, CancellationToken cancellationToken) => new(
+    private async Task<TracedStep> DescribeStepAsync(PastNode node, TraceStep step, TracedEndpoints? ends, CancellationToken cancellationToken) => new(
         step.Table, TableNames.Of(step.Table), step.Flow?.ToString(),
         step.Flow is not { } flow ? null
             : ITraceStep.All.Select(feature => feature.Describe(flow, node, ends)).OfType<string>().FirstOrDefault()
-                ?? await OwnerAsync(node, flow.Cookie, cancellationToken),
+                ?? await OwnerNameAsync(node, flow.Cookie, cancellationToken),
         [.. step.Changes.Select(c => c.ToString()), .. step.Notes]);
 
-    private async Task<string> OwnerAsync(PastNode node, ulong cookie, CancellationToken cancellationToken)
+    private async Task<string> OwnerNameAsync(PastNode node, ulong cookie, CancellationToken cancellationToken)
     {
         if (!_owners.TryGetValue((node.Name, cookie), out var ownerName))
         {
-            var owner = await new Causes(histories[node.Name]).OwnerOfAsync(cookie, cancellationToken);
-            ownerName = owner is null ? "not Fabric's" : Owners.DisplayName(node.State, owner);
+            var owner = await new CauseFinder(histories[node.Name]).OwnerOfAsync(cookie, cancellationToken);
+            ownerName = owner is null ? "not Fabric's" : FlowOwners.DisplayName(node.State, owner);
             _owners[(node.Name, cookie)] = ownerName;
         }
         return ownerName;
@@ -95,9 +95,9 @@ public sealed class TraceReport(IReadOnlyDictionary<NodeName, NodeHistory> histo
 /// <param name="Packet">Null if no packet could be traced; <paramref name="Verdict"/> gives the reason.</param>
 /// <param name="Answer">Null if the packet did not arrive.</param>
 /// <param name="Cause">The cause chain of the flow that dropped the packet or its reply; null if no recorded flow did.</param>
-public sealed record TraceAnswer(string Question, [property: JsonPropertyName("judge")] string Evaluator,
+public sealed record TraceResult(string Question, [property: JsonPropertyName("judge")] string Evaluator,
     ImmutableArray<TracedNode> Nodes, bool HasArrived, bool IsAnswered,
-    string Verdict, TracedJourney? Packet, TracedJourney? Answer, CauseChain? Cause) : ExtensibleAnswer
+    string Verdict, TracedPath? Packet, TracedPath? Answer, CauseChain? Cause) : ExtensibleResult
 {
     /// <summary>Describes the target Service; the traced packet goes to one of its endpoints. Null if the flows selected none.</summary>
     public string? Service { get; init; }
@@ -117,7 +117,7 @@ public sealed record TracedNode(NodeName Node, long Ordering, DateTimeOffset Tim
 
 /// <summary>The path of the packet or of its reply.</summary>
 /// <param name="End">A description of the outcome.</param>
-public sealed record TracedJourney(ImmutableArray<TracedHop> Hops, string End);
+public sealed record TracedPath(ImmutableArray<TracedHop> Hops, string End);
 
 /// <summary>The path through one node's bridge.</summary>
 /// <param name="Out">The output port; null if the packet did not leave the bridge.</param>

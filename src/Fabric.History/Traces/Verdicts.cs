@@ -20,7 +20,7 @@ public static class Verdicts
     /// <param name="until">The last moment to include; null for the end of the journals.</param>
     /// <param name="progress">Called periodically with the time that the replay has reached.</param>
     /// <exception cref="HistoryException">One of the moments is outside a journal's range.</exception>
-    public static async Task<VerdictHistory> SinceAsync(IReadOnlyList<NodeHistory> histories, PacketQuery query, EventBound since,
+    public static async Task<VerdictHistory> BuildHistoryAsync(IReadOnlyList<NodeHistory> histories, PacketQuery query, EventBound since,
         CancellationToken cancellationToken, EventBound? until = null, Action<DateTimeOffset>? progress = null)
     {
         var timelines = new List<NodeTimeline>();
@@ -29,14 +29,14 @@ public static class Verdicts
             DateTimeOffset? end = null;
             foreach (var history in histories)
             {
-                var last = until is null ? null : await history.MomentAsync(until, cancellationToken);
+                var last = until is null ? null : await history.FindMomentAsync(until, cancellationToken);
                 end = last?.Time;
-                timelines.Add(await NodeTimeline.StartAsync(history, await history.MomentAsync(since, cancellationToken), last, cancellationToken));
+                timelines.Add(await NodeTimeline.StartAsync(history, await history.FindMomentAsync(since, cancellationToken), last, cancellationToken));
             }
             var result = await ReplayAsync(timelines, query, progress, cancellationToken);
             var byNode = timelines.DistinctBy(t => t.Node.Name).ToDictionary(t => t.Node.Name, t => t.History);
-            var at = end ?? histories.Max(history => history.Horizon.LastTime!.Value);
-            return result with { Until = end, Notes = await ITraceStep.NotesAsync(result.Last, byNode, at, cancellationToken) };
+            var at = end ?? histories.Max(history => history.Extent.LastTime!.Value);
+            return result with { Until = end, Notes = await ITraceStep.CollectNotesAsync(result.Last, byNode, at, cancellationToken) };
         }
         finally
         {
@@ -53,7 +53,7 @@ public static class Verdicts
         var gaps = ImmutableArray.CreateBuilder<HistoryGap>();
         var nodes = NodesOf(timelines);
         var began = nodes.Max(n => n.State.Hlc.Time);
-        var first = await simulator.SendAsync(nodes, query, cancellationToken);
+        var first = await simulator.SimulateAsync(nodes, query, cancellationToken);
         var (last, events) = (first, 0L);
         // Whether the last recorded verdict is that the source or target does not exist.
         var isAbsent = IsAbsent(first, nodes);
@@ -67,46 +67,46 @@ public static class Verdicts
                 progress?.Invoke(e.Envelope.Hlc.Time);
             if (HistoryGap.FromEvent(e.Event) is { } gap)
                 gaps.Add(gap);
-            if (!MayChangeVerdict(e.Event, before, timeline, last, query) && !(isAbsent && last.HasEnds && e.Event is FlowEvent))
+            if (!MayChangeVerdict(e.Event, before, timeline, last, query) && !(isAbsent && last.HasSourceAndTarget && e.Event is FlowEvent))
                 continue;
             var after = NodesOf(timelines);
             if (NodeDuringFault(e, timeline.Node) is { } faulty)
             {
                 var faultyNodes = after.Replace(timeline.Node, faulty);
-                if (await simulator.SendAsync(faultyNodes, query, cancellationToken) is var duringFault && duringFault.IsAnswered != last.IsAnswered)
-                    flips.Add(new VerdictFlip(timeline.History, timeline.Node, e, last, duringFault, nodes, faultyNodes, WasBrief: true));
+                if (await simulator.SimulateAsync(faultyNodes, query, cancellationToken) is var duringFault && duringFault.IsAnswered != last.IsAnswered)
+                    flips.Add(new VerdictFlip(timeline.History, timeline.Node, e, last, duringFault, nodes, faultyNodes, WasTransient: true));
             }
-            var now = await simulator.SendAsync(after, query, cancellationToken);
-            var appears = isAbsent && !IsAbsent(now, after);
+            var current = await simulator.SimulateAsync(after, query, cancellationToken);
+            var appears = isAbsent && !IsAbsent(current, after);
             // A new pod's first denial is the initial verdict. Its reason may still change briefly, until the pod's policies are known.
-            if (flips.Count == 0 && !now.IsAnswered && (appears || !last.IsAnswered && e.Envelope.Hlc.Time - beginsAt < s_policySettleTime))
+            if (flips.Count == 0 && !current.IsAnswered && (appears || !last.IsAnswered && e.Envelope.Hlc.Time - beginsAt < s_policySettleTime))
             {
-                (first, beginsAt, isAbsent) = (now, beginsAt ?? e.Envelope.Hlc.Time, false);
+                (first, beginsAt, isAbsent) = (current, beginsAt ?? e.Envelope.Hlc.Time, false);
             }
-            else if (appears || now.IsAnswered != last.IsAnswered)
+            else if (appears || current.IsAnswered != last.IsAnswered)
             {
                 beginsWithFlip |= appears && flips.Count == 0;
-                flips.Add(new VerdictFlip(timeline.History, timeline.Node, e, last, now, nodes, after, WasBrief: false));
-                isAbsent = IsAbsent(now, after);
+                flips.Add(new VerdictFlip(timeline.History, timeline.Node, e, last, current, nodes, after, WasTransient: false));
+                isAbsent = IsAbsent(current, after);
             }
-            if (now.ToString() != last.ToString())
+            if (current.ToString() != last.ToString())
                 lastSince = e.Envelope.Hlc.Time;
-            (last, nodes) = (now, after);
-            usedJournals.Add(now.Destination.Journal);
+            (last, nodes) = (current, after);
+            usedJournals.Add(current.Destination.Journal);
         }
         gaps.InsertRange(0, timelines.SelectMany(t => t.GapsOf(usedJournals)));
         var result = new VerdictHistory(query, began, first, last, flips.ToImmutable(), events, gaps.ToImmutable());
-        return flips.Count == 0 && beginsAt is not null && last.HasEnds
+        return flips.Count == 0 && beginsAt is not null && last.HasSourceAndTarget
             ? result with { First = last, BeginsAt = lastSince } : result with { BeginsAt = beginsAt, BeginsWithFlip = beginsWithFlip };
     }
 
     /// <summary>Whether the source or target does not exist, or is a pod whose flows are not programmed yet.</summary>
-    private static bool IsAbsent(Exchange exchange, ImmutableArray<PastNode> nodes) => !exchange.IsAnswered && (!exchange.HasEnds
+    private static bool IsAbsent(Exchange exchange, ImmutableArray<PastNode> nodes) => !exchange.IsAnswered && (!exchange.HasSourceAndTarget
         || exchange.Ends is { } ends && nodes.Any(node => IsBeingAttached(node, ends.Source) || IsBeingAttached(node, ends.Target)));
 
     private static bool IsBeingAttached(PastNode node, AttachmentId? attachment) =>
         attachment is { } id && node.State.Ports.GetValueOrDefault(id) is { Stage: not PortStage.Ready }
-        && new Cookie(FlowKind.Pod, (ulong)CauseSet.Of(Port.Id(id)).Id).Value is var cookie && !node.Tables.All.Any(flow => flow.Cookie == cookie);
+        && new Cookie(FlowKind.Pod, (ulong)CookieCause.Of(Port.Id(id)).Id).Value is var cookie && !node.Tables.All.Any(flow => flow.Cookie == cookie);
 
     internal static ImmutableArray<PastNode> NodesOf(List<NodeTimeline> timelines) => [.. timelines.Select(t => t.Node)];
 
@@ -119,7 +119,7 @@ public static class Verdicts
         FlowEvent or TunnelEvent or BridgeEvent.BridgeConfigured or NetworkEvent => true,
         PortEvent => IsEndpointPort(before.State, timeline, last, query) || IsEndpointPort(timeline.Node.State, timeline, last, query),
         NodeEvent.PodCidrsAdopted or NodeEvent.PodCidrsWithdrawn => true,
-        _ => ITraceStep.All.Any(step => step.IsChangedBy(e, before, timeline.Node, last, query)),
+        _ => ITraceStep.All.Any(step => step.IsAffectedBy(e, before, timeline.Node, last, query)),
     };
 
     /// <summary>Whether the last event's port is the packet's source, its target, or an endpoint of the target Service.</summary>
@@ -130,7 +130,7 @@ public static class Verdicts
 
     /// <summary>Whether the packet or its reply reached the flow's table and matches the flow.</summary>
     private static bool WouldMatch(Exchange exchange, NodeName node, Flow flow) =>
-        exchange.Endpoints.Append(exchange).SelectMany(e => new[] { e.Packet, e.Answer }).OfType<PacketPath>()
+        exchange.Endpoints.Append(exchange).SelectMany(e => new[] { e.Packet, e.Reply }).OfType<PacketPath>()
             .SelectMany(j => j.Hops).Where(hop => hop.Node.Name == node)
             .SelectMany(hop => hop.Trace.Steps).Any(step => step.Table == flow.Table && Matches(flow.Match, step.Before));
 

@@ -8,20 +8,20 @@ namespace Fabric.History;
 public static class WhyReport
 {
     /// <param name="confirmed">For each change that was checked against Open vSwitch, whether it gave the same verdicts.</param>
-    public static async Task<WhyAnswer> OfAsync(VerdictHistory history, EventBound since, IReadOnlyDictionary<VerdictFlip, bool> confirmed,
+    public static async Task<WhyResult> BuildAsync(VerdictHistory history, EventBound since, IReadOnlyDictionary<VerdictFlip, bool> confirmed,
         CancellationToken cancellationToken)
     {
         var flips = ImmutableArray.CreateBuilder<WhyFlip>();
         foreach (var flip in history.Flips)
         {
             var cause = await flip.FindCauseAsync(cancellationToken);
-            flips.Add(new WhyFlip(flip.Event.Envelope.Hlc.Time, flip.Node.Name, flip.Event.Ordering, flip.IsForBetter, flip.WasBrief,
-                ReferenceEquals(flip, history.Decisive), flip.After.ToString(), cause, Remedies.Of(flip, cause),
+            flips.Add(new WhyFlip(flip.Event.Envelope.Hlc.Time, flip.Node.Name, flip.Event.Ordering, flip.IsRecovery, flip.WasTransient,
+                ReferenceEquals(flip, history.DecisiveFlip), flip.After.ToString(), cause, Remedies.Suggest(flip, cause),
                 confirmed.TryGetValue(flip, out var agrees) ? agrees : null));
         }
-        return new WhyAnswer(history.Question.ToString(), history.BeginsAt ?? since.Time
+        return new WhyResult(history.Query.ToString(), history.BeginsAt ?? since.Time
             ?? history.FirstTime, history.First.ToString(), history.First.IsAnswered,
-            history.Last.ToString(), history.Last.IsAnswered, history.Last.HasEnds, history.Events,
+            history.Last.ToString(), history.Last.IsAnswered, history.Last.HasSourceAndTarget, history.EventCount,
             flips.ToImmutable(), history.Gaps)
         {
             Notes = history.Notes,
@@ -38,8 +38,8 @@ public static class WhyReport
 /// <param name="Now">The verdict at the end.</param>
 /// <param name="HasPacket">False if the source or target is on none of these nodes at the end.</param>
 /// <param name="Events">The number of events replayed.</param>
-public sealed record WhyAnswer(string Question, DateTimeOffset Since, string Before, bool WasAnswered, string Now, bool IsAnswered, bool HasPacket,
-    long Events, ImmutableArray<WhyFlip> Flips, ImmutableArray<HistoryGap> Gaps) : ExtensibleAnswer
+public sealed record WhyResult(string Question, DateTimeOffset Since, string Before, bool WasAnswered, string Now, bool IsAnswered, bool HasPacket,
+    long Events, ImmutableArray<WhyFlip> Flips, ImmutableArray<HistoryGap> Gaps) : ExtensibleResult
 {
     /// <summary>Notes from features on the final verdict, one sentence each.</summary>
     public ImmutableArray<string> Notes { get; init; } = [];

@@ -27,7 +27,7 @@ internal sealed partial class ArchiveApi(SegmentCatalog catalog, SegmentReceiver
     public IEnumerable<IpAddress> LastUploaders => _lastUploaders;
 
     /// <summary>Sends an error in the format of the agents' admin API, or aborts the response if it has started.</summary>
-    public static Task RefuseAsync(HttpContext context, ArchiveException refusal)
+    public static Task WriteErrorAsync(HttpContext context, ArchiveException error)
     {
         if (context.Response.HasStarted)
         {
@@ -35,8 +35,8 @@ internal sealed partial class ArchiveApi(SegmentCatalog catalog, SegmentReceiver
             return Task.CompletedTask;
         }
 
-        context.Response.StatusCode = (int)refusal.Status;
-        return context.Response.WriteAsJsonAsync(new AdminError(refusal.Message, null, null, []), AdminJson.Default.AdminError, null, context.RequestAborted);
+        context.Response.StatusCode = (int)error.Status;
+        return context.Response.WriteAsJsonAsync(new AdminError(error.Message, null, null, []), AdminJson.Default.AdminError, null, context.RequestAborted);
     }
 
     /// <param name="hidesErrors">True for a namespace-scoped user, who must not see storage errors: they may name other namespaces' keys.</param>
@@ -57,9 +57,9 @@ internal sealed partial class ArchiveApi(SegmentCatalog catalog, SegmentReceiver
         {
             if (e.Status >= HttpStatusCode.InternalServerError && _warnings.AttemptAcquire().IsAcquired)
                 RequestFailed(e.Message);
-            await RefuseAsync(context, hidesErrors ? new ArchiveException(e.Status, "the history server can't read its storage") : e);
+            await WriteErrorAsync(context, hidesErrors ? new ArchiveException(e.Status, "the history server can't read its storage") : e);
         }
-        metrics.Answered(isUpload, context.Response.StatusCode);
+        metrics.CountRequest(isUpload, context.Response.StatusCode);
     }
 
     public void Dispose()
@@ -72,32 +72,32 @@ internal sealed partial class ArchiveApi(SegmentCatalog catalog, SegmentReceiver
     private static ArchiveException Invalid(HttpRequest request, string name, string expected) =>
         new(HttpStatusCode.BadRequest, $"{name} '{request.Query[name]}' must be {expected}");
 
-    private static NodeName NodeIn(HttpRequest request) =>
+    private static NodeName ParseNode(HttpRequest request) =>
         NodeName.TryParse($"{request.Query["node"]}", null, out var node) ? node : throw Invalid(request, "node", "a node's name");
 
-    private static string PrefixIn(HttpRequest request) => $"{request.Query["prefix"]}" is var prefix && IndexTerms.IsValid(prefix)
+    private static string ParsePrefix(HttpRequest request) => $"{request.Query["prefix"]}" is var prefix && IndexTerms.IsValid(prefix)
         ? prefix
         : throw Invalid(request, "prefix", "pods/NAMESPACE/NAME or addresses/ADDRESS, with _ for each dot and colon");
 
-    private DateTimeOffset? TimeIn(HttpRequest request, string name)
+    private DateTimeOffset? ParseTime(HttpRequest request, string name)
     {
         if ($"{request.Query[name]}" is not { Length: > 0 } text)
             return null;
-        return EventBound.TryParse(text, time.GetUtcNow(), out var bound) && bound.Time is { } given ? given : throw Invalid(request, name, "a time");
+        return EventBound.TryParse(text, time.GetUtcNow(), out var bound) && bound.Time is { } parsed ? parsed : throw Invalid(request, name, "a time");
     }
 
     private Task DispatchAsync(HttpContext context, CancellationToken cancellationToken)
     {
         var (request, json) = (context.Request, ArchiveJson.Default);
-        var (since, until) = (TimeIn(request, "since"), TimeIn(request, "until"));
+        var (since, until) = (ParseTime(request, "since"), ParseTime(request, "until"));
         return (request.Method, request.Path.Value) switch
         {
             ("PUT", ArchiveRoutes.Segment) => ReceiveAsync(request, cancellationToken),
             ("GET", ArchiveRoutes.Segment) => SendAsync(context, cancellationToken),
-            ("GET", ArchiveRoutes.Position) => WriteAsync(receiver.ReadPositionAsync(NodeIn(request), cancellationToken), json.UploadPosition),
+            ("GET", ArchiveRoutes.Position) => WriteAsync(receiver.ReadPositionAsync(ParseNode(request), cancellationToken), json.UploadPosition),
             ("GET", ArchiveRoutes.Nodes) => WriteAsync(catalog.ListNodesAsync(since, until, cancellationToken), json.NodeList),
-            ("GET", ArchiveRoutes.Segments) => WriteAsync(catalog.ListAsync(NodeIn(request), since, until, cancellationToken), json.SegmentList),
-            ("GET", ArchiveRoutes.Index) => WriteAsync(index.SearchAsync(PrefixIn(request), since, until, cancellationToken), json.NodeList),
+            ("GET", ArchiveRoutes.Segments) => WriteAsync(catalog.ListAsync(ParseNode(request), since, until, cancellationToken), json.SegmentList),
+            ("GET", ArchiveRoutes.Index) => WriteAsync(index.SearchAsync(ParsePrefix(request), since, until, cancellationToken), json.NodeList),
             _ => throw new ArchiveException(HttpStatusCode.NotFound, $"unknown route {request.Method} {request.Path}; run the agents' version on the server"),
         };
 
@@ -112,9 +112,9 @@ internal sealed partial class ArchiveApi(SegmentCatalog catalog, SegmentReceiver
             await request.Body.ReadExactlyAsync(bytes, cancellationToken);
             var segment = Segment.Parse(bytes);
             var node = segment.Header.Identity;
-            _lastUploaders = [.. node.Addresses.Where(own => !node.PodCidrs.Any(cidr => cidr.Contains(own))).Take(1).Union(_lastUploaders).Take(3)];
+            _lastUploaders = [.. node.Addresses.Where(address => !node.PodCidrs.Any(cidr => cidr.Contains(address))).Take(1).Union(_lastUploaders).Take(3)];
             await receiver.StoreAsync(segment, cancellationToken);
-            maintenance.Stored(segment.Id);
+            maintenance.OnSegmentStored(segment.Id);
         }
         catch (Exception e) when (e is InvalidDataException or IOException)
         {

@@ -17,7 +17,7 @@ internal sealed partial class Maintenance(SegmentMerger merger, ArchiveRetention
     /// <summary>The uploads that trigger a merge. If the queue is full, the merge is skipped.</summary>
     private readonly Channel<SegmentId> _mergeQueue = Channel.CreateBounded<SegmentId>(MaxQueued);
 
-    public void Stored(SegmentId id)
+    public void OnSegmentStored(SegmentId id)
     {
         if (SegmentMerger.IsDue(id))
             _mergeQueue.Writer.TryWrite(id);
@@ -48,7 +48,7 @@ internal sealed partial class Maintenance(SegmentMerger merger, ArchiveRetention
         }
         catch (Exception e) when (e is ArchiveException or InvalidDataException)
         {
-            metrics.MaintenanceFailed(job);
+            metrics.CountMaintenanceFailure(job);
             Failed(job, e.Message);
         }
     }

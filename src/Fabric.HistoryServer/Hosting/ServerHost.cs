@@ -16,7 +16,7 @@ namespace Fabric.HistoryServer;
 
 /// <param name="MetricsAddress">Serves metrics and the health check, without TLS.</param>
 /// <param name="Users">Null if it serves only agents.</param>
-internal sealed record ServerOptions(IPEndPoint Address, IPEndPoint MetricsAddress, string TlsFolder, Retention Retention, UserOptions? Users = null);
+internal sealed record ServerOptions(IPEndPoint Address, IPEndPoint MetricsAddress, string TlsFolder, Retention Retention, UserApiOptions? Users = null);
 
 /// <summary>Builds the history server's web application and its listeners.</summary>
 internal static class ServerHost
@@ -44,7 +44,7 @@ internal static class ServerHost
         return app;
     }
 
-    private static void AddUsers(IServiceCollection services, UserOptions users, TimeProvider time) => services
+    private static void AddUsers(IServiceCollection services, UserApiOptions users, TimeProvider time) => services
         .AddSingleton(users).AddSingleton(users.Limits).AddSingleton<IKubernetesApi>(_ => KubernetesApi.Open(users.Kubernetes, time))
         .AddSingleton<UserAuthorizer>().AddSingleton<UserQuotas>().AddSingleton<AgentProxy>().AddSingleton<QueryRunner>().AddSingleton<AuditLog>()
         .AddSingleton<UserApi>().AddSingleton<ApiRegistration>().AddHostedService(s => s.GetRequiredService<ApiRegistration>());
@@ -56,7 +56,7 @@ internal static class ServerHost
         (kestrel.Limits.MaxRequestHeaderCount, kestrel.Limits.MaxRequestHeadersTotalSize) = (5000, 512 << 10);
         var services = kestrel.ApplicationServices;
         var (archive, metrics) = (services.GetRequiredService<ArchiveApi>(), services.GetRequiredService<ServerMetrics>());
-        kestrel.Listen(options.Address, Serve(context => archive.HandleAsync(context), () => ArchiveTls.ForListener(options.TlsFolder, ArchiveTls.AgentName)));
+        kestrel.Listen(options.Address, Serve(context => archive.HandleAsync(context), () => ArchiveTls.CreateServerOptions(options.TlsFolder, ArchiveTls.AgentName)));
         kestrel.Listen(options.MetricsAddress, Serve(context => ServeMonitoringAsync(context, metrics), null));
         if (options.Users is null)
             return;

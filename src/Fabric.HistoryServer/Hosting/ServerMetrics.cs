@@ -6,7 +6,7 @@ namespace Fabric.HistoryServer;
 internal sealed class ServerMetrics
 {
     private readonly CollectorRegistry _registry = Metrics.NewCustomRegistry();
-    private readonly Counter _requests, _failures, _questions, _refusals;
+    private readonly Counter _requests, _failures, _queries, _refusals;
     private readonly Gauge _available;
 
     public ServerMetrics(ArchiveRetention retention, TimeProvider time)
@@ -14,7 +14,7 @@ internal sealed class ServerMetrics
         var factory = Metrics.WithCustomRegistry(_registry);
         _requests = factory.CreateCounter("fabric_history_server_requests_total", "Requests by method and HTTP status.", "method", "code");
         _failures = factory.CreateCounter("fabric_history_server_maintenance_failures_total", "Failed merges and rounds of retention.", "task");
-        _questions = factory.CreateCounter("fabric_history_server_questions_total", "Queries by namespace-scoped and cluster-wide users.", "scope");
+        _queries = factory.CreateCounter("fabric_history_server_questions_total", "Queries by namespace-scoped and cluster-wide users.", "scope");
         _refusals = factory.CreateCounter("fabric_history_server_refused_questions_total", "Rejected or aborted user queries, by HTTP status.", "code");
         _available = factory.CreateGauge("fabric_history_server_api_available", "1 if users can query history through the API server.");
         var size = factory.CreateGauge("fabric_history_server_stored_bytes", "The size of all segments.");
@@ -26,15 +26,15 @@ internal sealed class ServerMetrics
         });
     }
 
-    public void Answered(bool isUpload, int status) => _requests.WithLabels(isUpload ? "PUT" : "GET", $"{status}").Inc();
+    public void CountRequest(bool isUpload, int status) => _requests.WithLabels(isUpload ? "PUT" : "GET", $"{status}").Inc();
 
-    public void CountQuery(bool isTeam) => _questions.WithLabels(isTeam ? "namespace" : "cluster").Inc();
+    public void CountQuery(bool isTeam) => _queries.WithLabels(isTeam ? "namespace" : "cluster").Inc();
 
-    public void UserRefused(int status) => _refusals.WithLabels($"{status}").Inc();
+    public void CountRejectedQuery(int status) => _refusals.WithLabels($"{status}").Inc();
 
     public void SetApiAvailable(bool isAvailable) => _available.Set(isAvailable ? 1 : 0);
 
-    public void MaintenanceFailed(string job) => _failures.WithLabels(job).Inc();
+    public void CountMaintenanceFailure(string job) => _failures.WithLabels(job).Inc();
 
     public Task WriteAsync(Stream output, CancellationToken cancellationToken) => _registry.CollectAndExportAsTextAsync(output, cancellationToken);
 }

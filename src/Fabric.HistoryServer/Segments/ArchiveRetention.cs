@@ -25,24 +25,24 @@ internal sealed class ArchiveRetention(IObjectStore store, SegmentCatalog catalo
 
     public DateTimeOffset? Oldest => _hours.Where(hour => hour.Value.Bytes > 0).Min(hour => (DateTimeOffset?)hour.Key);
 
-    public DateTimeOffset AcceptsSince =>
+    public DateTimeOffset Cutoff =>
         new(Math.Max(SegmentId.HourOf(time.GetUtcNow() - limits.Age).UtcTicks, Volatile.Read(ref _deletedBeforeTicks)), TimeSpan.Zero);
 
     /// <exception cref="ArchiveException">The segment would be deleted at once, or the newest hour alone exceeds the size limit.</exception>
     public void EnsureWithinLimits(SegmentId id)
     {
-        if (id.To <= AcceptsSince)
+        if (id.To <= Cutoff)
             throw new ArchiveException(HttpStatusCode.Conflict, $"{id.Key} is older than the archive's retention period");
         if (_isFull)
             throw new ArchiveException(HttpStatusCode.InsufficientStorage, $"one hour of history exceeds {limits.SizeBytes >> 20} MiB: raise its --size");
     }
 
-    public void Added(SegmentId id, long bytes) =>
+    public void RecordUpload(SegmentId id, long bytes) =>
         _hours.AddOrUpdate(SegmentId.HourOf(id.From), new Usage(bytes, null), (_, before) => new Usage(before.Bytes + bytes, null));
 
     public async Task EnforceAsync(CancellationToken cancellationToken)
     {
-        var (hours, current) = (await catalog.HoursAsync(null, null, cancellationToken), SegmentId.HourOf(time.GetUtcNow()));
+        var (hours, current) = (await catalog.ListHoursAsync(null, null, cancellationToken), SegmentId.HourOf(time.GetUtcNow()));
         foreach (var gone in _hours.Keys.Except(hours))
             _hours.TryRemove(gone, out _);
         var changed = hours.Where(hour => hour >= current.AddHours(-1) || _hours.GetValueOrDefault(hour)?.MeasuredAt is null);
@@ -51,14 +51,14 @@ internal sealed class ArchiveRetention(IObjectStore store, SegmentCatalog catalo
             var segments = await catalog.ListHourAsync(null, hour, cancellationToken);
             _hours[hour] = new Usage(segments.Sum(segment => (segment.SizeBytes + BlockBytes - 1) / BlockBytes * BlockBytes), time.GetUtcNow());
         }
-        foreach (var hour in hours.TakeWhile(hour => hour < current && (hour < AcceptsSince || UsedBytes > limits.SizeBytes)))
+        foreach (var hour in hours.TakeWhile(hour => hour < current && (hour < Cutoff || UsedBytes > limits.SizeBytes)))
         {
             Volatile.Write(ref _deletedBeforeTicks, Math.Max(_deletedBeforeTicks, hour.AddHours(1).UtcTicks));
             await store.DeleteFolderAsync(SegmentId.FolderOf(hour), cancellationToken);
             _hours.TryRemove(hour, out _);
         }
         _isFull = UsedBytes > limits.SizeBytes;
-        await index.DeleteBeforeAsync(AcceptsSince, cancellationToken);
+        await index.DeleteBeforeAsync(Cutoff, cancellationToken);
     }
 
     /// <param name="MeasuredAt">Null if a segment was added since the last measurement.</param>

@@ -18,10 +18,10 @@ internal sealed class NodeIndex(IObjectStore store)
     /// <param name="indexAllPods">True indexes all of the node's pods. False indexes only new ones, because the day's earlier segments cover the rest.</param>
     public Task AddAsync(SegmentHeader header, bool indexAllPods, CancellationToken cancellationToken)
     {
-        var node = string.Join($"/{IndexTerms.End}", header.Id.Node.Value.Chunk(MaxNamePart).Select(part => new string(part)));
+        var node = string.Join($"/{IndexTerms.Terminator}", header.Id.Node.Value.Chunk(MaxNamePart).Select(part => new string(part)));
         return Parallel.ForEachAsync(header.Added.Union(indexAllPods ? header.Present : []),
             new ParallelOptions { MaxDegreeOfParallelism = SegmentCatalog.Parallelism, CancellationToken = cancellationToken },
-            async (term, token) => await store.PutAsync($"{Folder}{DayOf(header.Id.From)}/{term}{IndexTerms.End}{node}", [], token));
+            async (term, token) => await store.PutAsync($"{Folder}{DayOf(header.Id.From)}/{term}{IndexTerms.Terminator}{node}", [], token));
     }
 
     public async Task<NodeList> SearchAsync(string prefix, DateTimeOffset? since, DateTimeOffset? until, CancellationToken cancellationToken)
@@ -29,8 +29,8 @@ internal sealed class NodeIndex(IObjectStore store)
         var days = (await store.ListFoldersAsync(Folder, cancellationToken))
             .Where(day => Compare(day, since ?? DateTimeOffset.MinValue) >= 0 && Compare(day, until ?? DateTimeOffset.MaxValue) <= 0);
         var entries = await SegmentCatalog.CollectAsync(days, day => store.ListAsync($"{Folder}{day}/{prefix}", cancellationToken));
-        var names = entries.Select(entry => string.Concat(entry.Key.Split(IndexTerms.End).Skip(1).Select(part => part.TrimEnd('/'))));
-        return new NodeList([.. names.Distinct().Where(name => NodeName.Fault(name) is null).Select(name => new NodeName(name)).Order()]);
+        var names = entries.Select(entry => string.Concat(entry.Key.Split(IndexTerms.Terminator).Skip(1).Select(part => part.TrimEnd('/'))));
+        return new NodeList([.. names.Distinct().Where(name => NodeName.Validate(name) is null).Select(name => new NodeName(name)).Order()]);
     }
 
     /// <summary>Deletes the days that end before a time.</summary>
@@ -45,7 +45,7 @@ internal sealed class NodeIndex(IObjectStore store)
     public async Task RebuildAsync(SegmentCatalog catalog, Action<DateTimeOffset> progress, CancellationToken cancellationToken)
     {
         var previous = new Dictionary<NodeName, SegmentId>();
-        foreach (var hour in await catalog.HoursAsync(null, null, cancellationToken))
+        foreach (var hour in await catalog.ListHoursAsync(null, null, cancellationToken))
         {
             foreach (var (id, _) in (await catalog.ListHourAsync(null, hour, cancellationToken)).OrderBy(segment => segment.Id.From))
             {

@@ -33,7 +33,7 @@ internal sealed class SegmentCatalog(IObjectStore store, TimeProvider time) : IS
     }
 
     /// <summary>The hours that may have segments, oldest first.</summary>
-    public async Task<List<DateTimeOffset>> HoursAsync(DateTimeOffset? since, DateTimeOffset? until, CancellationToken cancellationToken)
+    public async Task<List<DateTimeOffset>> ListHoursAsync(DateTimeOffset? since, DateTimeOffset? until, CancellationToken cancellationToken)
     {
         var (first, last) = (SegmentId.HourOf(since ?? default), until ?? time.GetUtcNow() + SegmentReceiver.MaxClockSkew);
         var hours = last - first <= s_shortRange
@@ -45,12 +45,12 @@ internal sealed class SegmentCatalog(IObjectStore store, TimeProvider time) : IS
     public async Task<NodeList> ListNodesAsync(DateTimeOffset? since, DateTimeOffset? until, CancellationToken cancellationToken)
     {
         var nodes = new SortedDictionary<NodeName, NodeHours>();
-        foreach (var hours in (await HoursAsync(since, until, cancellationToken)).Chunk(Parallelism))
+        foreach (var hours in (await ListHoursAsync(since, until, cancellationToken)).Chunk(Parallelism))
         {
             var folders = await Task.WhenAll(hours.Select(hour => store.ListFoldersAsync(SegmentId.FolderOf(hour), cancellationToken)));
             foreach (var (hour, names) in hours.Zip(folders))
             {
-                foreach (var node in names.Where(name => NodeName.Fault(name) is null).Select(name => new NodeName(name)))
+                foreach (var node in names.Where(name => NodeName.Validate(name) is null).Select(name => new NodeName(name)))
                     nodes[node] = new NodeHours(node, nodes.GetValueOrDefault(node)?.First ?? hour, hour);
             }
         }
@@ -62,7 +62,7 @@ internal sealed class SegmentCatalog(IObjectStore store, TimeProvider time) : IS
 
     public async Task<SegmentList> ListAsync(NodeName node, DateTimeOffset? since, DateTimeOffset? until, CancellationToken cancellationToken)
     {
-        var all = await CollectAsync(await HoursAsync(since, until, cancellationToken), hour => ListHourAsync(node, hour, cancellationToken));
+        var all = await CollectAsync(await ListHoursAsync(since, until, cancellationToken), hour => ListHourAsync(node, hour, cancellationToken));
         var segments = WithoutCovered(all.Where(segment => !(segment.Id.From > until)));
         foreach (var newest in segments.AsEnumerable().Reverse())
         {
@@ -85,7 +85,7 @@ internal sealed class SegmentCatalog(IObjectStore store, TimeProvider time) : IS
     /// <returns>Null if the node has none.</returns>
     public async Task<SegmentId?> FindLastAsync(NodeName node, CancellationToken cancellationToken)
     {
-        var hours = await HoursAsync(null, null, cancellationToken);
+        var hours = await ListHoursAsync(null, null, cancellationToken);
         hours.Reverse();
         // Search the newest two hours first: nearly every node has a segment there.
         foreach (var batch in hours.Skip(2).Chunk(Parallelism).Prepend([.. hours.Take(2)]))

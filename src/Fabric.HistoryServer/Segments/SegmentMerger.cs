@@ -19,26 +19,26 @@ internal sealed class SegmentMerger(IObjectStore store, SegmentCatalog catalog)
     /// <exception cref="InvalidDataException">A segment has an invalid record.</exception>
     public async Task MergeAsync(NodeName node, DateTimeOffset hour, CancellationToken cancellationToken)
     {
-        var (all, run) = (await catalog.ListHourAsync(node, hour, cancellationToken), new List<Segment>());
-        foreach (var (id, size) in SegmentCatalog.WithoutCovered(all))
+        var (stored, batch) = (await catalog.ListHourAsync(node, hour, cancellationToken), new List<Segment>());
+        foreach (var (id, size) in SegmentCatalog.WithoutCovered(stored))
         {
-            if (run is [.., var last] && (!id.Follows(last.Id) || run.Sum(part => part.Bytes.Length) + size > Segment.MaxBytes / 2))
-                await ReplaceAsync(run, all, cancellationToken);
+            if (batch is [.., var last] && (!id.Follows(last.Id) || batch.Sum(part => part.Bytes.Length) + size > Segment.MaxBytes / 2))
+                await ReplaceAsync(batch, stored, cancellationToken);
             // A damaged segment is kept, so that query results can report it.
             if (await catalog.TryReadAsync(id, cancellationToken) is { } segment)
-                run.Add(segment);
+                batch.Add(segment);
         }
-        await ReplaceAsync(run, all, cancellationToken);
+        await ReplaceAsync(batch, stored, cancellationToken);
     }
 
-    private async Task ReplaceAsync(List<Segment> run, List<StoredSegment> all, CancellationToken cancellationToken)
+    private async Task ReplaceAsync(List<Segment> batch, List<StoredSegment> stored, CancellationToken cancellationToken)
     {
-        if (run.Count == 0)
+        if (batch.Count == 0)
             return;
-        var merged = run is [var only] ? only : Segment.Merge(run);
-        if (run.Count > 1)
+        var merged = batch is [var only] ? only : Segment.Merge(batch);
+        if (batch.Count > 1)
             await store.PutAsync(merged.Id.Key, merged.Bytes, cancellationToken);
-        await store.DeleteAsync(all.Select(part => part.Id).Where(id => id != merged.Id && merged.Id.Covers(id)).Select(id => id.Key), cancellationToken);
-        run.Clear();
+        await store.DeleteAsync(stored.Select(part => part.Id).Where(id => id != merged.Id && merged.Id.Covers(id)).Select(id => id.Key), cancellationToken);
+        batch.Clear();
     }
 }

@@ -13,12 +13,12 @@ internal sealed class SegmentReceiver(IObjectStore store, SegmentCatalog catalog
     public async Task<UploadPosition> ReadPositionAsync(NodeName node, CancellationToken cancellationToken)
     {
         if (await catalog.FindLastAsync(node, cancellationToken) is not { } id)
-            return new UploadPosition(null, retention.AcceptsSince);
+            return new UploadPosition(null, retention.Cutoff);
         var bytes = await catalog.ReadAsync(id, cancellationToken) ?? throw new ArchiveException(HttpStatusCode.Conflict, $"{id.Key} has just been merged");
         // After a damaged segment, a new series begins.
         return Segment.TryParse(id, bytes, out _) is { } last
-            ? new UploadPosition(last.Header, retention.AcceptsSince)
-            : new UploadPosition(null, id.To > retention.AcceptsSince ? id.To : retention.AcceptsSince);
+            ? new UploadPosition(last.Header, retention.Cutoff)
+            : new UploadPosition(null, id.To > retention.Cutoff ? id.To : retention.Cutoff);
     }
 
     /// <summary>Stores a segment durably. Idempotent.</summary>
@@ -34,7 +34,7 @@ internal sealed class SegmentReceiver(IObjectStore store, SegmentCatalog catalog
         // Write the index first: an extra entry only costs a read, but a missing one hides the segment from searches.
         await index.AddAsync(segment.Header, indexAllPods: id.From == id.Series || id.From.UtcDateTime.TimeOfDay == TimeSpan.Zero, cancellationToken);
         await store.PutAsync(id.Key, segment.Bytes, cancellationToken);
-        retention.Added(id, segment.Bytes.Length);
+        retention.RecordUpload(id, segment.Bytes.Length);
     }
 
     /// <summary>Whether the preceding segment is stored. If the storage was emptied or restored from a backup, the node must upload the gap again.</summary>

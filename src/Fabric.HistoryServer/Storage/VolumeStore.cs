@@ -17,34 +17,34 @@ internal sealed class VolumeStore(string root) : IObjectStore
         var path = Path.Combine(root, key);
         var folder = Path.GetDirectoryName(path)!;
         CreateFolder(folder);
-        var partial = Path.Combine(folder, $"{TemporaryPrefix}{Guid.NewGuid():n}");
+        var temporaryPath = Path.Combine(folder, $"{TemporaryPrefix}{Guid.NewGuid():n}");
         try
         {
-            using (var file = File.OpenHandle(partial, FileMode.CreateNew, FileAccess.Write))
+            using (var file = File.OpenHandle(temporaryPath, FileMode.CreateNew, FileAccess.Write))
             {
                 RandomAccess.Write(file, content, 0);
                 if (content.Length > 0)
                     RandomAccess.FlushToDisk(file);
             }
-            File.Move(partial, path, overwrite: true);
+            File.Move(temporaryPath, path, overwrite: true);
         }
         finally
         {
-            File.Delete(partial);
+            File.Delete(temporaryPath);
         }
         DirectoryEntries.Sync(folder);
         return true;
     });
 
     public Task<byte[]?> GetAsync(string key, CancellationToken cancellationToken) =>
-        Run($"read {key}", () => IfExists(() => File.ReadAllBytes(Path.Combine(root, key))));
+        Run($"read {key}", () => ReadIfExists(() => File.ReadAllBytes(Path.Combine(root, key))));
 
     public Task<List<StoredObject>> ListAsync(string prefix, CancellationToken cancellationToken) => Run($"list {prefix}", () =>
     {
         var name = prefix[(prefix.LastIndexOf('/') + 1)..];
         var folder = Path.TrimEndingDirectorySeparator(Path.GetFullPath(Path.Combine(root, prefix[..^name.Length])));
         var options = new EnumerationOptions { RecurseSubdirectories = true, IgnoreInaccessible = false, AttributesToSkip = 0 };
-        return IfExists(() => new FileSystemEnumerable<StoredObject>(folder, ToObject, options)
+        return ReadIfExists(() => new FileSystemEnumerable<StoredObject>(folder, ToObject, options)
         {
             ShouldIncludePredicate = (ref entry) => Matches(ref entry) && !entry.IsDirectory && entry.FileName[0] != TemporaryPrefix,
             ShouldRecursePredicate = Matches,
@@ -56,7 +56,7 @@ internal sealed class VolumeStore(string root) : IObjectStore
     });
 
     public Task<List<string>> ListFoldersAsync(string folder, CancellationToken cancellationToken) => Run($"list {folder}", () =>
-        IfExists(() => Directory.EnumerateDirectories(Path.Combine(root, folder)).Select(path => Path.GetFileName(path)).ToList()) ?? []);
+        ReadIfExists(() => Directory.EnumerateDirectories(Path.Combine(root, folder)).Select(path => Path.GetFileName(path)).ToList()) ?? []);
 
     public Task DeleteAsync(IEnumerable<string> keys, CancellationToken cancellationToken) => Run("delete files", () =>
     {
@@ -76,7 +76,7 @@ internal sealed class VolumeStore(string root) : IObjectStore
     {
     }
 
-    private static T? IfExists<T>(Func<T> read)
+    private static T? ReadIfExists<T>(Func<T> read)
         where T : class
     {
         try

@@ -10,7 +10,7 @@ namespace Fabric.HistoryServer;
 
 /// <summary>Forwards admin requests to an agent, which refuses those that would change something. Thread-safe.</summary>
 /// <remarks>Any agent can answer for any node. The proxy tries the agent on the server's own node first, then those that uploaded last.</remarks>
-internal sealed partial class AgentProxy(ServerOptions server, UserOptions options, ArchiveApi archive, ILogger<AgentProxy> log) : IDisposable
+internal sealed partial class AgentProxy(ServerOptions server, UserApiOptions options, ArchiveApi archive, ILogger<AgentProxy> log) : IDisposable
 {
     /// <summary>Stays below an agent's limit of 64 connections.</summary>
     private const int MaxConnections = 48;
@@ -32,7 +32,7 @@ internal sealed partial class AgentProxy(ServerOptions server, UserOptions optio
     {
         using var request = new HttpRequestMessage(HttpMethod.Get, UrlOf(AdminPaths.Status));
         using var response = await SendAsync(request, hidesErrors: true, cancellationToken);
-        return (await response.Content.ReadFromJsonAsync(AdminJson.Default.StatusAnswer, cancellationToken))!.Node;
+        return (await response.Content.ReadFromJsonAsync(AdminJson.Default.StatusResult, cancellationToken))!.Node;
     }
 
     /// <param name="path">NODE, and then the segments of an admin route.</param>
@@ -71,7 +71,7 @@ internal sealed partial class AgentProxy(ServerOptions server, UserOptions optio
         catch (Exception e) when (e is HttpRequestException or OperationCanceledException && !cancellationToken.IsCancellationRequested)
         {
             throw new ArchiveException(HttpStatusCode.ServiceUnavailable,
-                $"the history server reaches no agent at port {options.Agent.Port}; tell the cluster's administrators: {ArchiveTls.ReasonOf(e)}", e);
+                $"the history server reaches no agent at port {options.Agent.Port}; tell the cluster's administrators: {ArchiveTls.DescribeFailure(e)}", e);
         }
 
         // An error about a parameter repeats only the user's own input.
@@ -79,7 +79,7 @@ internal sealed partial class AgentProxy(ServerOptions server, UserOptions optio
             return response;
         using (response)
         {
-            AgentFailed(request.RequestUri!.AbsolutePath, (await response.Content.ReadAsStringAsync(cancellationToken)).Trim());
+            LogAgentFailed(request.RequestUri!.AbsolutePath, (await response.Content.ReadAsStringAsync(cancellationToken)).Trim());
             throw new ArchiveException(response.StatusCode, response.StatusCode == HttpStatusCode.NotFound
                 ? "its agent has no history of that time"
                 : "the agent is down or can't answer this; the history server's log has the reason");
@@ -104,5 +104,5 @@ internal sealed partial class AgentProxy(ServerOptions server, UserOptions optio
     }
 
     [LoggerMessage(1, LogLevel.Warning, "an agent failed to serve {Path} for a namespace-scoped query: {Error}")]
-    private partial void AgentFailed(string path, string error);
+    private partial void LogAgentFailed(string path, string error);
 }

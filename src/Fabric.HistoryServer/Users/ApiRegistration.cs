@@ -19,7 +19,7 @@ internal sealed partial class ApiRegistration(IKubernetesApi api, ServerOptions 
     private readonly Backoff _backoff = new(TimeSpan.FromSeconds(40), TimeSpan.FromMinutes(30));
 
     private volatile FrontProxy? _frontProxy;
-    private DateTimeOffset _notBefore;
+    private DateTimeOffset _nextRegistrationAt;
     private string? _fault = "";
 
     /// <summary>Null until it has been read.</summary>
@@ -35,7 +35,7 @@ internal sealed partial class ApiRegistration(IKubernetesApi api, ServerOptions 
             }
             catch (Exception e) when (e is KubernetesException or IOException or UnauthorizedAccessException)
             {
-                Report(e.Message);
+                ReportAvailability(e.Message);
             }
 
             await Task.Delay(s_interval, time, stoppingToken);
@@ -45,27 +45,27 @@ internal sealed partial class ApiRegistration(IKubernetesApi api, ServerOptions 
     private async Task ReconcileAsync(CancellationToken cancellationToken)
     {
         _frontProxy = await FrontProxy.ReadAsync(api, cancellationToken);
-        var authority = Convert.ToBase64String(await File.ReadAllBytesAsync(Path.Combine(options.TlsFolder, "ca.crt"), cancellationToken));
+        var caBundle = Convert.ToBase64String(await File.ReadAllBytesAsync(Path.Combine(options.TlsFolder, "ca.crt"), cancellationToken));
         var service = await ApiServiceObject.FindAsync(api, cancellationToken);
-        if (service is null ? time.GetUtcNow() >= _notBefore : service.Spec?.CaBundle != authority)
+        if (service is null ? time.GetUtcNow() >= _nextRegistrationAt : service.Spec?.CaBundle != caBundle)
         {
-            await RegisterAsync(authority, cancellationToken);
-            _notBefore = time.GetUtcNow() + _backoff.Next();
+            await RegisterAsync(caBundle, cancellationToken);
+            _nextRegistrationAt = time.GetUtcNow() + _backoff.Next();
         }
         else if (service?.Available is { Status: "True" })
         {
             _backoff.Reset();
-            _notBefore = default;
-            Report(null);
+            _nextRegistrationAt = default;
+            ReportAvailability(null);
         }
         else if (service?.Available is { } condition)
         {
-            Report($"the API server must reach port {HistoryApi.Port} of the Service {ArchiveTls.ServerName}: {condition.Message}");
+            ReportAvailability($"the API server must reach port {HistoryApi.Port} of the Service {ArchiveTls.ServerName}: {condition.Message}");
         }
     }
 
     /// <summary>Applies the APIService. Its owner is the Helm chart's ClusterRole, so Kubernetes deletes it when the server is uninstalled.</summary>
-    private async Task RegisterAsync(string authority, CancellationToken cancellationToken)
+    private async Task RegisterAsync(string caBundle, CancellationToken cancellationToken)
     {
         var (kind, name) = (ClusterRoleObject.Resource, ArchiveTls.ServerName);
         var owner = await api.GetAsync(kind, null, name, cancellationToken);
@@ -81,27 +81,27 @@ internal sealed partial class ApiRegistration(IKubernetesApi api, ServerOptions 
               groupPriorityMinimum: 100
               versionPriority: 100
               service: {namespace: {{KubernetesTarget.DefaultNamespace}}, name: {{name}}, port: {{HistoryApi.Port}} }
-              caBundle: "{{authority}}"
+              caBundle: "{{caBundle}}"
             """;
         await api.PatchAsync(ApiServiceObject.Resource, null, HistoryApi.ServiceName,
             new ApiPatch.Apply(Encoding.UTF8.GetBytes(manifest), name, Force: true), null, cancellationToken);
     }
 
-    private void Report(string? fault)
+    private void ReportAvailability(string? fault)
     {
         metrics.SetApiAvailable(fault is null);
         if (fault is null && _fault is not null)
-            Available();
+            LogAvailable();
         else if (fault is not null && fault != _fault)
-            Unavailable(fault);
+            LogUnavailable(fault);
         _fault = fault;
     }
 
     [LoggerMessage(1, LogLevel.Information, "the history API is available through the API server")]
-    private partial void Available();
+    private partial void LogAvailable();
 
     [LoggerMessage(2, LogLevel.Warning, "the history API is unavailable: {Reason}")]
-    private partial void Unavailable(string reason);
+    private partial void LogUnavailable(string reason);
 }
 
 /// <summary>A ClusterRole, of which only the uid is read.</summary>

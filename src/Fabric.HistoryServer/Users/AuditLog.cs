@@ -9,24 +9,24 @@ namespace Fabric.HistoryServer;
 internal sealed partial class AuditLog(ServerMetrics metrics, ILogger<AuditLog> log)
 {
     /// <param name="ns">The namespace of a query by a team (a namespace-scoped user); null for the whole cluster.</param>
-    public void Asked(string user, string? ns, IEnumerable<string> words)
+    public void RecordQuery(string user, string? ns, IEnumerable<string> arguments)
     {
         metrics.CountQuery(isTeam: ns is not null);
-        var (quotedUser, scope, question) = (Quote(user), Quote(ns ?? "*"), string.Join(',', words.Select(Quote)));
-        LogAsked(quotedUser, scope, question);
+        var (quotedUser, scope, question) = (Quote(user), Quote(ns ?? "*"), string.Join(',', arguments.Select(Quote)));
+        LogQuery(quotedUser, scope, question);
     }
 
-    /// <inheritdoc cref="Asked"/>
-    public void Refused(string user, string? ns, ArchiveException refusal)
+    /// <inheritdoc cref="RecordQuery"/>
+    public void RecordRefusal(string user, string? ns, ArchiveException refusal)
     {
-        metrics.UserRefused((int)refusal.Status);
+        metrics.CountRejectedQuery((int)refusal.Status);
         LogRefused(Quote(user), Quote(ns ?? "*"), Quote(refusal.Message));
     }
 
     private static string Quote(string text) => $"\"{JsonEncodedText.Encode(text, JavaScriptEncoder.UnsafeRelaxedJsonEscaping)}\"";
 
     [LoggerMessage(1, LogLevel.Information, "user={User} namespace={Namespace} question=[{Question}]")]
-    private partial void LogAsked(string user, string @namespace, string question);
+    private partial void LogQuery(string user, string @namespace, string question);
 
     [LoggerMessage(2, LogLevel.Warning, "user={User} namespace={Namespace} refused={Reason}")]
     private partial void LogRefused(string user, string @namespace, string reason);

@@ -14,7 +14,7 @@ internal sealed class FrontProxy
     private const string Namespace = "kube-system", ConfigMap = "extension-apiserver-authentication";
 
     private readonly X509Certificate2Collection _authorities = [];
-    private readonly string[] _names, _userHeaders, _uidHeaders, _groupHeaders, _extraPrefixes;
+    private readonly string[] _allowedNames, _userHeaders, _uidHeaders, _groupHeaders, _extraPrefixes;
 
     /// <param name="data">The data of the ConfigMap in which the API server publishes its settings.</param>
     /// <exception cref="IOException">The aggregation layer is not configured.</exception>
@@ -23,7 +23,7 @@ internal sealed class FrontProxy
         try
         {
             _authorities.ImportFromPem(data.GetValueOrDefault("requestheader-client-ca-file"));
-            (_names, _userHeaders, _uidHeaders) = (List("allowed-names"), List("username-headers"), List("uid-headers"));
+            (_allowedNames, _userHeaders, _uidHeaders) = (List("allowed-names"), List("username-headers"), List("uid-headers"));
             (_groupHeaders, _extraPrefixes) = (List("group-headers"), List("extra-headers-prefix"));
         }
         catch (Exception e) when (e is CryptographicException or JsonException or InvalidOperationException)
@@ -45,16 +45,16 @@ internal sealed class FrontProxy
     /// <summary>Lets only the API server complete a handshake.</summary>
     public SslServerAuthenticationOptions TlsOptions(string folder)
     {
-        var (own, trust) = ArchiveTls.Load(folder);
+        var (serverCertificate, trust) = ArchiveTls.Load(folder);
         trust.CustomTrustStore.Clear();
         trust.CustomTrustStore.AddRange(_authorities);
         return new SslServerAuthenticationOptions
         {
-            ServerCertificateContext = own,
+            ServerCertificateContext = serverCertificate,
             ClientCertificateRequired = true,
             CertificateChainPolicy = trust,
             RemoteCertificateValidationCallback = (_, certificate, _, errors) =>
-                errors == SslPolicyErrors.None && certificate is X509Certificate2 client && (_names.Length == 0 || _names.Contains(CommonNameOf(client))),
+                errors == SslPolicyErrors.None && certificate is X509Certificate2 client && (_allowedNames.Length == 0 || _allowedNames.Contains(CommonNameOf(client))),
         };
     }
 

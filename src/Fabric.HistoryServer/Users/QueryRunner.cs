@@ -12,7 +12,7 @@ namespace Fabric.HistoryServer;
 
 /// <summary>Runs the query of a team (a namespace-scoped user) as a <c>fabric</c> child process, with memory, time and output limits. Thread-safe.</summary>
 /// <remarks>A child process reuses the CLI's implementation, and keeps a failing query from stopping the uploads.</remarks>
-internal sealed partial class QueryRunner(UserOptions options, TimeProvider time, ILogger<QueryRunner> log) : IDisposable
+internal sealed partial class QueryRunner(UserApiOptions options, TimeProvider time, ILogger<QueryRunner> log) : IDisposable
 {
     private const int MaxHeapBytes = 384 << 20, MaxOutputBytes = 32 << 20, ChunkBytes = 32 << 10;
 
@@ -27,15 +27,15 @@ internal sealed partial class QueryRunner(UserOptions options, TimeProvider time
     /// <returns>The command's exit code.</returns>
     /// <exception cref="ArchiveException">A limit is reached, or the command can't be started.</exception>
     public async Task<int> RunAsync(
-        Question question, TeamScope team, NodeName node, Func<AnswerPart, CancellationToken, Task> send, CancellationToken cancellationToken)
+        CommandRequest query, TeamScope team, NodeName node, Func<OutputChunk, CancellationToken, Task> send, CancellationToken cancellationToken)
     {
         using var timeout = new CancellationTokenSource(s_timeout, time);
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellationToken);
         var folder = _folder.CreateSubdirectory($"{Guid.NewGuid():n}");
         try
         {
-            using var process = Process.Start(StartInfo(question, team, node, folder.FullName))!;
-            return await RelayAsync(process, question.Input ?? [], send, stop.Token);
+            using var process = Process.Start(StartInfo(query, team, node, folder.FullName))!;
+            return await RelayAsync(process, query.Input ?? [], send, stop.Token);
         }
         catch (OperationCanceledException) when (timeout.IsCancellationRequested)
         {
@@ -44,12 +44,12 @@ internal sealed partial class QueryRunner(UserOptions options, TimeProvider time
         }
         catch (Win32Exception e)
         {
-            throw new ArchiveException(HttpStatusCode.InternalServerError, $"the history server can't start {options.Program}: {e.Message}", e);
+            throw new ArchiveException(HttpStatusCode.InternalServerError, $"the history server can't start {options.CliPath}: {e.Message}", e);
         }
         finally
         {
             if (Path.Combine(folder.FullName, TeamScope.ErrorFile) is var errors && File.Exists(errors))
-                CommandFailed(team.Namespace, await File.ReadAllTextAsync(errors, CancellationToken.None));
+                LogQueryFailed(team.Namespace, await File.ReadAllTextAsync(errors, CancellationToken.None));
             folder.Delete(recursive: true);
         }
     }
@@ -57,7 +57,7 @@ internal sealed partial class QueryRunner(UserOptions options, TimeProvider time
     public void Dispose() => _folder.Delete(recursive: true);
 
     private static async Task<int> RelayAsync(
-        Process process, byte[] input, Func<AnswerPart, CancellationToken, Task> send, CancellationToken cancellationToken)
+        Process process, byte[] input, Func<OutputChunk, CancellationToken, Task> send, CancellationToken cancellationToken)
     {
         using var sendLock = new SemaphoreSlim(1);
         var sentBytes = 0L;
@@ -65,8 +65,8 @@ internal sealed partial class QueryRunner(UserOptions options, TimeProvider time
         await using var kill = cancellationToken.Register(process.Kill);
         try
         {
-            await Task.WhenAll(CopyAsync(process.StandardOutput, bytes => new AnswerPart(Output: bytes)),
-                CopyAsync(process.StandardError, bytes => new AnswerPart(Error: bytes)), Kubectl.WriteAsync(process, input));
+            await Task.WhenAll(CopyAsync(process.StandardOutput, bytes => new OutputChunk(Output: bytes)),
+                CopyAsync(process.StandardError, bytes => new OutputChunk(Error: bytes)), Kubectl.WriteStdinAsync(process, input));
         }
         finally
         {
@@ -76,17 +76,17 @@ internal sealed partial class QueryRunner(UserOptions options, TimeProvider time
         cancellationToken.ThrowIfCancellationRequested();
         return process.ExitCode;
 
-        async Task CopyAsync(StreamReader from, Func<byte[], AnswerPart> partOf)
+        async Task CopyAsync(StreamReader reader, Func<byte[], OutputChunk> toPart)
         {
             var buffer = new byte[ChunkBytes];
-            while (await from.BaseStream.ReadAsync(buffer, cancellationToken) is > 0 and var count)
+            while (await reader.BaseStream.ReadAsync(buffer, cancellationToken) is > 0 and var count)
             {
                 await sendLock.WaitAsync(cancellationToken);
                 try
                 {
                     if ((sentBytes += count) > MaxOutputBytes)
                         throw new ArchiveException(HttpStatusCode.RequestEntityTooLarge, $"output exceeds {MaxOutputBytes >> 20} MiB: filter or use --limit");
-                    await send(partOf(buffer[..count]), cancellationToken);
+                    await send(toPart(buffer[..count]), cancellationToken);
                 }
                 catch
                 {
@@ -101,9 +101,9 @@ internal sealed partial class QueryRunner(UserOptions options, TimeProvider time
         }
     }
 
-    private ProcessStartInfo StartInfo(Question question, TeamScope team, NodeName node, string folder)
+    private ProcessStartInfo StartInfo(CommandRequest query, TeamScope team, NodeName node, string folder)
     {
-        var start = new ProcessStartInfo(options.Program, question.Arguments)
+        var start = new ProcessStartInfo(options.CliPath, query.Arguments)
         {
             WorkingDirectory = folder, RedirectStandardInput = true, RedirectStandardOutput = true, RedirectStandardError = true,
         };
@@ -111,12 +111,12 @@ internal sealed partial class QueryRunner(UserOptions options, TimeProvider time
         foreach (var name in start.Environment.Keys.Where(name => !name.StartsWith("DOTNET_", StringComparison.Ordinal)).ToList())
             start.Environment.Remove(name);
         start.Environment[TeamScope.Variable] = team.ToVariable();
-        start.Environment[CommonOptions.SocketVariable] = AgentClient.AddressBehind(Socket, node.Value);
+        start.Environment[CommonOptions.SocketVariable] = AgentClient.ProxiedAddress(Socket, node.Value);
         start.Environment["TMPDIR"] = folder;
         start.Environment["DOTNET_GCHeapHardLimit"] = $"{MaxHeapBytes:x}";
         return start;
     }
 
     [LoggerMessage(1, LogLevel.Warning, "a query in namespace {Namespace} failed: {Error}")]
-    private partial void CommandFailed(string @namespace, string error);
+    private partial void LogQueryFailed(string @namespace, string error);
 }

@@ -31,7 +31,7 @@ internal sealed class UserApi(ApiRegistration registration, UserAuthorizer autho
     public Task HandleAsync(HttpContext context)
     {
         var request = context.Request;
-        context.Features.GetRequiredFeature<IHttpMaxRequestBodySizeFeature>().MaxRequestBodySize = Question.MaxBytes;
+        context.Features.GetRequiredFeature<IHttpMaxRequestBodySizeFeature>().MaxRequestBodySize = CommandRequest.MaxBytes;
         var path = request.Path.StartsWithSegments(HistoryApi.Root, StringComparison.Ordinal, out var rest) ? rest.Value!.Split('/')[1..] : null;
         switch (request.Method, path)
         {
@@ -39,16 +39,16 @@ internal sealed class UserApi(ApiRegistration registration, UserAuthorizer autho
                 return WriteJsonAsync(context, Discovery);
             case ("GET", null) when request.Path.Value is "/openapi/v2" or "/openapi/v3":
                 return WriteJsonAsync(context, EmptyOpenApi);
-            case ("POST", ["namespaces", [_, ..] ns, HistoryApi.Questions, "new", HistoryApi.Subresource]):
-                return ServeAsync(context, HistoryApi.QueryPermission(ns), (user, token) => AnswerAsync(context, user, ns, token));
-            case ("GET" or "POST", [HistoryApi.Agents, var node, HistoryApi.Subresource, .. var route]):
+            case ("POST", ["namespaces", [_, ..] ns, HistoryApi.QueryResource, "new", HistoryApi.Subresource]):
+                return ServeAsync(context, HistoryApi.QueryPermission(ns), (user, token) => RunQueryAsync(context, user, ns, token));
+            case ("GET" or "POST", [HistoryApi.AgentResource, var node, HistoryApi.Subresource, .. var route]):
                 return ServeAsync(context, HistoryApi.AgentReadPermission(request.Method == "GET" ? "get" : "create"), (user, token) =>
                 {
-                    audit.Asked(user, null, [request.Method, node, $"/{string.Join('/', route)}{request.QueryString}"]);
+                    audit.RecordQuery(user, null, [request.Method, node, $"/{string.Join('/', route)}{request.QueryString}"]);
                     return agents.ForwardAsync(context, [node, .. route], hidesErrors: false, token);
                 });
             default:
-                return ArchiveApi.RefuseAsync(context, new ArchiveException(HttpStatusCode.NotFound, "the history server has no such route: use kubectl fabric"));
+                return ArchiveApi.WriteErrorAsync(context, new ArchiveException(HttpStatusCode.NotFound, "the history server has no such route: use kubectl fabric"));
         }
     }
 
@@ -61,7 +61,7 @@ internal sealed class UserApi(ApiRegistration registration, UserAuthorizer autho
         }
         catch (ArchiveException e)
         {
-            await ArchiveApi.RefuseAsync(context, e);
+            await ArchiveApi.WriteErrorAsync(context, e);
         }
     }
 
@@ -71,19 +71,19 @@ internal sealed class UserApi(ApiRegistration registration, UserAuthorizer autho
         return context.Response.WriteAsync(json, context.RequestAborted);
     }
 
-    private static async Task SendAsync(HttpResponse response, AnswerPart part, CancellationToken cancellationToken) =>
+    private static async Task SendAsync(HttpResponse response, OutputChunk part, CancellationToken cancellationToken) =>
         await response.Body.WriteAsync(
-            (byte[])[.. JsonSerializer.SerializeToUtf8Bytes(part, HistoryApiJson.Default.AnswerPart), (byte)'\n'], cancellationToken);
+            (byte[])[.. JsonSerializer.SerializeToUtf8Bytes(part, HistoryApiJson.Default.OutputChunk), (byte)'\n'], cancellationToken);
 
-    private static async Task<Question> ReadQuestionAsync(HttpRequest request, CancellationToken cancellationToken)
+    private static async Task<CommandRequest> ReadQueryAsync(HttpRequest request, CancellationToken cancellationToken)
     {
         try
         {
-            var question = await JsonSerializer.DeserializeAsync(request.Body, HistoryApiJson.Default.Question, cancellationToken);
-            if (question is not { Arguments.IsDefault: false } || question.Arguments.Any(word => word?.Contains('\0', StringComparison.Ordinal) != false))
+            var query = await JsonSerializer.DeserializeAsync(request.Body, HistoryApiJson.Default.CommandRequest, cancellationToken);
+            if (query is not { Arguments.IsDefault: false } || query.Arguments.Any(argument => argument?.Contains('\0', StringComparison.Ordinal) != false))
                 throw new JsonException("arguments must be a list of strings");
-            return question.Arguments.Sum(word => word.Length + 1) <= MaxArgumentsLength
-                ? question
+            return query.Arguments.Sum(argument => argument.Length + 1) <= MaxArgumentsLength
+                ? query
                 : throw new ArchiveException(HttpStatusCode.BadRequest, $"the command line has more than {MaxArgumentsLength} characters: shorten it");
         }
         catch (JsonException e)
@@ -92,7 +92,7 @@ internal sealed class UserApi(ApiRegistration registration, UserAuthorizer autho
         }
         catch (BadHttpRequestException e) when (e.StatusCode == StatusCodes.Status413PayloadTooLarge)
         {
-            throw new ArchiveException(HttpStatusCode.RequestEntityTooLarge, Question.TooLarge, e);
+            throw new ArchiveException(HttpStatusCode.RequestEntityTooLarge, CommandRequest.TooLargeMessage, e);
         }
     }
 
@@ -109,15 +109,15 @@ internal sealed class UserApi(ApiRegistration registration, UserAuthorizer autho
         catch (Exception e) when (e is ArchiveException or KubernetesException)
         {
             var refusal = e as ArchiveException ?? new ArchiveException(HttpStatusCode.ServiceUnavailable, $"your rights can't be checked; try again: {e.Message}");
-            audit.Refused(review?.User ?? "", access.Namespace, refusal);
+            audit.RecordRefusal(review?.User ?? "", access.Namespace, refusal);
             if (!context.Response.HasStarted || access.Namespace is null)
             {
-                await ArchiveApi.RefuseAsync(context, refusal);
+                await ArchiveApi.WriteErrorAsync(context, refusal);
                 return;
             }
 
-            await SendAsync(context.Response, new AnswerPart(Error: Encoding.UTF8.GetBytes($"fabric: {refusal.Message}\n")), stop.Token);
-            await SendAsync(context.Response, new AnswerPart(ExitCode: ExitCode.Unreachable), stop.Token);
+            await SendAsync(context.Response, new OutputChunk(Error: Encoding.UTF8.GetBytes($"fabric: {refusal.Message}\n")), stop.Token);
+            await SendAsync(context.Response, new OutputChunk(ExitCode: ExitCode.Unreachable), stop.Token);
         }
         catch (Exception e) when (e is OperationCanceledException or HttpRequestException or IOException)
         {
@@ -126,18 +126,18 @@ internal sealed class UserApi(ApiRegistration registration, UserAuthorizer autho
         }
     }
 
-    private async Task AnswerAsync(HttpContext context, string user, string ns, CancellationToken cancellationToken)
+    private async Task RunQueryAsync(HttpContext context, string user, string ns, CancellationToken cancellationToken)
     {
-        var question = await ReadQuestionAsync(context.Request, cancellationToken);
-        audit.Asked(user, ns, question.Arguments);
-        var team = new TeamScope(ns, await CreationOfAsync(ns, cancellationToken), limits.Range);
+        var query = await ReadQueryAsync(context.Request, cancellationToken);
+        audit.RecordQuery(user, ns, query.Arguments);
+        var team = new TeamScope(ns, await GetCreationTimeAsync(ns, cancellationToken), limits.MaxRange);
         var node = await agents.ChooseNodeAsync(cancellationToken);
         context.Response.ContentType = "application/x-ndjson";
-        var exitCode = await runner.RunAsync(question, team, node, (part, token) => SendAsync(context.Response, part, token), cancellationToken);
-        await SendAsync(context.Response, new AnswerPart(ExitCode: exitCode), cancellationToken);
+        var exitCode = await runner.RunAsync(query, team, node, (part, token) => SendAsync(context.Response, part, token), cancellationToken);
+        await SendAsync(context.Response, new OutputChunk(ExitCode: exitCode), cancellationToken);
     }
 
-    private async Task<DateTimeOffset> CreationOfAsync(string ns, CancellationToken cancellationToken)
+    private async Task<DateTimeOffset> GetCreationTimeAsync(string ns, CancellationToken cancellationToken)
     {
         try
         {

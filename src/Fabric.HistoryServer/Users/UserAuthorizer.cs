@@ -23,13 +23,13 @@ internal sealed class UserAuthorizer(IKubernetesApi api, TimeProvider time) : ID
     {
         await AuthorizeAsync(review, cancellationToken);
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        Task[] both = [WatchAsync(stop.Token), work(stop.Token)];
-        var first = await Task.WhenAny(both);
+        Task[] tasks = [ReauthorizeAsync(stop.Token), work(stop.Token)];
+        var first = await Task.WhenAny(tasks);
         await stop.CancelAsync();
-        await Task.WhenAll(both).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await Task.WhenAll(tasks).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await first;
 
-        async Task WatchAsync(CancellationToken token)
+        async Task ReauthorizeAsync(CancellationToken token)
         {
             while (true)
             {
@@ -44,10 +44,10 @@ internal sealed class UserAuthorizer(IKubernetesApi api, TimeProvider time) : ID
     private async Task AuthorizeAsync(AccessReviewSpec review, CancellationToken cancellationToken)
     {
         var (key, now) = (JsonSerializer.Serialize(review, HistoryApiJson.Default.AccessReviewSpec), time.GetUtcNow());
-        if (_allowed.TryGetValue(key, out DateTimeOffset until) && now < until)
+        if (_allowed.TryGetValue(key, out DateTimeOffset expiresAt) && now < expiresAt)
             return;
-        var answer = await api.CreateAsync(AccessReviewObject.Resource, new AccessReviewObject(new ObjectMeta(), review), cancellationToken);
-        if (answer is not { Status.Allowed: true })
+        var response = await api.CreateAsync(AccessReviewObject.Resource, new AccessReviewObject(new ObjectMeta(), review), cancellationToken);
+        if (response is not { Status.Allowed: true })
             throw new ArchiveException(HttpStatusCode.Forbidden, $"the user {review.User} has no role for this query: ask an administrator for one");
         _allowed.Set(key, now + s_approvalLifetime, new MemoryCacheEntryOptions { Size = 1 });
     }

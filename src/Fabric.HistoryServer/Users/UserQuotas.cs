@@ -15,18 +15,18 @@ internal sealed class UserQuotas(QueryLimits limits) : IDisposable
 
     private readonly Quota[] _queryQuotas =
     [
-        Rate(limits.PerMinute, $"you may run {limits.PerMinute} queries a minute: wait a moment"),
-        Parallel(caller => caller.User, MaxQueriesPerUser, 0, $"you may run {MaxQueriesPerUser} queries at a time: end one"),
+        RateQuota(limits.PerMinute, $"you may run {limits.PerMinute} queries a minute: wait a moment"),
+        ConcurrencyQuota(caller => caller.User, MaxQueriesPerUser, 0, $"you may run {MaxQueriesPerUser} queries at a time: end one"),
         // Limit each namespace too, because its users can create any number of service accounts.
-        Parallel(caller => caller.Namespace, (limits.Parallel + 1) / 2, 0,
+        ConcurrencyQuota(caller => caller.Namespace, (limits.Parallel + 1) / 2, 0,
             "too many queries about this namespace are running: try again, or end a live observe"),
-        Parallel(_ => "", limits.Parallel, 0, "the history server is busy: try again. Its administrators can raise history.questions.parallel"),
+        ConcurrencyQuota(_ => "", limits.Parallel, 0, "the history server is busy: try again. Its administrators can raise history.questions.parallel"),
     ];
 
     private readonly Quota[] _readQuotas =
     [
-        Rate(ReadsPerMinute, $"your commands may send {ReadsPerMinute} requests a minute: wait a moment"),
-        Parallel(caller => caller.User, ReadsPerUser, QueuedReads, "you are running too many commands at a time: end one"),
+        RateQuota(ReadsPerMinute, $"your commands may send {ReadsPerMinute} requests a minute: wait a moment"),
+        ConcurrencyQuota(caller => caller.User, ReadsPerUser, QueuedReads, "you are running too many commands at a time: end one"),
     ];
 
     /// <param name="ns">The namespace of a query; null for a cluster-scoped request that is proxied to an agent.</param>
@@ -40,7 +40,7 @@ internal sealed class UserQuotas(QueryLimits limits) : IDisposable
             {
                 leases.Add(await quota.Limiter.AcquireAsync(new Caller(user, ns ?? ""), 1, cancellationToken));
                 if (!leases[^1].IsAcquired)
-                    throw new ArchiveException(HttpStatusCode.TooManyRequests, quota.Refusal);
+                    throw new ArchiveException(HttpStatusCode.TooManyRequests, quota.Message);
             }
 
             await work();
@@ -57,13 +57,13 @@ internal sealed class UserQuotas(QueryLimits limits) : IDisposable
             quota.Limiter.Dispose();
     }
 
-    private static Quota Rate(int perMinute, string refusal) => new(refusal, PartitionedRateLimiter.Create((Caller caller) =>
+    private static Quota RateQuota(int perMinute, string message) => new(message, PartitionedRateLimiter.Create((Caller caller) =>
         RateLimitPartition.GetFixedWindowLimiter(caller.User, _ => new() { PermitLimit = perMinute, Window = TimeSpan.FromMinutes(1) })));
 
-    private static Quota Parallel(Func<Caller, string> keyOf, int running, int queued, string refusal) => new(refusal, PartitionedRateLimiter.Create(
+    private static Quota ConcurrencyQuota(Func<Caller, string> keyOf, int running, int queued, string message) => new(message, PartitionedRateLimiter.Create(
         (Caller caller) => RateLimitPartition.GetConcurrencyLimiter(keyOf(caller), _ => new() { PermitLimit = running, QueueLimit = queued })));
 
     private sealed record Caller(string User, string Namespace);
 
-    private sealed record Quota(string Refusal, PartitionedRateLimiter<Caller> Limiter);
+    private sealed record Quota(string Message, PartitionedRateLimiter<Caller> Limiter);
 }

@@ -13,36 +13,36 @@ internal sealed class ApiAccess : IDisposable
     private readonly string _digest;
 
     /// <summary>The in-cluster DNS name, which every API server's certificate includes regardless of its address.</summary>
-    private const string NameForPods = "kubernetes.default.svc";
+    private const string InClusterServerName = "kubernetes.default.svc";
 
-    private ApiAccess(KubernetesTarget place, IPEndPoint? server, TimeProvider time)
+    private ApiAccess(KubernetesTarget target, IPEndPoint? server, TimeProvider time)
     {
         Server = server;
         // Compute the digest before loading, so that a concurrent change of the files is detected later.
-        (_target, _digest) = (place, KubernetesConfiguration.Digest(place));
-        Source = place switch
+        (_target, _digest) = (target, KubernetesConfiguration.Digest(target));
+        Source = target switch
         {
             { Kubeconfig: null } => "the pod's service account",
-            { Context: null } => place.Kubeconfig,
-            _ => $"context {place.Context} of {place.Kubeconfig}",
+            { Context: null } => target.Kubeconfig,
+            _ => $"context {target.Context} of {target.Kubeconfig}",
         };
-        var read = KubernetesConfiguration.Read(place, time);
-        var configuration = read.Client;
-        ExpiresAt = read.ExpiresAt;
-        Authorities = [.. (configuration.SslCaCerts ?? []).Select(certificate => certificate.GetCertHashString(HashAlgorithmName.SHA256))];
+        var loaded = KubernetesConfiguration.Read(target, time);
+        var configuration = loaded.Client;
+        ExpiresAt = loaded.ExpiresAt;
+        CaFingerprints = [.. (configuration.SslCaCerts ?? []).Select(certificate => certificate.GetCertHashString(HashAlgorithmName.SHA256))];
         CanFailOver = Uri.TryCreate(configuration.Host, UriKind.Absolute, out var url) && url is { Scheme: "https", AbsolutePath: "/" };
-        UnreachableAdvice = place.Kubeconfig is null && server is null && !File.Exists(Path.Combine(ApiServerAddress.Folder, "host"))
+        UnreachableHint = target.Kubeconfig is null && server is null && !File.Exists(Path.Combine(ApiServerAddress.Folder, "host"))
             ? $" If the cluster has no kube-proxy, {ApiServerAddress.Remedy}." : "";
         if (server is not null && CanFailOver)
         {
             configuration.Host = $"https://{server}";
-            configuration.TlsServerName = string.IsNullOrEmpty(configuration.TlsServerName) ? NameForPods : configuration.TlsServerName;
+            configuration.TlsServerName = string.IsNullOrEmpty(configuration.TlsServerName) ? InClusterServerName : configuration.TlsServerName;
         }
-        Credentials = configuration.TokenProvider is TokenFile file ? $"the token in {file.Path}" : Source;
+        CredentialsSource = configuration.TokenProvider is TokenFile file ? $"the token in {file.Path}" : Source;
         ServerName = string.IsNullOrEmpty(configuration.TlsServerName) ? null : configuration.TlsServerName;
         try
         {
-            Client = CreateClient(read);
+            Client = CreateClient(loaded);
         }
         catch (Exception e) when (e is KubeConfigException or IOException or UnauthorizedAccessException or CryptographicException or FormatException)
         {
@@ -52,8 +52,8 @@ internal sealed class ApiAccess : IDisposable
 
     public k8s.Kubernetes Client { get; }
 
-    /// <inheritdoc cref="KubernetesApi.Authorities"/>
-    public ImmutableArray<string> Authorities { get; }
+    /// <inheritdoc cref="KubernetesApi.CaFingerprints"/>
+    public ImmutableArray<string> CaFingerprints { get; }
 
     /// <summary>The failover server; null for the configured one.</summary>
     public IPEndPoint? Server { get; }
@@ -68,13 +68,13 @@ internal sealed class ApiAccess : IDisposable
     public bool CanFailOver { get; }
 
     /// <summary>A hint to append to connection errors; may be empty.</summary>
-    public string UnreachableAdvice { get; }
+    public string UnreachableHint { get; }
 
     /// <summary>Where the configuration is from; for messages.</summary>
     public string Source { get; }
 
     /// <summary>Where the credentials are from; for messages.</summary>
-    public string Credentials { get; }
+    public string CredentialsSource { get; }
 
     /// <summary>The name expected in the server's certificate; null for the host in its URL.</summary>
     public string? ServerName { get; }
@@ -85,16 +85,16 @@ internal sealed class ApiAccess : IDisposable
 
     /// <param name="server">The failover server; null for the configured one.</param>
     /// <exception cref="KubernetesException">The configuration can't be used.</exception>
-    public static ApiAccess Read(KubernetesTarget place, IPEndPoint? server, TimeProvider time) => new(place, server, time);
+    public static ApiAccess Read(KubernetesTarget target, IPEndPoint? server, TimeProvider time) => new(target, server, time);
 
     public void Dispose() => Client.Dispose();
 
     /// <summary>Appends a path from the API's root to the server's URL, which may have a path itself.</summary>
     public Uri UrlOf(string path) => new(Client.BaseUri.GetLeftPart(UriPartial.Path).TrimEnd('/') + path);
 
-    private static k8s.Kubernetes CreateClient(KubernetesConfiguration read)
+    private static k8s.Kubernetes CreateClient(KubernetesConfiguration loaded)
     {
-        var configuration = read.Client;
+        var configuration = loaded.Client;
         // Each request has its own deadline, and a watch has none.
         configuration.HttpClientTimeout = Timeout.InfiniteTimeSpan;
         configuration.UserAgent = "fabric";
@@ -111,13 +111,13 @@ internal sealed class ApiAccess : IDisposable
             handler.ConnectTimeout = TimeSpan.FromSeconds(5);
             handler.PooledConnectionIdleTimeout = TimeSpan.FromSeconds(60);
             handler.ConnectCallback = KeepAliveConnection.ConnectAsync;
-            handler.SslOptions.ClientCertificateContext = read.Certificate;
-            handler.Proxy = ApiProxy.For(new Uri(configuration.Host), read.ProxyUrl, Environment.GetEnvironmentVariable);
+            handler.SslOptions.ClientCertificateContext = loaded.Certificate;
+            handler.Proxy = ApiProxy.For(new Uri(configuration.Host), loaded.ProxyUrl, Environment.GetEnvironmentVariable);
             handler.UseProxy = handler.Proxy is not null;
-            if (!read.Headers.IsEmpty)
+            if (!loaded.Headers.IsEmpty)
             {
                 handler.PlaintextStreamFilter = (context, _) => ValueTask.FromResult(context.InitialRequestMessage.Method == HttpMethod.Connect
-                    ? context.PlaintextStream : new RepeatedHeaderStream(context.PlaintextStream, read.Headers));
+                    ? context.PlaintextStream : new RepeatedHeaderStream(context.PlaintextStream, loaded.Headers));
             }
             if (authorities is not null)
             {

@@ -34,19 +34,19 @@ internal sealed class ApiConnection : IDisposable
     private long? _renewedAt;
 
     // The number of answers that needed etcd, and the server that gave the last one.
-    private volatile int _consistentAnswers;
+    private volatile int _consistentResponses;
     private IPEndPoint? _healthyServer;
 
     /// <exception cref="KubernetesException">The configuration can't be used.</exception>
-    public ApiConnection(KubernetesTarget place, TimeProvider time, Func<double> jitter)
+    public ApiConnection(KubernetesTarget target, TimeProvider time, Func<double> jitter)
     {
-        (_target, _time) = (place, time);
+        (_target, _time) = (target, time);
         _backoff = new RequestBackoff(time, jitter);
-        _access = ApiAccess.Read(place, null, time);
+        _access = ApiAccess.Read(target, null, time);
     }
 
-    /// <inheritdoc cref="KubernetesApi.Authorities"/>
-    public ImmutableArray<string> Authorities => _access.Authorities;
+    /// <inheritdoc cref="KubernetesApi.CaFingerprints"/>
+    public ImmutableArray<string> CaFingerprints => _access.CaFingerprints;
 
     /// <summary>Cancelled once another server has taken over. Watches must reconnect, because a server without etcd keeps them open and silent.</summary>
     public CancellationToken FailedOver => _failedOver.Token;
@@ -59,31 +59,31 @@ internal sealed class ApiConnection : IDisposable
         await Task.Delay(_backoff.Admit(call), _time, cancellationToken);
         if (_access is { ExpiresAt: { } expiry } expiring && expiry <= _time.GetUtcNow())
             await RenewAsync(expiring, needsCredentials: true, cancellationToken);
-        for (var isRepeat = false; ; isRepeat = true)
+        for (var isRetry = false; ; isRetry = true)
         {
-            var (access, began, answers) = (_access, _time.GetTimestamp(), _consistentAnswers);
+            var (access, startedAt, responsesBefore) = (_access, _time.GetTimestamp(), _consistentResponses);
             try
             {
-                var answer = await SendOnceAsync(access, call, cancellationToken);
-                if (!answer.IsSuccessStatusCode)
+                var response = await SendOnceAsync(access, call, cancellationToken);
+                if (!response.IsSuccessStatusCode)
                 {
-                    using (answer)
-                        throw await FailureAsync(answer, access, call.Method, call.Name, cancellationToken);
+                    using (response)
+                        throw await ReadFailureAsync(response, access, call.Method, call.Name, cancellationToken);
                 }
-                Succeeded(access, call);
-                return answer;
+                RecordSuccess(access, call);
+                return response;
             }
             catch (KubernetesException e)
             {
                 var needsCredentials = e.Fault == ApiFault.Unauthorized;
-                var mayRenew = needsCredentials || e.Fault == ApiFault.Unreachable || answers == _consistentAnswers && SuggestsLostStorage(call, e.Fault);
-                if (mayRenew && !isRepeat && await RenewAsync(access, needsCredentials, cancellationToken) && e.HadNoEffect)
+                var mayRenew = needsCredentials || e.Fault == ApiFault.Unreachable || responsesBefore == _consistentResponses && SuggestsEtcdOutage(call, e.Fault);
+                if (mayRenew && !isRetry && await RenewAsync(access, needsCredentials, cancellationToken) && e.HadNoEffect)
                     continue;
-                var failure = mayRenew && _reloadError is { } more ? new(call.Name, e.Fault, e.Reason + more, e.HadNoEffect, e.RetryAfter, e) : e;
+                var failure = mayRenew && _reloadError is { } reloadError ? new(call.Name, e.Fault, e.Reason + reloadError, e.HadNoEffect, e.RetryAfter, e) : e;
                 _backoff.Record(call, failure);
                 throw failure;
             }
-            catch (OperationCanceledException) when (_time.GetElapsedTime(began) >= StallTimeout && answers == _consistentAnswers)
+            catch (OperationCanceledException) when (_time.GetElapsedTime(startedAt) >= StallTimeout && responsesBefore == _consistentResponses)
             {
                 _backoff.Record(call, new KubernetesException(call.Name, ApiFault.Timeout, "the API server does not answer in time", hadNoEffect: false));
                 _ = RenewAsync(access, needsCredentials: false, CancellationToken.None);
@@ -95,30 +95,30 @@ internal sealed class ApiConnection : IDisposable
     public void Dispose() => _access.Dispose();
 
     // A webhook fails a write with 500, and a cache that lags fails a read with 504. Another server would do the same.
-    private static bool SuggestsLostStorage(ApiCall call, ApiFault fault) =>
+    private static bool SuggestsEtcdOutage(ApiCall call, ApiFault fault) =>
         !call.IsCached && (fault is ApiFault.Timeout or ApiFault.Unavailable || fault == ApiFault.Internal && call.Method == HttpMethod.Get);
 
-    private void Succeeded(ApiAccess access, ApiCall call)
+    private void RecordSuccess(ApiAccess access, ApiCall call)
     {
         _backoff.Record(call, null);
-        CancellationTokenSource former;
+        CancellationTokenSource previous;
         lock (_gate)
         {
             if (call.IsCached || access != _access)
                 return;
-            _consistentAnswers++;
+            _consistentResponses++;
             if (Equals(_healthyServer, access.Server))
                 return;
-            (former, _failedOver, _healthyServer) = (_failedOver, new CancellationTokenSource(), access.Server);
+            (previous, _failedOver, _healthyServer) = (_failedOver, new CancellationTokenSource(), access.Server);
         }
-        former.Cancel();
+        previous.Cancel();
     }
 
     private async Task<HttpResponseMessage> SendOnceAsync(ApiAccess access, ApiCall call, CancellationToken cancellationToken)
     {
         var (client, method, request) = (access.Client, call.Method, call.Name);
-        using var timeoutSource = new CancellationTokenSource(KubernetesApi.Deadline, _time);
-        using var both = CancellationTokenSource.CreateLinkedTokenSource(timeoutSource.Token, cancellationToken);
+        using var timeoutSource = new CancellationTokenSource(KubernetesApi.RequestTimeout, _time);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(timeoutSource.Token, cancellationToken);
         using var message = new HttpRequestMessage(method, access.UrlOf(call.Path)) { Content = call.Body?.Invoke() };
         message.Headers.Host = access.ServerName;
         message.Headers.Accept.Add(new MediaTypeWithQualityHeaderValue("application/json"));
@@ -126,27 +126,27 @@ internal sealed class ApiConnection : IDisposable
         try
         {
             if (client.Credentials is { } credentials)
-                await credentials.ProcessHttpRequestAsync(message, both.Token);
+                await credentials.ProcessHttpRequestAsync(message, linked.Token);
             mayBeSent = true;
-            return await client.HttpClient.SendAsync(message, HttpCompletionOption.ResponseHeadersRead, both.Token);
+            return await client.HttpClient.SendAsync(message, HttpCompletionOption.ResponseHeadersRead, linked.Token);
         }
         catch (OperationCanceledException e) when (timeoutSource.IsCancellationRequested && !cancellationToken.IsCancellationRequested)
         {
-            throw new KubernetesException(request, ApiFault.Timeout, $"no answer within {KubernetesApi.Deadline.TotalSeconds:0} s",
+            throw new KubernetesException(request, ApiFault.Timeout, $"no answer within {KubernetesApi.RequestTimeout.TotalSeconds:0} s",
                 !mayBeSent || method == HttpMethod.Get, null, e);
         }
         catch (OperationCanceledException e) when (!cancellationToken.IsCancellationRequested)
         {
             // The handler reports a connection timeout as a cancellation.
             throw new KubernetesException(request, ApiFault.Unreachable,
-                $"{client.BaseUri.GetLeftPart(UriPartial.Authority)} does not answer: {e.InnerException?.Message ?? e.Message}{access.UnreachableAdvice}",
+                $"{client.BaseUri.GetLeftPart(UriPartial.Authority)} does not answer: {e.InnerException?.Message ?? e.Message}{access.UnreachableHint}",
                 true, null, e);
         }
         catch (HttpRequestException e)
         {
             var neverSent = e.HttpRequestError is HttpRequestError.ConnectionError or HttpRequestError.NameResolutionError
                 or HttpRequestError.SecureConnectionError or HttpRequestError.ProxyTunnelError;
-            throw new KubernetesException(request, ApiFault.Unreachable, Reason(access, e), neverSent || method == HttpMethod.Get, null, e);
+            throw new KubernetesException(request, ApiFault.Unreachable, DescribeFailure(access, e), neverSent || method == HttpMethod.Get, null, e);
         }
         catch (Exception e) when (!mayBeSent && e is IOException or UnauthorizedAccessException or InvalidDataException
             or FormatException or KubernetesClientException)
@@ -155,44 +155,44 @@ internal sealed class ApiConnection : IDisposable
         }
     }
 
-    private static string Reason(ApiAccess access, HttpRequestException e)
+    private static string DescribeFailure(ApiAccess access, HttpRequestException e)
     {
-        var deepest = e.InnerException?.GetBaseException().Message;
-        var why = deepest is null || e.Message.Contains(deepest, StringComparison.Ordinal) ? e.Message : $"{e.Message} ({deepest})";
+        var rootCause = e.InnerException?.GetBaseException().Message;
+        var reason = rootCause is null || e.Message.Contains(rootCause, StringComparison.Ordinal) ? e.Message : $"{e.Message} ({rootCause})";
         var server = access.Client.BaseUri.GetLeftPart(UriPartial.Authority);
-        return $"{server} does not answer: {why}" + (e.InnerException is AuthenticationException
-            ? $" Check that {access.Source} has the server's CA, and that the certificate is valid for this address." : access.UnreachableAdvice);
+        return $"{server} does not answer: {reason}" + (e.InnerException is AuthenticationException
+            ? $" Check that {access.Source} has the server's CA, and that the certificate is valid for this address." : access.UnreachableHint);
     }
 
-    private static async Task<KubernetesException> FailureAsync(
-        HttpResponseMessage answer, ApiAccess access, HttpMethod method, string request, CancellationToken cancellationToken)
+    private static async Task<KubernetesException> ReadFailureAsync(
+        HttpResponseMessage response, ApiAccess access, HttpMethod method, string request, CancellationToken cancellationToken)
     {
         ApiStatus status;
         try
         {
-            status = ApiStatus.Parse(await answer.Content.ReadAsByteArrayAsync(cancellationToken));
+            status = ApiStatus.Parse(await response.Content.ReadAsByteArrayAsync(cancellationToken));
         }
         catch (Exception e) when (e is IOException or HttpRequestException)
         {
             status = new ApiStatus();
         }
-        var retryAfter = answer.Headers.RetryAfter?.Delta
+        var retryAfter = response.Headers.RetryAfter?.Delta
             ?? (status.Details?.RetryAfterSeconds is { } seconds and > 0 ? TimeSpan.FromSeconds(seconds) : (TimeSpan?)null);
-        var code = answer.StatusCode;
+        var code = response.StatusCode;
         var fault = status.FaultFor(code);
-        var isWithoutEffect = (int)code < 500 && code != HttpStatusCode.RequestTimeout || method == HttpMethod.Get;
+        var hadNoEffect = (int)code < 500 && code != HttpStatusCode.RequestTimeout || method == HttpMethod.Get;
         var text = status switch
         {
-            { Message: null or "" } => $"HTTP {(int)code} {answer.ReasonPhrase}",
-            { Reason: null, Code: 0 } => $"HTTP {(int)code} {answer.ReasonPhrase}: {status.Message}",
+            { Message: null or "" } => $"HTTP {(int)code} {response.ReasonPhrase}",
+            { Reason: null, Code: 0 } => $"HTTP {(int)code} {response.ReasonPhrase}: {status.Message}",
             _ => status.Message,
         };
-        return new KubernetesException(request, fault, text + Advice(fault, access), isWithoutEffect, retryAfter > MaxRetryAfter ? MaxRetryAfter : retryAfter);
+        return new KubernetesException(request, fault, text + HintFor(fault, access), hadNoEffect, retryAfter > MaxRetryAfter ? MaxRetryAfter : retryAfter);
     }
 
-    private static string Advice(ApiFault fault, ApiAccess access) => fault switch
+    private static string HintFor(ApiFault fault, ApiAccess access) => fault switch
     {
-        ApiFault.Unauthorized => $" (401; credentials: {access.Credentials})",
+        ApiFault.Unauthorized => $" (401; credentials: {access.CredentialsSource})",
         ApiFault.Forbidden => "; grant it in RBAC (docs/reference/rbac.md)",
         _ => "",
     };
@@ -200,27 +200,27 @@ internal sealed class ApiConnection : IDisposable
     /// <summary>Reloads the configuration, including any renewed credentials.</summary>
     /// <param name="needsCredentials">Credentials may come from a plugin, so the configuration is reloaded even if no file has changed.</param>
     /// <returns>Whether the client was replaced.</returns>
-    private async Task<bool> RenewAsync(ApiAccess former, bool needsCredentials, CancellationToken cancellationToken)
+    private async Task<bool> RenewAsync(ApiAccess previous, bool needsCredentials, CancellationToken cancellationToken)
     {
         Task renewal;
         lock (_gate)
         {
-            if (_access != former)
+            if (_access != previous)
                 return true;
             if (_renewal.IsCompleted)
             {
                 if (_renewedAt is { } last && _time.GetElapsedTime(last) < (needsCredentials ? RenewInterval : FailoverInterval))
                     return false;
                 _renewedAt = _time.GetTimestamp();
-                _renewal = ReloadAsync(former, needsCredentials);
+                _renewal = ReloadAsync(previous, needsCredentials);
             }
             renewal = _renewal;
         }
         await renewal.WaitAsync(cancellationToken);
-        return _access != former;
+        return _access != previous;
     }
 
-    private async Task ReloadAsync(ApiAccess former, bool needsCredentials)
+    private async Task ReloadAsync(ApiAccess previous, bool needsCredentials)
     {
         // A credential plugin may take minutes, and must not block the caller's thread.
         await using var reader = new EventLoop("kubeconfig", _ => { });
@@ -231,9 +231,9 @@ internal sealed class ApiConnection : IDisposable
             try
             {
                 // Watches may still use the previous client, so it is not disposed.
-                if (needsCredentials || former.IsOutdated)
-                    _access = ApiAccess.Read(_target, former.Server, _time);
-                else if (former.CanFailOver && await NextServerAsync(former.Server) is var next && !Equals(next, former.Server))
+                if (needsCredentials || previous.IsOutdated)
+                    _access = ApiAccess.Read(_target, previous.Server, _time);
+                else if (previous.CanFailOver && await NextServerAsync(previous.Server) is var next && !Equals(next, previous.Server))
                     _access = ApiAccess.Read(_target, next, _time);
                 return null;
             }
@@ -245,11 +245,11 @@ internal sealed class ApiConnection : IDisposable
     }
 
     /// <summary>The next server in round-robin order, which starts with the configured one.</summary>
-    private async Task<IPEndPoint?> NextServerAsync(IPEndPoint? former)
+    private async Task<IPEndPoint?> NextServerAsync(IPEndPoint? previous)
     {
-        if (_target.Servers is not { } known)
+        if (_target.Servers is not { } getServers)
             return null;
-        IPEndPoint?[] all = [null, .. await known(CancellationToken.None)];
-        return all[(Array.IndexOf(all, former) + 1) % all.Length];
+        IPEndPoint?[] all = [null, .. await getServers(CancellationToken.None)];
+        return all[(Array.IndexOf(all, previous) + 1) % all.Length];
     }
 }

@@ -24,15 +24,15 @@ public sealed record ApiServerAddress(string Host, string Port)
     /// <inheritdoc cref="Read()"/>
     public static ApiServerAddress? Read(string folder, Func<string, string?> environment)
     {
-        var (ownHost, ownPort) = (Key("host")?.Trim('[', ']'), Key("port"));
-        if (ownHost is not null && Uri.CheckHostName(ownHost) == UriHostNameType.Unknown)
-            throw new FormatException($"host '{ownHost}' in the ConfigMap fabric-api-server must be an IP address or a DNS name, without scheme and port");
-        if (ownPort is not null && !(ushort.TryParse(ownPort, out var number) && number > 0))
-            throw new FormatException($"port '{ownPort}' in the ConfigMap fabric-api-server must be a number from 1 to 65535");
-        var (host, port) = (ownHost ?? environment("KUBERNETES_SERVICE_HOST"), ownPort ?? environment("KUBERNETES_SERVICE_PORT"));
+        var (configuredHost, configuredPort) = (ReadKey("host")?.Trim('[', ']'), ReadKey("port"));
+        if (configuredHost is not null && Uri.CheckHostName(configuredHost) == UriHostNameType.Unknown)
+            throw new FormatException($"host '{configuredHost}' in the ConfigMap fabric-api-server must be an IP address or a DNS name, without scheme and port");
+        if (configuredPort is not null && !(ushort.TryParse(configuredPort, out var number) && number > 0))
+            throw new FormatException($"port '{configuredPort}' in the ConfigMap fabric-api-server must be a number from 1 to 65535");
+        var (host, port) = (configuredHost ?? environment("KUBERNETES_SERVICE_HOST"), configuredPort ?? environment("KUBERNETES_SERVICE_PORT"));
         return string.IsNullOrEmpty(host) || string.IsNullOrEmpty(port) ? null : new ApiServerAddress(host, port);
 
-        string? Key(string name) => Path.Combine(folder, name) is var file && File.Exists(file) && File.ReadAllText(file).Trim() is { Length: > 0 } text
+        string? ReadKey(string name) => Path.Combine(folder, name) is var file && File.Exists(file) && File.ReadAllText(file).Trim() is { Length: > 0 } text
             ? text : null;
     }
 }

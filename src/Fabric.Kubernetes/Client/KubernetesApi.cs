@@ -16,7 +16,7 @@ namespace Fabric.Kubernetes;
 public sealed class KubernetesApi : IKubernetesApi, IDisposable, IAsyncDisposable
 {
     /// <summary>Each request ends within this time, except watches. Each retry of a page has its own.</summary>
-    public static TimeSpan Deadline { get; } = TimeSpan.FromSeconds(10);
+    public static TimeSpan RequestTimeout { get; } = TimeSpan.FromSeconds(10);
 
     // The range of watch timeouts in seconds, as in the API server's default. Each watch picks a random one, so that they don't all reconnect at once.
     private const int MinWatchSeconds = 1800;
@@ -34,26 +34,26 @@ public sealed class KubernetesApi : IKubernetesApi, IDisposable, IAsyncDisposabl
 
     private readonly SharedApiConnections _connections;
     private readonly ApiConnection _connection;
-    private readonly RequestBudget _budget;
+    private readonly RequestRateLimiter _rateLimiter;
     private readonly WatchContinuity _continuity;
     private readonly TimeProvider _time;
     private readonly Func<double> _random;
 
-    private KubernetesApi(KubernetesTarget place, TimeProvider time, Func<double> draw)
+    private KubernetesApi(KubernetesTarget target, TimeProvider time, Func<double> random)
     {
-        (_connections, _time, _random) = (place.Connections ?? new(), time, draw);
-        _budget = new RequestBudget(RequestsPerSecond, Burst, time);
+        (_connections, _time, _random) = (target.Connections ?? new(), time, random);
+        _rateLimiter = new RequestRateLimiter(RequestsPerSecond, Burst, time);
         _continuity = new WatchContinuity(this);
-        _connection = _connections.Acquire(this, place, time, draw);
+        _connection = _connections.Acquire(this, target, time, random);
     }
 
-    /// <param name="draw">Returns a random number from 0 to 1. If null, the clock's last digits are used.</param>
+    /// <param name="random">Returns a random number from 0 to 1. If null, the clock's last digits are used.</param>
     /// <exception cref="KubernetesException">The configuration can't be used; the message says what is missing. Transient.</exception>
-    public static KubernetesApi Open(KubernetesTarget place, TimeProvider time, Func<double>? draw = null) =>
-        new(place, time, draw ?? (() => time.GetTimestamp() % 1_000 / 1_000.0));
+    public static KubernetesApi Open(KubernetesTarget target, TimeProvider time, Func<double>? random = null) =>
+        new(target, time, random ?? (() => time.GetTimestamp() % 1_000 / 1_000.0));
 
     /// <summary>The SHA-256 fingerprints of the cluster's certificate authorities. Empty if the system's are trusted.</summary>
-    public ImmutableArray<string> Authorities => _connection.Authorities;
+    public ImmutableArray<string> CaFingerprints => _connection.CaFingerprints;
 
     public Task<T> GetAsync<T>(ResourceKind<T> kind, string? ns, string name, CancellationToken cancellationToken)
         where T : class, IApiObject => CallAsync(new(HttpMethod.Get, kind.Path(ns, name)), kind, Read(kind), cancellationToken);
@@ -62,7 +62,7 @@ public sealed class KubernetesApi : IKubernetesApi, IDisposable, IAsyncDisposabl
         string? resourceVersion, CancellationToken cancellationToken)
         where T : class, IApiObject
     {
-        var path = Address(kind, query, [
+        var path = BuildListPath(kind, query, [
             ("limit", limit > 0 ? limit.ToString(CultureInfo.InvariantCulture) : null),
             ("continue", continueFrom),
             ("resourceVersion", resourceVersion),
@@ -79,7 +79,7 @@ public sealed class KubernetesApi : IKubernetesApi, IDisposable, IAsyncDisposabl
             }
             // Retry this page. Otherwise the caller would start again with the first page, and on a busy server a long list would never finish.
             catch (KubernetesException e) when (continueFrom is not null && retry <= MaxPageRetries
-                && e is { Fault: ApiFault.TooManyRequests } or { IsTransient: true, RetryAfter: not null, IsHeldBack: false })
+                && e is { Fault: ApiFault.TooManyRequests } or { IsTransient: true, RetryAfter: not null, IsSuppressed: false })
             {
                 await Task.Delay(e.RetryAfter ?? PageBackoff.Delay(retry), _time, cancellationToken);
             }
@@ -87,12 +87,12 @@ public sealed class KubernetesApi : IKubernetesApi, IDisposable, IAsyncDisposabl
 
         async Task<ObjectPage<T>> ReadPageAsync(Stream stream, CancellationToken token)
         {
-            using var answer = await JsonDocument.ParseAsync(stream, default, token);
-            var metadata = answer.RootElement.GetProperty("metadata");
-            var items = answer.RootElement.TryGetProperty("items", out var array) && array.ValueKind == JsonValueKind.Array
+            using var response = await JsonDocument.ParseAsync(stream, default, token);
+            var metadata = response.RootElement.GetProperty("metadata");
+            var items = response.RootElement.TryGetProperty("items", out var array) && array.ValueKind == JsonValueKind.Array
                 ? array.EnumerateArray().Select(item => item.Deserialize(kind.Json)!).ToImmutableArray()
                 : [];
-            var next = metadata.TryGetProperty("continue", out var more) ? more.GetString() : null;
+            var next = metadata.TryGetProperty("continue", out var continuation) ? continuation.GetString() : null;
             return new ObjectPage<T>(items, metadata.GetProperty("resourceVersion").GetString()!, string.IsNullOrEmpty(next) ? null : next)
             {
                 Remaining = metadata.TryGetProperty("remainingItemCount", out var count) && count.TryGetInt64(out var remaining) ? remaining : null,
@@ -100,13 +100,13 @@ public sealed class KubernetesApi : IKubernetesApi, IDisposable, IAsyncDisposabl
         }
     }
 
-    public Task<T> CreateAsync<T>(ResourceKind<T> kind, T made, CancellationToken cancellationToken)
-        where T : class, IApiObject => CallAsync(new(HttpMethod.Post, kind.Path(made.Metadata.Namespace), Body(kind, made)), kind, Read(kind),
+    public Task<T> CreateAsync<T>(ResourceKind<T> kind, T newObject, CancellationToken cancellationToken)
+        where T : class, IApiObject => CallAsync(new(HttpMethod.Post, kind.Path(newObject.Metadata.Namespace), Body(kind, newObject)), kind, Read(kind),
             cancellationToken);
 
-    public Task<T> ReplaceAsync<T>(ResourceKind<T> kind, T changed, string? subresource, CancellationToken cancellationToken)
+    public Task<T> ReplaceAsync<T>(ResourceKind<T> kind, T updated, string? subresource, CancellationToken cancellationToken)
         where T : class, IApiObject => CallAsync(new(HttpMethod.Put,
-            kind.Path(changed.Metadata.Namespace, changed.Metadata.Name, subresource), Body(kind, changed)), kind, Read(kind), cancellationToken);
+            kind.Path(updated.Metadata.Namespace, updated.Metadata.Name, subresource), Body(kind, updated)), kind, Read(kind), cancellationToken);
 
     public Task<T> PatchAsync<T>(ResourceKind<T> kind, string? ns, string name, ApiPatch patch, string? subresource,
         CancellationToken cancellationToken)
@@ -123,7 +123,7 @@ public sealed class KubernetesApi : IKubernetesApi, IDisposable, IAsyncDisposabl
         where T : class, IApiObject
     {
         var body = Content(
-            JsonSerializer.SerializeToUtf8Bytes(new Deletion("v1", "DeleteOptions", preconditions), KubernetesJson.Default.Deletion),
+            JsonSerializer.SerializeToUtf8Bytes(new DeleteOptionsBody("v1", "DeleteOptions", preconditions), KubernetesJson.Default.DeleteOptionsBody),
             "application/json");
         try
         {
@@ -135,15 +135,15 @@ public sealed class KubernetesApi : IKubernetesApi, IDisposable, IAsyncDisposabl
         }
     }
 
-    public async IAsyncEnumerable<WatchEvent<T>> WatchAsync<T>(ResourceKind<T> kind, ObjectQuery query, string resourceVersion, Action? accepted,
+    public async IAsyncEnumerable<WatchEvent<T>> WatchAsync<T>(ResourceKind<T> kind, ObjectQuery query, string resourceVersion, Action? onAccepted,
         [EnumeratorCancellation] CancellationToken cancellationToken)
         where T : class, IApiObject
     {
         await _continuity.CheckAsync(kind, query, resourceVersion, cancellationToken);
-        await _budget.TakeAsync(cancellationToken);
-        var (began, last) = (_time.GetTimestamp(), resourceVersion);
+        await _rateLimiter.WaitAsync(cancellationToken);
+        var (startedAt, lastVersion) = (_time.GetTimestamp(), resourceVersion);
         var seconds = MinWatchSeconds + (int)(_random() * (MaxWatchSeconds - MinWatchSeconds));
-        var path = Address(kind, query, [
+        var path = BuildListPath(kind, query, [
             ("watch", "true"), ("allowWatchBookmarks", "true"), ("resourceVersion", resourceVersion),
             ("timeoutSeconds", seconds.ToString(CultureInfo.InvariantCulture)),
         ]);
@@ -151,10 +151,10 @@ public sealed class KubernetesApi : IKubernetesApi, IDisposable, IAsyncDisposabl
         // TCP keep-alive detects a dead host much sooner than this timeout.
         using var timeoutSource = CancellationTokenSource.CreateLinkedTokenSource(_connection.FailedOver);
         await using var idleTimer = _time.CreateTimer(_ => timeoutSource.Cancel(), null, WatchIdleTimeout, Timeout.InfiniteTimeSpan);
-        using var both = CancellationTokenSource.CreateLinkedTokenSource(timeoutSource.Token, cancellationToken);
-        using var answer = await _connection.SendAsync(new(HttpMethod.Get, path) { Name = request, Query = query, IsCached = true }, cancellationToken);
-        accepted?.Invoke();
-        await using var lines = LineReader.Read(await answer.Content.ReadAsStreamAsync(cancellationToken), both.Token).GetAsyncEnumerator(both.Token);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(timeoutSource.Token, cancellationToken);
+        using var response = await _connection.SendAsync(new(HttpMethod.Get, path) { Name = request, Query = query, IsCached = true }, cancellationToken);
+        onAccepted?.Invoke();
+        await using var lines = LineReader.Read(await response.Content.ReadAsStreamAsync(cancellationToken), linked.Token).GetAsyncEnumerator(linked.Token);
         while (true)
         {
             WatchEvent<T> e;
@@ -173,12 +173,12 @@ public sealed class KubernetesApi : IKubernetesApi, IDisposable, IAsyncDisposabl
             {
                 throw new KubernetesException(request, ApiFault.Unreachable, $"the watch was interrupted: {x.Message}", hadNoEffect: true, null, x);
             }
-            last = e.Version ?? last;
+            lastVersion = e.Version ?? lastVersion;
             yield return e;
         }
         // A watch that ended on schedule was not interrupted.
-        if (Math.Abs(_time.GetElapsedTime(began).TotalSeconds - seconds) < 2)
-            _continuity.Confirm(kind, last);
+        if (Math.Abs(_time.GetElapsedTime(startedAt).TotalSeconds - seconds) < 2)
+            _continuity.Confirm(kind, lastVersion);
     }
 
     public void Dispose() => _connections.Release(this, _connection);
@@ -189,21 +189,21 @@ public sealed class KubernetesApi : IKubernetesApi, IDisposable, IAsyncDisposabl
         return ValueTask.CompletedTask;
     }
 
-    private async Task<TAnswer> CallAsync<TAnswer>(ApiCall call, ResourceKind kind,
-        Func<Stream, CancellationToken, Task<TAnswer>> read, CancellationToken cancellationToken)
+    private async Task<TResult> CallAsync<TResult>(ApiCall call, ResourceKind kind,
+        Func<Stream, CancellationToken, Task<TResult>> read, CancellationToken cancellationToken)
     {
         var (method, request) = (call.Method, call.Name);
-        using var timeoutSource = new CancellationTokenSource(Deadline, _time);
-        using var both = CancellationTokenSource.CreateLinkedTokenSource(timeoutSource.Token, cancellationToken);
+        using var timeoutSource = new CancellationTokenSource(RequestTimeout, _time);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(timeoutSource.Token, cancellationToken);
         try
         {
-            await _budget.TakeAsync(both.Token);
-            using var answer = await _connection.SendAsync(call, both.Token);
-            return await read(await answer.Content.ReadAsStreamAsync(both.Token), both.Token);
+            await _rateLimiter.WaitAsync(linked.Token);
+            using var response = await _connection.SendAsync(call, linked.Token);
+            return await read(await response.Content.ReadAsStreamAsync(linked.Token), linked.Token);
         }
         catch (OperationCanceledException) when (timeoutSource.IsCancellationRequested && !cancellationToken.IsCancellationRequested)
         {
-            throw new KubernetesException(request, ApiFault.Timeout, $"no answer within {Deadline.TotalSeconds:0} s", method == HttpMethod.Get);
+            throw new KubernetesException(request, ApiFault.Timeout, $"no answer within {RequestTimeout.TotalSeconds:0} s", method == HttpMethod.Get);
         }
         catch (Exception e) when (e is IOException or HttpRequestException or JsonException or InvalidOperationException or KeyNotFoundException)
         {
@@ -216,8 +216,8 @@ public sealed class KubernetesApi : IKubernetesApi, IDisposable, IAsyncDisposabl
         where T : class, IApiObject => async (stream, token) =>
         {
             // Avoid DeserializeAsync: Native AOT would compile its state machine for every type of every JSON context.
-            using var answer = await JsonDocument.ParseAsync(stream, default, token);
-            return answer.Deserialize(kind.Json) ?? throw new JsonException("the object is null");
+            using var response = await JsonDocument.ParseAsync(stream, default, token);
+            return response.Deserialize(kind.Json) ?? throw new JsonException("the object is null");
         };
 
     /// <summary>Serializes the object, and adds the required kind and apiVersion.</summary>
@@ -237,10 +237,10 @@ public sealed class KubernetesApi : IKubernetesApi, IDisposable, IAsyncDisposabl
         return content;
     };
 
-    private static string Address(ResourceKind kind, ObjectQuery query, (string Name, string? Value)[] more)
+    private static string BuildListPath(ResourceKind kind, ObjectQuery query, (string Name, string? Value)[] extra)
     {
-        (string Name, string? Value)[] all = [("labelSelector", query.LabelSelector), ("fieldSelector", query.FieldSelector), .. more];
-        var given = all.Where(p => p.Value is not null).Select(p => $"{p.Name}={Uri.EscapeDataString(p.Value!)}");
-        return $"{kind.Path(query.Namespace)}?{string.Join('&', given)}";
+        (string Name, string? Value)[] all = [("labelSelector", query.LabelSelector), ("fieldSelector", query.FieldSelector), .. extra];
+        var parameters = all.Where(p => p.Value is not null).Select(p => $"{p.Name}={Uri.EscapeDataString(p.Value!)}");
+        return $"{kind.Path(query.Namespace)}?{string.Join('&', parameters)}";
     }
 }

@@ -22,7 +22,7 @@ internal sealed class RequestBackoff(TimeProvider time, Func<double> jitter)
     private static readonly Backoff Delays = new(TimeSpan.FromSeconds(0.25), TimeSpan.FromSeconds(2.5));
 
     private readonly Lock _gate = new();
-    private readonly long _began = time.GetTimestamp();
+    private readonly long _createdAt = time.GetTimestamp();
     private readonly HashSet<string> _failed = [];
     private readonly HashSet<string> _probed = [];
     private readonly Dictionary<string, (TimeSpan Until, KubernetesException Cause)> _throttled = [];
@@ -31,7 +31,7 @@ internal sealed class RequestBackoff(TimeProvider time, Func<double> jitter)
     private int _failures;
     private int _probes;
 
-    private TimeSpan Now => time.GetElapsedTime(_began);
+    private TimeSpan Now => time.GetElapsedTime(_createdAt);
 
     /// <returns>How long to wait before sending: the rest of a short Retry-After.</returns>
     /// <exception cref="KubernetesException">The request is suppressed. The exception repeats the server's last failure.</exception>
@@ -44,13 +44,13 @@ internal sealed class RequestBackoff(TimeProvider time, Func<double> jitter)
             var (key, now) = (call.Key, Now);
             var wait = _throttled.TryGetValue(key, out var throttle) && throttle.Until > now ? throttle.Until - now : TimeSpan.Zero;
             if (wait > PollInterval)
-                throw HeldBack(call, throttle.Cause, wait);
+                throw Suppressed(call, throttle.Cause, wait);
             if (_outage is null || _failed.Count < MaxKeys && !_failed.Contains(key))
                 return wait;
             // Requests take turns as the probe. Otherwise the most frequent one, which may fail for its own reason, could prolong the backoff forever.
             var hasProbed = _probed.Contains(key);
             if (now < (hasProbed ? _nextProbe + PollInterval : _nextProbe))
-                throw HeldBack(call, _outage, PollInterval);
+                throw Suppressed(call, _outage, PollInterval);
             if (hasProbed)
                 _probed.Clear();
             _probed.Add(key);
@@ -89,8 +89,8 @@ internal sealed class RequestBackoff(TimeProvider time, Func<double> jitter)
         }
     }
 
-    private static KubernetesException HeldBack(ApiCall call, KubernetesException cause, TimeSpan retryAfter) =>
-        new(call.Name, cause.Fault, cause.Reason, hadNoEffect: true, retryAfter) { IsHeldBack = true };
+    private static KubernetesException Suppressed(ApiCall call, KubernetesException cause, TimeSpan retryAfter) =>
+        new(call.Name, cause.Fault, cause.Reason, hadNoEffect: true, retryAfter) { IsSuppressed = true };
 
     private void ScheduleProbe() => _nextProbe = Now + Delays.Delay(++_probes) * (1 + jitter());
 }

@@ -7,13 +7,13 @@ public sealed class SharedApiConnections
     private readonly Lock _gate = new();
     private readonly List<(KubernetesApi Client, KubernetesTarget Place, ApiConnection Connection)> _users = [];
 
-    internal ApiConnection Acquire(KubernetesApi client, KubernetesTarget place, TimeProvider time, Func<double> jitter)
+    internal ApiConnection Acquire(KubernetesApi client, KubernetesTarget target, TimeProvider time, Func<double> jitter)
     {
         lock (_gate)
         {
-            var connection = _users.Find(user => (user.Place.Kubeconfig, user.Place.Context) == (place.Kubeconfig, place.Context)).Connection
-                ?? new ApiConnection(place, time, jitter);
-            _users.Add((client, place, connection));
+            var connection = _users.Find(user => (user.Place.Kubeconfig, user.Place.Context) == (target.Kubeconfig, target.Context)).Connection
+                ?? new ApiConnection(target, time, jitter);
+            _users.Add((client, target, connection));
             return connection;
         }
     }

@@ -11,13 +11,13 @@ namespace Fabric.Kubernetes;
 internal sealed class WatchContinuity(IKubernetesReader api)
 {
     private readonly Lock _gate = new();
-    private readonly Dictionary<string, string> _current = [];
+    private readonly Dictionary<string, string> _confirmedVersions = [];
 
     /// <summary>Lets the kind's next watch skip the check, because the server has just confirmed this version.</summary>
     public void Confirm(ResourceKind kind, string version)
     {
         lock (_gate)
-            _current[kind.ToString()] = version;
+            _confirmedVersions[kind.ToString()] = version;
     }
 
     /// <exception cref="KubernetesException">With <see cref="ApiFault.Expired"/>: list again.</exception>
@@ -36,18 +36,18 @@ internal sealed class WatchContinuity(IKubernetesReader api)
         {
             throw new KubernetesException($"WATCH {kind}", ApiFault.Expired, e.Reason, hadNoEffect: true, null, e);
         }
-        if (Number(current) < Number(version))
+        if (ParseVersion(current) < ParseVersion(version))
         {
             throw new KubernetesException($"WATCH {kind}", ApiFault.Expired,
                 $"the resource version went back from {version} to {current}, as after a restore of etcd", hadNoEffect: true);
         }
     }
 
-    private static long? Number(string version) => long.TryParse(version, NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number : null;
+    private static long? ParseVersion(string version) => long.TryParse(version, NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number : null;
 
     private string? TakeConfirmed(ResourceKind kind)
     {
         lock (_gate)
-            return _current.Remove(kind.ToString(), out var version) ? version : null;
+            return _confirmedVersions.Remove(kind.ToString(), out var version) ? version : null;
     }
 }

@@ -35,12 +35,12 @@ internal static class CredentialPlugin
             JsonSerializer.Serialize(new ExecCredential(version, "ExecCredential", spec), KubernetesJson.Default.ExecCredential);
         try
         {
-            var answer = JsonSerializer.Deserialize(OutputOf(start), KubernetesJson.Default.ExecCredential);
-            if (answer?.ApiVersion != version)
-                throw Failure(command, $"answered with apiVersion '{answer?.ApiVersion}', but the kubeconfig says '{version}'");
-            if (answer.Status is not ({ Token.Length: > 0 } or { ClientCertificateData.Length: > 0 }))
+            var credential = JsonSerializer.Deserialize(RunAndReadOutput(start), KubernetesJson.Default.ExecCredential);
+            if (credential?.ApiVersion != version)
+                throw Failure(command, $"answered with apiVersion '{credential?.ApiVersion}', but the kubeconfig says '{version}'");
+            if (credential.Status is not ({ Token.Length: > 0 } or { ClientCertificateData.Length: > 0 }))
                 throw Failure(command, "returned neither a token nor a certificate");
-            var (token, certificate, key, expiry) = answer.Status;
+            var (token, certificate, key, expiry) = credential.Status;
             return new(token is "" ? null : token, certificate is "" ? null : certificate, key is "" ? null : key, expiry);
         }
         catch (Win32Exception e)
@@ -53,7 +53,7 @@ internal static class CredentialPlugin
         }
     }
 
-    private static ReadOnlySpan<byte> OutputOf(ProcessStartInfo start)
+    private static ReadOnlySpan<byte> RunAndReadOutput(ProcessStartInfo start)
     {
         using var process = Process.Start(start)!;
         try
@@ -79,9 +79,9 @@ internal static class CredentialPlugin
         cluster.Text("server"),
         cluster.Text("tls-server-name"),
         cluster.Flag("insecure-skip-tls-verify"),
-        KubeconfigContext.Pem(cluster, "certificate-authority") is { } pem ? Convert.ToBase64String(Encoding.UTF8.GetBytes(pem)) : null,
+        KubeconfigContext.ReadPem(cluster, "certificate-authority") is { } pem ? Convert.ToBase64String(Encoding.UTF8.GetBytes(pem)) : null,
         cluster.Text("proxy-url"),
-        cluster.Named("extensions", "client.authentication.k8s.io/exec")?.Json("extension"));
+        cluster.FindEntry("extensions", "client.authentication.k8s.io/exec")?.Json("extension"));
 
     private static KubeConfigException Failure(string command, string problem) => new($"the credential plugin {command} {problem}");
 }

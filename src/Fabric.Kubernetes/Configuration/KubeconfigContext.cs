@@ -27,8 +27,8 @@ internal sealed class KubeconfigContext
         _cluster = Entry("cluster", context.Text("cluster") ?? throw new FormatException($"context '{name}' names no cluster"));
         _user = context.Text("user") is { } user ? Entry("user", user) : new KubeconfigSection([], "");
 
-        KubeconfigSection Entry(string kind, string wanted) =>
-            root.Named($"{kind}s", wanted)?.Section(kind) ?? throw new FormatException($"it has no {kind} '{wanted}'; see kubectl config get-{kind}s");
+        KubeconfigSection Entry(string kind, string entryName) =>
+            root.FindEntry($"{kind}s", entryName)?.Section(kind) ?? throw new FormatException($"it has no {kind} '{entryName}'; see kubectl config get-{kind}s");
     }
 
     /// <summary>The files that it refers to, except the token's, which <see cref="TokenFile"/> reloads.</summary>
@@ -40,7 +40,7 @@ internal sealed class KubeconfigContext
     {
         var client = ServerConfiguration();
         (client.AccessToken, client.Username, client.Password) = (_user.Text("token"), _user.Text("username"), _user.Text("password"));
-        var (certificate, key) = (Pem(_user, "client-certificate"), Pem(_user, "client-key"));
+        var (certificate, key) = (ReadPem(_user, "client-certificate"), ReadPem(_user, "client-key"));
         DateTimeOffset? expiry = null;
         if (_user.Section("auth-provider") is { IsEmpty: false } provider)
             UseAuthProvider(client, provider);
@@ -62,7 +62,7 @@ internal sealed class KubeconfigContext
     }
 
     /// <summary>The text of the file that a field names, or of its inline form <c>KEY-data</c>.</summary>
-    public static string? Pem(KubeconfigSection section, string key) => section.FilePath(key) is { } file ? YamlInput.ReadFile(file)
+    public static string? ReadPem(KubeconfigSection section, string key) => section.FilePath(key) is { } file ? YamlInput.ReadFile(file)
         : section.Text($"{key}-data") is { } data ? Encoding.UTF8.GetString(Convert.FromBase64String(data)) : null;
 
     private KubernetesClientConfiguration ServerConfiguration()

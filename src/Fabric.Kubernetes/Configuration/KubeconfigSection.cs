@@ -22,7 +22,7 @@ internal sealed class KubeconfigSection(YamlMappingNode node, string folder)
     {
         null or "false" => false,
         "true" => true,
-        _ => throw YamlJson.At(_fields[key], $"{key} must be true or false"),
+        _ => throw YamlJson.ErrorAt(_fields[key], $"{key} must be true or false"),
     };
 
     public JsonElement? Json(string key) => Field(key) is { } value ? YamlJson.Convert(value) : null;
@@ -35,16 +35,16 @@ internal sealed class KubeconfigSection(YamlMappingNode node, string folder)
     public IEnumerable<KubeconfigSection> Sections(string key) => Items(key).Select(item => SectionOf(item, $"each entry of {key}"));
 
     /// <summary>Finds a list entry by name. Falls back to a case-insensitive match.</summary>
-    public KubeconfigSection? Named(string key, string name) => Sections(key).FirstOrDefault(entry => entry.Text("name") == name)
+    public KubeconfigSection? FindEntry(string key, string name) => Sections(key).FirstOrDefault(entry => entry.Text("name") == name)
         ?? Sections(key).FirstOrDefault(entry => name.Equals(entry.Text("name"), StringComparison.OrdinalIgnoreCase));
 
-    private static string TextOf(YamlNode value, string name) => (value as YamlScalarNode)?.Value ?? throw YamlJson.At(value, $"{name} must be a string");
+    private static string TextOf(YamlNode value, string name) => (value as YamlScalarNode)?.Value ?? throw YamlJson.ErrorAt(value, $"{name} must be a string");
 
     private YamlNode? Field(string key) => _fields.TryGetValue(key, out var value) && !YamlJson.IsNull(value) ? value : null;
 
     private IList<YamlNode> Items(string key) =>
-        Field(key) is not { } value ? [] : (value as YamlSequenceNode)?.Children ?? throw YamlJson.At(value, $"{key} must be a list");
+        Field(key) is not { } value ? [] : (value as YamlSequenceNode)?.Children ?? throw YamlJson.ErrorAt(value, $"{key} must be a list");
 
     private KubeconfigSection SectionOf(YamlNode value, string name) =>
-        new(value as YamlMappingNode ?? throw YamlJson.At(value, $"{name} must be a mapping"), folder);
+        new(value as YamlMappingNode ?? throw YamlJson.ErrorAt(value, $"{name} must be a mapping"), folder);
 }

@@ -29,38 +29,38 @@ internal sealed record KubernetesConfiguration(KubernetesClientConfiguration Cli
     public ImmutableArray<(string Name, string Value)> Headers { get; init; } = [];
 
     /// <exception cref="KubernetesException">The configuration is missing or invalid.</exception>
-    public static KubernetesConfiguration Read(KubernetesTarget place, TimeProvider time)
+    public static KubernetesConfiguration Read(KubernetesTarget target, TimeProvider time)
     {
         try
         {
-            return place.Kubeconfig is { } file ? new KubeconfigContext(file, place.Context).Resolve(time) : new(InCluster(ServiceAccount, time));
+            return target.Kubeconfig is { } file ? new KubeconfigContext(file, target.Context).Resolve(time) : new(InCluster(ServiceAccount, time));
         }
         catch (Exception e) when (e is KubeConfigException or IOException or UnauthorizedAccessException or CryptographicException or FormatException
             or ArgumentException)
         {
-            throw Unusable(place, e);
+            throw Unusable(target, e);
         }
     }
 
     /// <summary>A digest of all files of the configuration, for detecting changes.</summary>
     /// <exception cref="KubernetesException">It can't be read.</exception>
-    public static string Digest(KubernetesTarget place)
+    public static string Digest(KubernetesTarget target)
     {
         try
         {
-            using var all = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
-            foreach (var file in place.Kubeconfig is { } kubeconfig ? [kubeconfig, .. new KubeconfigContext(kubeconfig, place.Context).Files] : FilesInPod)
-                all.AppendData(SHA256.HashData(File.Exists(file) ? File.ReadAllBytes(file) : []));
-            return Convert.ToHexString(all.GetHashAndReset());
+            using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
+            foreach (var file in target.Kubeconfig is { } kubeconfig ? [kubeconfig, .. new KubeconfigContext(kubeconfig, target.Context).Files] : FilesInPod)
+                hash.AppendData(SHA256.HashData(File.Exists(file) ? File.ReadAllBytes(file) : []));
+            return Convert.ToHexString(hash.GetHashAndReset());
         }
         catch (Exception e) when (e is FormatException or IOException or UnauthorizedAccessException)
         {
-            throw Unusable(place, e);
+            throw Unusable(target, e);
         }
     }
 
-    private static KubernetesException Unusable(KubernetesTarget place, Exception e) => new("open the Kubernetes API", ApiFault.Unreachable,
-        $"{place.Kubeconfig ?? ServiceAccount} can't be used: {e.Message}", hadNoEffect: true, null, e);
+    private static KubernetesException Unusable(KubernetesTarget target, Exception e) => new("open the Kubernetes API", ApiFault.Unreachable,
+        $"{target.Kubeconfig ?? ServiceAccount} can't be used: {e.Message}", hadNoEffect: true, null, e);
 
     private static KubernetesClientConfiguration InCluster(string folder, TimeProvider time)
     {

@@ -9,21 +9,21 @@ internal sealed class TokenFile(string path, TimeProvider time) : ITokenProvider
 {
     private static readonly TimeSpan CacheDuration = TimeSpan.FromSeconds(30);
 
-    private volatile Reading? _last;
+    private volatile CachedToken? _last;
 
     public string Path => path;
 
     public async Task<AuthenticationHeaderValue> GetAuthenticationHeaderAsync(CancellationToken cancellationToken)
     {
-        if (_last is { } last && time.GetElapsedTime(last.At) < CacheDuration)
+        if (_last is { } last && time.GetElapsedTime(last.ReadAt) < CacheDuration)
             return last.Header;
         var token = (await File.ReadAllTextAsync(path, cancellationToken)).Trim();
         if (token.Length == 0)
             throw new InvalidDataException($"the token file {path} is empty");
-        var cached = new Reading(new AuthenticationHeaderValue("Bearer", token), time.GetTimestamp());
+        var cached = new CachedToken(new AuthenticationHeaderValue("Bearer", token), time.GetTimestamp());
         _last = cached;
         return cached.Header;
     }
 
-    private sealed record Reading(AuthenticationHeaderValue Header, long At);
+    private sealed record CachedToken(AuthenticationHeaderValue Header, long ReadAt);
 }

@@ -17,13 +17,13 @@ public sealed class ClusterCidrDetector(IKubernetesReader api)
     private const int SampledNodes = 5;
 
     /// <summary>Proposes a value for an option, or null if the source has none. The first value wins.</summary>
-    private delegate void Add(string option, string? value, string source);
+    private delegate void AddCandidate(string option, string? value, string source);
 
     /// <summary>The options that take <see cref="Auto"/>.</summary>
     public static ImmutableArray<string> Options { get; } = [ClusterCidr, ServiceCidr, PodCidrSource];
 
     /// <summary>What to set an option to that could not be detected.</summary>
-    public static string ValueFor(string option) => option switch
+    public static string HintFor(string option) => option switch
     {
         ClusterCidr => "kube-controller-manager's --cluster-cidr, or to an unused CIDR if that assigns no pod CIDRs",
         ServiceCidr => "kube-apiserver's --service-cluster-ip-range",
@@ -38,7 +38,7 @@ public sealed class ClusterCidrDetector(IKubernetesReader api)
         if (await ServiceCidrsAsync(cancellationToken) is { Length: > 0 } ranges)
             found[ServiceCidr] = new DetectedOption(string.Join(',', ranges), "the ServiceCIDR objects");
         // The flags of running components take precedence over stored configuration.
-        foreach (var read in (Func<Add, CancellationToken, Task>[])[ReadPodsAsync, ReadK3sAsync, ReadKubeadmAsync, ReadKubeProxyAsync])
+        foreach (var read in (Func<AddCandidate, CancellationToken, Task>[])[ReadPodsAsync, ReadK3sAsync, ReadKubeadmAsync, ReadKubeProxyAsync])
         {
             if (found.Count < Options.Length)
                 await read((name, value, source) => _ = value is { Length: > 0 } && found.TryAdd(name, new DetectedOption(value, source)), cancellationToken);
@@ -46,7 +46,7 @@ public sealed class ClusterCidrDetector(IKubernetesReader api)
         return found.ToImmutableSortedDictionary(StringComparer.Ordinal);
     }
 
-    private static void AddPodCidrs(Add add, string? cidrs, bool isAllocated, string source)
+    private static void AddPodCidrs(AddCandidate add, string? cidrs, bool isAllocated, string source)
     {
         add(PodCidrSource, isAllocated ? "kubernetes" : "fabric", source);
         add(ClusterCidr, cidrs, source);
@@ -54,39 +54,39 @@ public sealed class ClusterCidrDetector(IKubernetesReader api)
             add(ClusterCidr, "10.244.0.0/16", $"the default, because {source} has none");
     }
 
-    private async Task ReadPodsAsync(Add add, CancellationToken cancellationToken)
+    private async Task ReadPodsAsync(AddCandidate add, CancellationToken cancellationToken)
     {
-        if (await ComponentAsync("kube-controller-manager", cancellationToken) is not { } manager)
+        if (await FindComponentAsync("kube-controller-manager", cancellationToken) is not { } manager)
             return;
-        AddPodCidrs(add, manager[ClusterCidr], manager.IsOn("allocate-node-cidrs"), manager.Source);
-        if (await ComponentAsync("kube-apiserver", cancellationToken) is { } server)
+        AddPodCidrs(add, manager[ClusterCidr], manager.IsEnabled("allocate-node-cidrs"), manager.Source);
+        if (await FindComponentAsync("kube-apiserver", cancellationToken) is { } server)
             add(ServiceCidr, server["service-cluster-ip-range"], server.Source);
     }
 
-    private async Task ReadK3sAsync(Add add, CancellationToken cancellationToken)
+    private async Task ReadK3sAsync(AddCandidate add, CancellationToken cancellationToken)
     {
         var nodes = await ListAsync(NodeObject.Resource, new ObjectQuery(LabelSelector: "node-role.kubernetes.io/control-plane"), cancellationToken);
-        if (nodes.Select(node => (Node: node, Flags: ComponentFlags.OfK3sServer(node))).FirstOrDefault(n => n.Flags is not null) is not ({ } first, { } k3s))
+        if (nodes.Select(node => (Node: node, Flags: ComponentFlags.FromK3sServer(node))).FirstOrDefault(n => n.Flags is not null) is not ({ } first, { } k3s))
             return;
         // k3s takes its defaults from the family of the server's first address.
-        var isV6 = first.AddressesOfNode() is [{ IsV6: true }, ..];
+        var isV6 = first.IpAddresses() is [{ IsV6: true }, ..];
         AddPodCidrs(add, k3s[ClusterCidr] ?? (isV6 ? "fd00:42::/56" : "10.42.0.0/16"), isAllocated: true, k3s.Source);
         add(ServiceCidr, k3s[ServiceCidr] ?? (isV6 ? "fd00:43::/112" : "10.43.0.0/16"), k3s.Source);
     }
 
     /// <summary>Hosted control planes such as Kamaji's have kubeadm's configuration, but no pods in the cluster.</summary>
-    private async Task ReadKubeadmAsync(Add add, CancellationToken cancellationToken)
+    private async Task ReadKubeadmAsync(AddCandidate add, CancellationToken cancellationToken)
     {
         if (await ComponentConfiguration.ReadAsync(api, "kubeadm-config", "ClusterConfiguration", cancellationToken) is not { } kubeadm)
             return;
         // kubeadm derives both flags from podSubnet, and extraArgs overrides them.
         var subnet = kubeadm.Text("networking", "podSubnet");
-        var isAllocated = kubeadm.ExtraArgument("controllerManager", "allocate-node-cidrs") is { } given ? given is "true" or "True" or "1" : subnet is not null;
+        var isAllocated = kubeadm.ExtraArgument("controllerManager", "allocate-node-cidrs") is { } flag ? flag is "true" or "True" or "1" : subnet is not null;
         AddPodCidrs(add, kubeadm.ExtraArgument("controllerManager", ClusterCidr) ?? subnet, isAllocated, kubeadm.Source);
         add(ServiceCidr, kubeadm.ExtraArgument("apiServer", "service-cluster-ip-range") ?? kubeadm.Text("networking", "serviceSubnet"), kubeadm.Source);
     }
 
-    private async Task ReadKubeProxyAsync(Add add, CancellationToken cancellationToken)
+    private async Task ReadKubeProxyAsync(AddCandidate add, CancellationToken cancellationToken)
     {
         var proxy = await ComponentConfiguration.ReadAsync(api, "kube-proxy", "config.conf", cancellationToken)
             ?? await ComponentConfiguration.ReadAsync(api, "kube-proxy-config", "config", cancellationToken);
@@ -111,7 +111,7 @@ public sealed class ClusterCidrDetector(IKubernetesReader api)
     }
 
     /// <summary>kubeadm, kind and RKE2 label their static pods with <c>component</c>, Talos and kOps with <c>k8s-app</c>.</summary>
-    private async Task<ComponentFlags?> ComponentAsync(string name, CancellationToken cancellationToken)
+    private async Task<ComponentFlags?> FindComponentAsync(string name, CancellationToken cancellationToken)
     {
         foreach (var label in (string[])["component", "k8s-app"])
         {

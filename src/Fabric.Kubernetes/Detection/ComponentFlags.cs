@@ -4,7 +4,7 @@ namespace Fabric.Kubernetes;
 
 /// <summary>The command line of a control plane component.</summary>
 /// <param name="source">The source object, for messages.</param>
-internal sealed class ComponentFlags(string source, IReadOnlyList<string> words)
+internal sealed class ComponentFlags(string source, IReadOnlyList<string> arguments)
 {
     public string Source { get; } = source;
 
@@ -16,13 +16,13 @@ internal sealed class ComponentFlags(string source, IReadOnlyList<string> words)
     ]);
 
     /// <returns>Null unless the node runs a k3s server, which publishes its arguments and its configuration file in an annotation.</returns>
-    public static ComponentFlags? OfK3sServer(NodeObject node)
+    public static ComponentFlags? FromK3sServer(NodeObject node)
     {
         try
         {
             return node.Metadata.Annotations?.GetValueOrDefault("k3s.io/node-args") is { } text
-                && JsonSerializer.Deserialize(text, DetectionJson.Default.StringArray) is ["server", ..] words
-                ? new ComponentFlags($"the k3s server on Node {node.Metadata.Name}", [.. words.OfType<string>()])
+                && JsonSerializer.Deserialize(text, DetectionJson.Default.StringArray) is ["server", ..] arguments
+                ? new ComponentFlags($"the k3s server on Node {node.Metadata.Name}", [.. arguments.OfType<string>()])
                 : null;
         }
         catch (JsonException)
@@ -36,18 +36,18 @@ internal sealed class ComponentFlags(string source, IReadOnlyList<string> words)
     {
         get
         {
-            var values = string.Join(',', words.Select(ValueAt).Where(text => text is { Length: > 0 }));
+            var values = string.Join(',', arguments.Select(ValueAt).Where(text => text is { Length: > 0 }));
             return values.Length > 0 ? values : null;
 
-            string? ValueAt(string word, int index)
+            string? ValueAt(string arg, int index)
             {
-                if (word.StartsWith($"--{name}=", StringComparison.Ordinal))
-                    return word[(name.Length + 3)..];
-                return word == $"--{name}" ? words.ElementAtOrDefault(index + 1) : null;
+                if (arg.StartsWith($"--{name}=", StringComparison.Ordinal))
+                    return arg[(name.Length + 3)..];
+                return arg == $"--{name}" ? arguments.ElementAtOrDefault(index + 1) : null;
             }
         }
     }
 
     /// <summary>A boolean flag takes its value only after an equals sign, and is true without one.</summary>
-    public bool IsOn(string name) => words.LastOrDefault(word => word.Split('=')[0] == $"--{name}")?.Split('=') is [_] or [_, "true" or "True" or "1"];
+    public bool IsEnabled(string name) => arguments.LastOrDefault(arg => arg.Split('=')[0] == $"--{name}")?.Split('=') is [_] or [_, "true" or "True" or "1"];
 }

@@ -15,6 +15,6 @@ public sealed record LeaseObject(ObjectMeta Metadata, LeaseSpec? Spec = null) : 
 public sealed record LeaseSpec(
     string? HolderIdentity = null,
     int? LeaseDurationSeconds = null,
-    [property: JsonConverter(typeof(MicroTime))] DateTimeOffset? AcquireTime = null,
-    [property: JsonConverter(typeof(MicroTime))] DateTimeOffset? RenewTime = null,
+    [property: JsonConverter(typeof(MicroTimeConverter))] DateTimeOffset? AcquireTime = null,
+    [property: JsonConverter(typeof(MicroTimeConverter))] DateTimeOffset? RenewTime = null,
     int? LeaseTransitions = null);

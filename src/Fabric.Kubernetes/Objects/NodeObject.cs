@@ -11,7 +11,7 @@ public sealed record NodeObject(ObjectMeta Metadata, NodeSpec? Spec = null, Node
         new("", "v1", "Node", "nodes", IsNamespaced: false, KubernetesJson.Default.NodeObject);
 
     /// <summary>The node's InternalIP and ExternalIP addresses.</summary>
-    public ImmutableArray<IpAddress> AddressesOfNode() =>
+    public ImmutableArray<IpAddress> IpAddresses() =>
     [
         .. (Status?.Addresses ?? []).Where(a => a.Type is "InternalIP" or "ExternalIP")
             .Select(a => IpAddress.TryParse(a.Address, CultureInfo.InvariantCulture, out var address) ? address : (IpAddress?)null).OfType<IpAddress>(),

@@ -14,9 +14,9 @@ public sealed record ObjectSelector(
 
     /// <summary>Validates the operators. Returns this selector, or null if it is empty.</summary>
     /// <exception cref="FormatException">An operator is invalid; the message names its path.</exception>
-    public ObjectSelector? Checked(string path) => IsEmpty ? null
-        : (MatchExpressions ?? []).FirstOrDefault(e => !s_operators.Contains(e.Operator, StringComparer.Ordinal)) is { } wrong
-            ? throw new FormatException($"{path}.matchExpressions must have an operator of {string.Join(", ", s_operators)}, not '{wrong.Operator}'")
+    public ObjectSelector? ValidateOrNull(string path) => IsEmpty ? null
+        : (MatchExpressions ?? []).FirstOrDefault(e => !s_operators.Contains(e.Operator, StringComparer.Ordinal)) is { } invalid
+            ? throw new FormatException($"{path}.matchExpressions must have an operator of {string.Join(", ", s_operators)}, not '{invalid.Operator}'")
             : this;
 
     public bool Matches(ImmutableSortedDictionary<string, string>? labels) =>

@@ -7,7 +7,7 @@ namespace Fabric.Kubernetes;
 public sealed record ServiceObject(ObjectMeta Metadata, ServiceSpec? Spec = null, ServiceStatus? Status = null) : IApiObject
 {
     /// <summary>The label of a Service that the default Service proxy ignores.</summary>
-    public const string ProxyName = "service.kubernetes.io/service-proxy-name";
+    public const string ProxyNameLabel = "service.kubernetes.io/service-proxy-name";
 
     public static ResourceKind<ServiceObject> Resource { get; } =
         new("", "v1", "Service", "services", IsNamespaced: true, ServiceJson.Default.ServiceObject);
@@ -64,7 +64,7 @@ public sealed record EndpointSliceObject(
     ObjectMeta Metadata, string? AddressType = null, ImmutableArray<SliceEndpoint>? Endpoints = null, ImmutableArray<ServicePort>? Ports = null) : IApiObject
 {
     /// <summary>The label that names the Service.</summary>
-    public const string ServiceName = "kubernetes.io/service-name";
+    public const string ServiceNameLabel = "kubernetes.io/service-name";
 
     public static ResourceKind<EndpointSliceObject> Resource { get; } =
         new("discovery.k8s.io", "v1", "EndpointSlice", "endpointslices", IsNamespaced: true, ServiceJson.Default.EndpointSliceObject);

@@ -10,18 +10,18 @@ public static class StatusPatch
     public const string Ready = "Ready";
 
     /// <summary>All conditions with a new <see cref="Ready"/> condition, and whether it equals the old one.</summary>
-    public static (JsonArray All, bool IsSame) Conditions(
+    public static (JsonArray All, bool IsSame) WithReadyCondition(
         ImmutableArray<ObjectCondition> old, bool isReady, string reason, string message, DateTimeOffset now)
     {
-        var (was, status) = (old.FirstOrDefault(c => c.Type == Ready), isReady ? "True" : "False");
-        var since = was?.Status == status && was.LastTransitionTime is { } then ? then : now;
+        var (previous, status) = (old.FirstOrDefault(c => c.Type == Ready), isReady ? "True" : "False");
+        var since = previous?.Status == status && previous.LastTransitionTime is { } transitionTime ? transitionTime : now;
         var all = old.Where(c => c.Type != Ready).Append(new ObjectCondition(Ready, status, reason, message, since));
-        return (new JsonArray([.. all.Select(Of)]), (was?.Status, was?.Reason, was?.Message) == (status, reason, message));
+        return (new JsonArray([.. all.Select(ToJson)]), (previous?.Status, previous?.Reason, previous?.Message) == (status, reason, message));
     }
 
     public static ApiPatch Patch(string content) => new ApiPatch.Merge(Encoding.UTF8.GetBytes(content));
 
-    private static JsonNode Of(ObjectCondition condition)
+    private static JsonNode ToJson(ObjectCondition condition)
     {
         var node = new JsonObject { ["type"] = condition.Type, ["status"] = condition.Status };
         if (condition.Reason is { } reason)
@@ -29,11 +29,11 @@ public static class StatusPatch
         if (condition.Message is { } message)
             node["message"] = message;
         if (condition.LastTransitionTime is { } since)
-            node["lastTransitionTime"] = WholeSeconds.Text(since);
+            node["lastTransitionTime"] = KubernetesTimeConverter.Format(since);
         return node;
     }
 
-    public static string Text(string resourceVersion, JsonObject status) => new JsonObject
+    public static string Serialize(string resourceVersion, JsonObject status) => new JsonObject
     {
         ["metadata"] = new JsonObject { ["resourceVersion"] = resourceVersion }, ["status"] = status,
     }.ToJsonString();

@@ -77,8 +77,8 @@ public sealed class ConntrackEvents : IDisposable
         var count = 0;
         while (count < max)
         {
-            var wanted = Math.Min(EventsPerCall, max - count);
-            var received = _socket.ReceiveWaiting(_buffer.AsSpan(0, wanted * MaxEventBytes), lengths[..wanted], "read conntrack events");
+            var batchSize = Math.Min(EventsPerCall, max - count);
+            var received = _socket.ReceivePending(_buffer.AsSpan(0, batchSize * MaxEventBytes), lengths[..batchSize], "read conntrack events");
             for (var i = 0; i < received; i++)
             {
                 var messages = new NetlinkMessages(_buffer.AsSpan(i * MaxEventBytes, lengths[i]));
@@ -89,7 +89,7 @@ public sealed class ConntrackEvents : IDisposable
                 }
             }
             count += received;
-            if (received < wanted)
+            if (received < batchSize)
                 break;
         }
         return count;

@@ -70,7 +70,7 @@ internal static class ConntrackMessage
         ReadOnlySpan<byte> reply = [];
         ushort zone = 0;
         ConntrackReport report = default;
-        var attributes = NetlinkAttributes.After(body, HeaderLength);
+        var attributes = NetlinkAttributes.AfterHeader(body, HeaderLength);
         while (attributes.Next())
         {
             switch (attributes.Type)

@@ -24,11 +24,11 @@ internal sealed class NodeEgressRules : INodeRules
         Validate(spec);
         if (spec.EgressMac is null)
             return;
-        foreach (var (family, word, suffix) in s_families)
+        foreach (var (family, keyword, suffix) in s_families)
         {
-            var own = spec.Egress.Where(e => e.Address.AddressFamily == family).ToArray();
-            WriteSet(text, $"map egress{suffix}", $"typeof meta mark : {word} saddr", own.Select(e => $"{MarkOf(e)} : {e.Address}"));
-            WriteSet(text, $"set egress_kept{suffix}", $"type ether_addr . ipv{suffix}_addr", own.Select(e => $"{MacOf(spec, e.Number)} . {e.Address}"));
+            var egressIps = spec.Egress.Where(e => e.Address.AddressFamily == family).ToArray();
+            WriteSet(text, $"map egress{suffix}", $"typeof meta mark : {keyword} saddr", egressIps.Select(e => $"{MarkOf(e)} : {e.Address}"));
+            WriteSet(text, $"set egress_kept{suffix}", $"type ether_addr . ipv{suffix}_addr", egressIps.Select(e => $"{MacOf(spec, e.Number)} . {e.Address}"));
         }
         WriteSet(text, "map egress_marks", "typeof ether saddr : meta mark",
             spec.Egress.DistinctBy(e => e.Number).Select(e => $"{MacOf(spec, e.Number)} : {MarkOf(e)}"));
@@ -68,8 +68,8 @@ internal sealed class NodeEgressRules : INodeRules
         }
         if (mac.Length != 17 || !mac.EndsWith("0:00", StringComparison.Ordinal) || !System.Net.NetworkInformation.PhysicalAddress.TryParse(mac, out _))
             throw new ArgumentException($"'{mac}' is not a MAC whose last 12 bits are 0", nameof(spec));
-        if (spec.Egress.FirstOrDefault(e => e.Number is < 1 or > 4095) is { } wrong)
-            throw new ArgumentException($"{wrong.Number} is not a number from 1 to 4095", nameof(spec));
+        if (spec.Egress.FirstOrDefault(e => e.Number is < 1 or > 4095) is { } invalid)
+            throw new ArgumentException($"{invalid.Number} is not a number from 1 to 4095", nameof(spec));
     }
 
     private static string FromBridge(NodeRulesetSpec spec) => $"iifname \"{spec.GatewayDevice}\" ether saddr & ff:ff:ff:ff:f0:00 == {spec.EgressMac}";

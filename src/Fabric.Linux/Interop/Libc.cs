@@ -82,7 +82,7 @@ internal static unsafe partial class Libc
     public static partial int Close(int descriptor);
 
     /// <summary>Wraps a descriptor just returned by a system call, or reports why there is none.</summary>
-    public static SafeFileHandle Owned(int descriptor, string operation) => descriptor >= 0
+    public static SafeFileHandle ToSafeHandle(int descriptor, string operation) => descriptor >= 0
         ? new SafeFileHandle(descriptor, ownsHandle: true)
         : throw SystemCallException.FromLastError(operation);
 

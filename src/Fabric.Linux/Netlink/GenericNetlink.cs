@@ -34,7 +34,7 @@ public static class GenericNetlink
         var batch = new NetlinkBatch();
         var writer = batch.Add(Controller, 0, $"find the netlink family {name}", (_, body) =>
         {
-            var attributes = NetlinkAttributes.After(body, HeaderLength);
+            var attributes = NetlinkAttributes.AfterHeader(body, HeaderLength);
             while (attributes.Next())
                 id = attributes.Type == FamilyId ? MemoryMarshal.Read<ushort>(attributes.Value) : id;
         });

@@ -30,7 +30,7 @@ internal ref struct NetlinkAttributes(ReadOnlySpan<byte> attributes)
     }
 
     /// <summary>The attributes behind a message's fixed header of <paramref name="headerLength"/> bytes.</summary>
-    public static NetlinkAttributes After(ReadOnlySpan<byte> body, int headerLength) =>
+    public static NetlinkAttributes AfterHeader(ReadOnlySpan<byte> body, int headerLength) =>
         new(body.Length <= headerLength ? [] : body[headerLength..]);
 
     public readonly uint U32() => Value.Length >= 4 ? MemoryMarshal.Read<uint>(Value) : 0;

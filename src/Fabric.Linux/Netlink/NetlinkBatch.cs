@@ -21,12 +21,12 @@ internal sealed class NetlinkBatch
     /// <param name="flags">Flags besides NLM_F_REQUEST and NLM_F_ACK.</param>
     /// <param name="operation">What the request does and to what, for the error.</param>
     /// <param name="reply">Takes data messages that answer it.</param>
-    /// <param name="excuses">Returns true for errors that should not fail the batch.</param>
+    /// <param name="isIgnorable">Returns true for errors that should not fail the batch.</param>
     public NetlinkWriter Add(
-        ushort type, ushort flags, string operation, NetlinkReply? reply = null, Func<NetlinkException, bool>? excuses = null)
+        ushort type, ushort flags, string operation, NetlinkReply? reply = null, Func<NetlinkException, bool>? isIgnorable = null)
     {
         var offset = Writer.BeginMessage(type, (ushort)(flags | Request | Ack));
-        Entries.Add(new Entry(offset, operation, reply, true, excuses));
+        Entries.Add(new Entry(offset, operation, reply, true, isIgnorable));
         return Writer;
     }
 

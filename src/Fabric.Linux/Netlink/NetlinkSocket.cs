@@ -43,7 +43,7 @@ public sealed class NetlinkSocket : IDisposable
     internal static unsafe NetlinkSocket Open(int family, params ReadOnlySpan<uint> groups)
     {
         var operation = $"open netlink socket of family {family}";
-        var handle = Libc.Owned(
+        var handle = Libc.ToSafeHandle(
             Libc.Socket(Libc.AfNetlink, Libc.SockRaw | Libc.SockCloexec, family), operation);
         try
         {
@@ -86,7 +86,7 @@ public sealed class NetlinkSocket : IDisposable
     }
 
     /// <summary>Runs a batch that must reach the kernel in one piece (an nfnetlink transaction).</summary>
-    internal void ExecuteWhole(NetlinkBatch batch)
+    internal void ExecuteTransaction(NetlinkBatch batch)
     {
         lock (_gate)
         {
@@ -243,7 +243,7 @@ public sealed class NetlinkSocket : IDisposable
     /// <param name="buffer">Divided into equal parts, one for each datagram.</param>
     /// <param name="lengths">Gets each datagram's length; 0 for one that is not from the kernel.</param>
     /// <returns>The number of datagrams.</returns>
-    internal unsafe int ReceiveWaiting(Span<byte> buffer, Span<int> lengths, string operation)
+    internal unsafe int ReceivePending(Span<byte> buffer, Span<int> lengths, string operation)
     {
         var (max, partBytes) = (lengths.Length, buffer.Length / lengths.Length);
         var headers = stackalloc Libc.ReceivedHeader[max];
@@ -312,7 +312,7 @@ public sealed class NetlinkSocket : IDisposable
                 var echoed = capped ? NetlinkWriter.HeaderLength : MemoryMarshal.Read<int>(body[4..]);
                 skip += NetlinkWriter.Align(Math.Clamp(echoed, 0, body.Length));
             }
-            var attributes = NetlinkAttributes.After(body, skip);
+            var attributes = NetlinkAttributes.AfterHeader(body, skip);
             while (attributes.Next())
                 text = attributes.Type == 1 ? attributes.Text() : text;
         }

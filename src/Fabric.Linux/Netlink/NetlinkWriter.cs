@@ -83,9 +83,9 @@ internal sealed class NetlinkWriter
     public void Text(ushort type, string value)
     {
         Span<byte> bytes = stackalloc byte[512];
-        var room = Encoding.UTF8.GetMaxByteCount(value.Length) + 1;
-        if (room > bytes.Length)
-            bytes = new byte[room];
+        var maxBytes = Encoding.UTF8.GetMaxByteCount(value.Length) + 1;
+        if (maxBytes > bytes.Length)
+            bytes = new byte[maxBytes];
         var length = Encoding.UTF8.GetBytes(value, bytes);
         bytes[length] = 0;
         Attribute(type, bytes[..(length + 1)]);

@@ -43,7 +43,7 @@ public sealed class IngressDrop : IDisposable
 
     /// <summary>Creates the table if it does not exist, so that the first device adds only its own chain.</summary>
     /// <exception cref="NetlinkException">The kernel lacks nf_tables.</exception>
-    public void MakeTable() => _socket.ExecuteWhole(Transaction(WriteTable));
+    public void MakeTable() => _socket.ExecuteTransaction(Transaction(WriteTable));
 
     /// <summary>Drops the frames of a device before the kernel's network stack gets them. A repeated call renews the chain.</summary>
     /// <remarks>
@@ -55,11 +55,11 @@ public sealed class IngressDrop : IDisposable
     {
         try
         {
-            _socket.ExecuteWhole(Transaction(batch => WriteNew(batch, device)));
+            _socket.ExecuteTransaction(Transaction(batch => WriteNew(batch, device)));
         }
         catch (NetlinkException exception) when (exception.IsAlreadyPresent)
         {
-            _socket.ExecuteWhole(Transaction(batch =>
+            _socket.ExecuteTransaction(Transaction(batch =>
             {
                 WriteDelete(batch, device);
                 WriteNew(batch, device);
@@ -74,7 +74,7 @@ public sealed class IngressDrop : IDisposable
     {
         try
         {
-            _socket.ExecuteWhole(Transaction(batch => WriteDelete(batch, device)));
+            _socket.ExecuteTransaction(Transaction(batch => WriteDelete(batch, device)));
             return true;
         }
         catch (NetlinkException exception) when (exception.IsNotFound)
@@ -137,7 +137,7 @@ public sealed class IngressDrop : IDisposable
     {
         string table = "", name = "";
         string? device = null;
-        var attributes = NetlinkAttributes.After(body, HeaderLength);
+        var attributes = NetlinkAttributes.AfterHeader(body, HeaderLength);
         while (attributes.Next())
         {
             switch (attributes.Type)

@@ -20,7 +20,7 @@ internal sealed class NodeDatapathRules : INodeRules
         var gateway = $"\"{spec.GatewayDevice}\"";
         // Each inner connection has its own outer source port, so tracked tunnel packets would take two more entries for it.
         string[] untracked =
-            [.. s_families.Select(f => $"{f.Word} saddr @vteps{f.Suffix} {f.Word} daddr @vteps{f.Suffix} {NodeRuleset.TunnelOf(spec)} notrack")];
+            [.. s_families.Select(f => $"{f.Word} saddr @vteps{f.Suffix} {f.Word} daddr @vteps{f.Suffix} {NodeRuleset.TunnelMatch(spec)} notrack")];
         WriteChain(text, "overlay_prerouting", "prerouting priority raw", untracked.Select(rule => $"iifname != {gateway} {rule}"));
         WriteChain(text, "overlay_output", "output priority raw", untracked);
         WriteChain(text, "replies_prerouting", "prerouting priority filter",

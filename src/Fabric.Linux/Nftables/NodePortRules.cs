@@ -22,12 +22,12 @@ internal sealed class NodePortRules : INodeRules
         foreach (var mapping in spec.PortMappings)
         {
             var family = mapping.Target.AddressFamily;
-            var to = family == AddressFamily.InterNetwork ? "meta nfproto ipv4" : "meta nfproto ipv6";
+            var match = family == AddressFamily.InterNetwork ? "meta nfproto ipv4" : "meta nfproto ipv6";
             if (mapping.Address is { } address)
-                to = $"{FamilyKeyword(family)} daddr {address}";
+                match = $"{FamilyKeyword(family)} daddr {address}";
             var target = family == AddressFamily.InterNetwork ? $"{mapping.Target}" : $"[{mapping.Target}]";
             text.Append(CultureInfo.InvariantCulture,
-                $"        {to} {mapping.Protocol} dport {mapping.Port} dnat {FamilyKeyword(family)} to {target}:{mapping.TargetPort}\n");
+                $"        {match} {mapping.Protocol} dport {mapping.Port} dnat {FamilyKeyword(family)} to {target}:{mapping.TargetPort}\n");
         }
         // Runs after kube-proxy's chains at priority dstnat, so that a Service takes precedence over a host port.
         text.Append(CultureInfo.InvariantCulture, $"""

@@ -43,8 +43,8 @@ public static class NodeRuleset
                     {Close}
 
                 """);
-            if (Networks(spec.OthersNetworks, family) is { Length: > 0 } others)
-                WriteSet(text, $"others{suffix}", suffix, others, isInterval: true);
+            if (Networks(spec.OthersNetworks, family) is { Length: > 0 } foreignSubnets)
+                WriteSet(text, $"others{suffix}", suffix, foreignSubnets, isInterval: true);
         }
         foreach (var part in spec.Parts)
             part.WriteChains(text, spec);
@@ -70,7 +70,7 @@ public static class NodeRuleset
     }
 
     /// <summary>The match of the overlay's packets.</summary>
-    internal static string TunnelOf(NodeRulesetSpec spec) => spec.OverlayUdpPort is { } port ? $"udp dport {port}" : "meta l4proto 47";
+    internal static string TunnelMatch(NodeRulesetSpec spec) => spec.OverlayUdpPort is { } port ? $"udp dport {port}" : "meta l4proto 47";
 
     private const char Open = '{', Close = '}';
 
@@ -84,7 +84,7 @@ public static class NodeRuleset
     private static void WriteForward(StringBuilder text, NodeRulesetSpec spec)
     {
         var gateway = spec.GatewayDevice;
-        var tunnel = TunnelOf(spec);
+        var tunnel = TunnelMatch(spec);
         text.Append(CultureInfo.InvariantCulture, $"""
                 chain forward {Open}
                     type filter hook forward priority filter; policy accept;
@@ -131,10 +131,10 @@ public static class NodeRuleset
         }
         foreach (var (family, suffix) in Families)
         {
-            var word = family == AddressFamily.InterNetwork ? "ip" : "ip6";
-            var pods = $"{word} saddr @cluster{suffix}" + (Networks(spec.OthersNetworks, family).Length > 0 ? $" {word} saddr != @others{suffix}" : "");
+            var keyword = family == AddressFamily.InterNetwork ? "ip" : "ip6";
+            var pods = $"{keyword} saddr @cluster{suffix}" + (Networks(spec.OthersNetworks, family).Length > 0 ? $" {keyword} saddr != @others{suffix}" : "");
             text.Append(CultureInfo.InvariantCulture, $"""
-                        oifname != "{gateway}" {pods} {word} daddr != @direct{suffix} masquerade
+                        oifname != "{gateway}" {pods} {keyword} daddr != @direct{suffix} masquerade
 
                 """);
         }
@@ -147,14 +147,14 @@ public static class NodeRuleset
     /// </summary>
     private static void WriteHairpin(StringBuilder text, NodeRulesetSpec spec)
     {
-        foreach (var (identity, word, suffix) in new[] { (spec.HostIdentityV4, "ip", '4'), (spec.HostIdentityV6, "ip6", '6') })
+        foreach (var (identity, keyword, suffix) in new[] { (spec.HostIdentityV4, "ip", '4'), (spec.HostIdentityV6, "ip6", '6') })
         {
             if (identity is null)
                 continue;
-            var pod = $"oifname \"{spec.GatewayDevice}\" {word} saddr @cluster{suffix}";
+            var pod = $"oifname \"{spec.GatewayDevice}\" {keyword} saddr @cluster{suffix}";
             text.Append(CultureInfo.InvariantCulture, $"""
-                        {pod} update @itself{suffix} {Open} {word} saddr . {word} saddr {Close}
-                        {pod} {word} saddr . {word} daddr @itself{suffix} snat {word} to {identity}
+                        {pod} update @itself{suffix} {Open} {keyword} saddr . {keyword} saddr {Close}
+                        {pod} {keyword} saddr . {keyword} daddr @itself{suffix} snat {keyword} to {identity}
 
                 """);
         }

@@ -65,7 +65,7 @@ public sealed record NodeRulesetSpec
     /// <summary>The built-in parts, which the properties above configure, and then the extensions.</summary>
     internal INodeRules[] Parts =>
     [
-        new NodeRefusalRules(),
+        new NodeRejectRules(),
         new NodeEgressRules(),
         new NodeDatapathRules(),
         new NodeServiceRules(),

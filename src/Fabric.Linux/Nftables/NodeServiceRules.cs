@@ -11,7 +11,7 @@ internal sealed class NodeServiceRules : INodeRules
     private const char Open = '{', Close = '}';
 
     /// <summary>The name prefix of the maps and the chain for <see cref="NodeServices.OwnMappings"/>.</summary>
-    private const string Own = "own_";
+    private const string HostPrefix = "own_";
 
     private static readonly (AddressFamily Family, string Word, char Suffix, string NeverPorts)[] s_families =
         [(AddressFamily.InterNetwork, "ip", '4', "127.0.0.0/8"), (AddressFamily.InterNetworkV6, "ip6", '6', "{ ::1, fe80::/10 }")];
@@ -21,9 +21,9 @@ internal sealed class NodeServiceRules : INodeRules
     {
         if (spec.Services is not { } services)
             return;
-        string[] prefixes = services.OwnMappings.Count > 0 ? [Own, ""] : [""];
+        string[] prefixes = services.OwnMappings.Count > 0 ? [HostPrefix, ""] : [""];
         foreach (var prefix in prefixes)
-            WriteLookup(text, prefix, prefix == Own ? services.OwnMappings : services.Mappings, services.NodePortNetworks);
+            WriteLookup(text, prefix, prefix == HostPrefix ? services.OwnMappings : services.Mappings, services.NodePortNetworks);
         var output = prefixes.Select(prefix => $"jump {prefix}services").Concat(services.HasLocalhostPorts
             ? prefixes.Select(prefix => $"ip daddr 127.0.0.0/8 dnat ip to meta l4proto . th dport map @{prefix}service_ports4") : []);
         // The bridge has already translated pods' connections, so they arrive here with another destination. These chains run before kube-proxy's,
@@ -43,8 +43,8 @@ internal sealed class NodeServiceRules : INodeRules
 
     public IEnumerable<string> RulesOf(NodeChain chain, NodeRulesetSpec spec) =>
         from source in chain == NodeChain.Postrouting ? spec.Services?.Masqueraded ?? [] : []
-        let word = source.AddressFamily == AddressFamily.InterNetwork ? "ip" : "ip6"
-        select $"oifname != \"{spec.GatewayDevice}\" {word} saddr {source} masquerade";
+        let keyword = source.AddressFamily == AddressFamily.InterNetwork ? "ip" : "ip6"
+        select $"oifname != \"{spec.GatewayDevice}\" {keyword} saddr {source} masquerade";
 
     /// <summary>Writes the DNAT maps for the mappings, and the chain that applies them.</summary>
     private static void WriteLookup(StringBuilder text, string prefix, IReadOnlyList<NodePortMapping> all, IReadOnlyList<IPNetwork> nodePortNetworks)
@@ -56,16 +56,16 @@ internal sealed class NodeServiceRules : INodeRules
             WriteMap(text, $"{prefix}service_ports{suffix}", "inet_proto . inet_service", suffix, mappings[true]);
         }
         text.Append(CultureInfo.InvariantCulture, $"    chain {prefix}services {Open}\n");
-        foreach (var (family, word, suffix, excluded) in s_families)
+        foreach (var (family, keyword, suffix, excluded) in s_families)
         {
             text.Append(CultureInfo.InvariantCulture,
-                $"        dnat {word} to {word} daddr . meta l4proto . th dport map @{prefix}services{suffix}\n");
+                $"        dnat {keyword} to {keyword} daddr . meta l4proto . th dport map @{prefix}services{suffix}\n");
             string[] networks = [.. nodePortNetworks.Where(n => n.BaseAddress.AddressFamily == family).Select(n => n.ToString()).Distinct()];
             if (networks.Length == 0 && nodePortNetworks.Count > 0)
                 continue;
-            var only = networks.Length == 0 ? "" : $" {word} daddr {Open} {string.Join(", ", networks)} {Close}";
+            var networkMatch = networks.Length == 0 ? "" : $" {keyword} daddr {Open} {string.Join(", ", networks)} {Close}";
             text.Append(CultureInfo.InvariantCulture,
-                $"        fib daddr type local {word} daddr != {excluded}{only} dnat {word} to meta l4proto . th dport map @{prefix}service_ports{suffix}\n");
+                $"        fib daddr type local {keyword} daddr != {excluded}{networkMatch} dnat {keyword} to meta l4proto . th dport map @{prefix}service_ports{suffix}\n");
         }
         text.Append("    }\n");
     }

@@ -19,7 +19,7 @@ public sealed class AddressAnnouncer : IDisposable
     /// <exception cref="SystemCallException">The kernel refuses the socket.</exception>
     // Protocol 0: the socket sends and never receives.
     public static AddressAnnouncer Open() =>
-        new(Libc.Owned(Libc.Socket(Libc.AfPacket, Libc.SockRaw | Libc.SockCloexec, 0), "open packet socket"));
+        new(Libc.ToSafeHandle(Libc.Socket(Libc.AfPacket, Libc.SockRaw | Libc.SockCloexec, 0), "open packet socket"));
 
     /// <summary>Sends one ARP or neighbour announcement. Returns when the kernel has it.</summary>
     /// <param name="link">An Ethernet device; the frame names its MAC.</param>

@@ -52,7 +52,7 @@ internal static class AddressMessage
         uint flags = header.Flags;
         var lifetimes = new Lifetimes { Preferred = Forever, Valid = Forever };
         uint metric = 0;
-        var attributes = NetlinkAttributes.After(body, HeaderLength);
+        var attributes = NetlinkAttributes.AfterHeader(body, HeaderLength);
         while (attributes.Next())
         {
             switch (attributes.Type)
@@ -65,10 +65,10 @@ internal static class AddressMessage
             }
         }
         // On a point-to-point link IFA_ADDRESS is the other side's; IFA_LOCAL, where present, is always ours.
-        return (local ?? address) is not { } own ? null : new InterfaceAddress
+        return (local ?? address) is not { } localAddress ? null : new InterfaceAddress
         {
             LinkIndex = header.Index,
-            Address = own,
+            Address = localAddress,
             PrefixLength = header.PrefixLength,
             Scope = (AddressScope)header.Scope,
             Flags = (AddressFlags)flags,
@@ -81,7 +81,7 @@ internal static class AddressMessage
     /// <summary>Whether a message only extends an address's lifetime, as after a DHCP renewal.</summary>
     public static bool IsRenewal(ushort type, ReadOnlySpan<byte> body)
     {
-        var attributes = NetlinkAttributes.After(body, HeaderLength);
+        var attributes = NetlinkAttributes.AfterHeader(body, HeaderLength);
         while (type == New && attributes.Next())
         {
             if (attributes.Type == CacheInfo)

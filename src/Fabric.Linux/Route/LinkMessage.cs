@@ -67,9 +67,9 @@ internal static class LinkMessage
     }
 
     /// <summary>Adds a request for addrgenmode none. Its error is ignored if the link has no IPv6 (MTU below 1280, or a kernel without IPv6).</summary>
-    public static void AddWithoutLinkLocal(NetlinkBatch batch, int index)
+    public static void DisableLinkLocal(NetlinkBatch batch, int index)
     {
-        var writer = batch.Add(Set, 0, $"keep link-local addresses off link {index}", excuses: e => e.Errno == Errno.FamilyNotSupported);
+        var writer = batch.Add(Set, 0, $"keep link-local addresses off link {index}", isIgnorable: e => e.Errno == Errno.FamilyNotSupported);
         WriteHeader(writer, index);
         var families = writer.BeginNest(AfSpec);
         var inet6 = writer.BeginNest(Libc.AfInet6);
@@ -101,7 +101,7 @@ internal static class LinkMessage
         var mac = PhysicalAddress.None;
         uint mtu = 0, group = 0, peer = 0, master = 0;
         int? netnsId = null;
-        var attributes = NetlinkAttributes.After(body, HeaderLength);
+        var attributes = NetlinkAttributes.AfterHeader(body, HeaderLength);
         while (attributes.Next())
         {
             switch (attributes.Type)

@@ -47,7 +47,7 @@ internal static class NeighbourMessage
             return null;
         IPAddress? address = null;
         PhysicalAddress? mac = null;
-        var attributes = NetlinkAttributes.After(body, HeaderLength);
+        var attributes = NetlinkAttributes.AfterHeader(body, HeaderLength);
         while (attributes.Next())
         {
             switch (attributes.Type)

@@ -35,9 +35,9 @@ public static class OutputRules
         var (batch, links) = (new NetlinkBatch(), new int[destinations.Count]);
         foreach (var (index, destination) in destinations.Index())
         {
-            var writer = batch.Add(RouteMessage.Get, 0, "get route", (_, body) => links[index] = RouteMessage.Parse(body, clones: true)?.LinkIndex ?? 0,
-                excuses: _ => true);
-            RouteMessage.WriteLookup(writer, destination, source, entry: false);
+            var writer = batch.Add(RouteMessage.Get, 0, "get route", (_, body) => links[index] = RouteMessage.Parse(body, includeCloned: true)?.LinkIndex ?? 0,
+                isIgnorable: _ => true);
+            RouteMessage.WriteLookup(writer, destination, source, fibMatch: false);
             RouteMessage.WriteUdpPort(writer, port);
         }
         host.Execute(batch);
@@ -66,7 +66,7 @@ public static class OutputRules
     private static void Send(RouteNetlink host, ushort type, ushort flags, string verb, OutputRule rule)
     {
         var batch = new NetlinkBatch();
-        var writer = batch.Add(type, flags, $"{verb} routing rule {rule.Priority}", excuses: e => type == RuleMessage.Delete && e.IsNotFound);
+        var writer = batch.Add(type, flags, $"{verb} routing rule {rule.Priority}", isIgnorable: e => type == RuleMessage.Delete && e.IsNotFound);
         writer.Put(new RouteMessage.Header { Family = (byte)(rule.Family == AddressFamily.InterNetworkV6 ? Libc.AfInet6 : Libc.AfInet), Type = ToTable });
         writer.U32(Priority, rule.Priority);
         writer.U32(Table, rule.Table);
@@ -83,7 +83,7 @@ public static class OutputRules
         if (body.Length < RouteMessage.HeaderLength || body[0] is not (Libc.AfInet or Libc.AfInet6))
             return null;
         var rule = new OutputRule(body[0] == Libc.AfInet ? AddressFamily.InterNetwork : AddressFamily.InterNetworkV6, 0, 0, 0, 0);
-        var attributes = NetlinkAttributes.After(body, RouteMessage.HeaderLength);
+        var attributes = NetlinkAttributes.AfterHeader(body, RouteMessage.HeaderLength);
         while (attributes.Next())
         {
             rule = attributes.Type switch

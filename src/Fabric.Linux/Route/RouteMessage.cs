@@ -64,8 +64,8 @@ internal static class RouteMessage
     }
 
     /// <summary>Asks for the route of one packet.</summary>
-    /// <param name="entry">True returns the matching FIB entry (Linux 4.13), false the resolved route.</param>
-    public static void WriteLookup(NetlinkWriter writer, IPAddress destination, IPAddress? source, bool entry)
+    /// <param name="fibMatch">True returns the matching FIB entry (Linux 4.13), false the resolved route.</param>
+    public static void WriteLookup(NetlinkWriter writer, IPAddress destination, IPAddress? source, bool fibMatch)
     {
         var bits = (byte)(destination.AddressFamily == AddressFamily.InterNetworkV6 ? 128 : 32);
         writer.Put(new Header
@@ -73,7 +73,7 @@ internal static class RouteMessage
             Family = AddressMessage.FamilyOf(destination),
             DestinationLength = bits,
             SourceLength = source is null ? (byte)0 : bits,
-            Flags = entry ? FibMatchFlag : 0,
+            Flags = fibMatch ? FibMatchFlag : 0,
         });
         writer.Address(Destination, destination);
         if (source is not null)
@@ -88,9 +88,9 @@ internal static class RouteMessage
     }
 
     /// <summary>Whether the answer to a lookup has a path MTU that was learned (RFC 1191) and will expire.</summary>
-    public static bool IsLearned(ReadOnlySpan<byte> body)
+    public static bool HasLearnedMtu(ReadOnlySpan<byte> body)
     {
-        var attributes = NetlinkAttributes.After(body, HeaderLength);
+        var attributes = NetlinkAttributes.AfterHeader(body, HeaderLength);
         while (attributes.Next())
         {
             // struct rta_cacheinfo: rta_expires is its third word.
@@ -101,12 +101,12 @@ internal static class RouteMessage
     }
 
     /// <summary>Decodes RTM_NEWROUTE; null if it is truncated, of another family, or a cached clone that was not requested.</summary>
-    public static Route? Parse(ReadOnlySpan<byte> body, bool clones = false)
+    public static Route? Parse(ReadOnlySpan<byte> body, bool includeCloned = false)
     {
         if (body.Length < HeaderLength)
             return null;
         var header = MemoryMarshal.Read<Header>(body);
-        if (header.Family is not (Libc.AfInet or Libc.AfInet6) || (!clones && (header.Flags & ClonedFlag) != 0))
+        if (header.Family is not (Libc.AfInet or Libc.AfInet6) || (!includeCloned && (header.Flags & ClonedFlag) != 0))
             return null;
         var isV6 = header.Family == Libc.AfInet6;
         var destination = isV6 ? IPAddress.IPv6Any : IPAddress.Any;
@@ -115,7 +115,7 @@ internal static class RouteMessage
         uint? metric = null;
         int? mtu = null;
         var link = 0;
-        var attributes = NetlinkAttributes.After(body, HeaderLength);
+        var attributes = NetlinkAttributes.AfterHeader(body, HeaderLength);
         while (attributes.Next())
         {
             switch (attributes.Type)

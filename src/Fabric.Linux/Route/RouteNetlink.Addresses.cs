@@ -9,18 +9,18 @@ public sealed partial class RouteNetlink
 {
     /// <summary>Adds an address; EEXIST when the link has it.</summary>
     public void AddAddress(InterfaceAddress address) => Request(
-        AddressMessage.New, NetlinkBatch.Create | NetlinkBatch.Exclusive, AddText(address),
+        AddressMessage.New, NetlinkBatch.Create | NetlinkBatch.Exclusive, DescribeAdd(address),
         writer => AddressMessage.Write(writer, address));
 
     /// <summary>Adds an address, or updates flags and lifetime of the same one.</summary>
     public void ReplaceAddress(InterfaceAddress address) => Request(
-        AddressMessage.New, NetlinkBatch.Create | NetlinkBatch.Replace, AddText(address),
+        AddressMessage.New, NetlinkBatch.Create | NetlinkBatch.Replace, DescribeAdd(address),
         writer => AddressMessage.Write(writer, address));
 
     /// <summary>Deletes an address.</summary>
     /// <returns>False when the link did not have it.</returns>
-    public bool DeleteAddress(InterfaceAddress address) => Removed(
-        AddressMessage.Delete, $"delete address {Text(address)} of link {address.LinkIndex}",
+    public bool DeleteAddress(InterfaceAddress address) => TryDelete(
+        AddressMessage.Delete, $"delete address {Describe(address)} of link {address.LinkIndex}",
         writer => AddressMessage.Write(writer, address));
 
     /// <summary>Lists addresses of both families, of one link or (0) of all.</summary>
@@ -31,18 +31,18 @@ public sealed partial class RouteNetlink
 
     /// <summary>Adds a route; EEXIST when one of the same destination, table and metric exists.</summary>
     public void AddRoute(Route route) => Request(
-        RouteMessage.New, NetlinkBatch.Create | NetlinkBatch.Exclusive, $"add {Text(route)}",
+        RouteMessage.New, NetlinkBatch.Create | NetlinkBatch.Exclusive, $"add {Describe(route)}",
         writer => RouteMessage.Write(writer, route, deleting: false));
 
     /// <summary>Adds a route, or replaces the one of the same destination, table and metric.</summary>
     public void ReplaceRoute(Route route) => Request(
-        RouteMessage.New, NetlinkBatch.Create | NetlinkBatch.Replace, $"replace {Text(route)}",
+        RouteMessage.New, NetlinkBatch.Create | NetlinkBatch.Replace, $"replace {Describe(route)}",
         writer => RouteMessage.Write(writer, route, deleting: false));
 
     /// <summary>Deletes the route that has the given properties.</summary>
     /// <returns>False when there was none.</returns>
-    public bool DeleteRoute(Route route) => Removed(
-        RouteMessage.Delete, $"delete {Text(route)}", writer => RouteMessage.Write(writer, route, deleting: true));
+    public bool DeleteRoute(Route route) => TryDelete(
+        RouteMessage.Delete, $"delete {Describe(route)}", writer => RouteMessage.Write(writer, route, deleting: true));
 
     /// <summary>Lists routes of one family, of one table or (null) all, of one link or (null) all.</summary>
     /// <remarks>A route with several next hops is listed with link 0.</remarks>
@@ -75,18 +75,18 @@ public sealed partial class RouteNetlink
     /// <returns>Null if the destination is unreachable.</returns>
     public Route? FindRoute(IPAddress destination, IPAddress? source = null)
     {
-        var (route, isLearned) = LookUp(destination, source, entry: false);
-        return isLearned ? route! with { MtuBytes = LookUp(destination, source, entry: true).Route?.MtuBytes } : route;
+        var (route, isLearned) = LookUp(destination, source, fibMatch: false);
+        return isLearned ? route! with { MtuBytes = LookUp(destination, source, fibMatch: true).Route?.MtuBytes } : route;
     }
 
     /// <summary>Adds a routing rule; EEXIST when the same one exists.</summary>
     public void AddRule(MarkRule rule) => Request(
-        RuleMessage.New, NetlinkBatch.Create | NetlinkBatch.Exclusive, $"add {Text(rule)}", writer => RuleMessage.Write(writer, FamilyCode(rule.Family), rule));
+        RuleMessage.New, NetlinkBatch.Create | NetlinkBatch.Exclusive, $"add {Describe(rule)}", writer => RuleMessage.Write(writer, FamilyCode(rule.Family), rule));
 
     /// <summary>Deletes a routing rule.</summary>
     /// <returns>False when there was none.</returns>
     public bool DeleteRule(MarkRule rule) =>
-        Removed(RuleMessage.Delete, $"delete {Text(rule)}", writer => RuleMessage.Write(writer, FamilyCode(rule.Family), rule));
+        TryDelete(RuleMessage.Delete, $"delete {Describe(rule)}", writer => RuleMessage.Write(writer, FamilyCode(rule.Family), rule));
 
     /// <summary>Lists the routing rules of both families that match a mark.</summary>
     public IReadOnlyList<MarkRule> ListRules()
@@ -104,12 +104,12 @@ public sealed partial class RouteNetlink
 
     /// <summary>Adds a neighbour entry; EEXIST when there is one.</summary>
     public void AddNeighbour(Neighbour neighbour) => Request(
-        NeighbourMessage.New, NetlinkBatch.Create | NetlinkBatch.Exclusive, $"add {Text(neighbour)}",
+        NeighbourMessage.New, NetlinkBatch.Create | NetlinkBatch.Exclusive, $"add {Describe(neighbour)}",
         writer => NeighbourMessage.Write(writer, neighbour));
 
     /// <summary>Adds or replaces a neighbour entry.</summary>
     public void ReplaceNeighbour(Neighbour neighbour) => Request(
-        NeighbourMessage.New, NetlinkBatch.Create | NetlinkBatch.Replace, $"replace {Text(neighbour)}",
+        NeighbourMessage.New, NetlinkBatch.Create | NetlinkBatch.Replace, $"replace {Describe(neighbour)}",
         writer => NeighbourMessage.Write(writer, neighbour));
 
     /// <summary>Deletes a neighbour entry.</summary>
@@ -117,8 +117,8 @@ public sealed partial class RouteNetlink
     public bool DeleteNeighbour(int linkIndex, IPAddress address)
     {
         var neighbour = new Neighbour { LinkIndex = linkIndex, Address = address, State = NeighbourStates.None };
-        return Removed(
-            NeighbourMessage.Delete, $"delete {Text(neighbour)}", writer => NeighbourMessage.Write(writer, neighbour));
+        return TryDelete(
+            NeighbourMessage.Delete, $"delete {Describe(neighbour)}", writer => NeighbourMessage.Write(writer, neighbour));
     }
 
     /// <summary>Makes the kernel resolve a neighbour now, so that the first packet to it is not lost.</summary>
@@ -127,7 +127,7 @@ public sealed partial class RouteNetlink
     {
         var neighbour = new Neighbour { LinkIndex = linkIndex, Address = address, State = NeighbourStates.None };
         Request(
-            NeighbourMessage.New, NetlinkBatch.Create, $"probe {Text(neighbour)}",
+            NeighbourMessage.New, NetlinkBatch.Create, $"probe {Describe(neighbour)}",
             writer => NeighbourMessage.Write(writer, neighbour, NeighbourMessage.Use));
     }
 
@@ -141,18 +141,18 @@ public sealed partial class RouteNetlink
             body => NeighbourMessage.Parse(body) is { } neighbour && (linkIndex == 0 || neighbour.LinkIndex == linkIndex) ? neighbour : null);
     }
 
-    internal static string AddText(InterfaceAddress address) =>
-        $"add address {Text(address)} to link {address.LinkIndex}";
+    internal static string DescribeAdd(InterfaceAddress address) =>
+        $"add address {Describe(address)} to link {address.LinkIndex}";
 
-    internal static string Text(Route route) =>
+    internal static string Describe(Route route) =>
         $"route {route.Destination}{(route.Gateway is null ? "" : $" via {route.Gateway}")} on link {route.LinkIndex}"
         + (route.Table == Route.MainTable ? "" : $" in table {route.Table}");
 
-    private static string Text(MarkRule rule) => $"rule fwmark 0x{rule.Mark:x} lookup {rule.Table}";
+    private static string Describe(MarkRule rule) => $"rule fwmark 0x{rule.Mark:x} lookup {rule.Table}";
 
-    private static string Text(InterfaceAddress address) => $"{address.Address}/{address.PrefixLength}";
+    private static string Describe(InterfaceAddress address) => $"{address.Address}/{address.PrefixLength}";
 
-    private static string Text(Neighbour neighbour) => $"neighbour {neighbour.Address} on link {neighbour.LinkIndex}";
+    private static string Describe(Neighbour neighbour) => $"neighbour {neighbour.Address} on link {neighbour.LinkIndex}";
 
     private static byte FamilyCode(AddressFamily family) => family switch
     {
@@ -161,15 +161,15 @@ public sealed partial class RouteNetlink
         _ => throw new ArgumentOutOfRangeException(nameof(family), family, "neither IPv4 nor IPv6"),
     };
 
-    private (Route? Route, bool IsLearned) LookUp(IPAddress destination, IPAddress? source, bool entry)
+    private (Route? Route, bool IsLearned) LookUp(IPAddress destination, IPAddress? source, bool fibMatch)
     {
         (Route? Route, bool IsLearned) found = default;
         var batch = new NetlinkBatch();
         var operation = $"get route to {destination}{(source is null ? "" : $" from {source}")}";
         RouteMessage.WriteLookup(
             batch.Add(RouteMessage.Get, 0, operation,
-                (_, body) => found = (RouteMessage.Parse(body, clones: true), RouteMessage.IsLearned(body))),
-            destination, source, entry);
+                (_, body) => found = (RouteMessage.Parse(body, includeCloned: true), RouteMessage.HasLearnedMtu(body))),
+            destination, source, fibMatch);
         try
         {
             _socket.Execute(batch);
@@ -181,7 +181,7 @@ public sealed partial class RouteNetlink
         return found;
     }
 
-    private bool Removed(ushort type, string operation, Action<NetlinkWriter> write)
+    private bool TryDelete(ushort type, string operation, Action<NetlinkWriter> write)
     {
         try
         {

@@ -12,9 +12,9 @@ public sealed partial class RouteNetlink
     {
         PhysicalAddress? mac = null;
         var batch = new NetlinkBatch();
-        FunctionMessage.WriteGet(
+        VirtualFunctionMessage.WriteGet(
             batch.Add(LinkMessage.Get, 0, $"get the virtual functions of link {physicalIndex}",
-                (_, body) => mac = FunctionMessage.ParseMac(body, function)), physicalIndex);
+                (_, body) => mac = VirtualFunctionMessage.ParseMac(body, function)), physicalIndex);
         _socket.Execute(batch);
         return mac;
     }
@@ -29,7 +29,7 @@ public sealed partial class RouteNetlink
         try
         {
             Request(LinkMessage.Set, 0, $"set the MAC of virtual function {function} of link {physicalIndex}",
-                writer => FunctionMessage.WriteMac(writer, physicalIndex, function, mac));
+                writer => VirtualFunctionMessage.WriteMac(writer, physicalIndex, function, mac));
             return true;
         }
         catch (NetlinkException exception) when (exception.Errno == Interop.Errno.NotSupported)

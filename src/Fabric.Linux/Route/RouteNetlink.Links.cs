@@ -22,7 +22,7 @@ public sealed partial class RouteNetlink
         Link? link = null;
         var batch = new NetlinkBatch();
         LinkMessage.WriteVeth(
-            batch.Add(LinkMessage.New, NetlinkBatch.Create | NetlinkBatch.Exclusive, CreateText(pair)), pair);
+            batch.Add(LinkMessage.New, NetlinkBatch.Create | NetlinkBatch.Exclusive, DescribeCreate(pair)), pair);
         // Read the link in the same sendmsg, so that nothing can rename it in between.
         LinkMessage.WriteGet(
             batch.Add(LinkMessage.Get, 0, $"get link {pair.Name}", (_, body) => link = LinkMessage.Parse(body)),
@@ -37,7 +37,7 @@ public sealed partial class RouteNetlink
     {
         var batch = new NetlinkBatch();
         if (change.WithoutLinkLocal)
-            LinkMessage.AddWithoutLinkLocal(batch, index);
+            LinkMessage.DisableLinkLocal(batch, index);
         LinkMessage.WriteChange(batch.Add(LinkMessage.Set, 0, $"change link {index}"), index, change);
         _socket.Execute(batch);
         GC.KeepAlive(change.Namespace);
@@ -68,7 +68,7 @@ public sealed partial class RouteNetlink
         }
     }
 
-    internal static string CreateText(VethPair pair) =>
+    internal static string DescribeCreate(VethPair pair) =>
         $"create veth {pair.Name} with peer {pair.PeerName} in {pair.PeerNamespace?.Name ?? "the same namespace"}";
 
     private Link? Find(int index, string? name, string operation)

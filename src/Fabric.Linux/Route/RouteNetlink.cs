@@ -46,7 +46,7 @@ public sealed partial class RouteNetlink : IDisposable
         var batch = new NetlinkBatch();
         var writer = batch.Add(GetNamespaceId, 0, $"get id of namespace {other}", (type, body) =>
         {
-            var attributes = NetlinkAttributes.After(body, 4);
+            var attributes = NetlinkAttributes.AfterHeader(body, 4);
             while (type == NewNamespaceId && attributes.Next())
                 id = attributes.Type == IdAttribute ? (int)attributes.U32() : id;
         });

@@ -33,7 +33,7 @@ internal static class RuleMessage
             return null;
         uint priority = 0, mark = 0, table = 0;
         byte protocol = 0;
-        var attributes = NetlinkAttributes.After(body, RouteMessage.HeaderLength);
+        var attributes = NetlinkAttributes.AfterHeader(body, RouteMessage.HeaderLength);
         while (attributes.Next())
         {
             switch (attributes.Type)

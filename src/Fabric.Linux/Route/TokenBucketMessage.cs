@@ -23,11 +23,11 @@ internal static class TokenBucketMessage
         WriteRoot(writer, linkIndex);
         writer.Text(KindAttribute, Kind);
         var options = writer.BeginNest(Options);
-        var parameters = new Shape
+        var parameters = new TbfOptions
         {
             Rate = new Rate { LinkLayer = Ethernet, BytesPerSecond = (uint)Math.Min(uint.MaxValue, bucket.BytesPerSecond) }, Limit = bucket.LimitBytes,
         };
-        writer.Attribute(Parameters, MemoryMarshal.AsBytes(new ReadOnlySpan<Shape>(in parameters)));
+        writer.Attribute(Parameters, MemoryMarshal.AsBytes(new ReadOnlySpan<TbfOptions>(in parameters)));
         if (bucket.BytesPerSecond > uint.MaxValue)
         {
             var rate = bucket.BytesPerSecond;
@@ -38,11 +38,11 @@ internal static class TokenBucketMessage
     }
 
     /// <summary>The rate and the limit of a tbf at a device's root; null for any other discipline.</summary>
-    public static QueuedDevice? Parse(ReadOnlySpan<byte> body)
+    public static TbfQdisc? Parse(ReadOnlySpan<byte> body)
     {
         if (body.Length < HeaderLength || MemoryMarshal.Read<Header>(body) is not { Parent: Root } header)
             return null;
-        var attributes = NetlinkAttributes.After(body, HeaderLength);
+        var attributes = NetlinkAttributes.AfterHeader(body, HeaderLength);
         var isTokenBucket = false;
         long rate = 0, limit = 0;
         while (attributes.Next())
@@ -52,7 +52,7 @@ internal static class TokenBucketMessage
             else if (attributes.Type == Options && isTokenBucket)
                 (rate, limit) = ParseOptions(attributes.Nested());
         }
-        return isTokenBucket ? new QueuedDevice(header.Index, rate, limit) : null;
+        return isTokenBucket ? new TbfQdisc(header.Index, rate, limit) : null;
     }
 
     private static (long Rate, long Limit) ParseOptions(NetlinkAttributes options)
@@ -62,7 +62,7 @@ internal static class TokenBucketMessage
         {
             if (options.Type == Parameters)
             {
-                var shape = MemoryMarshal.Read<Shape>(options.Value);
+                var shape = MemoryMarshal.Read<TbfOptions>(options.Value);
                 (rate, limit) = (shape.Rate.BytesPerSecond, shape.Limit);
             }
             else if (options.Type == Rate64)
@@ -98,7 +98,7 @@ internal static class TokenBucketMessage
 
     /// <summary><c>struct tc_tbf_qopt</c>.</summary>
     [StructLayout(LayoutKind.Sequential)]
-    private struct Shape
+    private struct TbfOptions
     {
         public Rate Rate;
         public Rate Peak;
@@ -111,7 +111,7 @@ internal static class TokenBucketMessage
 /// <summary>
 /// A tbf qdisc as the kernel reports it. The burst is stored as a time and can't be compared exactly, so the limit, which includes it, is used.
 /// </summary>
-internal sealed record QueuedDevice(int LinkIndex, long BytesPerSecond, long LimitBytes)
+internal sealed record TbfQdisc(int LinkIndex, long BytesPerSecond, long LimitBytes)
 {
-    public bool Is(TokenBucket bucket) => BytesPerSecond == bucket.BytesPerSecond && LimitBytes == bucket.LimitBytes;
+    public bool Matches(TokenBucket bucket) => BytesPerSecond == bucket.BytesPerSecond && LimitBytes == bucket.LimitBytes;
 }

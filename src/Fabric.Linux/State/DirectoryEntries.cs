@@ -12,7 +12,7 @@ public static class DirectoryEntries
     public static void Sync(string directory)
     {
         var operation = $"sync directory {directory}";
-        using var entries = Libc.Owned(Libc.Open(directory, Libc.OpenReadOnly | Libc.OpenCloexec, 0), operation);
+        using var entries = Libc.ToSafeHandle(Libc.Open(directory, Libc.OpenReadOnly | Libc.OpenCloexec, 0), operation);
         // EINVAL: the file system can't sync a directory, like some in userspace.
         if (Libc.Sync(entries) < 0 && Marshal.GetLastPInvokeError() != Errno.Invalid)
             throw SystemCallException.FromLastError(operation);

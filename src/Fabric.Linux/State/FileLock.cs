@@ -27,7 +27,7 @@ public sealed class FileLock : IDisposable
         var descriptor = Libc.Open(path, Libc.OpenReadWrite | Libc.OpenCreate | Libc.OpenCloexec, 0x180 /* 0600 */);
         if (descriptor < 0 && Marshal.GetLastPInvokeError() == ReadOnlyFileSystem)
             descriptor = Libc.Open(path, Libc.OpenReadOnly | Libc.OpenCloexec, 0);
-        var file = Libc.Owned(descriptor, operation);
+        var file = Libc.ToSafeHandle(descriptor, operation);
         try
         {
             if (Libc.Lock(file, Libc.LockExclusive | Libc.LockNonBlocking) < 0)

@@ -93,7 +93,7 @@ public static class UnixListener
 
     private static unsafe bool IsSocket(string path)
     {
-        using var file = Libc.Owned(Libc.Open(path, OpenPathOnly, 0), $"inspect {path}");
+        using var file = Libc.ToSafeHandle(Libc.Open(path, OpenPathOnly, 0), $"inspect {path}");
         Libc.StatusBuffer status;
         if (Libc.Status(file, "", Libc.AtEmptyPath, 1 /* STATX_TYPE */, &status) < 0)
             throw SystemCallException.FromLastError($"inspect {path}");

@@ -47,7 +47,7 @@ internal static class WireGuardMessage
     public static WireGuardDevice Parse(ReadOnlySpan<byte> body)
     {
         var device = new WireGuardDevice([], 0, []);
-        var attributes = NetlinkAttributes.After(body, GenericNetlink.HeaderLength);
+        var attributes = NetlinkAttributes.AfterHeader(body, GenericNetlink.HeaderLength);
         while (attributes.Next())
         {
             device = attributes.Type switch
@@ -80,16 +80,16 @@ internal static class WireGuardMessage
 
     private static void WriteAllowedIps(NetlinkWriter writer, ImmutableArray<IPNetwork> allowed)
     {
-        var all = writer.BeginNest(PeerAllowedIps);
+        var list = writer.BeginNest(PeerAllowedIps);
         foreach (var network in allowed)
         {
-            var one = writer.BeginNest(0);
+            var entry = writer.BeginNest(0);
             U16(writer, IpFamily, AddressMessage.FamilyOf(network.BaseAddress));
             writer.Address(IpAddress, network.BaseAddress);
             writer.U8(IpPrefixLength, (byte)network.PrefixLength);
-            writer.EndNest(one);
+            writer.EndNest(entry);
         }
-        writer.EndNest(all);
+        writer.EndNest(list);
     }
 
     private static ImmutableArray<WireGuardPeer> ParsePeers(NetlinkAttributes list)

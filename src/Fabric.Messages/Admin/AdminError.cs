@@ -12,7 +12,7 @@ public sealed record AdminError(string Error, string? Parameter, string? Value, 
 /// <summary>The answer to an operation, sent once its change is stored.</summary>
 /// <param name="Node">The node that answers.</param>
 /// <param name="Done">A human-readable description of the result. It is also set if nothing had to change.</param>
-public sealed record OperationAnswer(DateTimeOffset At, NodeName Node, string Done);
+public sealed record AdminOperationResult(DateTimeOffset At, NodeName Node, string Done);
 
 /// <summary>Replaces the answer of a node that did not respond.</summary>
 public sealed record UnresponsiveNode(NodeName Node, string Error);

@@ -1,7 +1,7 @@
 namespace Fabric.Messages;
 
 /// <summary>
-/// The routes of the agent's admin API (HTTP/1.1 over a Unix socket). GET reads state. POST changes it, and returns an <see cref="OperationAnswer"/>.
+/// The routes of the agent's admin API (HTTP/1.1 over a Unix socket). GET reads state. POST changes it, and returns an <see cref="AdminOperationResult"/>.
 /// </summary>
 public static class AdminPaths
 {
@@ -17,7 +17,7 @@ public static class AdminPaths
     /// <summary>Takes <c>network</c>: a virtual network instead of the default one.</summary>
     public const string Mesh = "/v1/mesh";
 
-    /// <summary>Takes <c>of</c>, which filters the interfaces by name (<see cref="PortEntry.IsCalled"/>).</summary>
+    /// <summary>Takes <c>of</c>, which filters the interfaces by name (<see cref="PortEntry.MatchesName"/>).</summary>
     public const string Ports = "/v1/ports";
     public const string Ips = "/v1/ips";
     public const string Flows = "/v1/flows";

@@ -24,7 +24,7 @@ public sealed record EventBound(long? Ordering, DateTimeOffset? Time)
             if (long.TryParse(text.AsSpan(1), NumberStyles.None, CultureInfo.InvariantCulture, out var ordering))
                 bound = new EventBound(ordering, null);
         }
-        else if (TimeOf(text, now, zone) is { } time)
+        else if (ParseTime(text, now, zone) is { } time)
             bound = new EventBound(null, time);
         return bound is not null;
     }
@@ -36,14 +36,14 @@ public sealed record EventBound(long? Ordering, DateTimeOffset? Time)
 
     public override string ToString() => Ordering is { } o ? $"#{o}" : Rfc3339TimeConverter.Text(Time!.Value);
 
-    private static DateTimeOffset? TimeOf(string text, DateTimeOffset now, TimeZoneInfo zone)
+    private static DateTimeOffset? ParseTime(string text, DateTimeOffset now, TimeZoneInfo zone)
     {
         if (text == "now")
             return now;
         if (TryDuration(text, out var ago))
             return ago > now - DateTimeOffset.MinValue ? DateTimeOffset.MinValue : now - ago;
         if (TryTimeOfDay(text, out var time))
-            return LastAt(time, now, zone);
+            return LastOccurrence(time, now, zone);
         // RFC 3339; without a zone it is UTC.
         if (text.Length >= 19 && text[10] is 'T' or 't')
         {
@@ -51,28 +51,28 @@ public sealed record EventBound(long? Ordering, DateTimeOffset? Time)
                 ? moment.ToUniversalTime()
                 : null;
         }
-        var blank = text.IndexOf(' ', StringComparison.Ordinal);
-        var (day, rest) = blank < 0 ? (text, "00:00") : (text[..blank], text[blank..].Trim());
-        return DayOf(day, now, zone) is { } date && TryTimeOfDay(rest, out time) ? At(date, time, zone) : null;
+        var space = text.IndexOf(' ', StringComparison.Ordinal);
+        var (day, rest) = space < 0 ? (text, "00:00") : (text[..space], text[space..].Trim());
+        return ParseDay(day, now, zone) is { } date && TryTimeOfDay(rest, out time) ? ToUtc(date, time, zone) : null;
     }
 
-    private static DateOnly? DayOf(string text, DateTimeOffset now, TimeZoneInfo zone) => text switch
+    private static DateOnly? ParseDay(string text, DateTimeOffset now, TimeZoneInfo zone) => text switch
     {
         "today" => Today(now, zone),
         "yesterday" => Today(now, zone).AddDays(-1),
         _ => DateOnly.TryParseExact(text, "yyyy-MM-dd", CultureInfo.InvariantCulture, DateTimeStyles.None, out var date) ? date : null,
     };
 
-    private static DateTimeOffset LastAt(TimeOnly time, DateTimeOffset now, TimeZoneInfo zone)
+    private static DateTimeOffset LastOccurrence(TimeOnly time, DateTimeOffset now, TimeZoneInfo zone)
     {
         var today = Today(now, zone);
-        var at = At(today, time, zone);
-        return at <= now ? at : At(today.AddDays(-1), time, zone);
+        var at = ToUtc(today, time, zone);
+        return at <= now ? at : ToUtc(today.AddDays(-1), time, zone);
     }
 
     private static DateOnly Today(DateTimeOffset now, TimeZoneInfo zone) => DateOnly.FromDateTime(TimeZoneInfo.ConvertTime(now, zone).DateTime);
 
-    private static DateTimeOffset At(DateOnly day, TimeOnly time, TimeZoneInfo zone)
+    private static DateTimeOffset ToUtc(DateOnly day, TimeOnly time, TimeZoneInfo zone)
     {
         var local = day.ToDateTime(time);
         var offset = zone.GetUtcOffset(local);

@@ -39,7 +39,7 @@ public sealed record EventQuery
     public string? Kind { get; init; }
 
     /// <summary>Whether the query targets a feature's separate journal, whose events are numbered independently.</summary>
-    public bool IsForJournalOf(FeatureEvents feature) => feature.OwnCatalog is { } catalog
+    public bool IsForJournalOf(FeatureEvents feature) => feature.SeparateCatalog is { } catalog
         && (Entity?.Kind == feature.StreamKind || Kind == feature.StreamKind || Kind is { } kind && catalog.Names.Contains(kind));
 
     public EventBound? Since { get; init; }

@@ -7,7 +7,7 @@ namespace Fabric.Messages;
 /// <summary>Converts an <see cref="EventQuery"/> to and from URL parameters.</summary>
 public static class EventQueryText
 {
-    private static readonly ImmutableArray<string> BoundForms =
+    private static readonly ImmutableArray<string> BoundFormats =
         [
             "an age: 90s, 10m, 2h, 1d", "a time of the last 24 hours: 02:55", "a date, year first: 2026-05-04 03:02, yesterday",
             "RFC 3339: 2026-05-04T03:02:01Z", "an event number: #1234 (write # as %23 in a URL)",
@@ -27,7 +27,7 @@ public static class EventQueryText
             if (!seen.Add(name))
                 return (null, new AdminError($"parameter '{name}' is given twice", name, value, ["once"]));
             if (Apply(query, name, value, now, zone, out var allowed) is not { } next)
-                return (null, Wrong(name, value, allowed));
+                return (null, InvalidParameter(name, value, allowed));
             query = next;
         }
         return query is { Follow: true, Until: not null }
@@ -59,7 +59,7 @@ public static class EventQueryText
             text.Append(text.Length == 0 ? '?' : '&').Append(name).Append('=').Append(Uri.EscapeDataString(value));
     }
 
-    private static AdminError Wrong(string name, string value, ImmutableArray<string> allowed) =>
+    private static AdminError InvalidParameter(string name, string value, ImmutableArray<string> allowed) =>
         EventQuery.Parameters.Contains(name)
             ? new AdminError($"'{value}' is not a value of '{name}'; allowed: {string.Join("; ", allowed)}", name, value, allowed)
             : new AdminError($"there is no parameter '{name}'; the parameters are {string.Join(", ", allowed)}", name, value, allowed);
@@ -74,10 +74,10 @@ public static class EventQueryText
                 return IsPod(value) ? query with { Pod = value } : null;
             case "container":
                 allowed = ["a container id, or its first 4 characters or more"];
-                return value.Length >= 4 && ContainerId.Fault(value) is null ? query with { Container = value } : null;
+                return value.Length >= 4 && ContainerId.Validate(value) is null ? query with { Container = value } : null;
             case "node":
                 allowed = ["a node's name"];
-                return NodeName.Fault(value) is null ? query with { Node = new NodeName(value) } : null;
+                return NodeName.Validate(value) is null ? query with { Node = new NodeName(value) } : null;
             case "entity":
                 allowed = ["a persistence id: KIND/KEY, for example tunnel/node-b"];
                 return PersistenceId.TryParse(value, null, out var id) ? query with { Entity = id } : null;
@@ -88,14 +88,14 @@ public static class EventQueryText
                 allowed =
                 [
                     .. EventQuery.StreamKinds, .. NodeEvents.Catalog.Names, .. ClusterEvents.Catalog.Names,
-                    .. InstalledFeatures.Of<FeatureEvents>().SelectMany(feature => feature.OwnCatalog?.Names ?? []),
+                    .. InstalledFeatures.Of<FeatureEvents>().SelectMany(feature => feature.SeparateCatalog?.Names ?? []),
                 ];
                 return allowed.Contains(value) ? query with { Kind = value } : null;
             case "since":
-                allowed = BoundForms;
+                allowed = BoundFormats;
                 return EventBound.TryParse(value, now, out var since, zone) ? query with { Since = since } : null;
             case "until":
-                allowed = BoundForms;
+                allowed = BoundFormats;
                 return EventBound.TryParse(value, now, out var until, zone) ? query with { Until = until } : null;
             case "limit":
                 allowed = [$"1 to {EventQuery.MaxLimit}"];

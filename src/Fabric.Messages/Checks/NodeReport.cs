@@ -24,7 +24,7 @@ public sealed record NeighborTable(int Limit, Cidr Subnet);
 /// <param name="OtherPorts">The TCP ports of metrics and health checks.</param>
 public sealed record NodeUnderlay(
     ImmutableArray<IpAddress> Addresses, int PacketBytes, int OverheadBytes, int OverlayPort, int AgentPort, ImmutableArray<int> OtherPorts)
-    : ExtensibleAnswer;
+    : ExtensibleResult;
 
 /// <summary>UDP ports that a feature needs between all nodes.</summary>
 /// <param name="checkName">The name of the result in <c>fabric check</c>.</param>
@@ -33,7 +33,7 @@ public abstract class UdpPortSet(string checkName, string propertyName) : IContr
 {
     public string CheckName => checkName;
 
-    public AnswerProperty<int[]> Ports => new(propertyName, CheckJson.Default.Int32Array);
+    public ResultProperty<int[]> Ports => new(propertyName, CheckJson.Default.Int32Array);
 }
 
 /// <summary>What <c>fabric-node dry-run</c> prints: how this version would change a node's bridge.</summary>

@@ -6,7 +6,7 @@ namespace Fabric.Messages;
 /// </summary>
 public static class ClusterEvents
 {
-    public static EventCatalog Catalog { get; } = WithFeatures(OfCore());
+    public static EventCatalog Catalog { get; } = WithFeatures(CoreEvents());
 
     private static EventCatalog WithFeatures(EventCatalog.Builder events)
     {
@@ -15,7 +15,7 @@ public static class ClusterEvents
         return events.Build();
     }
 
-    private static EventCatalog.Builder OfCore() => new EventCatalog.Builder()
+    private static EventCatalog.Builder CoreEvents() => new EventCatalog.Builder()
         .Add("member-joining/1", ClusterEventJson.Default.MemberJoining)
         .Add("member-restarted/1", ClusterEventJson.Default.MemberRestarted)
         .Add("member-up/1", ClusterEventJson.Default.MemberUp)
@@ -39,10 +39,10 @@ public static class ClusterEvents
         .Add("vtep-left/1", ClusterEventJson.Default.VtepLeft)
         .Add("network-created/1", ClusterEventJson.Default.NetworkCreated)
         .Add("network-deleted/1", ClusterEventJson.Default.NetworkDeleted)
-        .Add("network-forgotten/1", ClusterEventJson.Default.NetworkForgotten)
-        .Add("network-blocks-taken/1", ClusterEventJson.Default.BlocksTaken)
-        .Add("network-blocks-returned/1", ClusterEventJson.Default.BlocksReturned)
-        .Add("network-blocks-rested/1", ClusterEventJson.Default.BlocksRested)
+        .Add("network-forgotten/1", ClusterEventJson.Default.NetworkPurged)
+        .Add("network-blocks-taken/1", ClusterEventJson.Default.BlocksAllocated)
+        .Add("network-blocks-returned/1", ClusterEventJson.Default.BlocksReleased)
+        .Add("network-blocks-rested/1", ClusterEventJson.Default.BlockQuarantineEnded)
         .Add("network-address-claimed/1", ClusterEventJson.Default.AddressClaimed)
         .Add("network-claim-released/1", ClusterEventJson.Default.ClaimReleased)
         // Stored in a snapshot and never appended to a cluster stream, so it needs no new format level.

@@ -34,7 +34,7 @@ public abstract record VirtualNetworkEvent : IEvent
     }
 
     /// <summary>The cleanup of a deleted network is complete: every node has left its mesh.</summary>
-    public sealed record NetworkForgotten(NetworkName Network, Vni Vni) : VirtualNetworkEvent
+    public sealed record NetworkPurged(NetworkName Network, Vni Vni) : VirtualNetworkEvent
     {
         public override NetworkName Network { get; init; } = Network;
 
@@ -42,7 +42,7 @@ public abstract record VirtualNetworkEvent : IEvent
     }
 
     /// <summary>Lists all blocks that a node has from now on, at least one of each family.</summary>
-    public sealed record BlocksTaken(NetworkName Network, NodeName Node, [property: Redact(Sensitive.Uid)] string NodeUid, ImmutableArray<Cidr> Blocks)
+    public sealed record BlocksAllocated(NetworkName Network, NodeName Node, [property: Redact(Sensitive.Uid)] string NodeUid, ImmutableArray<Cidr> Blocks)
         : VirtualNetworkEvent
     {
         public override NetworkName Network { get; init; } = Network;
@@ -51,7 +51,7 @@ public abstract record VirtualNetworkEvent : IEvent
     }
 
     /// <summary>A node's blocks were released. While they are quarantined, only that node can allocate them again.</summary>
-    public sealed record BlocksReturned(
+    public sealed record BlocksReleased(
         NetworkName Network, NodeName Node, [property: Redact(Sensitive.Uid)] string NodeUid, ImmutableArray<Cidr> Blocks, string Reason, DateTimeOffset At)
         : VirtualNetworkEvent
     {
@@ -61,7 +61,7 @@ public abstract record VirtualNetworkEvent : IEvent
     }
 
     /// <summary>The blocks' quarantine has ended, so any node can allocate them.</summary>
-    public sealed record BlocksRested(NetworkName Network, ImmutableArray<Cidr> Blocks) : VirtualNetworkEvent
+    public sealed record BlockQuarantineEnded(NetworkName Network, ImmutableArray<Cidr> Blocks) : VirtualNetworkEvent
     {
         public override NetworkName Network { get; init; } = Network;
 

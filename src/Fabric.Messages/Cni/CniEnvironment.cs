@@ -8,14 +8,14 @@ public static class CniEnvironment
     /// ADD and CHECK need CNI_CONTAINERID, CNI_NETNS and CNI_IFNAME. DEL needs CNI_CONTAINERID and CNI_IFNAME. GC needs CNI_PATH. STATUS and VERSION
     /// need none. Other variables are not validated.
     /// </remarks>
-    public static string? Fault(string command, string containerId, string netNs, string ifName, string path)
+    public static string? Validate(string command, string containerId, string netNs, string ifName, string path)
     {
         switch (command)
         {
             case "ADD" or "CHECK":
-                return Join(Container(containerId), netNs.Length == 0 ? "CNI_NETNS is missing" : null, IfName(ifName));
+                return Join(ValidateContainerId(containerId), netNs.Length == 0 ? "CNI_NETNS is missing" : null, ValidateIfName(ifName));
             case "DEL":
-                return Join(Container(containerId), null, IfName(ifName));
+                return Join(ValidateContainerId(containerId), null, ValidateIfName(ifName));
             case "GC":
                 return path.Length == 0 ? "CNI_PATH is missing" : null;
             case "STATUS" or "VERSION":
@@ -27,11 +27,11 @@ public static class CniEnvironment
         }
     }
 
-    private static string? Container(string value) =>
-        value.Length == 0 ? "CNI_CONTAINERID is missing" : Prefixed("CNI_CONTAINERID: ", ContainerId.Fault(value));
+    private static string? ValidateContainerId(string value) =>
+        value.Length == 0 ? "CNI_CONTAINERID is missing" : Prefixed("CNI_CONTAINERID: ", ContainerId.Validate(value));
 
-    private static string? IfName(string value) =>
-        value.Length == 0 ? "CNI_IFNAME is missing" : Prefixed("CNI_IFNAME: ", InterfaceName.Fault(value));
+    private static string? ValidateIfName(string value) =>
+        value.Length == 0 ? "CNI_IFNAME is missing" : Prefixed("CNI_IFNAME: ", InterfaceName.Validate(value));
 
     private static string? Prefixed(string prefix, string? fault) => fault is null ? null : prefix + fault;
 

@@ -7,7 +7,7 @@ namespace Fabric.Messages.Cni;
 /// <see cref="CniProtocol.MaxOverrides"/>.</param>
 /// <param name="Stdin">The configuration given to the plugin.</param>
 public sealed record CniExecFrame(
-    uint Id, string Plugin, IReadOnlyList<CniOverride> Environment, ReadOnlyMemory<byte> Stdin)
+    uint Id, string Plugin, IReadOnlyList<CniEnvOverride> Environment, ReadOnlyMemory<byte> Stdin)
 {
     /// <summary>The frame's bytes; empty if it exceeds the size limit.</summary>
     public ReadOnlyMemory<byte> Encode()
@@ -35,15 +35,15 @@ public sealed record CniExecFrame(
         var count = reader.UInt32();
         if (count > CniProtocol.MaxOverrides)
         {
-            reader.Refuse();
+            reader.MarkInvalid();
             count = 0;
         }
-        var environment = new CniOverride[count];
+        var environment = new CniEnvOverride[count];
         for (var i = 0; i < environment.Length; i++)
         {
-            environment[i] = new CniOverride(reader.Text(), reader.Text());
+            environment[i] = new CniEnvOverride(reader.Text(), reader.Text());
             if (!environment[i].IsValid)
-                reader.Refuse();
+                reader.MarkInvalid();
         }
         var decoded = new CniExecFrame(id, plugin, environment, reader.Blob().ToArray());
         var fault = reader.End();
@@ -55,7 +55,7 @@ public sealed record CniExecFrame(
 /// <summary>One environment variable that a delegated plugin gets in place of the binary's own.</summary>
 /// <param name="Name">Not empty, without <c>=</c> and NUL.</param>
 /// <param name="Value">Without NUL.</param>
-public readonly record struct CniOverride(string Name, string Value)
+public readonly record struct CniEnvOverride(string Name, string Value)
 {
     /// <summary>Whether an environment block can hold the variable.</summary>
     public bool IsValid => Name.Length > 0 && !Name.Contains('=') && !Name.Contains('\0') && !Value.Contains('\0');

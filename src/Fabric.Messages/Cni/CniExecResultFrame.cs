@@ -35,7 +35,7 @@ public sealed record CniExecResultFrame(
         var decoded = new CniExecResultFrame(
             reader.UInt32(), (CniExecOutcome)reader.Int32(), reader.Int32(), reader.Blob().ToArray(), reader.Blob().ToArray());
         if (decoded.Outcome is < CniExecOutcome.Exited or > CniExecOutcome.OutputTooLong)
-            reader.Refuse();
+            reader.MarkInvalid();
         var fault = reader.End();
         frame = fault == CniFrameFault.None ? decoded : null;
         return fault;

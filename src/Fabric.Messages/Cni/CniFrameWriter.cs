@@ -17,21 +17,21 @@ public struct CniFrameWriter
         _length = CniProtocol.HeaderLength;
     }
 
-    public void UInt32(uint value) => BinaryPrimitives.WriteUInt32LittleEndian(Take(4), value);
+    public void UInt32(uint value) => BinaryPrimitives.WriteUInt32LittleEndian(Reserve(4), value);
 
     public void Int32(int value) => UInt32((uint)value);
 
     public void Blob(ReadOnlySpan<byte> blob)
     {
         UInt32((uint)blob.Length);
-        blob.CopyTo(Take(blob.Length));
+        blob.CopyTo(Reserve(blob.Length));
     }
 
     public void Text(string text)
     {
         var length = Encoding.UTF8.GetByteCount(text);
         UInt32((uint)length);
-        Encoding.UTF8.GetBytes(text, Take(length));
+        Encoding.UTF8.GetBytes(text, Reserve(length));
     }
 
     /// <summary>The finished frame, or empty if it would exceed <see cref="CniProtocol.MaxFrameLength"/>.</summary>
@@ -43,7 +43,7 @@ public struct CniFrameWriter
         return _bytes.AsMemory(0, _length);
     }
 
-    private Span<byte> Take(int count)
+    private Span<byte> Reserve(int count)
     {
         if (_bytes.Length - _length < count)
             Array.Resize(ref _bytes, Math.Max(_bytes.Length * 2, _length + count));

@@ -44,7 +44,7 @@ public ref struct CniPayloadReader(ReadOnlySpan<byte> payload)
     public string Text() => Encoding.UTF8.GetString(Blob());
 
     /// <summary>Records that a field's value is outside its range.</summary>
-    public void Refuse() => Fail(CniFrameFault.BadValue);
+    public void MarkInvalid() => Fail(CniFrameFault.BadValue);
 
     /// <summary>Finishes decoding. Returns the first error, or reports trailing bytes.</summary>
     public readonly CniFrameFault End() =>

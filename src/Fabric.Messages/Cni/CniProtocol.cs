@@ -51,13 +51,13 @@ public static class CniProtocol
     private static readonly string[] Versions = ["0.1.0", "0.2.0", "0.3.0", "0.3.1", "0.4.0", "1.0.0", "1.1.0"];
 
     /// <summary>The version assumed for a configuration without <c>cniVersion</c>.</summary>
-    public const string UnnamedVersion = "0.1.0";
+    public const string DefaultCniVersion = "0.1.0";
 
     /// <summary>
     /// Whether results of the version have no interfaces and at most one address of each family, under <c>ip4</c> and <c>ip6</c>. These versions have no
     /// lists of plugins either.
     /// </summary>
-    public static bool IsBeforeInterfaces(string version) => version is "0.1.0" or "0.2.0";
+    public static bool IsLegacyVersion(string version) => version is "0.1.0" or "0.2.0";
 
     /// <summary>True for a version that Fabric speaks; the comparison is exact, as versions are in CNI.</summary>
     public static bool IsSupported(string? version) => Array.IndexOf(Versions, version) >= 0;

@@ -44,7 +44,7 @@ public sealed record CniRequestFrame(
             reader.Text(), reader.Text(), reader.Text(), reader.Text(), reader.Text(), reader.Text(),
             (CniNetNs)reader.Int32(), reader.Blob().ToArray());
         if (decoded.NetNs is not (CniNetNs.NotGiven or CniNetNs.Attached or CniNetNs.Unopenable))
-            reader.Refuse();
+            reader.MarkInvalid();
         var fault = reader.End();
         frame = fault == CniFrameFault.None ? decoded : null;
         return fault;

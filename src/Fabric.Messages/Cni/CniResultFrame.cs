@@ -21,7 +21,7 @@ public sealed record CniResultFrame(int ExitCode, ReadOnlyMemory<byte> Stdout)
         var reader = new CniPayloadReader(payload);
         var decoded = new CniResultFrame(reader.Int32(), reader.Blob().ToArray());
         if (decoded.ExitCode is < 0 or > 255)
-            reader.Refuse();
+            reader.MarkInvalid();
         var fault = reader.End();
         frame = fault == CniFrameFault.None ? decoded : null;
         return fault;

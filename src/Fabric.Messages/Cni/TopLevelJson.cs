@@ -33,7 +33,7 @@ public static class TopLevelJson
     }
 
     /// <summary>The position of the first syntax error, such as "line 3, column 1". Both are 1-based, and the column counts bytes.</summary>
-    public static string FaultPosition(ReadOnlySpan<byte> json)
+    public static string ErrorPosition(ReadOnlySpan<byte> json)
     {
         Walk(json, null, out _, out var at);
         var before = json[..Math.Min(at, json.Length)];

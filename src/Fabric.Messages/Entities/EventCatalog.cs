@@ -13,21 +13,21 @@ namespace Fabric.Messages;
 /// </remarks>
 public sealed class EventCatalog
 {
-    private readonly ReadForm[] _reads;
-    private readonly WrittenForm[] _writes;
-    private readonly FrozenDictionary<string, ReadForm> _byManifest;
-    private readonly FrozenDictionary<Type, WrittenForm[]> _byType;
+    private readonly ReadFormat[] _reads;
+    private readonly WriteFormat[] _writes;
+    private readonly FrozenDictionary<string, ReadFormat> _byManifest;
+    private readonly FrozenDictionary<Type, WriteFormat[]> _byType;
 
-    private EventCatalog(ReadForm[] reads, WrittenForm[] writes, int level)
+    private EventCatalog(ReadFormat[] reads, WriteFormat[] writes, int level)
     {
         (_reads, _writes, Level) = (reads, writes, level);
         _byManifest = reads.ToFrozenDictionary(f => f.Declaration.Manifest, StringComparer.Ordinal);
         _byType = writes.GroupBy(f => f.Type).ToFrozenDictionary(g => g.Key, g => g.OrderByDescending(f => f.Level).ToArray());
-        if (_byType.Values.FirstOrDefault(g => g.DistinctBy(f => f.Level).Count() < g.Length) is { } twice)
-            throw new ArgumentException($"{twice[0].Type.Name} has two manifests of the same level", nameof(writes));
+        if (_byType.Values.FirstOrDefault(g => g.DistinctBy(f => f.Level).Count() < g.Length) is { } duplicates)
+            throw new ArgumentException($"{duplicates[0].Type.Name} has two manifests of the same level", nameof(writes));
     }
 
-    public IEnumerable<EventDeclaration> Declarations => _reads.Select(form => form.Declaration);
+    public IEnumerable<EventDeclaration> Declarations => _reads.Select(format => format.Declaration);
 
     /// <summary>The events' names, which are their manifests without the version.</summary>
     public IEnumerable<string> Names => Manifests.Select(EventDeclaration.NameOf).Distinct();
@@ -40,25 +40,25 @@ public sealed class EventCatalog
     /// <summary>A catalog that reads all that this one reads, and writes <typeparamref name="T"/> under the new manifest once its level is allowed.</summary>
     public EventCatalog With<T>(string manifest, JsonTypeInfo<T> json, int level)
         where T : class, IEvent => new(
-        [.. _reads, ReadForm.Of(new EventDeclaration(manifest, json, level))], [.. _writes, new WrittenForm(typeof(T), manifest, json, level, (e, _) => e)],
+        [.. _reads, ReadFormat.Of(new EventDeclaration(manifest, json, level))], [.. _writes, new WriteFormat(typeof(T), manifest, json, level, (e, _) => e)],
         Math.Max(Level, level));
 
     /// <summary>The catalog as an older release has it: only the manifests up to this format level.</summary>
-    public EventCatalog UpTo(int level) => new([.. _reads.Where(f => f.Declaration.Level <= level)], [.. _writes.Where(f => f.Level <= level)], level);
+    public EventCatalog UpToLevel(int level) => new([.. _reads.Where(f => f.Declaration.Level <= level)], [.. _writes.Where(f => f.Level <= level)], level);
 
     /// <summary>The manifest under which an event is written.</summary>
     /// <param name="level">The highest level that may be written. There is no limit by default.</param>
-    public string ManifestOf(IEvent e, int level = int.MaxValue) => FormOf(e, level).Manifest;
+    public string ManifestOf(IEvent e, int level = int.MaxValue) => FormatOf(e, level).Manifest;
 
     /// <summary>The lowest level at which this event can be written.</summary>
-    public int LevelOf(IEvent e) => FormsOf(e)[^1].Level;
+    public int LevelOf(IEvent e) => FormatsOf(e)[^1].Level;
 
     /// <param name="level">As for <see cref="ManifestOf"/>.</param>
     /// <param name="at">The event's timestamp, which some old formats repeat in the payload.</param>
     public byte[] Encode(IEvent e, int level = int.MaxValue, Hlc at = default)
     {
-        var form = FormOf(e, level);
-        return JsonSerializer.SerializeToUtf8Bytes(form.Write(e, at), form.Json);
+        var format = FormatOf(e, level);
+        return JsonSerializer.SerializeToUtf8Bytes(format.Write(e, at), format.Json);
     }
 
     /// <returns>False for an unknown manifest. The caller must stop replaying at that event.</returns>
@@ -66,72 +66,72 @@ public sealed class EventCatalog
     public bool TryDecode(string manifest, ReadOnlySpan<byte> payload, [NotNullWhen(true)] out IEvent? e)
     {
         e = null;
-        if (!_byManifest.TryGetValue(manifest, out var form))
+        if (!_byManifest.TryGetValue(manifest, out var format))
             return false;
-        e = form.Read(JsonSerializer.Deserialize(payload, form.Declaration.Json) ?? throw new JsonException($"the payload of {manifest} is null"));
+        e = format.Read(JsonSerializer.Deserialize(payload, format.Declaration.Json) ?? throw new JsonException($"the payload of {manifest} is null"));
         return true;
     }
 
     /// <returns>Null for a manifest that this version does not know.</returns>
     public EventDeclaration? Find(string manifest) => _byManifest.GetValueOrDefault(manifest)?.Declaration;
 
-    private WrittenForm FormOf(IEvent e, int level) => Array.Find(FormsOf(e), form => form.Level <= level)
+    private WriteFormat FormatOf(IEvent e, int level) => Array.Find(FormatsOf(e), format => format.Level <= level)
         ?? throw new ArgumentException($"{e.GetType().Name} can't be written for readers of level {level}", nameof(e));
 
-    private WrittenForm[] FormsOf(IEvent e) => _byType.TryGetValue(e.GetType(), out var forms)
-        ? forms
+    private WriteFormat[] FormatsOf(IEvent e) => _byType.TryGetValue(e.GetType(), out var formats)
+        ? formats
         : throw new ArgumentException($"{e.GetType().Name} has no manifest: register it in its catalog", nameof(e));
 
-    private sealed record ReadForm(EventDeclaration Declaration, Func<object, IEvent> Read)
+    private sealed record ReadFormat(EventDeclaration Declaration, Func<object, IEvent> Read)
     {
-        public static ReadForm Of(EventDeclaration declaration) => new(declaration, stored => (IEvent)stored);
+        public static ReadFormat Of(EventDeclaration declaration) => new(declaration, stored => (IEvent)stored);
     }
 
-    private sealed record WrittenForm(Type Type, string Manifest, JsonTypeInfo Json, int Level, Func<IEvent, Hlc, object> Write);
+    private sealed record WriteFormat(Type Type, string Manifest, JsonTypeInfo Json, int Level, Func<IEvent, Hlc, object> Write);
 
     /// <summary>Collects declarations; <see cref="Build"/> makes the catalog.</summary>
     public sealed class Builder
     {
-        private readonly List<ReadForm> _reads = [];
-        private readonly List<WrittenForm> _writes = [];
+        private readonly List<ReadFormat> _reads = [];
+        private readonly List<WriteFormat> _writes = [];
 
         /// <summary>Declares an event that is serialized directly.</summary>
         /// <param name="level">The format level of the release that introduced the event.</param>
-        /// <param name="earlier">The backward-compatible format that is written until the cluster allows that level.</param>
+        /// <param name="legacy">The backward-compatible format that is written until the cluster allows that level.</param>
         /// <param name="isDetail">See <see cref="EventDeclaration.IsDetail"/>.</param>
-        public Builder Add<T>(string manifest, JsonTypeInfo<T> json, int level = FormatLevel.First, EarlierForm? earlier = null, bool isDetail = false)
+        public Builder Add<T>(string manifest, JsonTypeInfo<T> json, int level = FormatLevel.First, LegacyFormat? legacy = null, bool isDetail = false)
             where T : class, IEvent
         {
-            _reads.Add(ReadForm.Of(new EventDeclaration(manifest, json, level) { Earlier = earlier, IsDetail = isDetail }));
-            _writes.Add(new WrittenForm(typeof(T), manifest, json, level, (e, _) => e));
-            if (earlier is not null)
-                _writes.Add(new WrittenForm(typeof(T), earlier.Manifest, earlier.Json, FormatLevel.First, earlier.Write));
+            _reads.Add(ReadFormat.Of(new EventDeclaration(manifest, json, level) { Legacy = legacy, IsDetail = isDetail }));
+            _writes.Add(new WriteFormat(typeof(T), manifest, json, level, (e, _) => e));
+            if (legacy is not null)
+                _writes.Add(new WriteFormat(typeof(T), legacy.Manifest, legacy.Json, FormatLevel.First, legacy.Write));
             return this;
         }
 
         /// <summary>Declares an event of the first format level that is serialized as another type.</summary>
-        /// <param name="read">Converts the stored type to an event. It may return any event that uses this format as its <see cref="EarlierForm"/>.</param>
-        public Builder Add<T, TForm>(string manifest, JsonTypeInfo<TForm> json, Func<TForm, IEvent> read, Func<T, TForm> write)
+        /// <param name="read">Converts the stored type to an event. It may return any event that uses this format as its <see cref="LegacyFormat"/>.</param>
+        public Builder Add<T, TStored>(string manifest, JsonTypeInfo<TStored> json, Func<TStored, IEvent> read, Func<T, TStored> write)
             where T : class, IEvent
-            where TForm : class
+            where TStored : class
         {
-            _reads.Add(new ReadForm(new EventDeclaration(manifest, json, FormatLevel.First), stored => read((TForm)stored)));
-            _writes.Add(new WrittenForm(typeof(T), manifest, json, FormatLevel.First, (e, _) => write((T)e)));
+            _reads.Add(new ReadFormat(new EventDeclaration(manifest, json, FormatLevel.First), stored => read((TStored)stored)));
+            _writes.Add(new WriteFormat(typeof(T), manifest, json, FormatLevel.First, (e, _) => write((T)e)));
             return this;
         }
 
         public EventCatalog Build() =>
-            new([.. _reads.Select(WithEarlierForms)], [.. _writes], _writes.Select(f => f.Level).DefaultIfEmpty(FormatLevel.First).Max());
+            new([.. _reads.Select(WithLegacyFormats)], [.. _writes], _writes.Select(f => f.Level).DefaultIfEmpty(FormatLevel.First).Max());
 
-        private ReadForm WithEarlierForms(ReadForm form)
+        private ReadFormat WithLegacyFormats(ReadFormat format)
         {
             Func<object, IEvent?>[] readers =
             [
                 .. from other in _reads
-                   where other.Declaration.Earlier is { TryRead: not null } earlier && earlier.Manifest == form.Declaration.Manifest
-                   select other.Declaration.Earlier!.TryRead!,
+                   where other.Declaration.Legacy is { TryRead: not null } legacy && legacy.Manifest == format.Declaration.Manifest
+                   select other.Declaration.Legacy!.TryRead!,
             ];
-            return readers.Length == 0 ? form : form with { Read = Read };
+            return readers.Length == 0 ? format : format with { Read = Read };
 
             IEvent Read(object stored)
             {
@@ -140,7 +140,7 @@ public sealed class EventCatalog
                     if (reader(stored) is { } e)
                         return e;
                 }
-                return form.Read(stored);
+                return format.Read(stored);
             }
         }
     }

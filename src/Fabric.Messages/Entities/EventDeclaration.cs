@@ -11,7 +11,7 @@ public sealed record EventDeclaration(string Manifest, JsonTypeInfo Json, int Le
     public string Name => NameOf(Manifest);
 
     /// <summary>The backward-compatible format for older releases; null if the event has always had this manifest.</summary>
-    public EarlierForm? Earlier { get; init; }
+    public LegacyFormat? Legacy { get; init; }
 
     /// <summary>Whether it changes only flows, or the pools of addresses and port numbers. Views of a whole cluster don't read such events.</summary>
     public bool IsDetail { get; init; }
@@ -20,9 +20,9 @@ public sealed record EventDeclaration(string Manifest, JsonTypeInfo Json, int Le
 }
 
 /// <summary>How an event is stored under another event's manifest, for releases that don't know its own.</summary>
-/// <param name="Mark">A substring that distinguishes this event's payloads from others with the same manifest.</param>
+/// <param name="Discriminator">A substring that distinguishes this event's payloads from others with the same manifest.</param>
 /// <param name="Write">Converts the event and its timestamp to the stored type.</param>
-public sealed record EarlierForm(string Manifest, JsonTypeInfo Json, string Mark, Func<IEvent, Hlc, object> Write)
+public sealed record LegacyFormat(string Manifest, JsonTypeInfo Json, string Discriminator, Func<IEvent, Hlc, object> Write)
 {
     /// <summary>
     /// Converts a stored value to this event, or returns null if it holds another event. Null if the manifest's own reader distinguishes them.

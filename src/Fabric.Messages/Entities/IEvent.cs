@@ -17,7 +17,7 @@ public interface IInterningEvent : IEvent
 }
 
 /// <summary>An event that is recorded after its change took effect, such as a flow update that Open vSwitch confirms later.</summary>
-public interface IPastEvent : IEvent
+public interface IBackdatedEvent : IEvent
 {
     /// <summary>The earliest time at which it may have begun.</summary>
     DateTimeOffset Began { get; }

@@ -12,7 +12,7 @@ public abstract class FeatureEvents : IContribution
     public virtual string? TimelineStage => null;
 
     /// <summary>The catalog of the feature's separate journal; null if it has none.</summary>
-    public virtual EventCatalog? OwnCatalog => null;
+    public virtual EventCatalog? SeparateCatalog => null;
 
     /// <summary>The manifests and JSON formats of the feature's snapshots, other than its slice of the node's state.</summary>
     public virtual IEnumerable<(string Manifest, JsonTypeInfo Json)> Snapshots => [];

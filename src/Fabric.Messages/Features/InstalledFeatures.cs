@@ -21,7 +21,7 @@ public static class InstalledFeatures
             var all = new List<IContribution>(s_all ?? []);
             foreach (var contribution in features.SelectMany(feature => feature))
             {
-                if (all.Exists(known => known.GetType() == contribution.GetType()))
+                if (all.Exists(installed => installed.GetType() == contribution.GetType()))
                     continue;
                 all.Add(s_isRead ? throw new InvalidOperationException($"{contribution.GetType().Name} is installed too late") : contribution);
             }

@@ -3,7 +3,7 @@ namespace Fabric.Messages;
 /// <summary>Every event of a node journal with its manifest. A released entry is never changed; see <see cref="EventCatalog"/>.</summary>
 public static class NodeEvents
 {
-    public static EventCatalog Catalog { get; } = WithFeatures(OfCore());
+    public static EventCatalog Catalog { get; } = WithFeatures(CoreEvents());
 
     private static EventCatalog WithFeatures(EventCatalog.Builder events)
     {
@@ -12,30 +12,30 @@ public static class NodeEvents
         return events.Build();
     }
 
-    private static EventCatalog.Builder OfCore() => new EventCatalog.Builder()
+    private static EventCatalog.Builder CoreEvents() => new EventCatalog.Builder()
         .Add("attachment-requested/1", NodeEventJson.Default.AttachmentRequested)
         .Add("address-assigned/1", NodeEventJson.Default.AddressAssigned)
         .Add("ofport-assigned/1", NodeEventJson.Default.OfPortAssigned)
-        .Add<PortEvent.AttachmentReady, AttachmentReadyForm>(
-            AttachmentReadyForm.Manifest, FormJson.Default.AttachmentReadyForm, form => form.ToEvent(), AttachmentReadyForm.Of)
-        .Add("link-repaired/1", NodeEventJson.Default.LinkRepaired, level: 2, AttachmentReadyForm.With("linkRepairs"))
-        .Add("mac-changed/1", NodeEventJson.Default.MacChanged, level: 2, AttachmentReadyForm.With("newMac"))
-        .Add("addresses-leased/1", NodeEventJson.Default.AddressesLeased, level: 2, AttachmentReadyForm.With("lease"))
-        .Add("place-changed/1", NodeEventJson.Default.PlaceChanged, level: 2, AttachmentReadyForm.With("userBridge"))
-        .Add("chains-changed/1", NodeEventJson.Default.ChainsChanged, level: 2, AttachmentReadyForm.With("chains"))
-        .Add("mtu-changed/1", NodeEventJson.Default.MtuChanged, level: 3, AttachmentReadyForm.With("newMtuBytes"))
+        .Add<PortEvent.AttachmentReady, StoredAttachmentReady>(
+            StoredAttachmentReady.Manifest, StoredFormatJson.Default.StoredAttachmentReady, form => form.ToEvent(), StoredAttachmentReady.Of)
+        .Add("link-repaired/1", NodeEventJson.Default.LinkRepaired, level: 2, StoredAttachmentReady.AsLegacyFormat("linkRepairs"))
+        .Add("mac-changed/1", NodeEventJson.Default.MacChanged, level: 2, StoredAttachmentReady.AsLegacyFormat("newMac"))
+        .Add("addresses-leased/1", NodeEventJson.Default.AddressesLeased, level: 2, StoredAttachmentReady.AsLegacyFormat("lease"))
+        .Add("place-changed/1", NodeEventJson.Default.UserBridgePortChanged, level: 2, StoredAttachmentReady.AsLegacyFormat("userBridge"))
+        .Add("chains-changed/1", NodeEventJson.Default.ChainsChanged, level: 2, StoredAttachmentReady.AsLegacyFormat("chains"))
+        .Add("mtu-changed/1", NodeEventJson.Default.MtuChanged, level: 3, StoredAttachmentReady.AsLegacyFormat("newMtuBytes"))
         .Add("attachment-failed/1", NodeEventJson.Default.AttachmentFailed)
         .Add("attachment-orphaned/1", NodeEventJson.Default.AttachmentOrphaned)
         .Add("detach-requested/1", NodeEventJson.Default.DetachRequested)
         .Add("port-unplumbed/1", NodeEventJson.Default.PortUnplumbed)
         .Add("detach-delayed/1", NodeEventJson.Default.DetachDelayed)
         .Add("detach-retried/1", NodeEventJson.Default.DetachRetried)
-        .Add("holding-released/1", NodeEventJson.Default.HoldingReleased)
+        .Add("holding-released/1", NodeEventJson.Default.AllocationReleased)
         .Add("detached/1", NodeEventJson.Default.Detached)
         .Add("pool-opened/1", NodeEventJson.Default.PoolOpened)
         .Add("pool-closed/1", NodeEventJson.Default.PoolClosed)
-        .Add("pool-block-added/1", NodeEventJson.Default.BlockAdded, PoolBlock.Level)
-        .Add("pool-block-removed/1", NodeEventJson.Default.BlockRemoved, PoolBlock.Level)
+        .Add("pool-block-added/1", NodeEventJson.Default.BlockAdded, PoolBlock.MinFormatLevel)
+        .Add("pool-block-removed/1", NodeEventJson.Default.BlockRemoved, PoolBlock.MinFormatLevel)
         .Add("address-allocated/1", NodeEventJson.Default.AddressAllocated, isDetail: true)
         .Add("address-released/1", NodeEventJson.Default.AddressReleased, isDetail: true)
         .Add("bridge-configured/1", NodeEventJson.Default.BridgeConfigured)
@@ -66,7 +66,7 @@ public static class NodeEvents
         .Add("journal-replaced/1", NodeEventJson.Default.JournalReplaced)
         .Add("journal-unwritable/1", NodeEventJson.Default.JournalUnwritable)
         .Add("history-missing/1", NodeEventJson.Default.HistoryMissing)
-        .Add(ObservedForm.Manifest, NodeEventJson.Default.ClusterEventObserved)
+        .Add(ObservedEventFormat.Manifest, NodeEventJson.Default.ClusterEventObserved)
         .AddAgentEvent("agent-joined/1", NodeEventJson.Default.AgentJoined, (copy, agent) => new(copy.Source, copy.SequenceNr, agent.Node))
         .AddAgentEvent("agent-unreachable/1", NodeEventJson.Default.AgentUnreachable,
             (copy, agent) => new(copy.Source, copy.SequenceNr, agent.Node, agent.UnreachableFrom), e => e.UnreachableFrom)

@@ -60,7 +60,7 @@ public abstract record BridgeEvent : IEvent
         {
             get
             {
-                var cause = CauseSet.Of(new PersistenceId("bridge", Bridge));
+                var cause = CookieCause.Of(new PersistenceId("bridge", Bridge));
                 return [(cause.Id, cause.Text)];
             }
         }

@@ -13,7 +13,7 @@ public sealed record CniDns(
     public bool IsEmpty => Nameservers.IsEmpty && Domain.Length == 0 && Search.IsEmpty && Options.IsEmpty;
 
     /// <summary>Merges these settings into a previous plugin's. There can be only one local domain, so the previous one wins.</summary>
-    public CniDns After(CniDns previous) => new(
+    public CniDns MergeInto(CniDns previous) => new(
         [.. previous.Nameservers.Union(Nameservers)],
         previous.Domain.Length > 0 ? previous.Domain : Domain,
         [.. previous.Search.Union(Search)],

@@ -19,9 +19,9 @@ public abstract record FeatureEvent : IObservedEvent
     public abstract string Summarize();
 
     /// <summary>Lists the first few items, because one event may have hundreds.</summary>
-    protected static string Some<T>(IReadOnlyCollection<T> items, string separator)
+    protected static string JoinTruncated<T>(IReadOnlyCollection<T> items, string separator)
     {
-        const int MaxNamed = 5;
-        return string.Join(separator, items.Take(MaxNamed)) + (items.Count > MaxNamed ? $" and {items.Count - MaxNamed} more" : "");
+        const int MaxListed = 5;
+        return string.Join(separator, items.Take(MaxListed)) + (items.Count > MaxListed ? $" and {items.Count - MaxListed} more" : "");
     }
 }

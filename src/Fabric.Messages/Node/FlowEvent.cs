@@ -16,9 +16,9 @@ public abstract record FlowEvent : IEvent
     /// <param name="SentAt">When the bundle was sent; the change happened between this and <paramref name="ConfirmedAt"/>.</param>
     public sealed record FlowsChanged([property: Redact(Sensitive.FlowId)] ImmutableArray<long> Removed,
         [property: Redact(Sensitive.FlowId)] ImmutableArray<long> Added, string Reason,
-        DateTimeOffset SentAt, DateTimeOffset ConfirmedAt) : FlowEvent, IInterningEvent, IPastEvent
+        DateTimeOffset SentAt, DateTimeOffset ConfirmedAt) : FlowEvent, IInterningEvent, IBackdatedEvent
     {
-        DateTimeOffset IPastEvent.Began => SentAt;
+        DateTimeOffset IBackdatedEvent.Began => SentAt;
 
         [JsonIgnore]
         public ImmutableArray<(long Id, string Text)> Texts { get; init; } = [];
@@ -30,9 +30,9 @@ public abstract record FlowEvent : IEvent
     /// <param name="Digest">SHA-256 over the sorted ids, which proves that the set is the one already known.</param>
     public sealed record FlowsReprogrammed(int Count, [property: Redact(Sensitive.Identifier)] string Digest, string Reason, DateTimeOffset SentAt,
         DateTimeOffset ConfirmedAt)
-        : FlowEvent, IPastEvent
+        : FlowEvent, IBackdatedEvent
     {
-        DateTimeOffset IPastEvent.Began => SentAt;
+        DateTimeOffset IBackdatedEvent.Began => SentAt;
 
         public override string Describe() => $"{Count} flows programmed again: {Reason}";
     }

@@ -24,7 +24,7 @@ public abstract record NetworkEvent : IEvent
         NetworkName Network, Vni Vni, int ConntrackZone, ImmutableArray<NetworkSubnet> Subnets, ImmutableArray<Cidr> Blocks,
         [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] NetworkUplink? Uplink = null,
         [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)] bool IsRouted = false,
-        [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] ImmutableArray<NetworkTransit>? Transits = null)
+        [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] ImmutableArray<TransitPod>? Transits = null)
         : NetworkEvent, IInterningEvent
     {
         public override NetworkName Network { get; init; } = Network;
@@ -34,7 +34,7 @@ public abstract record NetworkEvent : IEvent
         {
             get
             {
-                var cause = CauseSet.Of(new PersistenceId("network", Network.Value));
+                var cause = CookieCause.Of(new PersistenceId("network", Network.Value));
                 return [(cause.Id, cause.Text)];
             }
         }

@@ -78,7 +78,7 @@ public abstract record NodeEvent : IEvent
     /// <param name="Diagnostic">Open vSwitch's diagnostic for the session's last failure (RFC 5880, 4.1), or null.</param>
     public sealed record PeerPathChanged(NodeName Peer, [property: Redact(Sensitive.Identifier)] string State, string? Diagnostic) : NodeEvent
     {
-        public override string Describe() => $"path to {Peer} {State}{(State != "up" && Diagnostic is { } why ? $": {why}" : "")}";
+        public override string Describe() => $"path to {Peer} {State}{(State != "up" && Diagnostic is { } diagnostic ? $": {diagnostic}" : "")}";
     }
 
     public sealed record SwitchLost(string Reason) : NodeEvent

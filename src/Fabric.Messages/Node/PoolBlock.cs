@@ -9,7 +9,7 @@ public sealed record PoolBlock(Cidr Cidr, NetworkSubnet? Subnet,
     [property: Redact(Sensitive.PodKey), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Claim = null)
 {
     /// <summary>The format level from which a pool can have several blocks.</summary>
-    public const int Level = 4;
+    public const int MinFormatLevel = 4;
 
     /// <summary>In a pod CIDR: the network address, the gateway, and the host identity, which is the host's source address towards pods.</summary>
     public const int ReservedInPodCidr = 3;
@@ -23,10 +23,10 @@ public sealed record PoolBlock(Cidr Cidr, NetworkSubnet? Subnet,
     {
         if (Subnet is not { } subnet)
             return Cidr.Size - UInt128.Min(Cidr.Size, (UInt128)(ReservedInPodCidr + (Cidr.IsV6 ? 0 : 1)));
-        var excluded = CidrSets.Widest(subnet.Excluded.Where(Cidr.Overlaps).Select(range => range.Contains(Cidr) ? Cidr : range));
-        IpAddress[] single = Cidr.IsV6 ? [subnet.Cidr.Network, subnet.Gateway] : [subnet.Cidr.Network, subnet.Gateway, subnet.Cidr.Last];
-        var reserved = single.Distinct().Count(address => Cidr.Contains(address) && !excluded.Any(range => range.Contains(address)));
-        return excluded.Aggregate(Cidr.Size - (UInt128)reserved, (left, range) => left - range.Size);
+        var excluded = CidrSets.RemoveNested(subnet.Excluded.Where(Cidr.Overlaps).Select(range => range.Contains(Cidr) ? Cidr : range));
+        IpAddress[] reservedAddresses = Cidr.IsV6 ? [subnet.Cidr.Network, subnet.Gateway] : [subnet.Cidr.Network, subnet.Gateway, subnet.Cidr.Last];
+        var reserved = reservedAddresses.Distinct().Count(address => Cidr.Contains(address) && !excluded.Any(range => range.Contains(address)));
+        return excluded.Aggregate(Cidr.Size - (UInt128)reserved, (remaining, range) => remaining - range.Size);
     }
 
     /// <summary>The first free address after the one that was assigned last, wrapping around; null if there is none.</summary>

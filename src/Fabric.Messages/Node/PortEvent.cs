@@ -45,31 +45,31 @@ public abstract record PortEvent : IEvent
         int Attempt,
         [property: Redact(Sensitive.Identifier)] string BootId,
         [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] VirtualAttachment? Virtual = null,
-        [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] DelegatedAnswer? Delegated = null,
+        [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] DelegatedIpamResult? Delegated = null,
         [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] InterfaceName? MadeWith = null,
         [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] UserBridgePort? UserBridge = null,
         [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] RuntimeConfig? RuntimeConfig = null,
-        [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] ChainUse? Chains = null) : PortEvent, IInterningEvent
+        [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] ServiceChainConfig? Chains = null) : PortEvent, IInterningEvent
     {
         /// <summary><see cref="RuntimeConfig"/>, recovered from the digest if an older release's snapshot has dropped it.</summary>
         [JsonIgnore]
-        public RuntimeConfig Runtime => RuntimeConfig ?? (MadeWith is null ? RuntimeConfig.OfDigest(ConfigurationDigest) : null) ?? RuntimeConfig.None;
+        public RuntimeConfig Runtime => RuntimeConfig ?? (MadeWith is null ? RuntimeConfig.FromDigest(ConfigurationDigest) : null) ?? RuntimeConfig.None;
 
         [JsonIgnore]
         public ImmutableArray<(long Id, string Text)> Texts
         {
             get
             {
-                var cause = CauseSet.Of(new PersistenceId("port", Attachment.ToString()));
+                var cause = CookieCause.Of(new PersistenceId("port", Attachment.ToString()));
                 return [(cause.Id, cause.Text)];
             }
         }
 
         public override string Describe() =>
-            $"attachment requested{(Pod is { } pod ? $" for pod {pod}" : "")} on network {Network}{Place}: {HostInterface}, MAC {Mac}"
+            $"attachment requested{(Pod is { } pod ? $" for pod {pod}" : "")} on network {Network}{NetworkDetails}: {HostInterface}, MAC {Mac}"
             + (Runtime.HostPorts.IsEmpty ? "" : $", host ports {string.Join(", ", Runtime.HostPorts)}");
 
-        private string Place => UserBridge is { } user
+        private string NetworkDetails => UserBridge is { } user
             ? $" (bridge {user.Bridge}, {user.Vlans}{(user.Function is { } f ? $", virtual function {f.Address}" : "")})"
             : Virtual is { } v ? $" ({v.Network})" : "";
     }
@@ -111,7 +111,7 @@ public abstract record PortEvent : IEvent
         {
         }
 
-        /// <summary>The attachment's original ready event. Only the legacy storage format repeats it (<see cref="AttachmentReadyForm"/>).</summary>
+        /// <summary>The attachment's original ready event. Only the legacy storage format repeats it (<see cref="StoredAttachmentReady"/>).</summary>
         [JsonIgnore]
         public AttachmentReady? Ready { get; init; }
     }
@@ -136,7 +136,7 @@ public abstract record PortEvent : IEvent
     }
 
     /// <summary>An IPAM plugin that needs the interface first has given addresses.</summary>
-    public sealed record AddressesLeased(LateLease Lease) : AttachmentChanged
+    public sealed record AddressesLeased(DeferredIpamLease Lease) : AttachmentChanged
     {
         public override string Describe() => $"addresses {string.Join(", ", Lease.Addresses)} came from the IPAM plugin";
     }
@@ -144,14 +144,14 @@ public abstract record PortEvent : IEvent
     /// <summary>
     /// Records the port's settings on a user-managed bridge, after its mirrors changed or the node's state lost the settings.
     /// </summary>
-    public sealed record PlaceChanged(UserBridgePort Place) : AttachmentChanged
+    public sealed record UserBridgePortChanged(UserBridgePort Place) : AttachmentChanged
     {
         public override string Describe() =>
             $"the port is on bridge {Place.Bridge}, {(Place.Mirrors is { Length: > 0 } m ? $"in mirrors {string.Join(", ", m)}" : "in no mirror")}";
     }
 
     /// <summary>The configuration that service chains require of the interface has changed.</summary>
-    public sealed record ChainsChanged(ChainUse Use) : AttachmentChanged
+    public sealed record ChainsChanged(ServiceChainConfig Use) : AttachmentChanged
     {
         public override string Describe() => Use.ToString();
     }
@@ -194,7 +194,7 @@ public abstract record PortEvent : IEvent
 
     /// <summary>The attachment's address or ofport was released.</summary>
     /// <param name="Holder">The address pool or bridge that had allocated it.</param>
-    public sealed record HoldingReleased(PersistenceId Holder) : PortEvent
+    public sealed record AllocationReleased(PersistenceId Holder) : PortEvent
     {
         public override string Describe() => $"{(Holder.Kind == "bridge" ? "ofport" : "address")} released to {Holder}";
     }
@@ -235,4 +235,4 @@ public sealed record VirtualAttachment(NetworkName Network, ImmutableArray<IpAdd
 /// </summary>
 /// <param name="Gateways">One for each address, in the same order; null for an address without a gateway.</param>
 /// <param name="Dns">Empty if it gave none.</param>
-public sealed record DelegatedAnswer(ImmutableArray<IpAddress?> Gateways, CniDns Dns);
+public sealed record DelegatedIpamResult(ImmutableArray<IpAddress?> Gateways, CniDns Dns);

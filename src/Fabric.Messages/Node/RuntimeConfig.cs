@@ -21,7 +21,7 @@ public sealed record RuntimeConfig(
     public string AppendTo(string digest) => IsEmpty ? digest : digest + Marker + JsonSerializer.Serialize(this, NodeEventJson.Default.RuntimeConfig);
 
     /// <summary>Parses the result of <see cref="AppendTo"/>. An older release drops unknown properties from snapshots, but preserves the digest.</summary>
-    public static RuntimeConfig? OfDigest(string digest)
+    public static RuntimeConfig? FromDigest(string digest)
     {
         var start = digest.IndexOf(Marker, StringComparison.Ordinal);
         if (start < 0)
@@ -44,10 +44,10 @@ public sealed record HostPort(int Port, int ContainerPort, [property: Redact(Sen
 {
     /// <summary>Whether a packet could match both mappings.</summary>
     public bool Overlaps(HostPort other) => Port == other.Port && Protocol == other.Protocol
-        && (Address is not { } own || other.Address is not { } its || own.IsV6 == its.IsV6 && (own == its || own.Bits == 0 || its.Bits == 0));
+        && (Address is not { } left || other.Address is not { } right || left.IsV6 == right.IsV6 && (left == right || left.Bits == 0 || right.Bits == 0));
 
     /// <summary>Whether the mapping applies to this address family.</summary>
-    public bool Serves(bool isV6) => Address is not { } address || address.IsV6 == isV6;
+    public bool AppliesToFamily(bool isV6) => Address is not { } address || address.IsV6 == isV6;
 
     public override string ToString() => Address is not { } address ? $"{Port}/{Protocol}" : $"{(address.IsV6 ? $"[{address}]" : address)}:{Port}/{Protocol}";
 }

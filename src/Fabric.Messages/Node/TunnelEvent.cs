@@ -15,7 +15,7 @@ public abstract record TunnelEvent : IEvent
     public static PersistenceId IdOf(NetworkName? network, NodeName peer) =>
         new("tunnel", network is { } name ? $"{name}/{peer}" : peer.Value);
 
-    private static string In(NetworkName? network) => network is { } name ? $" in network {name}" : "";
+    private static string NetworkSuffix(NetworkName? network) => network is { } name ? $" in network {name}" : "";
 
     /// <summary>Traffic to the peer's pods is now sent to its VTEP. The event replaces the tunnel's previous settings.</summary>
     /// <param name="Network">The virtual network; null for the default one.</param>
@@ -40,18 +40,18 @@ public abstract record TunnelEvent : IEvent
         {
             get
             {
-                var cause = CauseSet.Of(IdOf(Network, Peer));
+                var cause = CookieCause.Of(IdOf(Network, Peer));
                 return [(cause.Id, cause.Text)];
             }
         }
 
         public override string Describe() =>
-            $"tunnel to {Peer}{In(Network)} opened: VTEP {string.Join(", ", Vteps)}, pods {string.Join(", ", PodCidrs)}";
+            $"tunnel to {Peer}{NetworkSuffix(Network)} opened: VTEP {string.Join(", ", Vteps)}, pods {string.Join(", ", PodCidrs)}";
     }
 
     public sealed record TunnelClosed(NodeName Peer, string Reason,
         [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] NetworkName? Network = null) : TunnelEvent
     {
-        public override string Describe() => $"tunnel to {Peer}{In(Network)} closed: {Reason}";
+        public override string Describe() => $"tunnel to {Peer}{NetworkSuffix(Network)} closed: {Reason}";
     }
 }

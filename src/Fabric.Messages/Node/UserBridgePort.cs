@@ -28,7 +28,7 @@ public sealed record UserBridgePort(
     string? LogicalPort,
     [property: Redact(Sensitive.Uid)] string PodUid,
     int UpWithinMs,
-    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] ImmutableArray<MirrorUse>? Mirrors = null,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] ImmutableArray<PortMirrorRole>? Mirrors = null,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] VirtualFunction? Function = null)
 {
     /// <summary>The <c>type</c> of the CNI configurations that ask for such ports.</summary>
@@ -38,7 +38,7 @@ public sealed record UserBridgePort(
     /// The placeholder in <see cref="PortEvent.AttachmentRequested.Virtual"/> for these ports. No virtual network has this name, so a release without
     /// user-managed bridges assumes that the node has left the network, and installs no flows for the port.
     /// </summary>
-    public static VirtualAttachment Elsewhere { get; } = new(new NetworkName("user-bridge.fabric.cni.dev"), []);
+    public static VirtualAttachment PlaceholderNetwork { get; } = new(new NetworkName("user-bridge.fabric.cni.dev"), []);
 
     /// <summary>The placeholder in <see cref="PortEvent.AttachmentReady.OfPort"/>, whose range excludes the numbers that Open vSwitch assigns.</summary>
     public static OfPort NoOfPort { get; } = new(OfPort.Max);
@@ -60,7 +60,7 @@ public sealed record UserBridgePort(
         {
             if (VlanMode == "access")
                 return $"VLAN {Tag}";
-            var trunks = Trunks.IsEmpty ? "all VLANs" : $"VLANs {Ranges(Trunks)}";
+            var trunks = Trunks.IsEmpty ? "all VLANs" : $"VLANs {FormatRanges(Trunks)}";
             return VlanMode switch
             {
                 "native-untagged" => $"{trunks}, native {Tag} untagged",
@@ -81,7 +81,7 @@ public sealed record UserBridgePort(
     public override int GetHashCode() => HashCode.Combine(Database, Bridge, VlanMode, Tag, Trunks.Length);
 
     /// <summary>Formats sorted numbers as ranges: <c>42,1000-1010</c>.</summary>
-    public static string Ranges(ImmutableArray<int> numbers)
+    public static string FormatRanges(ImmutableArray<int> numbers)
     {
         var parts = new List<string>();
         for (var first = 0; first < numbers.Length;)

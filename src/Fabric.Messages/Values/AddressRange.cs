@@ -22,7 +22,7 @@ public readonly record struct AddressRange : IComparable<AddressRange>, ITextVal
     public bool IsV6 => First.IsV6;
 
     /// <summary>The number of addresses; at most <see cref="UInt128.MaxValue"/>.</summary>
-    public UInt128 Size => Last.Bits - First.Bits is var more && more == UInt128.MaxValue ? more : more + 1;
+    public UInt128 Size => Last.Bits - First.Bits is var distance && distance == UInt128.MaxValue ? distance : distance + 1;
 
     public bool Contains(IpAddress address) => address.IsV6 == IsV6 && address >= First && address <= Last;
 

@@ -14,7 +14,7 @@ public readonly record struct Cidr : IComparable<Cidr>, IComparable, ITextValue<
         ArgumentOutOfRangeException.ThrowIfNegative(prefixLength);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(prefixLength, address.Width);
         PrefixLength = prefixLength;
-        Network = address.FirstOf(prefixLength);
+        Network = address.FirstInPrefix(prefixLength);
     }
 
     public IpAddress Network { get; }
@@ -27,7 +27,7 @@ public readonly record struct Cidr : IComparable<Cidr>, IComparable, ITextValue<
     public UInt128 Size => Network.Width - PrefixLength == 128 ? UInt128.MaxValue : UInt128.One << (Network.Width - PrefixLength);
 
     /// <summary>The last address of the block (the broadcast address in IPv4 subnets).</summary>
-    public IpAddress Last => Network.LastOf(PrefixLength);
+    public IpAddress Last => Network.LastInPrefix(PrefixLength);
 
     /// <summary>The address at <paramref name="index"/>, counted from the network address.</summary>
     public IpAddress At(UInt128 index)
@@ -37,7 +37,7 @@ public readonly record struct Cidr : IComparable<Cidr>, IComparable, ITextValue<
     }
 
     public bool Contains(IpAddress address) =>
-        address.IsV6 == IsV6 && address.FirstOf(PrefixLength) == Network;
+        address.IsV6 == IsV6 && address.FirstInPrefix(PrefixLength) == Network;
 
     public bool Contains(Cidr other) => other.PrefixLength >= PrefixLength && Contains(other.Network);
 

@@ -9,20 +9,20 @@ public static class CidrSets
     public static List<Cidr> Subtract(Cidr block, IEnumerable<Cidr> except)
     {
         var remaining = new List<Cidr>();
-        Divide(block, Widest(except).AsSpan(), remaining);
+        Divide(block, RemoveNested(except).AsSpan(), remaining);
         return remaining;
     }
 
     /// <summary>Removes blocks that lie within others. After sorting, a block directly follows those that contain it.</summary>
-    public static ImmutableArray<Cidr> Widest(IEnumerable<Cidr> blocks)
+    public static ImmutableArray<Cidr> RemoveNested(IEnumerable<Cidr> blocks)
     {
-        var widest = ImmutableArray.CreateBuilder<Cidr>();
+        var outermost = ImmutableArray.CreateBuilder<Cidr>();
         foreach (var block in blocks.Order())
         {
-            if (widest.Count == 0 || !widest[^1].Contains(block))
-                widest.Add(block);
+            if (outermost.Count == 0 || !outermost[^1].Contains(block))
+                outermost.Add(block);
         }
-        return widest.ToImmutable();
+        return outermost.ToImmutable();
     }
 
     /// <param name="except">Sorted, all within <paramref name="block"/>, none within another.</param>

@@ -8,22 +8,22 @@ public readonly record struct ContainerId : IComparable<ContainerId>, IComparabl
 {
     public ContainerId(string value)
     {
-        if (Fault(value) is { } fault)
-            throw new FormatException(fault);
+        if (Validate(value) is { } error)
+            throw new FormatException(error);
         Value = value;
     }
 
     public string Value { get; }
 
     /// <summary>What is wrong with <paramref name="text"/>, or null if it is valid.</summary>
-    public static string? Fault(ReadOnlySpan<char> text) => TextRules.ContainerId(text);
+    public static string? Validate(ReadOnlySpan<char> text) => NameValidation.ContainerId(text);
 
     public static ContainerId Parse(ReadOnlySpan<char> s, IFormatProvider? provider = null) => new(s.ToString());
 
     public static bool TryParse(ReadOnlySpan<char> s, IFormatProvider? provider, out ContainerId result)
     {
         result = default;
-        if (Fault(s) is not null)
+        if (Validate(s) is not null)
             return false;
         result = new ContainerId(s.ToString());
         return true;

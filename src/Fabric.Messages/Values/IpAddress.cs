@@ -67,14 +67,14 @@ public readonly struct IpAddress : IEquatable<IpAddress>, IComparable<IpAddress>
     }
 
     /// <summary>The first address of the block of <paramref name="prefixLength"/> around this one: all host bits are zero.</summary>
-    internal IpAddress FirstOf(int prefixLength)
+    internal IpAddress FirstInPrefix(int prefixLength)
     {
         var (high, low) = HostBits(Width - prefixLength);
         return new IpAddress(_high & ~high, _low & ~low, IsV6);
     }
 
     /// <summary>The last address of the block of <paramref name="prefixLength"/> around this one: all host bits are one.</summary>
-    internal IpAddress LastOf(int prefixLength)
+    internal IpAddress LastInPrefix(int prefixLength)
     {
         var (high, low) = HostBits(Width - prefixLength);
         return new IpAddress(_high | high, _low | low, IsV6);

@@ -8,22 +8,22 @@ public readonly record struct NetworkName : IComparable<NetworkName>, IComparabl
 {
     public NetworkName(string value)
     {
-        if (Fault(value) is { } fault)
-            throw new FormatException(fault);
+        if (Validate(value) is { } error)
+            throw new FormatException(error);
         Value = value;
     }
 
     public string Value { get; }
 
     /// <summary>What is wrong with <paramref name="text"/>, or null if it is valid.</summary>
-    public static string? Fault(ReadOnlySpan<char> text) => TextRules.CniName("network name", text);
+    public static string? Validate(ReadOnlySpan<char> text) => NameValidation.CniName("network name", text);
 
     public static NetworkName Parse(ReadOnlySpan<char> s, IFormatProvider? provider = null) => new(s.ToString());
 
     public static bool TryParse(ReadOnlySpan<char> s, IFormatProvider? provider, out NetworkName result)
     {
         result = default;
-        if (Fault(s) is not null)
+        if (Validate(s) is not null)
             return false;
         result = new NetworkName(s.ToString());
         return true;

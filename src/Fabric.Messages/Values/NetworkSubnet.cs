@@ -13,7 +13,7 @@ public sealed record NetworkSubnet(Cidr Cidr, IpAddress Gateway, ImmutableArray<
         address == Cidr.Network || address == Gateway || !Cidr.IsV6 && address == Cidr.Last || Excluded.Any(e => e.Contains(address));
 
     /// <summary>The number of blocks in the subnet.</summary>
-    public UInt128 Blocks() => UInt128.One << (BlockPrefixLength - Cidr.PrefixLength);
+    public UInt128 BlockCount() => UInt128.One << (BlockPrefixLength - Cidr.PrefixLength);
 
     // Records compare immutable arrays by reference.
     public bool Equals(NetworkSubnet? other) => other is not null && Cidr == other.Cidr && Gateway == other.Gateway

@@ -8,22 +8,22 @@ public readonly record struct NodeName : IComparable<NodeName>, IComparable, ITe
 {
     public NodeName(string value)
     {
-        if (Fault(value) is { } fault)
-            throw new FormatException(fault);
+        if (Validate(value) is { } error)
+            throw new FormatException(error);
         Value = value;
     }
 
     public string Value { get; }
 
     /// <summary>What is wrong with <paramref name="text"/>, or null if it is valid.</summary>
-    public static string? Fault(ReadOnlySpan<char> text) => TextRules.DnsSubdomain("node name", text);
+    public static string? Validate(ReadOnlySpan<char> text) => NameValidation.DnsSubdomain("node name", text);
 
     public static NodeName Parse(ReadOnlySpan<char> s, IFormatProvider? provider = null) => new(s.ToString());
 
     public static bool TryParse(ReadOnlySpan<char> s, IFormatProvider? provider, out NodeName result)
     {
         result = default;
-        if (Fault(s) is not null)
+        if (Validate(s) is not null)
             return false;
         result = new NodeName(s.ToString());
         return true;

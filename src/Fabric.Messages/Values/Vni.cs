@@ -11,7 +11,7 @@ public readonly record struct Vni : IComparable<Vni>, IComparable, ITextValue<Vn
     public const uint Max = 0xFF_FFFF;
 
     /// <summary>Reserved for BFD's packets on the paths between nodes; no network has it.</summary>
-    public static readonly Vni OfPaths = new(Max);
+    public static readonly Vni Bfd = new(Max);
 
     /// <summary>The bounds of the 4,096 VNIs that are reserved for features' own packets between nodes.</summary>
     public static readonly Vni FirstReserved = new(0xFF_C000), LastReserved = new(0xFF_CFFF);

@@ -21,7 +21,7 @@ public sealed partial class Agent
     /// <summary>
     /// This node's VTEP addresses, from the first source that has any: the options, the Node object, the previous run, or the default route's source address.
     /// </summary>
-    private async Task<ImmutableArray<IpAddress>> VtepsAsync(
+    private async Task<ImmutableArray<IpAddress>> ResolveVtepsAsync(
         StateDirectory directory, IKubernetesApi? api, CancellationToken cancellationToken)
     {
         if (!options.UnderlayAddresses.IsEmpty)
@@ -29,40 +29,40 @@ public sealed partial class Agent
         if (api is null)
             return Underlay.DefaultAddress();
         // These addresses caused the restart, so use them even if the API server is unavailable now.
-        ImmutableArray<IpAddress> known = [.. _nodeObjectAddresses.Where(Underlay.IsOwn)];
-        if (known.IsEmpty)
+        ImmutableArray<IpAddress> addresses = [.. _nodeObjectAddresses.Where(Underlay.IsLocalAddress)];
+        if (addresses.IsEmpty)
         {
-            var hasFallback = directory.LastVteps.Any(Underlay.IsOwn) || Underlay.FindDefaultAddress() is not null;
-            known = await NodeAddresses.FindAsync(api, options.NodeName, Underlay.IsOwn, hasFallback, _log, time, cancellationToken);
+            var hasFallback = directory.LastVteps.Any(Underlay.IsLocalAddress) || Underlay.FindDefaultAddress() is not null;
+            addresses = await NodeAddresses.FindAsync(api, options.NodeName, Underlay.IsLocalAddress, hasFallback, _log, time, cancellationToken);
         }
-        if (known.IsEmpty)
-            known = [.. directory.LastVteps.Where(Underlay.IsOwn)];
-        if (known.IsEmpty)
-            known = Underlay.DefaultAddress();
+        if (addresses.IsEmpty)
+            addresses = [.. directory.LastVteps.Where(Underlay.IsLocalAddress)];
+        if (addresses.IsEmpty)
+            addresses = Underlay.DefaultAddress();
         try
         {
-            directory.RememberVteps(known);
+            directory.SaveVteps(addresses);
         }
         catch (IOException e)
         {
             _log.LogWarning("the tunnel addresses could not be saved, so the next start needs the Kubernetes API: {Reason}", e.Message);
         }
-        return known;
+        return addresses;
     }
 
-    private async Task<NodeParameters> ParametersAsync(
+    private async Task<NodeParameters> DetectParametersAsync(
         NodeOptions effective, StateDirectory directory, IKubernetesApi? api, ImmutableArray<IpAddress> peers, CancellationToken cancellationToken)
     {
-        var vteps = await VtepsAsync(directory, api, cancellationToken);
+        var vteps = await ResolveVtepsAsync(directory, api, cancellationToken);
         var withAddresses = effective with { UnderlayAddresses = vteps };
-        var (narrowest, widest, _) = Underlay.Mtu(vteps, peers);
+        var (narrowest, widest, _) = Underlay.FindMtu(vteps, peers);
         var mtu = new PodMtu(effective, vteps);
-        if (mtu.Through(widest.MtuBytes) is var max && options.MtuBytes > max)
+        if (mtu.EffectiveMtu(widest.MtuBytes) is var max && options.MtuBytes > max)
             throw new AgentException($"--mtu {options.MtuBytes}: with {mtu.Encapsulation} at most {max} bytes fit through {widest.Name}; larger packets would be dropped");
-        return new NodeParameters(withAddresses, directory.Uid, vteps, options.MtuBytes ?? mtu.InTunnel(narrowest.MtuBytes),
-            BootId.Read().ToString(), version) { SetsTunnelSource = Underlay.NeedsSource(vteps, peers) };
+        return new NodeParameters(withAddresses, directory.Uid, vteps, options.MtuBytes ?? mtu.TunnelMtu(narrowest.MtuBytes),
+            BootId.Read().ToString(), version) { SetsTunnelSource = Underlay.NeedsExplicitSource(vteps, peers) };
     }
 
     /// <summary>The peers' VTEPs. The MTU depends on them.</summary>
-    private static ImmutableArray<IpAddress> VtepsOf(NodeState state) => [.. state.Tunnels.Values.SelectMany(t => t.Vteps).Distinct()];
+    private static ImmutableArray<IpAddress> PeerVteps(NodeState state) => [.. state.Tunnels.Values.SelectMany(t => t.Vteps).Distinct()];
 }

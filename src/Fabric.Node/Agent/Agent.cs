@@ -26,7 +26,7 @@ public sealed partial class Agent(NodeOptions options, string version, ILoggerFa
 {
     private readonly ILogger _log = loggers.CreateLogger<Agent>();
     private bool _shouldRestart;
-    private ClusterFacts? _approval;
+    private ObservedClusterSettings? _approval;
 
     /// <summary>Runs until cancelled.</summary>
     /// <remarks>
@@ -47,23 +47,23 @@ public sealed partial class Agent(NodeOptions options, string version, ILoggerFa
     private async Task RunOnceAsync(CancellationToken cancellationToken)
     {
         using var directory = OpenStateDirectory();
-        using var api = options.Kubernetes is { } place ? StartOptions.OpenApi(place, isOfStore: $"{place}" == $"{options.ClusterStore}", time) : null;
+        using var api = options.Kubernetes is { } target ? StartOptions.OpenApi(target, isFromStore: $"{target}" == $"{options.ClusterStore}", time) : null;
         await using var loop = new EventLoop("fabric", e => _log.LogError(e, "unexpected failure on the event loop"));
         var (journal, replaced) = JournalFile.Open(directory.JournalPath, directory.Incarnation, time, _log);
-        var damage = await RunWithAsync(journal, replaced);
+        var damage = await RunWithJournalAsync(journal, replaced);
         if (damage is null)
             return;
         // Start a new journal and run again; forwarding continues meanwhile. SQLite can open a file whose events are damaged, and a file can be damaged while
         // it is open.
         (journal, replaced) = JournalFile.Replace(directory.JournalPath, damage, time, _log);
-        if (await RunWithAsync(journal, replaced) is { } again)
-            throw new AgentException(again.Message, again);
+        if (await RunWithJournalAsync(journal, replaced) is { } secondDamage)
+            throw new AgentException(secondDamage.Message, secondDamage);
 
-        async Task<JournalException?> RunWithAsync(SqliteNodeJournal opened, NodeEvent.JournalReplaced? how)
+        async Task<JournalException?> RunWithJournalAsync(SqliteNodeJournal opened, NodeEvent.JournalReplaced? replacement)
         {
             await using var _ = opened;
             // From here on everything that holds state lives on the loop.
-            return await loop.RunAsync(() => RunOnLoopAsync(loop, directory, api, opened, how, cancellationToken));
+            return await loop.RunAsync(() => RunOnLoopAsync(loop, directory, api, opened, replacement, cancellationToken));
         }
     }
 
@@ -71,74 +71,74 @@ public sealed partial class Agent(NodeOptions options, string version, ILoggerFa
     private async Task<JournalException?> RunOnLoopAsync(EventLoop loop, StateDirectory directory, KubernetesApi? api,
         SqliteNodeJournal journal, NodeEvent.JournalReplaced? replaced, CancellationToken cancellationToken)
     {
-        NodeFold fold;
+        NodeProjection projection;
         try
         {
-            fold = await NodeCore.ReadAsync(journal, time, cancellationToken);
+            projection = await NodeCore.ReplayJournalAsync(journal, time, cancellationToken);
         }
         catch (JournalException e) when (!e.IsTransient)
         {
             return e;
         }
-        var compared = api is null ? Task.CompletedTask : ClusterChange.CompareKubernetesAsync(api, directory, time, _log, cancellationToken);
-        var guard = new OptionGuard(options, fold, directory, api, time, loggers.CreateLogger<OptionGuard>());
+        var clusterCheck = api is null ? Task.CompletedTask : ClusterChangeGuard.CheckIdentityAsync(api, directory, time, _log, cancellationToken);
+        var guard = new OptionGuard(options, projection, directory, api, time, loggers.CreateLogger<OptionGuard>());
         var effective = await guard.ReviewAsync(_approval, cancellationToken);
-        var node = await ParametersAsync(effective, directory, api, VtepsOf(fold.State), cancellationToken);
-        await compared;
-        ClusterChange.RefuseRename(node, fold.State);
-        await using var services = Services(effective, loop, directory, api, journal, fold, node)
+        var node = await DetectParametersAsync(effective, directory, api, PeerVteps(projection.State), cancellationToken);
+        await clusterCheck;
+        ClusterChangeGuard.ThrowIfRenamed(node, projection.State);
+        await using var services = CreateServices(effective, loop, directory, api, journal, projection, node)
             .AddSingleton(guard).AddStatus<OptionGuard>().BuildServiceProvider();
         var core = services.GetRequiredService<NodeCore>();
         await core.LoadAsync(cancellationToken);
         var (underlay, remoting) = (services.GetRequiredService<UnderlayWatch>(), services.GetService<AgentRemoting>());
         // Leaving the Akka cluster takes seconds. The other components stop afterwards, so that pods are served meanwhile.
-        using var term = remoting is null ? CancellationTokenSource.CreateLinkedTokenSource(cancellationToken) : new CancellationTokenSource();
-        using var leave = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, term.Token);
-        await using var endpoints = await AgentEndpoints.OpenAsync(services, term.Token);
+        using var stopSource = remoting is null ? CancellationTokenSource.CreateLinkedTokenSource(cancellationToken) : new CancellationTokenSource();
+        using var leaveSource = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, stopSource.Token);
+        await using var endpoints = await AgentEndpoints.OpenAsync(services, stopSource.Token);
         using var socket = ListenForCni();
-        var (cni, reports) = (services.GetRequiredService<CniService>(), services.GetRequiredService<AgentReports>());
+        var (cni, reports) = (services.GetRequiredService<CniService>(), services.GetRequiredService<AgentTelemetry>());
         var listener = new CniListener(socket, call => loop.RunAsync(call), cni.HandleAsync, NewCorrelation, time, reports)
         {
             Readers = services.GetServices<ConfigurationReader>(),
-            Pods = services.GetService<IPodCallObserver>(),
+            PodObserver = services.GetService<IPodCallObserver>(),
         };
         var recovered = new TaskCompletionSource();
         Task[] work =
         [
-            core.RunAsync(replaced, recovered.SetResult, term.Token),
-            AfterAsync(recovered.Task, () => RestartAfterAsync(underlay.RunAsync(() => VtepsOf(fold.State), term.Token)), term.Token),
-            RestartAfterAsync(guard.RunAsync(services.GetRequiredService<ClusterLink>(), term.Token)),
+            core.RunAsync(replaced, recovered.SetResult, stopSource.Token),
+            RunAfterAsync(recovered.Task, () => RestartAfterAsync(underlay.RunAsync(() => PeerVteps(projection.State), stopSource.Token)), stopSource.Token),
+            RestartAfterAsync(guard.RunAsync(services.GetRequiredService<ClusterLink>(), stopSource.Token)),
             .. remoting is null ? Array.Empty<Task>() : [JoinClusterAsync(remoting)],
-            Task.Run(() => listener.RunAsync(term.Token), CancellationToken.None),
+            Task.Run(() => listener.RunAsync(stopSource.Token), CancellationToken.None),
         ];
         _log.LogInformation("fabric-node {Version}: node {Node} ({Uid}), incarnation {Incarnation}, CNI on {Socket}",
             version, options.NodeName, directory.Uid, directory.Incarnation, options.CniSocket);
 
-        async Task JoinClusterAsync(AgentRemoting others)
+        async Task JoinClusterAsync(AgentRemoting agentRemoting)
         {
-            await Task.WhenAny(recovered.Task, Task.Delay(Timeout.InfiniteTimeSpan, time, leave.Token));
-            if (!leave.IsCancellationRequested)
-                await Task.Run(() => others.RunAsync(endpoints.Questions, leave.Token, term.Token), CancellationToken.None);
+            await Task.WhenAny(recovered.Task, Task.Delay(Timeout.InfiniteTimeSpan, time, leaveSource.Token));
+            if (!leaveSource.IsCancellationRequested)
+                await Task.Run(() => agentRemoting.RunAsync(endpoints.QueryHandler, leaveSource.Token, stopSource.Token), CancellationToken.None);
         }
 
         async Task RestartAfterAsync(Task change)
         {
             await change;
             services.GetRequiredService<PodCidrReconciler>().IsRestarting = true;
-            if (remoting is null || !node.Vteps.All(Underlay.IsOwn))
+            if (remoting is null || !node.Vteps.All(Underlay.IsLocalAddress))
                 return;
             // The node still has its address, so it can leave the Akka cluster gracefully.
-            leave.Cancel();
-            await Task.Delay(Timeout.InfiniteTimeSpan, time, term.Token);
+            leaveSource.Cancel();
+            await Task.Delay(Timeout.InfiniteTimeSpan, time, stopSource.Token);
         }
 
-        string? RestartReason() => underlay.Change ?? (guard.Approval is null ? null : "the changed options match the cluster");
+        string? RestartReason() => underlay.RestartReason ?? (guard.Approval is null ? null : "the changed options match the cluster");
 
         Exception? failure = null;
         try
         {
-            await TaskGroup.RunAsync(work, term);
-            (_shouldRestart, _nodeObjectAddresses, _approval) = (RestartReason() is not null, underlay.Next, guard.Approval);
+            await TaskGroup.RunAsync(work, stopSource);
+            (_shouldRestart, _nodeObjectAddresses, _approval) = (RestartReason() is not null, underlay.NextAddresses, guard.Approval);
             return null;
         }
         catch (JournalException e) when (e.IsDamage && e.File == Path.GetFullPath(directory.JournalPath))
@@ -163,18 +163,18 @@ public sealed partial class Agent(NodeOptions options, string version, ILoggerFa
         }
     }
 
-    private static async Task AfterAsync(Task first, Func<Task> then, CancellationToken cancellationToken)
+    private static async Task RunAfterAsync(Task first, Func<Task> then, CancellationToken cancellationToken)
     {
         await first.WaitAsync(cancellationToken);
         await then();
     }
 
     /// <summary>Creates new services for each run, because they depend on the node's address and MTU.</summary>
-    private IServiceCollection Services(
-        NodeOptions effective, EventLoop loop, StateDirectory directory, IKubernetesApi? api, SqliteNodeJournal journal, NodeFold fold, NodeParameters node)
+    private IServiceCollection CreateServices(
+        NodeOptions effective, EventLoop loop, StateDirectory directory, IKubernetesApi? api, SqliteNodeJournal journal, NodeProjection projection, NodeParameters node)
     {
         var services = new ServiceCollection().AddSingleton(effective).AddSingleton(time).AddSingleton(loggers).AddSingleton(loop).AddSingleton(node)
-            .AddSingleton(directory).AddSingleton(journal).AddSingleton(fold)
+            .AddSingleton(directory).AddSingleton(journal).AddSingleton(projection)
             .AddSingleton(new AgentIdentity(options.NodeName, directory.Uid, directory.Incarnation, version, time.GetUtcNow()));
         if (api is not null)
             services.AddSingleton(api);

@@ -12,21 +12,21 @@ namespace Fabric.Node.Agent;
 /// <summary>The agent's HTTP endpoints: the admin socket, metrics, probes. None can stop the agent.</summary>
 internal sealed class AgentEndpoints : IAsyncDisposable
 {
-    private readonly List<IAsyncDisposable> _open = [];
+    private readonly List<IAsyncDisposable> _servers = [];
 
     private AgentEndpoints()
     {
     }
 
     /// <summary>Handles admin queries from other agents.</summary>
-    public RemoteRequestHandler Questions { get; private set; } = null!;
+    public RemoteRequestHandler QueryHandler { get; private set; } = null!;
 
     /// <exception cref="AgentException">A socket or address can't be listened on; the message names its option.</exception>
     public static async Task<AgentEndpoints> OpenAsync(IServiceProvider services, CancellationToken cancellationToken)
     {
         var (options, time) = (services.GetRequiredService<NodeOptions>(), services.GetRequiredService<TimeProvider>());
         var (loop, journal) = (services.GetRequiredService<EventLoop>(), services.GetRequiredService<SqliteNodeJournal>());
-        var (reports, reader) = (services.GetRequiredService<AgentReports>(), services.GetRequiredService<NodeReader>());
+        var (reports, reader) = (services.GetRequiredService<AgentTelemetry>(), services.GetRequiredService<NodeReader>());
         var (readiness, maintenance) = (services.GetRequiredService<AgentReadiness>(), services.GetRequiredService<JournalMaintenance>());
         var endpoints = new AgentEndpoints();
         try
@@ -41,8 +41,8 @@ internal sealed class AgentEndpoints : IAsyncDisposable
                 .. services.GetServices<IAdminRoutes>(),
             ];
             var admin = new AdminServer(routes, reader, reports, services.GetService<AgentRemoting>());
-            endpoints.Questions = admin.Questions;
-            endpoints._open.Add(admin);
+            endpoints.QueryHandler = admin.RemoteHandler;
+            endpoints._servers.Add(admin);
             foreach (var listener in services.GetServices<IReadOnlyListener>())
                 listener.Serve(admin.HandleReadOnlyAsync);
             await StartListenerAsync("--admin-socket", options.AdminSocket, () => admin.StartAsync(options.AdminSocket, cancellationToken));
@@ -50,14 +50,14 @@ internal sealed class AgentEndpoints : IAsyncDisposable
             {
                 var server = new MetricsServer(reader, journal, services.GetRequiredService<NodeMetrics>(),
                     [new StateMetrics(), .. services.GetServices<IMetricSource>()], time, reports);
-                endpoints._open.Add(server);
+                endpoints._servers.Add(server);
                 await StartListenerAsync("--metrics-address", $"{metricsAddress}", () => server.StartAsync(metricsAddress, cancellationToken));
             }
             if (options.HealthAddress is { } healthAddress)
             {
                 var guard = services.GetRequiredService<OptionGuard>();
-                var health = new HealthServer(loop, new LoopProbe(loop, time), () => readiness.HasRecovered, () => guard.Apply(readiness.Now()), time);
-                endpoints._open.Add(health);
+                var health = new HealthServer(loop, new LoopProbe(loop, time), () => readiness.HasRecovered, () => guard.Apply(readiness.Check()), time);
+                endpoints._servers.Add(health);
                 await StartListenerAsync("--health-address", $"{healthAddress}", () => health.StartAsync(healthAddress, cancellationToken));
             }
             return endpoints;
@@ -71,7 +71,7 @@ internal sealed class AgentEndpoints : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
-        foreach (var endpoint in Enumerable.Reverse(_open))
+        foreach (var endpoint in Enumerable.Reverse(_servers))
             await endpoint.DisposeAsync();
     }
 

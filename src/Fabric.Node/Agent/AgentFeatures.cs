@@ -48,7 +48,7 @@ public static class AgentFeatures
     /// <summary>Registers the components that access the host only through registered services. The simulation runs them too.</summary>
     internal static IServiceCollection AddFeatures(this IServiceCollection services, NodeOptions options)
     {
-        services.AddControlPlane().AddCluster().AddSingletonController((s, term) => s.Make<OverlayChangeController>(term));
+        services.AddControlPlane().AddCluster().AddSingletonController((s, leaderTerm) => s.Create<OverlayChangeController>(leaderTerm));
         if (options.Kubernetes is not null)
             services.AddKubernetes();
         foreach (var feature in AgentFeature.All)
@@ -59,13 +59,13 @@ public static class AgentFeatures
     /// <summary>Registers the real drivers, and the components that open files, sockets or network namespaces directly.</summary>
     internal static IServiceCollection AddHostFeatures(this IServiceCollection services, NodeOptions options)
     {
-        services.AddMachine().AddHostWatch().AddPart<MountWatch>();
+        services.AddHostDrivers().AddHostWatch().AddPart<MountWatch>();
         if (options.MetricsAddress is not null)
             services.AddSingleton(s => new NodeMetrics(s.GetRequiredService<AgentIdentity>().Version));
         if (options.UsesRemoting)
             services.AddRemoting();
         foreach (var feature in AgentFeature.All)
             feature.AddHostServices(services, options);
-        return options.Installation is { } wanted ? services.AddInstallation(wanted) : services;
+        return options.Installation is { } installation ? services.AddInstallation(installation) : services;
     }
 }

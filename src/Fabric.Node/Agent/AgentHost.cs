@@ -16,7 +16,7 @@ internal static class AgentHost
         // The agent logs its own start.
         builder.Services.Configure<ConsoleLifetimeOptions>(lifetime => lifetime.SuppressStatusMessages = true);
         builder.Services.AddSingleton(options).AddSingleton(time).AddSingleton<AgentService>();
-        builder.Services.AddHostedService(services => services.GetRequiredService<AgentService>()).AddHostedService<UnusedMemory>();
+        builder.Services.AddHostedService(services => services.GetRequiredService<AgentService>()).AddHostedService<MemoryTrimmer>();
         var host = builder.Build();
         var agent = host.Services.GetRequiredService<AgentService>();
         // Runs until SIGTERM or SIGINT, or until the agent exits. The bridge, its ports and its flows are left in place.

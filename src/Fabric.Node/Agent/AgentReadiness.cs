@@ -11,7 +11,7 @@ namespace Fabric.Node.Agent;
 /// <summary>Computes the result of CNI STATUS and of the readiness probe: ready whenever ADD can be served.</summary>
 /// <remarks>Readiness does not depend on the cluster store or on other nodes: a node that has a pod CIDR attaches pods without them.</remarks>
 public sealed class AgentReadiness(
-    NodeFold fold, Reconciler reconciler, GatewayReconciler gateway, MembershipStatus standing, StoreContact store, JournalHealth journal,
+    NodeProjection projection, Reconciler reconciler, GatewayReconciler gateway, MembershipStatus membership, StoreConnectivity store, JournalHealth journal,
     NodeParameters node)
 {
     /// <summary>Whether recovery has finished.</summary>
@@ -23,15 +23,15 @@ public sealed class AgentReadiness(
     /// </summary>
     public bool NeedsConfirmation { get; set; }
 
-    public Readiness Now()
+    public Readiness Check()
     {
-        var state = fold.State;
-        if (Fault() is { } fault)
+        var state = projection.State;
+        if (NodeFault() is { } fault)
             return fault;
         // An unwritable journal may cause the faults below, so report it first, unless the bridge is out of sync for running pods.
         if (JournalFault() is { } unwritable && (reconciler.IsInSync || state.Ports.IsEmpty))
             return unwritable;
-        if (state.Bridge.Configured is null || state.PodCidrs.IsEmpty || standing.AssignedCidrs is { IsEmpty: true })
+        if (state.Bridge.Configured is null || state.PodCidrs.IsEmpty || membership.AssignedCidrs is { IsEmpty: true })
         {
             return NotAvailable("this node has no pod CIDR yet"
                 + (store.Fault is { } storeFault ? $"; the cluster store: {storeFault}" : PodCidrSourceHint()));
@@ -41,7 +41,7 @@ public sealed class AgentReadiness(
             return NotAvailable(
                 $"the cluster store has not confirmed this node's pod CIDR since the boot or a change of cluster: {store.Fault ?? "waiting for its response"}");
         }
-        if (reconciler.Outage is { } reason)
+        if (reconciler.OutageReason is { } reason)
             return state.Ports.IsEmpty ? NotAvailable(reason) : new Readiness((int)CniErrorCode.NotAvailableAndImpaired, reason);
         if (reconciler.Refusals.FirstOrDefault(r => r.Kind == Bridge.Id(state.Bridge.Configured.Bridge).Kind) is { } refusal)
             return NotAvailable(refusal.ToString());
@@ -51,18 +51,18 @@ public sealed class AgentReadiness(
     }
 
     /// <inheritdoc cref="BasicReadiness"/>
-    public Readiness Basic() => Fault() ?? JournalFault() ?? Readiness.Ready;
+    public Readiness CheckBasic() => NodeFault() ?? JournalFault() ?? Readiness.Ready;
 
     /// <summary>Why the node accepts no pods at all, or null.</summary>
-    private Readiness? Fault()
+    private Readiness? NodeFault()
     {
         if (!HasRecovered)
             return JournalFault() ?? NotAvailable("the agent is starting");
-        if (fold.StopReason is { } stop)
-            return NotAvailable(stop);
-        if (standing.Removal is { } removal)
+        if (projection.StopReason is { } stopReason)
+            return NotAvailable(stopReason);
+        if (membership.RemovalReason is { } removal)
             return NotAvailable($"this node was removed from the cluster ({removal}); it joins again once the cluster store answers");
-        return standing.IsDrained ? NotAvailable($"this node is drained; fabric node undrain {node.Options.NodeName} lets it accept pods again") : null;
+        return membership.IsDrained ? NotAvailable($"this node is drained; fabric node undrain {node.Options.NodeName} lets it accept pods again") : null;
     }
 
     private Readiness? JournalFault() => journal.Fault is { } fault ? NotAvailable($"the journal can't be written: {fault}") : null;
@@ -78,11 +78,11 @@ public sealed class AgentReadiness(
         {
             if (!state.Pools.TryGetValue(pool, out var poolState) || poolState.Cidr is not { } cidr)
                 return NotAvailable($"pool {pool} is not open yet");
-            if (standing.AssignedCidrs?.Contains(cidr) is false)
+            if (membership.AssignedCidrs?.Contains(cidr) is false)
                 return NotAvailable($"pool {pool} still has {cidr}, which is no longer this node's");
             // With other pod ranges configured, a full pod CIDR is no fault: an unready node would refuse those ranges' pods too.
             if (state.Bridge.Configured!.RoutedCidrs is null && poolState.CountFree() == 0)
-                return NotAvailable($"all addresses of {cidr} are allocated") with { IsFull = true };
+                return NotAvailable($"all addresses of {cidr} are allocated") with { IsPoolExhausted = true };
         }
         return null;
     }

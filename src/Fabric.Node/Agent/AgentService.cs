@@ -33,7 +33,7 @@ internal sealed class AgentService(NodeOptions options, ILoggerFactory loggers, 
     {
         try
         {
-            await new Agent(options, ThisVersion.Text, loggers, time).RunAsync(stoppingToken);
+            await new Agent(options, BuildVersion.Text, loggers, time).RunAsync(stoppingToken);
         }
         catch (OperationCanceledException) when (stoppingToken.IsCancellationRequested)
         {

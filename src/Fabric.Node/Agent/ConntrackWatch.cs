@@ -9,7 +9,7 @@ namespace Fabric.Node.Agent;
 /// <summary>Warns early that the conntrack table is filling up. Nothing else would explain why new connections fail.</summary>
 /// <param name="state">The node's current state.</param>
 /// <param name="runDirectory">The directory of ovs-vswitchd's control socket.</param>
-internal sealed class ConntrackWatch(Func<NodeState> state, string runDirectory, Sysctl settings, TimeProvider time, ILogger<ConntrackWatch> log)
+internal sealed class ConntrackWatch(Func<NodeState> state, string runDirectory, Sysctl sysctl, TimeProvider time, ILogger<ConntrackWatch> log)
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(10);
 
@@ -25,17 +25,17 @@ internal sealed class ConntrackWatch(Func<NodeState> state, string runDirectory,
     {
         while (true)
         {
-            await LookAsync(cancellationToken);
+            await CheckAsync(cancellationToken);
             await Task.Delay(PollInterval, time, cancellationToken);
         }
     }
 
-    internal async Task LookAsync(CancellationToken cancellationToken)
+    internal async Task CheckAsync(CancellationToken cancellationToken)
     {
-        var now = state();
+        var current = state();
         try
         {
-            Load = await Task.Run(() => ConntrackLoad.ReadAsync(now, runDirectory, settings, cancellationToken), cancellationToken);
+            Load = await Task.Run(() => ConntrackLoad.ReadAsync(current, runDirectory, sysctl, cancellationToken), cancellationToken);
         }
         catch (Exception e) when (e is UnixctlException or SystemCallException)
         {

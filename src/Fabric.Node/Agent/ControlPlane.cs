@@ -28,9 +28,9 @@ internal static class ControlPlane
     private const string StoreLoop = "cluster store";
 
     /// <summary>Registers the drivers for the host's kernel, Open vSwitch and the cluster store.</summary>
-    public static IServiceCollection AddMachine(this IServiceCollection services) => services
+    public static IServiceCollection AddHostDrivers(this IServiceCollection services) => services
         .AddSingleton<IKernel>(OpenKernel)
-        .AddSingleton<IMachineProbe>(s => new IcmpProbe(s.GetRequiredService<TimeProvider>(), s.GetLogger<IcmpProbe>()))
+        .AddSingleton<IHostProbe>(s => new IcmpProbe(s.GetRequiredService<TimeProvider>(), s.GetLogger<IcmpProbe>()))
         .AddSingleton(s =>
         {
             var (options, log) = (s.GetRequiredService<NodeOptions>(), s.GetLogger<OvsSwitch>());
@@ -47,26 +47,26 @@ internal static class ControlPlane
             var log = s.GetLogger<ClusterLink>();
             return new EventLoop(StoreLoop, e => log.LogError(e, "unexpected failure in the cluster store"));
         })
-        .AddSingleton(AccessCluster)
+        .AddSingleton(CreateClusterAccess)
         .AddSingleton<BootConfirmed>(s => () => s.GetRequiredService<StateDirectory>().IsBootConfirmed(s.GetRequiredService<NodeParameters>().BootId))
         .AddSingleton<Func<double>>(Random.Shared.NextDouble)
-        .AddSingleton(s => s.Make<NodeReader>(s.GetRequiredService<NodeView>(), s.GetRequiredService<StateDirectory>().JournalPath));
+        .AddSingleton(s => s.Create<NodeReader>(s.GetRequiredService<NodeView>(), s.GetRequiredService<StateDirectory>().JournalPath));
 
     /// <summary>Registers the node's entities, their reconcilers, and the CNI handlers.</summary>
     /// <remarks>
     /// It does not access the host directly. It needs <see cref="NodeOptions"/>, <see cref="NodeParameters"/>, <see cref="AgentIdentity"/>,
-    /// <see cref="NodeFold"/>, <see cref="IKernel"/>, <see cref="ISwitch"/>, <see cref="TimeProvider"/> and <see cref="ILoggerFactory"/>.
+    /// <see cref="NodeProjection"/>, <see cref="IKernel"/>, <see cref="ISwitch"/>, <see cref="TimeProvider"/> and <see cref="ILoggerFactory"/>.
     /// </remarks>
     public static IServiceCollection AddControlPlane(this IServiceCollection services) => services
         .AddSingleton(typeof(ILogger<>), typeof(Logger<>))
         .AddEntities().AddReconcilers().AddCni()
-        .AddSingleton<NodeCore>().AddSingleton<Recovery>().AddSingleton<Rebuild>()
+        .AddSingleton<NodeCore>().AddSingleton<Recovery>().AddSingleton<JournalRebuilder>()
         .AddSingleton<PortRecordReader>(s =>
             token => s.GetRequiredService<ISwitch>().ReadPortRecordsAsync(s.GetRequiredService<NodeOptions>().Bridge.Value, token))
-        .AddSingleton<StoreContact>().AddSingleton<MembershipStatus>().AddSingleton<PodCidrReconciler>().AddSingleton<AgentReadiness>()
+        .AddSingleton<StoreConnectivity>().AddSingleton<MembershipStatus>().AddSingleton<PodCidrReconciler>().AddSingleton<AgentReadiness>()
         .AddSingleton(s =>
         {
-            var underlay = s.Make<UnderlayWatch>();
+            var underlay = s.Create<UnderlayWatch>();
             s.GetRequiredService<HostNetworkWatch>().Changed += underlay.Wake;
             return underlay;
         })
@@ -75,43 +75,43 @@ internal static class ControlPlane
         .AddSingleton<Func<NodeState>>(s =>
         {
             // Work that is still queued when the agent stops may call it after the services are disposed.
-            var fold = s.GetRequiredService<NodeFold>();
-            return () => fold.State;
+            var projection = s.GetRequiredService<NodeProjection>();
+            return () => projection.State;
         })
-        .AddSingleton<Func<Readiness>>(s => s.GetRequiredService<AgentReadiness>().Now)
-        .AddSingleton<BasicReadiness>(s => s.GetRequiredService<AgentReadiness>().Basic);
+        .AddSingleton<Func<Readiness>>(s => s.GetRequiredService<AgentReadiness>().Check)
+        .AddSingleton<BasicReadiness>(s => s.GetRequiredService<AgentReadiness>().CheckBasic);
 
     private static IServiceCollection AddEntities(this IServiceCollection services) => services
-        .AddSingleton<JournalHealth>().AddSingleton<AgentReports>()
+        .AddSingleton<JournalHealth>().AddSingleton<AgentTelemetry>()
         .AddSingleton(s =>
         {
-            var (node, fold) = (s.GetRequiredService<NodeParameters>(), s.GetRequiredService<NodeFold>());
+            var (node, projection) = (s.GetRequiredService<NodeParameters>(), s.GetRequiredService<NodeProjection>());
             var options = new HostOptions
             {
                 Writer = node.Options.NodeName.Value, Incarnation = s.GetRequiredService<AgentIdentity>().Incarnation, SnapshotEvery = node.SnapshotEvery,
-                Level = () => fold.Journal.Level,
+                MaxFormatLevel = () => projection.Journal.Level,
             };
-            var host = new EntityHost(options, NodeEvents.Catalog, fold.Clock, s.GetRequiredService<TimeProvider>(), s.GetRequiredService<AgentReports>());
-            host.Register(new Port(), fold.Journal);
-            host.Register(new AddressPool(), fold.Journal);
-            host.Register(new Bridge(), fold.Journal);
-            host.Register(new Tunnel(), fold.Journal);
-            host.Register(new NodeNetworks(), fold.Journal);
-            host.Register(new FlowRecorder(), fold.Journal);
-            host.Register(new NodeLife(), fold.Journal);
-            host.Register(new ClusterObserver(), fold.Journal);
+            var host = new EntityHost(options, NodeEvents.Catalog, projection.Clock, s.GetRequiredService<TimeProvider>(), s.GetRequiredService<AgentTelemetry>());
+            host.Register(new Port(), projection.Journal);
+            host.Register(new AddressPool(), projection.Journal);
+            host.Register(new Bridge(), projection.Journal);
+            host.Register(new Tunnel(), projection.Journal);
+            host.Register(new NodeNetworks(), projection.Journal);
+            host.Register(new FlowRecorder(), projection.Journal);
+            host.Register(new AgentLifecycle(), projection.Journal);
+            host.Register(new ClusterObserver(), projection.Journal);
             return host;
         })
         .AddSingleton<IEntityHost>(s => s.GetRequiredService<EntityHost>())
         .AddSingleton(s =>
         {
-            var (journal, health, metrics) = (s.Make<JournalMaintenance>(), s.GetRequiredService<JournalHealth>(), s.GetService<NodeMetrics>());
-            s.GetRequiredService<NodeFold>().Changed += health.Written;
-            s.GetRequiredService<AgentReports>().ClockWasSet += by => journal.Record(new NodeEvent.ClockStepped(by));
+            var (journal, health, metrics) = (s.Create<JournalMaintenance>(), s.GetRequiredService<JournalHealth>(), s.GetService<NodeMetrics>());
+            s.GetRequiredService<NodeProjection>().Changed += health.WriteSucceeded;
+            s.GetRequiredService<AgentTelemetry>().ClockStepDetected += by => journal.Record(new NodeEvent.ClockStepped(by));
             // The node's entity retries writing this event, and the first success shows that the disk has recovered.
             health.Failed += reason => journal.Record(new NodeEvent.JournalUnwritable(reason));
-            health.Failed += _ => metrics?.JournalIsWritable(false);
-            health.Recovered += () => metrics?.JournalIsWritable(true);
+            health.Failed += _ => metrics?.SetJournalWritable(false);
+            health.Recovered += () => metrics?.SetJournalWritable(true);
             return journal;
         });
 
@@ -120,8 +120,8 @@ internal static class ControlPlane
         .AddSingleton(s =>
         {
             var options = s.GetRequiredService<NodeOptions>();
-            return new Reconciler(s.GetRequiredService<ISwitch>(), s.GetRequiredService<NodeFold>(), s.GetRequiredService<FlowPlan>(),
-                s.GetRequiredService<IEntityHost>(), s.GetRequiredService<TimeProvider>(), s.GetRequiredService<AgentReports>())
+            return new Reconciler(s.GetRequiredService<ISwitch>(), s.GetRequiredService<NodeProjection>(), s.GetRequiredService<FlowPlan>(),
+                s.GetRequiredService<IEntityHost>(), s.GetRequiredService<TimeProvider>(), s.GetRequiredService<AgentTelemetry>())
             {
                 RepairsDrift = options.RepairsDrift,
                 AuditInterval = options.AuditInterval,
@@ -131,16 +131,16 @@ internal static class ControlPlane
         .AddSingleton(s =>
         {
             var options = s.GetRequiredService<NodeOptions>();
-            return new GatewayReconciler(s.GetRequiredService<IKernel>(), s.GetRequiredService<NodeFold>(), s.GetRequiredService<Reconciler>(),
-                options.NoMasqueradeCidrs, options.ServiceCidrs, [.. AgentFeature.All.Select(feature => feature.NewHostSetup(options)).OfType<HostFeature>()],
+            return new GatewayReconciler(s.GetRequiredService<IKernel>(), s.GetRequiredService<NodeProjection>(), s.GetRequiredService<Reconciler>(),
+                options.NoMasqueradeCidrs, options.ServiceCidrs, [.. AgentFeature.All.Select(feature => feature.NewHostSetup(options)).OfType<HostSetupFactory>()],
                 s.GetRequiredService<TimeProvider>(), s.GetLogger<GatewayReconciler>());
         })
         .AddSingleton<LocalBlocks>().AddSingleton<NetworkReconciler>()
         .AddSingleton<LinkReconciler>().AddSingleton<PodMtuReconciler>().AddSingleton<HostNetworkWatch>()
         .AddSingleton<SolicitNeighbors>(s => s.GetRequiredService<IKernel>().SolicitNeighborsAsync)
         .AddSingleton<NeighborWarmer>().AddSingleton<NodeReconcilers>()
-        .AddSingleton<IPlumberObserver>(s => s.GetRequiredService<AgentReports>())
-        .AddSingleton<Sandboxes>().AddSingleton<PodLinkQueue>().AddSingleton<Plumbing>().AddSingleton<IPortDriver, PortPlumber>();
+        .AddSingleton<IPortDriverObserver>(s => s.GetRequiredService<AgentTelemetry>())
+        .AddSingleton<Sandboxes>().AddSingleton<PodLinkQueue>().AddSingleton<AttachmentSteps>().AddSingleton<IPortDriver, PodPortDriver>();
 
     /// <summary>Registers the monitoring of the host's addresses and conntrack table.</summary>
     public static IServiceCollection AddHostWatch(this IServiceCollection services) => services.AddPart<HostWatch>().AddStatus<HostWatch>()
@@ -153,30 +153,30 @@ internal static class ControlPlane
         .AddPart(s =>
         {
             var (access, readiness) = (s.GetRequiredService<ClusterAccess>(), s.GetRequiredService<AgentReadiness>());
-            return new ClusterLink(access, s.GetRequiredService<NodeParameters>(), s.Make<NodeInCluster>(), s.GetRequiredService<AgentIdentity>().Incarnation,
-                s.GetRequiredService<ClusterFeatures>(), s.GetService<IKubernetesPart>(), () =>
+            return new ClusterLink(access, s.GetRequiredService<NodeParameters>(), s.Create<LocalNodeServices>(), s.GetRequiredService<AgentIdentity>().Incarnation,
+                s.GetRequiredService<ClusterFeatures>(), s.GetService<IKubernetesLink>(), () =>
                 {
                     readiness.NeedsConfirmation = false;
                     access.ConfirmBoot();
                 }, s.GetRequiredService<TimeProvider>(), s.GetRequiredService<ILoggerFactory>())
             {
                 Placement = s.GetService<SingletonPlacement>(),
-                Heard = s.GetService<ReachableAgents>(),
+                ReachableAgents = s.GetService<ReachableAgents>(),
             };
         })
-        .AddSingletonController((s, term) => new VirtualNetworkController(term,
-            s.GetServices<Func<INetworkObjects>>().ToList() is [_, ..] kinds ? new AllNetworkObjects([.. kinds.Select(follow => follow())]) : null));
+        .AddSingletonController((s, leaderTerm) => new VirtualNetworkController(leaderTerm,
+            s.GetServices<Func<INetworkObjects>>().ToList() is [_, ..] factories ? new CompositeNetworkObjects([.. factories.Select(create => create())]) : null));
 
-    private static ClusterAccess AccessCluster(IServiceProvider s)
+    private static ClusterAccess CreateClusterAccess(IServiceProvider s)
     {
         var (node, directory) = (s.GetRequiredService<NodeParameters>(), s.GetRequiredService<StateDirectory>());
         var loop = s.GetRequiredKeyedService<EventLoop>(StoreLoop);
         return new ClusterAccess(() => node.Options.ClusterStore.Open(node.Options.ClusterName, s.GetRequiredService<TimeProvider>(), loop),
-            directory.RaiseIncarnation, () => Confirm(directory, node.BootId, s.GetLogger<ClusterLink>()),
+            directory.RaiseIncarnation, () => SaveBootConfirmation(directory, node.BootId, s.GetLogger<ClusterLink>()),
             new CheckpointFiles(directory.Path, s.GetLogger<CheckpointFiles>()));
     }
 
-    private static void Confirm(StateDirectory directory, string bootId, ILogger log)
+    private static void SaveBootConfirmation(StateDirectory directory, string bootId, ILogger log)
     {
         try
         {
@@ -191,7 +191,7 @@ internal static class ControlPlane
     private static LinuxKernel OpenKernel(IServiceProvider services)
     {
         var (options, log) = (services.GetRequiredService<NodeOptions>(), services.GetLogger<LinuxKernel>());
-        var settings = new ChangedSettings(services.GetRequiredService<StateDirectory>().Path, services.GetRequiredService<NodeParameters>().BootId);
+        var settings = new SysctlBackup(services.GetRequiredService<StateDirectory>().Path, services.GetRequiredService<NodeParameters>().BootId);
         var sysctl = new Sysctl(options.SysctlDir);
         try
         {
@@ -213,7 +213,7 @@ internal static class ControlPlane
         }
     }
 
-    private static void RecordSysctl(ChangedSettings settings, SysctlChange change, ILogger log)
+    private static void RecordSysctl(SysctlBackup settings, SysctlChange change, ILogger log)
     {
         try
         {

@@ -11,16 +11,16 @@ using Microsoft.Extensions.Logging;
 namespace Fabric.Node.Agent;
 
 /// <summary>Monitors the host's addresses and conntrack table, on which pod connections depend.</summary>
-internal sealed class HostWatch(NodeFold fold, IEntityHost host, HostNetworkWatch hostNetwork,
+internal sealed class HostWatch(NodeProjection projection, IEntityHost host, HostNetworkWatch hostNetwork,
     NodeOptions options, TimeProvider time, ILoggerFactory loggers) : IAgentPart, IStatusSource
 {
-    private readonly NodeAddressReconciler _addresses = new(LocalAddresses.Read, fold, host, time, loggers.CreateLogger<NodeAddressReconciler>());
-    private readonly ConntrackWatch _conntrack = new(() => fold.State, options.OvsRunDir, new Sysctl(options.SysctlDir), time,
+    private readonly NodeAddressReconciler _addresses = new(LocalAddresses.Read, projection, host, time, loggers.CreateLogger<NodeAddressReconciler>());
+    private readonly ConntrackWatch _conntrack = new(() => projection.State, options.OvsRunDir, new Sysctl(options.SysctlDir), time,
         loggers.CreateLogger<ConntrackWatch>());
 
     public ConntrackLoad? Conntrack => _conntrack.Load;
 
-    public AgentStatus AddTo(AgentStatus facts) => facts with { Conntrack = Conntrack };
+    public AgentStatus AddTo(AgentStatus status) => status with { Conntrack = Conntrack };
 
     public async Task RunAsync(CancellationToken cancellationToken)
     {

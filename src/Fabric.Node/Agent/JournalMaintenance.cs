@@ -12,12 +12,12 @@ namespace Fabric.Node.Agent;
 /// <summary>Records the agent's start and stop in the journal, compacts the journal, and probes it after a failed write.</summary>
 /// <remarks>Lives on the event loop.</remarks>
 internal sealed class JournalMaintenance(
-    NodeParameters node, AgentIdentity identity, NodeFold fold, EntityHost host, JournalHealth health, TimeProvider time, ILogger<JournalMaintenance> log)
+    NodeParameters node, AgentIdentity identity, NodeProjection projection, EntityHost host, JournalHealth health, TimeProvider time, ILogger<JournalMaintenance> log)
 {
     private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(1);
 
     public void Record(NodeEvent e) =>
-        host.Tell(NodeLife.Id(node.Options.NodeName), new NodeLife.Record(e), CorrelationId.None);
+        host.Tell(AgentLifecycle.Id(node.Options.NodeName), new AgentLifecycle.Record(e), CorrelationId.None);
 
     /// <summary>
     /// Journals the agent's start before recovery, whose events name it as their cause. An unresponsive disk delays this only briefly.
@@ -29,27 +29,27 @@ internal sealed class JournalMaintenance(
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellationToken);
         var start = new NodeEvent.AgentStarted(
             node.Options.NodeName, node.NodeUid, identity.Incarnation, node.Version, node.BootId, newBoot);
-        await host.AskAsync(NodeLife.Id(start.Node), new NodeLife.Record(start), new AskContext(CorrelationId.None, StartTimeout));
+        await host.AskAsync(AgentLifecycle.Id(start.Node), new AgentLifecycle.Record(start), new AskContext(CorrelationId.None, StartTimeout));
         try
         {
-            await fold.WhenFoldedAsync(fold.Journal.LastOrdering, linked.Token);
+            await projection.WhenAppliedAsync(projection.Journal.LastOrdering, linked.Token);
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
             // The start is journalled later.
             return null;
         }
-        return fold.State.Agent?.Incarnation == identity.Incarnation ? fold.Origins.Interruption.Causation : null;
+        return projection.State.Agent?.Incarnation == identity.Incarnation ? projection.Origins.ResyncCause.Causation : null;
     }
 
     /// <summary>Journals the shutdown, and stores a snapshot to speed up the next start.</summary>
     public async Task RecordStopAsync(string reason)
     {
-        await host.AskAsync(NodeLife.Id(node.Options.NodeName), new NodeLife.Record(new NodeEvent.AgentStopped(reason)),
+        await host.AskAsync(AgentLifecycle.Id(node.Options.NodeName), new AgentLifecycle.Record(new NodeEvent.AgentStopped(reason)),
             new AskContext(CorrelationId.None, TimeSpan.FromSeconds(2)));
         try
         {
-            await fold.SaveSnapshotAsync(CancellationToken.None);
+            await projection.SaveSnapshotAsync(CancellationToken.None);
         }
         catch (JournalException e)
         {
@@ -61,12 +61,12 @@ internal sealed class JournalMaintenance(
     /// <exception cref="JournalException">The journal can't be written.</exception>
     public async Task<CompactionReport> CompactAsync(Retention retention, CancellationToken cancellationToken)
     {
-        await fold.SaveSnapshotAsync(cancellationToken);
-        var report = await fold.Journal.CompactAsync(retention, fold.SnapshotOrdering, LiveTexts.Of(fold.State), time.GetUtcNow(), cancellationToken);
+        await projection.SaveSnapshotAsync(cancellationToken);
+        var report = await projection.Journal.CompactAsync(retention, projection.SnapshotOrdering, ReferencedTextIds.Of(projection.State), time.GetUtcNow(), cancellationToken);
         // An idle stream may lack a snapshot of its last event. Recovering its entity creates one when the actor passivates.
-        if (report.HeldBy is { } held && host.IsRegistered(held))
-            host.Activate(held);
-        if (report.DroppedEvents > 0 || report.HeldEvents > 0)
+        if (report.BlockingStream is { } blockingStream && host.IsRegistered(blockingStream))
+            host.Activate(blockingStream);
+        if (report.DroppedEvents > 0 || report.RetainedEvents > 0)
             log.LogInformation("journal compacted: {Summary}", report.Describe());
         return report;
     }
@@ -84,8 +84,8 @@ internal sealed class JournalMaintenance(
             return;
         try
         {
-            await fold.SaveSnapshotAsync(cancellationToken);
-            health.Written();
+            await projection.SaveSnapshotAsync(cancellationToken);
+            health.WriteSucceeded();
         }
         catch (JournalException e) when (!e.IsDamage)
         {

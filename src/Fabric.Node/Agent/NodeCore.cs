@@ -18,7 +18,7 @@ namespace Fabric.Node.Agent;
 /// <remarks>Created and used on one event loop.</remarks>
 /// <param name="isBootConfirmed">If null, the journal alone decides; it can't tell whether an earlier agent of this boot died before the confirmation.</param>
 internal sealed class NodeCore(
-    NodeParameters node, NodeFold fold, NodeReconcilers reconcilers, JournalMaintenance journal, Rebuild rebuild, Recovery recovery, PodCidrReconciler podCidrs,
+    NodeParameters node, NodeProjection projection, NodeReconcilers reconcilers, JournalMaintenance journal, JournalRebuilder rebuild, Recovery recovery, PodCidrReconciler podCidrs,
     AgentReadiness readiness, IEnumerable<IAgentPart> parts, TimeProvider time, ILogger<NodeCore> log, BootConfirmed? isBootConfirmed = null)
 {
     private static readonly TimeSpan OrphanCheckInterval = TimeSpan.FromSeconds(30);
@@ -32,11 +32,11 @@ internal sealed class NodeCore(
     /// <summary>Replays the journal once. All other components depend on the resulting state.</summary>
     /// <exception cref="JournalException">The journal is damaged.</exception>
     /// <exception cref="AgentException">The journal holds an event that only a newer version knows.</exception>
-    public static async Task<NodeFold> ReadAsync(INodeJournal journal, TimeProvider time, CancellationToken cancellationToken)
+    public static async Task<NodeProjection> ReplayJournalAsync(INodeJournal journal, TimeProvider time, CancellationToken cancellationToken)
     {
-        var fold = new NodeFold(journal, NodeEvents.Catalog, new HlcClock(time, default), AgentFeature.AllCauses);
-        await fold.LoadAsync(cancellationToken);
-        return fold.StopReason is { } stop ? throw new AgentException($"{stop}; install the version that wrote it, or a newer one") : fold;
+        var projection = new NodeProjection(journal, NodeEvents.Catalog, new HlcClock(time, default), AgentFeature.AllCauses);
+        await projection.LoadAsync(cancellationToken);
+        return projection.StopReason is { } stopReason ? throw new AgentException($"{stopReason}; install the version that wrote it, or a newer one") : projection;
     }
 
     /// <summary>Lets each agent component load its state. Call it before <see cref="RunAsync"/>.</summary>
@@ -52,20 +52,20 @@ internal sealed class NodeCore(
     public async Task RunAsync(NodeEvent.JournalReplaced? replaced, Action recovered, CancellationToken cancellationToken)
     {
         using var stopping = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        var partsMayBegin = new TaskCompletionSource();
-        await using var registration = stopping.Token.UnsafeRegister(_ => partsMayBegin.TrySetCanceled(stopping.Token), null);
+        var recoveryDone = new TaskCompletionSource();
+        await using var registration = stopping.Token.UnsafeRegister(_ => recoveryDone.TrySetCanceled(stopping.Token), null);
         await TaskGroup.RunAsync([RecoverAndReconcileAsync(replaced, Recovered, stopping.Token), .. parts.Select(RunPartAsync)], stopping);
 
         void Recovered()
         {
-            partsMayBegin.TrySetResult();
+            recoveryDone.TrySetResult();
             recovered();
         }
 
         async Task RunPartAsync(IAgentPart part)
         {
-            if (!part.BeginsAtOnce)
-                await partsMayBegin.Task;
+            if (!part.StartsBeforeRecovery)
+                await recoveryDone.Task;
             await part.RunAsync(stopping.Token);
         }
     }
@@ -74,37 +74,37 @@ internal sealed class NodeCore(
     {
         using var stopping = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         // A node that has never run needs no confirmation: it gets its pod CIDRs from the store anyway.
-        var hasRunBefore = fold.State.Agent is not null;
-        var newBoot = fold.State.Agent is { } before && before.BootId != node.BootId;
-        var folding = fold.RunAsync(stopping.Token);
+        var hasRunBefore = projection.State.Agent is not null;
+        var newBoot = projection.State.Agent is { } before && before.BootId != node.BootId;
+        var projecting = projection.RunAsync(stopping.Token);
         var started = await journal.RecordStartAsync(newBoot, stopping.Token);
         readiness.NeedsConfirmation = hasRunBefore && !(isBootConfirmed?.Invoke() ?? !newBoot);
         if (replaced is not null)
         {
             journal.Record(replaced);
             await rebuild.RunAsync(stopping.Token);
-            await fold.WhenFoldedAsync(fold.Journal.LastOrdering, stopping.Token);
-            ClusterChange.RefuseRename(node, fold.State);
+            await projection.WhenAppliedAsync(projection.Journal.LastOrdering, stopping.Token);
+            ClusterChangeGuard.ThrowIfRenamed(node, projection.State);
         }
         await recovery.RunAsync(node.BootId, started, stopping.Token);
         // The journalled pod CIDRs stay valid until the cluster changes them, so pods can be attached while the store is unavailable.
-        if (!fold.State.PodCidrs.IsEmpty)
-            await podCidrs.AdoptAsync(fold.State.PodCidrs, CorrelationId.None, started);
+        if (!projection.State.PodCidrs.IsEmpty)
+            await podCidrs.AdoptAsync(projection.State.PodCidrs, CorrelationId.None, started);
         readiness.HasRecovered = true;
         recovered();
         if (replaced is not null)
             await WaitForSyncAsync(stopping.Token);
         await TaskGroup.RunAsync(
             [
-                folding,
-                .. reconcilers.RunEach(stopping.Token),
-                EveryAsync(JournalProbeInterval, () => RetryJournalAsync(stopping.Token), stopping.Token),
-                EveryAsync(OrphanCheckInterval, () => recovery.LookForOrphansAsync(stopping.Token), stopping.Token),
-                EveryAsync(CompactionInterval, () => journal.CompactAsync(node.Options.JournalRetention, stopping.Token), stopping.Token),
+                projecting,
+                .. reconcilers.StartAll(stopping.Token),
+                RunPeriodicallyAsync(JournalProbeInterval, () => RetryJournalAsync(stopping.Token), stopping.Token),
+                RunPeriodicallyAsync(OrphanCheckInterval, () => recovery.DetectOrphansAsync(stopping.Token), stopping.Token),
+                RunPeriodicallyAsync(CompactionInterval, () => journal.CompactAsync(node.Options.JournalRetention, stopping.Token), stopping.Token),
             ], stopping);
     }
 
-    private async Task EveryAsync(TimeSpan interval, Func<Task> work, CancellationToken cancellationToken)
+    private async Task RunPeriodicallyAsync(TimeSpan interval, Func<Task> work, CancellationToken cancellationToken)
     {
         while (true)
         {

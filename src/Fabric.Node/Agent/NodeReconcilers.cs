@@ -13,15 +13,15 @@ internal sealed class NodeReconcilers : IDriver
     private readonly IEnumerable<IPortDriver> _drivers;
     private readonly Func<CancellationToken, Task>[] _loops;
 
-    public NodeReconcilers(NodeFold fold, EntityHost host, IEnumerable<IPortDriver> drivers, Reconciler reconciler, GatewayReconciler gateway,
-        LinkReconciler links, HostNetworkWatch hostNetwork, NetworkReconciler networks, DetachWithoutJournal withoutJournal, NeighborWarmer neighbors)
+    public NodeReconcilers(NodeProjection projection, EntityHost host, IEnumerable<IPortDriver> drivers, Reconciler reconciler, GatewayReconciler gateway,
+        LinkReconciler links, HostNetworkWatch hostNetwork, NetworkReconciler networks, UnjournalledDetacher detacher, NeighborWarmer neighbors)
     {
         _drivers = drivers;
-        _loops = [reconciler.RunAsync, gateway.RunAsync, links.RunAsync, hostNetwork.RunAsync, networks.RunAsync, withoutJournal.RunAsync, neighbors.RunAsync];
+        _loops = [reconciler.RunAsync, gateway.RunAsync, links.RunAsync, hostNetwork.RunAsync, networks.RunAsync, detacher.RunAsync, neighbors.RunAsync];
         host.Driver = this;
-        fold.Changed += reconciler.Wake;
-        fold.Changed += gateway.Wake;
-        fold.Changed += neighbors.Wake;
+        projection.Changed += reconciler.Wake;
+        projection.Changed += gateway.Wake;
+        projection.Changed += neighbors.Wake;
         hostNetwork.Changed += links.Wake;
         hostNetwork.Changed += gateway.Invalidate;
         // The gateway device is a port of Open vSwitch, which may have recreated it.
@@ -30,8 +30,8 @@ internal sealed class NodeReconcilers : IDriver
     }
 
     /// <summary>Starts the loops, which run until cancelled.</summary>
-    public Task[] RunEach(CancellationToken cancellationToken) => [.. _loops.Select(run => run(cancellationToken))];
+    public Task[] StartAll(CancellationToken cancellationToken) => [.. _loops.Select(run => run(cancellationToken))];
 
     public void Start(DriverRequest request) =>
-        (_drivers.FirstOrDefault(driver => driver.Serves(request.Call)) ?? throw new InvariantBrokenException($"no driver for {request.Call}")).Start(request);
+        (_drivers.FirstOrDefault(driver => driver.CanHandle(request.Call)) ?? throw new InvariantBrokenException($"no driver for {request.Call}")).Start(request);
 }

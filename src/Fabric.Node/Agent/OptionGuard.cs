@@ -16,28 +16,28 @@ namespace Fabric.Node.Agent;
 /// <summary>Stops a rollout of options that would cut the node off. The agent runs with the previous values, and fails its readiness probe.</summary>
 /// <remarks>CNI STATUS is not affected, because pods can still be attached. Lives on the event loop.</remarks>
 /// <param name="api">Null outside Kubernetes.</param>
-internal sealed class OptionGuard(NodeOptions wanted, NodeFold fold, StateDirectory directory, IKubernetesReader? api, TimeProvider time,
+internal sealed class OptionGuard(NodeOptions desired, NodeProjection projection, StateDirectory directory, IKubernetesReader? api, TimeProvider time,
     ILogger<OptionGuard> log)
     : IStatusSource
 {
     private static readonly TimeSpan ApiTimeout = TimeSpan.FromSeconds(5);
 
     private readonly string? _previousStore = directory.LastClusterStore;
-    private OptionReview _review = new(wanted, []);
-    private ClusterFacts _facts = new();
+    private OptionReview _review = new(desired, []);
+    private ObservedClusterSettings _facts = new();
     private ClusterLink? _cluster;
     private string[] _logged = [];
     private bool _hasReadStore;
 
     /// <summary>The cluster settings that show a previously refused option value to be correct. Set when <see cref="RunAsync"/> returns.</summary>
-    public ClusterFacts? Approval { get; private set; }
+    public ObservedClusterSettings? Approval { get; private set; }
 
     /// <param name="approval">The approval from the previous run in this process.</param>
     /// <returns>The options to run with.</returns>
-    public async Task<NodeOptions> ReviewAsync(ClusterFacts? approval, CancellationToken cancellationToken)
+    public async Task<NodeOptions> ReviewAsync(ObservedClusterSettings? approval, CancellationToken cancellationToken)
     {
-        _facts = new ClusterFacts(approval?.Overlay, approval?.ServiceRanges ?? await ReadServiceRangesAsync(cancellationToken));
-        _review = OptionReview.Of(wanted, fold.State, _facts);
+        _facts = new ObservedClusterSettings(approval?.Overlay, approval?.ServiceRanges ?? await ReadServiceRangesAsync(cancellationToken));
+        _review = OptionReview.Of(desired, projection.State, _facts);
         LogFaults();
         return _review.Effective;
     }
@@ -60,24 +60,24 @@ internal sealed class OptionGuard(NodeOptions wanted, NodeFold fold, StateDirect
     private string[] Faults()
     {
         // A new node has no previous overlay to keep.
-        var overlay = _cluster?.Overlay is { } peers && !fold.State.Tunnels.IsEmpty ? OptionReview.OverlayFault(_review.Effective, peers) : null;
+        var overlay = _cluster?.Overlay is { } clusterOverlay && !projection.State.Tunnels.IsEmpty ? OptionReview.OverlayFault(_review.Effective, clusterOverlay) : null;
         return
         [
             .. _review.Refusals.Select(refusal => $"{refusal}. The previous value stays in effect"),
-            .. new[] { overlay, OptionReview.ClusterCidrFault(wanted, fold.State), StoreFault() }.OfType<string>(),
+            .. new[] { overlay, OptionReview.ClusterCidrFault(desired, projection.State), StoreFault() }.OfType<string>(),
         ];
     }
 
     /// <summary>Reports a changed store address until it responds. A node is ready without its store, so a typo would roll out to all nodes.</summary>
-    private string? StoreFault() => _hasReadStore || _previousStore is null || _previousStore == wanted.ClusterStore.ToString() ? null
-        : $"the new cluster-store={wanted.ClusterStore} has not answered yet: make it reachable, or go back to {_previousStore}";
+    private string? StoreFault() => _hasReadStore || _previousStore is null || _previousStore == desired.ClusterStore.ToString() ? null
+        : $"the new cluster-store={desired.ClusterStore} has not answered yet: make it reachable, or go back to {_previousStore}";
 
-    private void RememberStore()
+    private void SaveStoreAddress()
     {
         _hasReadStore = true;
         try
         {
-            directory.RememberClusterStore(wanted.ClusterStore.ToString());
+            directory.SaveClusterStore(desired.ClusterStore.ToString());
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
@@ -96,9 +96,9 @@ internal sealed class OptionGuard(NodeOptions wanted, NodeFold fold, StateDirect
     private Task WatchOverlayAsync(ClusterLink cluster, CancellationToken cancellationToken) => cluster.Changes.UntilAsync(() =>
     {
         if (!_hasReadStore && cluster is { Overlay: not null, StoreFault: null })
-            RememberStore();
+            SaveStoreAddress();
         LogFaults();
-        return cluster.Overlay != _facts.Overlay && IsApprovedBy(_facts with { Overlay = cluster.Overlay });
+        return cluster.Overlay != _facts.Overlay && TryApprove(_facts with { Overlay = cluster.Overlay });
     }, cancellationToken);
 
     private async Task WatchServiceRangesAsync(CancellationToken cancellationToken)
@@ -107,17 +107,17 @@ internal sealed class OptionGuard(NodeOptions wanted, NodeFold fold, StateDirect
         ImmutableArray<Cidr>? ranges;
         do
         {
-            var isRefused = _review.Effective.ServiceCidrs != wanted.ServiceCidrs;
+            var isRefused = _review.Effective.ServiceCidrs != desired.ServiceCidrs;
             await Task.Delay(isRefused ? backoff.Next() : Timeout.InfiniteTimeSpan, time, cancellationToken);
             ranges = await ReadServiceRangesAsync(cancellationToken);
         }
-        while (!IsApprovedBy(_facts with { ServiceRanges = ranges }));
+        while (!TryApprove(_facts with { ServiceRanges = ranges }));
     }
 
-    private bool IsApprovedBy(ClusterFacts facts)
+    private bool TryApprove(ObservedClusterSettings facts)
     {
         _facts = facts;
-        if (OptionReview.Of(wanted, fold.State, facts).Refusals.Length >= _review.Refusals.Length)
+        if (OptionReview.Of(desired, projection.State, facts).Refusals.Length >= _review.Refusals.Length)
             return false;
         log.LogInformation("the changed options match the cluster: the agent restarts to apply them");
         Approval = facts;
@@ -127,13 +127,13 @@ internal sealed class OptionGuard(NodeOptions wanted, NodeFold fold, StateDirect
     /// <returns>Null if the API server does not answer.</returns>
     private async Task<ImmutableArray<Cidr>?> ReadServiceRangesAsync(CancellationToken cancellationToken)
     {
-        if (api is null || !OptionReview.NarrowsServiceCidrs(wanted, fold.State))
+        if (api is null || !OptionReview.NarrowsServiceCidrs(desired, projection.State))
             return [];
         using var deadline = new CancellationTokenSource(ApiTimeout, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(deadline.Token, cancellationToken);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(deadline.Token, cancellationToken);
         try
         {
-            return await ServiceRanges.ReadAsync(api, either.Token);
+            return await ServiceRanges.ReadAsync(api, linked.Token);
         }
         catch (Exception e) when (e is KubernetesException || e is OperationCanceledException && !cancellationToken.IsCancellationRequested)
         {

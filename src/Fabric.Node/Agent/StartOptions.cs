@@ -19,45 +19,45 @@ internal static class StartOptions
     {
         var steps = InstalledFeatures.Of<IStartStep>();
         var connections = new SharedApiConnections();
-        var detects = DetectedOptions.WantedBy(raw).Any();
-        using var api = (detects || steps.Any(step => step.UsesApi(raw))) && NodeOptionsCheck.KubernetesOf(raw) is { } place
-            ? OpenApi(Locate(place), isOfStore: raw.Text("kubernetes") == "auto", time) : null;
-        var fault = detects && api is not null ? await new DetectedOptions(raw, report).ApplyAsync(api, time, cancellationToken) : null;
-        if (DetectedOptions.WantedBy(raw).ToList() is { Count: > 0 } undetected)
+        var needsDetection = DetectedOptions.AutoOptionsOf(raw).Any();
+        using var api = (needsDetection || steps.Any(step => step.UsesApi(raw))) && NodeOptionsParser.KubernetesOf(raw) is { } target
+            ? OpenApi(Locate(target), isFromStore: raw.Text("kubernetes") == "auto", time) : null;
+        var fault = needsDetection && api is not null ? await new DetectedOptions(raw, report).ApplyAsync(api, time, cancellationToken) : null;
+        if (DetectedOptions.AutoOptionsOf(raw).ToList() is { Count: > 0 } undetected)
         {
             if (fault is not null)
                 throw new AgentException($"the first start needs the Kubernetes API to detect {string.Join(", ", undetected)}: {fault}");
             var reason = api is null ? "that needs the Kubernetes API (--kubernetes)" : "the cluster does not publish it";
-            undetected.ForEach(name => errors.Add($"{raw.Source(name)} is auto, but {reason}: set it to {ClusterCidrDetector.ValueFor(name)}"));
+            undetected.ForEach(name => errors.Add($"{raw.Source(name)} is auto, but {reason}: set it to {ClusterCidrDetector.HintFor(name)}"));
             return null;
         }
-        var whenValid = new List<Action<NodeOptions>?>();
+        var onValidated = new List<Action<NodeOptions>?>();
         foreach (var step in steps)
-            whenValid.Add(await step.CompleteAsync(new StartContext(raw, api, errors, report), cancellationToken));
-        if (new NodeOptionsCheck(raw, errors).Run(hostName) is not { } options)
+            onValidated.Add(await step.ResolveOptionsAsync(new StartContext(raw, api, errors, report), cancellationToken));
+        if (new NodeOptionsParser(raw, errors).Parse(hostName) is not { } options)
             return null;
-        whenValid.ForEach(action => action?.Invoke(options));
+        onValidated.ForEach(action => action?.Invoke(options));
         return options with
         {
-            Kubernetes = options.Kubernetes is { } own ? Locate(own) : null,
+            Kubernetes = options.Kubernetes is { } kubernetes ? Locate(kubernetes) : null,
             ClusterStore = options.ClusterStore is ClusterStoreUri.Kubernetes store
-                ? new ClusterStoreUri.Kubernetes(Locate(store.Place)) : options.ClusterStore,
+                ? new ClusterStoreUri.Kubernetes(Locate(store.Target)) : options.ClusterStore,
         };
 
-        KubernetesTarget Locate(KubernetesTarget given) => IStartStep.Locate(given, raw, time) with { Connections = connections };
+        KubernetesTarget Locate(KubernetesTarget configured) => IStartStep.LocateApi(configured, raw, time) with { Connections = connections };
     }
 
     /// <summary>Reads the configuration. It does not contact the server.</summary>
-    /// <param name="isOfStore">Whether the API's location came from --cluster-store; used in the error message.</param>
-    public static KubernetesApi OpenApi(KubernetesTarget place, bool isOfStore, TimeProvider time)
+    /// <param name="isFromStore">Whether the API's location came from --cluster-store; used in the error message.</param>
+    public static KubernetesApi OpenApi(KubernetesTarget target, bool isFromStore, TimeProvider time)
     {
         try
         {
-            return KubernetesApi.Open(place, time, Random.Shared.NextDouble);
+            return KubernetesApi.Open(target, time, Random.Shared.NextDouble);
         }
         catch (KubernetesException e)
         {
-            var option = isOfStore ? $"--cluster-store {place}" : $"--kubernetes {place.Kubeconfig ?? "in-cluster"}";
+            var option = isFromStore ? $"--cluster-store {target}" : $"--kubernetes {target.Kubeconfig ?? "in-cluster"}";
             throw new AgentException($"{option}: {e.Message}", e);
         }
     }

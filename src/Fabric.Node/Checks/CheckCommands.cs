@@ -23,17 +23,17 @@ public sealed class CheckCommands(string version, TimeProvider time)
     /// <summary><c>fabric-node check</c></summary>
     public Command Check()
     {
-        var own = Addresses("--node-address", "An InternalIP of this node's Node object.");
-        var peers = Addresses("--peer-address", "An address of another node.");
+        var nodeAddresses = AddressOption("--node-address", "An InternalIP of this node's Node object.");
+        var peers = AddressOption("--peer-address", "An address of another node.");
         var installsOvs = new Option<bool>("--installs-ovs") { Description = "Open vSwitch will be installed in pods." };
         var command = new Command("check", "Checks whether this host can run the agent. fabric check runs it on each node.\n\n"
-            + "Example:\n  fabric-node check --config /etc/fabric/fabric.yaml") { _config, _host, own, peers, installsOvs };
+            + "Example:\n  fabric-node check --config /etc/fabric/fabric.yaml") { _config, _host, nodeAddresses, peers, installsOvs };
         command.SetAction(async (parsed, cancellationToken) =>
         {
-            if (Read(parsed, out _) is not { } options)
+            if (ReadOptions(parsed, out _) is not { } options)
                 return 2;
             var host = HostOf(parsed);
-            var network = new NetworkChecks(options, parsed.GetValue(own) ?? [], parsed.GetValue(peers) ?? []);
+            var network = new NetworkChecks(options, parsed.GetValue(nodeAddresses) ?? [], parsed.GetValue(peers) ?? []);
             var report = new NodeReport(
             [
                 KernelChecks.Modules(options, host, File.ReadAllText("/proc/sys/kernel/osrelease").Trim(), Linux.Netlink.GenericNetlink.HasFamily),
@@ -56,18 +56,18 @@ public sealed class CheckCommands(string version, TimeProvider time)
             + "fabric check upgrade runs it on each node.\n\nExample:\n  fabric-node dry-run --config /etc/fabric/fabric.yaml") { _config, _host };
         command.SetAction(async (parsed, cancellationToken) =>
         {
-            if (Read(parsed, out var raw) is not { } options)
+            if (ReadOptions(parsed, out var raw) is not { } options)
                 return 2;
             try
             {
                 var journal = Path.Combine(options.StateDir, StateDirectory.JournalName);
-                var found = HostOf(parsed).Find(journal) ?? throw new HistoryException($"there is no journal at {journal}");
-                var dryRun = new DryRun(options, found, version, time);
+                var journalPath = HostOf(parsed).Resolve(journal) ?? throw new HistoryException($"there is no journal at {journal}");
+                var dryRun = new DryRun(options, journalPath, version, time);
                 // Values that a feature reads from the cluster at the agent's start are unknown here.
                 var isComplete = !InstalledFeatures.Of<IStartStep>().Any(step => step.UsesApi(raw));
                 // With only a state directory, compare just the flows: the other options are defaults, not proposed values.
                 var hasOptions = NodeOptionSpecs.All.Any(spec => spec.Name != "state-dir" && !raw.IsDefault(spec.Name));
-                if (isComplete && hasOptions && await dryRun.RefusalsAsync(cancellationToken) is [_, ..] refusals)
+                if (isComplete && hasOptions && await dryRun.ValidateOptionsAsync(cancellationToken) is [_, ..] refusals)
                 {
                     await Console.Error.WriteLineAsync(string.Join('\n', refusals.Select(refusal => $"fabric-node: {refusal}")));
                     return 2;
@@ -85,27 +85,27 @@ public sealed class CheckCommands(string version, TimeProvider time)
         return command;
     }
 
-    private static Option<IpAddress[]> Addresses(string name, string description) => new(name)
+    private static Option<IpAddress[]> AddressOption(string name, string description) => new(name)
     {
         Description = description,
         HelpName = "ADDR",
-        CustomParser = given =>
+        CustomParser = result =>
         {
-            var invalid = given.Tokens.Where(t => !IpAddress.TryParse(t.Value, null, out _)).ToList();
+            var invalid = result.Tokens.Where(t => !IpAddress.TryParse(t.Value, null, out _)).ToList();
             foreach (var token in invalid)
-                given.AddError($"{name}: '{token.Value}' is not an IP address");
-            return invalid.Count > 0 ? [] : [.. given.Tokens.Select(t => IpAddress.Parse(t.Value))];
+                result.AddError($"{name}: '{token.Value}' is not an IP address");
+            return invalid.Count > 0 ? [] : [.. result.Tokens.Select(t => IpAddress.Parse(t.Value))];
         },
     };
 
-    private HostTree HostOf(ParseResult parsed) => new(parsed.GetValue(_host)!.TrimEnd('/'));
+    private HostFileSystem HostOf(ParseResult parsed) => new(parsed.GetValue(_host)!.TrimEnd('/'));
 
     /// <returns>Null if the options are invalid; the errors have then been printed.</returns>
-    private NodeOptions? Read(ParseResult parsed, out RawOptions raw)
+    private NodeOptions? ReadOptions(ParseResult parsed, out RawOptions raw)
     {
         var errors = new List<string>();
         raw = RawOptions.Read(parsed, new Dictionary<string, Option<string?>>(), parsed.GetValue(_config), errors, refusesUnknown: true);
-        var options = new NodeOptionsCheck(raw, errors).Run(Environment.MachineName);
+        var options = new NodeOptionsParser(raw, errors).Parse(Environment.MachineName);
         errors.ForEach(error => Console.Error.WriteLine($"fabric-node: {error}"));
         return options;
     }

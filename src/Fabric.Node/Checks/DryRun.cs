@@ -29,25 +29,25 @@ internal sealed class DryRun(NodeOptions options, string journal, string version
     }
 
     /// <summary>Why the agent would refuse the options. <c>fabric check</c> itself compares the Service CIDRs with the API server's.</summary>
-    public async Task<ImmutableArray<string>> RefusalsAsync(CancellationToken cancellationToken)
+    public async Task<ImmutableArray<string>> ValidateOptionsAsync(CancellationToken cancellationToken)
     {
         await using var history = await NodeHistory.OpenAsync(journal, cancellationToken);
-        var state = (await history.StateAsync((EventBound?)null, cancellationToken)).State;
-        var refusals = OptionReview.Of(options, state, new ClusterFacts(ServiceRanges: [])).Refusals;
+        var state = (await history.StateAtAsync((EventBound?)null, cancellationToken)).State;
+        var refusals = OptionReview.Of(options, state, new ObservedClusterSettings(ServiceRanges: [])).Refusals;
         return OptionReview.ClusterCidrFault(options, state) is { } fault ? refusals.Add(fault) : refusals;
     }
 
     private async Task<DryRunReport> CompareAsync(CancellationToken cancellationToken)
     {
         await using var history = await NodeHistory.OpenAsync(journal, cancellationToken);
-        var past = await FeatureStates.CompleteAsync(history, await history.StateAsync((EventBound?)null, cancellationToken), cancellationToken);
-        if (past.StoppedAt is { } stop)
+        var past = await FeatureStates.LoadAllAsync(history, await history.StateAtAsync((EventBound?)null, cancellationToken), cancellationToken);
+        if (past.StopReason is { } stop)
             throw new HistoryException($"version {version} can't replay the journal: {stop}");
         // Ignore other programs' changes to the bridge, because this version did not cause them.
-        var before = await PastNode.OfAsync(past with { State = past.State with { Drift = null } }, new FlowTexts(history), cancellationToken);
+        var before = await PastNode.FromStateAsync(past with { State = past.State with { Drift = null } }, new FlowTexts(history), cancellationToken);
         var plan = AgentFeature.NewFlowPlan(options);
         plan.HasMeters = true;
-        var after = before.With(before.State, plan.For(before.State).Values.SelectMany(flows => flows)
+        var after = before.With(before.State, plan.Compute(before.State).Values.SelectMany(flows => flows)
             .Aggregate(RecordedFlows.Empty, (flows, planned) => flows.Add(planned.Text.Id, planned.Flow)));
         var (old, planned) = (TextsOf(before), TextsOf(after));
         PacketQuery[] packets = old.SetEquals(planned) ? [] : [.. DryRunPackets.Of(before.State, Path.GetDirectoryName(journal)!)];
@@ -55,10 +55,10 @@ internal sealed class DryRun(NodeOptions options, string journal, string version
         var exchanges = new ExchangeSimulator(new RecordedTracer());
         foreach (var packet in packets)
         {
-            var (was, now) = (await exchanges.SendAsync([before], packet, cancellationToken), await exchanges.SendAsync([after], packet, cancellationToken));
+            var (oldResult, newResult) = (await exchanges.SimulateAsync([before], packet, cancellationToken), await exchanges.SimulateAsync([after], packet, cancellationToken));
             // A drop in another table is the same verdict.
-            if (was.IsAnswered != now.IsAnswered || was.IsAnswered && was.ToString() != now.ToString())
-                verdicts.Add(new VerdictChange(packet.ToString(), was.ToString(), now.ToString(), was.IsAnswered && !now.IsAnswered));
+            if (oldResult.IsAnswered != newResult.IsAnswered || oldResult.IsAnswered && oldResult.ToString() != newResult.ToString())
+                verdicts.Add(new VerdictChange(packet.ToString(), oldResult.ToString(), newResult.ToString(), oldResult.IsAnswered && !newResult.IsAnswered));
         }
         return new DryRunReport(before.State.Agent!.Version, version, planned.Count, [.. old.Except(planned)], [.. planned.Except(old)], packets.Length,
             verdicts.ToImmutable());

@@ -11,12 +11,12 @@ internal static class DryRunPackets
 
     public static IEnumerable<PacketQuery> Of(NodeState state, string stateDir)
     {
-        IpAddress[] pods = [.. state.Ports.Values.Where(p => p.IsWanted).SelectMany(p => p.Addresses).Select(a => a.Address)];
+        IpAddress[] pods = [.. state.Ports.Values.Where(p => p.IsDesired).SelectMany(p => p.Addresses).Select(a => a.Address)];
         return InstalledFeatures.Of<IDryRunSource>().SelectMany(feature => feature.PacketsOf(state, stateDir).Take(IDryRunSource.MaxPackets))
-            .Concat(pods.GroupBy(a => a.IsV6).SelectMany(family => OfFamily(state, [.. family]))).Distinct();
+            .Concat(pods.GroupBy(a => a.IsV6).SelectMany(family => SamplesForFamily(state, [.. family]))).Distinct();
     }
 
-    private static IEnumerable<PacketQuery> OfFamily(NodeState state, IpAddress[] pods)
+    private static IEnumerable<PacketQuery> SamplesForFamily(NodeState state, IpAddress[] pods)
     {
         var isV6 = pods[0].IsV6;
         IpAddress[] remote = [.. state.Tunnels.Values.SelectMany(t => t.PodCidrs).Where(c => c.IsV6 == isV6 && c.Size > 3).Select(c => c.At(3))];

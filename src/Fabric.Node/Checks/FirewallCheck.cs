@@ -17,7 +17,7 @@ internal static class FirewallCheck
         try
         {
             using var nft = Nftables.Open();
-            return Of(nft.Run("list chains"), table => nft.Run($"list table {table}"));
+            return Evaluate(nft.Run("list chains"), table => nft.Run($"list table {table}"));
         }
         catch (NftablesException e)
         {
@@ -26,22 +26,22 @@ internal static class FirewallCheck
     }
 
     /// <param name="chains">The output of <c>nft list chains</c>.</param>
-    /// <param name="rulesOf">Lists a table, given as FAMILY NAME. Tables of Service proxies are large, so only those that may block pods are listed.</param>
-    private static CheckResult Of(string chains, Func<string, string> rulesOf)
+    /// <param name="listTable">Lists a table, given as FAMILY NAME. Tables of Service proxies are large, so only those that may block pods are listed.</param>
+    private static CheckResult Evaluate(string chains, Func<string, string> listTable)
     {
         var table = "";
-        foreach (var words in chains.Split('\n').Select(line => line.Split([' ', '\t', ';'], StringSplitOptions.RemoveEmptyEntries)))
+        foreach (var tokens in chains.Split('\n').Select(line => line.Split([' ', '\t', ';'], StringSplitOptions.RemoveEmptyEntries)))
         {
-            if (words is ["table", var family, var name, ..])
+            if (tokens is ["table", var family, var name, ..])
                 table = $"{family} {name}";
-            if (words is not ["type", "filter", "hook", "forward", ..])
+            if (tokens is not ["type", "filter", "hook", "forward", ..])
                 continue;
-            if (table == "inet firewalld" && !rulesOf(table).Split('\n').Any(rule => HasGateway(rule) && rule.Contains("_trusted", StringComparison.Ordinal)))
+            if (table == "inet firewalld" && !listTable(table).Split('\n').Any(rule => HasGateway(rule) && rule.Contains("_trusted", StringComparison.Ordinal)))
             {
                 return CheckResult.Warn(Name, $"firewalld does not trust {s_gateway}",
                     $"firewall-cmd --permanent --zone=trusted --add-interface={s_gateway}; firewall-cmd --reload");
             }
-            if (words is [.., "policy", "drop"] && !HasGateway(rulesOf(table)))
+            if (tokens is [.., "policy", "drop"] && !HasGateway(listTable(table)))
             {
                 return CheckResult.Warn(Name, $"the table {table} drops forwarded packets by default, and has no rule for {s_gateway}",
                     $"accept forwarded packets from and to {s_gateway} (docs/install/distributions.md)");

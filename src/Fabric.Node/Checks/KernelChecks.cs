@@ -10,7 +10,7 @@ namespace Fabric.Node.Checks;
 /// <summary>Checks that the kernel has the modules and features that the agent needs.</summary>
 internal static class KernelChecks
 {
-    private const string Features = """
+    private const string ProbeRuleset = """
         table inet fabric-check {
             chain prerouting { type nat hook prerouting priority dstnat; fib daddr type local tcp dport 1 dnat ip to 192.0.2.1; }
             chain postrouting { type nat hook postrouting priority srcnat; ct state new masquerade; }
@@ -19,25 +19,25 @@ internal static class KernelChecks
 
     /// <param name="release">The kernel release, as <c>uname -r</c> prints it.</param>
     /// <param name="hasFamily">Whether the kernel has a generic netlink family.</param>
-    public static CheckResult Modules(NodeOptions options, HostTree host, string release, Func<string, bool> hasFamily)
+    public static CheckResult Modules(NodeOptions options, HostFileSystem host, string release, Func<string, bool> hasFamily)
     {
         const string Name = "kernel-modules";
         if (!DatapathTypes.IsKernel(options.DatapathType))
             return CheckResult.Pass(Name, $"Linux {release}; the userspace datapath needs no module");
-        var ofFeatures = HostRequirements.Of(options).KernelModules;
-        string[] needed = ["openvswitch", options.Overlay switch { OverlayKind.Geneve => "geneve", OverlayKind.Gre => "ip_gre", _ => "vxlan" }, .. ofFeatures];
+        var featureModules = HostRequirements.Of(options).KernelModules;
+        string[] needed = ["openvswitch", options.Overlay switch { OverlayKind.Geneve => "geneve", OverlayKind.Gre => "ip_gre", _ => "vxlan" }, .. featureModules];
         // Each line of these files begins with a module's path (modules.dep(5)). The kernel loads them on demand.
-        var installed = ((string[])["modules.dep", "modules.builtin"]).Select(file => host.Find($"/lib/modules/{release}/{file}")).OfType<string>()
+        var installed = ((string[])["modules.dep", "modules.builtin"]).Select(file => host.Resolve($"/lib/modules/{release}/{file}")).OfType<string>()
             .SelectMany(File.ReadLines).Select(line => Path.GetFileName(line.Split(':')[0]).Split('.')[0]).ToHashSet();
-        string[] missing = [.. needed.Where(module => host.Find($"/sys/module/{module}") is null && !installed.Contains(module) && !IsBuiltIn(module))];
+        string[] missing = [.. needed.Where(module => host.Resolve($"/sys/module/{module}") is null && !installed.Contains(module) && !IsBuiltIn(module))];
         return missing.Length == 0
             ? CheckResult.Pass(Name, $"Linux {release} has {string.Join(" and ", needed)}")
             : CheckResult.Fail(Name, $"Linux {release} lacks the module {string.Join(" and ", missing)}",
                 "install your distribution's extra kernel modules"
-                + (ofFeatures.IsEmpty ? ", or set options.datapath-type=netdev for the userspace datapath" : ""));
+                + (featureModules.IsEmpty ? ", or set options.datapath-type=netdev for the userspace datapath" : ""));
 
         // Built-in code has a folder in /sys/module only if it has parameters, as the tunnels do, and such a kernel may have no /lib/modules.
-        bool IsBuiltIn(string module) => module == "openvswitch" ? hasFamily("ovs_datapath") : ofFeatures.Contains(module) && hasFamily(module);
+        bool IsBuiltIn(string module) => module == "openvswitch" ? hasFamily("ovs_datapath") : featureModules.Contains(module) && hasFamily(module);
     }
 
     public static CheckResult Nftables()
@@ -46,7 +46,7 @@ internal static class KernelChecks
         try
         {
             using var nft = Linux.Nftables.Nftables.Open();
-            nft.Check(Features);
+            nft.Check(ProbeRuleset);
             return CheckResult.Pass(Name, "has NAT, masquerading and route lookups");
         }
         catch (NftablesException e)

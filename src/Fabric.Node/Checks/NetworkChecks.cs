@@ -13,8 +13,8 @@ using static Fabric.Datapath.Drivers.Underlay;
 namespace Fabric.Node.Checks;
 
 /// <summary>Checks the node's addresses, routes and MTU against the options.</summary>
-/// <param name="named">The addresses in its Node object.</param>
-internal sealed class NetworkChecks(NodeOptions options, IpAddress[] named, IpAddress[] peers)
+/// <param name="nodeAddresses">The addresses in its Node object.</param>
+internal sealed class NetworkChecks(NodeOptions options, IpAddress[] nodeAddresses, IpAddress[] peers)
 {
     /// <summary>Known after <see cref="Run"/>, if the node has an underlay address.</summary>
     public NodeUnderlay? Underlay { get; private set; }
@@ -24,9 +24,9 @@ internal sealed class NetworkChecks(NodeOptions options, IpAddress[] named, IpAd
         try
         {
             var addresses = !options.UnderlayAddresses.IsEmpty ? options.UnderlayAddresses
-                : Choose(named, IsOwn) is { IsEmpty: false } own ? own
+                : ChooseVteps(nodeAddresses, IsLocalAddress) is { IsEmpty: false } localAddresses ? localAddresses
                 : DefaultAddress();
-            return [Cidrs(addresses), CheckMtu(addresses)];
+            return [CheckCidrs(addresses), CheckMtu(addresses)];
         }
         catch (AgentException e)
         {
@@ -37,7 +37,7 @@ internal sealed class NetworkChecks(NodeOptions options, IpAddress[] named, IpAd
     /// <summary>Call it after <see cref="Run"/>. Linux has these settings only in the host's network namespace.</summary>
     public ImmutableArray<NeighborTable> NeighborTables() =>
     [
-        .. from subnet in ConnectedSubnets.Of(Underlay?.Addresses ?? []).DistinctBy(subnet => subnet.IsV6)
+        .. from subnet in ConnectedSubnets.FindContaining(Underlay?.Addresses ?? []).DistinctBy(subnet => subnet.IsV6)
            let path = $"/proc/sys/net/{(subnet.IsV6 ? "ipv6" : "ipv4")}/neigh/default/gc_thresh3"
            where File.Exists(path)
            select new NeighborTable(int.Parse(File.ReadAllText(path), CultureInfo.InvariantCulture), subnet),
@@ -46,8 +46,8 @@ internal sealed class NetworkChecks(NodeOptions options, IpAddress[] named, IpAd
     private CheckResult CheckMtu(ImmutableArray<IpAddress> addresses)
     {
         const string Name = "mtu";
-        var path = Mtu(addresses, peers).Narrowest;
-        var overhead = path.MtuBytes - new PodMtu(options, addresses).Through(path.MtuBytes);
+        var path = FindMtu(addresses, peers).Smallest;
+        var overhead = path.MtuBytes - new PodMtu(options, addresses).EffectiveMtu(path.MtuBytes);
         var mtu = options.MtuBytes ?? path.MtuBytes - overhead;
         Underlay = new NodeUnderlay(addresses, Math.Min(mtu + overhead, path.MtuBytes), overhead, options.OverlayPort,
             options.UsesRemoting ? options.RemotingAddress?.Port ?? NodeOptions.RemotingPort : 0,
@@ -61,25 +61,25 @@ internal sealed class NetworkChecks(NodeOptions options, IpAddress[] named, IpAd
             : CheckResult.Pass(Name, $"pods get {mtu}, through {path.Name}");
     }
 
-    private CheckResult Cidrs(ImmutableArray<IpAddress> addresses)
+    private CheckResult CheckCidrs(ImmutableArray<IpAddress> addresses)
     {
         const string Name = "cidr-overlap";
-        (string Option, Cidr Cidr)[] used =
+        (string Option, Cidr Cidr)[] configured =
             [.. options.ClusterCidrs.Select(c => ("cluster-cidr", c)), .. options.ServiceCidrs.Select(c => ("service-cidr", c))];
-        if (used.FirstOrDefault(u => addresses.Any(u.Cidr.Contains)) is ({ } option, var around))
-            return CheckResult.Fail(Name, $"{option} {around} contains the node's own address", "use a CIDR outside the nodes' network");
+        if (configured.FirstOrDefault(u => addresses.Any(u.Cidr.Contains)) is ({ } option, var overlapping))
+            return CheckResult.Fail(Name, $"{option} {overlapping} contains the node's own address", "use a CIDR outside the nodes' network");
         using var netlink = RouteNetlink.Open();
         var links = netlink.ListLinks().Where(link => !CarriesPods(link)).ToDictionary(link => link.Index, link => link.Name);
-        string[] hidden =
+        string[] conflicts =
         [
-            .. from use in used
-               from route in netlink.ListRoutes(use.Cidr.Network.NetFamily)
+            .. from entry in configured
+               from route in netlink.ListRoutes(entry.Cidr.Network.NetFamily)
                let destination = new Cidr(IpAddress.From(route.Destination.BaseAddress), route.Destination.PrefixLength)
-               where links.ContainsKey(route.LinkIndex) && use.Cidr.Contains(destination)
-               select $"{destination} dev {links[route.LinkIndex]} is inside {use.Option} {use.Cidr}",
+               where links.ContainsKey(route.LinkIndex) && entry.Cidr.Contains(destination)
+               select $"{destination} dev {links[route.LinkIndex]} is inside {entry.Option} {entry.Cidr}",
         ];
-        return hidden.Length == 0 ? CheckResult.Pass(Name, "no route of the node conflicts with the pod or Service CIDRs")
-            : CheckResult.Warn(Name, $"the route {hidden[0]}{(hidden.Length > 1 ? $", and so are {hidden.Length - 1} more" : "")}",
+        return conflicts.Length == 0 ? CheckResult.Pass(Name, "no route of the node conflicts with the pod or Service CIDRs")
+            : CheckResult.Warn(Name, $"the route {conflicts[0]}{(conflicts.Length > 1 ? $", and so are {conflicts.Length - 1} more" : "")}",
                 "the node can't reach pods or Services at these addresses: remove the route, or use another CIDR");
     }
 

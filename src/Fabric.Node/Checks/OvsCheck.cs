@@ -16,10 +16,10 @@ internal static class OvsCheck
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
 
     /// <param name="installsOvs">Whether the chart will install Open vSwitch in pods.</param>
-    public static async Task<CheckResult> RunAsync(NodeOptions options, HostTree host, bool installsOvs, TimeProvider time, CancellationToken cancellationToken)
+    public static async Task<CheckResult> RunAsync(NodeOptions options, HostFileSystem host, bool installsOvs, TimeProvider time, CancellationToken cancellationToken)
     {
         var socket = options.OvsDb["unix:".Length..];
-        var root = host.Find(socket) is { } found ? await ReadAsync(found, time, cancellationToken) : null;
+        var root = host.Resolve(socket) is { } found ? await ReadAsync(found, time, cancellationToken) : null;
         if (installsOvs)
         {
             return root is null ? CheckResult.Pass(Name, "will run in pods")
@@ -40,10 +40,10 @@ internal static class OvsCheck
     private static async Task<OpenVSwitchRow?> ReadAsync(string socket, TimeProvider time, CancellationToken cancellationToken)
     {
         using var deadline = new CancellationTokenSource(Timeout, time);
-        using var both = CancellationTokenSource.CreateLinkedTokenSource(deadline.Token, cancellationToken);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(deadline.Token, cancellationToken);
         try
         {
-            await using var database = await OpenVSwitchDatabase.ConnectAsync($"unix:{socket}", time, cancellation: both.Token);
+            await using var database = await OpenVSwitchDatabase.ConnectAsync($"unix:{socket}", time, cancellation: linked.Token);
             return database.View.Root;
         }
         catch (Exception e) when (e is OvsdbException || e is OperationCanceledException && !cancellationToken.IsCancellationRequested)

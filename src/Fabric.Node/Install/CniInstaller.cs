@@ -14,7 +14,7 @@ namespace Fabric.Node.Install;
 /// </remarks>
 /// <param name="readiness">Whether ADD can be served; asked on the event loop.</param>
 public sealed class CniInstaller(
-    CniInstallation wanted, InstalledFiles files, string socket, Func<Readiness> readiness, TimeProvider time, ILogger<CniInstaller> log,
+    CniInstallation desired, InstalledFiles files, string socket, Func<Readiness> readiness, TimeProvider time, ILogger<CniInstaller> log,
     bool hasIptables = false)
     : IAgentPart, IStatusSource
 {
@@ -24,8 +24,8 @@ public sealed class CniInstaller(
 
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(10);
 
-    private readonly ConflistReconciler? _list =
-        wanted.Configuration is { } path ? new ConflistReconciler(path, wanted.BinDir, socket, time, log) { HasIptables = hasIptables } : null;
+    private readonly ConflistReconciler? _conflist =
+        desired.Configuration is { } path ? new ConflistReconciler(path, desired.BinDir, socket, time, log) { HasIptables = hasIptables } : null;
 
     private bool _isConfigured;
     private string? _fault;
@@ -35,7 +35,7 @@ public sealed class CniInstaller(
     public HostPaths? Paths { get; init; }
 
     /// <summary>The network name that the runtime is configured to use; empty if it uses the first file.</summary>
-    public Func<string> ChosenNetwork { get; init; } = () => "";
+    public Func<string> RuntimeNetwork { get; init; } = () => "";
 
     /// <summary>Why pods don't get Fabric's network: something can't be written, or the runtime uses another configuration. Null if they do.</summary>
     public string? Fault => _fault ?? _precedenceFault;
@@ -43,12 +43,12 @@ public sealed class CniInstaller(
     /// <summary>The files that are installed, by their paths on the host; null while one is missing. Any thread.</summary>
     public string? Installed { get; private set; }
 
-    public bool BeginsAtOnce => true;
+    public bool StartsBeforeRecovery => true;
 
-    public AgentStatus AddTo(AgentStatus facts) =>
-        Fault is { } fault ? facts.WithConditions(fault).WithObjectCondition(new("Installed", false, "NotWritten", fault))
-        : Installed is { } files ? facts.WithObjectCondition(new("Installed", true, "Written", files))
-        : facts;
+    public AgentStatus AddTo(AgentStatus status) =>
+        Fault is { } fault ? status.WithConditions(fault).WithObjectCondition(new("Installed", false, "NotWritten", fault))
+        : Installed is { } files ? status.WithObjectCondition(new("Installed", true, "Written", files))
+        : status;
 
     /// <summary>Keeps the files installed until cancelled. Disk access runs off the event loop.</summary>
     public async Task RunAsync(CancellationToken cancellationToken)
@@ -56,14 +56,14 @@ public sealed class CniInstaller(
         while (true)
         {
             var isReady = readiness().IsReady;
-            await Task.Delay(await Task.Run(() => StepAsync(isReady), cancellationToken), time, cancellationToken);
+            await Task.Delay(await Task.Run(() => ReconcileAsync(isReady), cancellationToken), time, cancellationToken);
         }
     }
 
     /// <summary>Installs what can be installed now.</summary>
     /// <param name="isReady">Whether ADD can be served.</param>
     /// <returns>The pause before the next call.</returns>
-    public async Task<TimeSpan> StepAsync(bool isReady)
+    public async Task<TimeSpan> ReconcileAsync(bool isReady)
     {
         try
         {
@@ -74,8 +74,8 @@ public sealed class CniInstaller(
                 _fault = null;
                 return PollInterval;
             }
-            if (_list is not null)
-                await ConfigureAsync(_list);
+            if (_conflist is not null)
+                await ConfigureAsync(_conflist);
             _fault = null;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
@@ -84,17 +84,17 @@ public sealed class CniInstaller(
             Installed = null;
             return RetryInterval;
         }
-        Installed = string.Join(", ", wanted.Binaries.Take(1).Append(wanted.Configuration).OfType<string>().Select(NameOf));
+        Installed = string.Join(", ", desired.Binaries.Take(1).Append(desired.Configuration).OfType<string>().Select(HostPathOf));
         return CheckInterval;
     }
 
     private async Task ConfigureAsync(ConflistReconciler list)
     {
-        if (await list.ChangedAsync() is { } content)
+        if (await list.ComputeUpdateAsync() is { } content)
             Replace(list, content);
         _isConfigured = true;
-        if (NetworkOrder.PrecedenceFault(list.Path, ChosenNetwork()) is { } other)
-            WarnOnce(ref _precedenceFault, other);
+        if (CniConfigPrecedence.FindFault(list.Path, RuntimeNetwork()) is { } fault)
+            WarnOnce(ref _precedenceFault, fault);
         else if (_precedenceFault is not null)
         {
             log.LogInformation("new pods get Fabric's network: no other CNI configuration takes precedence any more");
@@ -107,51 +107,51 @@ public sealed class CniInstaller(
     {
         var exists = File.Exists(list.Path);
         var mode = exists ? File.GetUnixFileMode(list.Path) : AtomicFile.Readable;
-        if (exists && (list.ReplacesDamaged || !list.Overruled.IsEmpty) && File.ReadAllBytes(list.Path) is var edited && !files.IsRecorded(list.Path, edited))
+        if (exists && (list.ReplacesDamaged || !list.RevertedEdits.IsEmpty) && File.ReadAllBytes(list.Path) is var edited && !files.IsRecorded(list.Path, edited))
         {
             var copy = list.Path + ".rejected";
             Install(copy, edited, mode);
             var cause = list.ReplacesDamaged ? "it is not a network configuration list"
-                : $"the agent manages these values: {string.Join("; ", list.Overruled)}";
-            log.LogWarning("{File} is rewritten, and the edited file is kept as {Backup}: {Reason}", NameOf(list.Path), NameOf(copy), cause);
+                : $"the agent manages these values: {string.Join("; ", list.RevertedEdits)}";
+            log.LogWarning("{File} is rewritten, and the edited file is kept as {Backup}: {Reason}", HostPathOf(list.Path), HostPathOf(copy), cause);
         }
         Install(list.Path, content, mode);
     }
 
     private void InstallBinaries()
     {
-        if (wanted.Binaries.IsEmpty)
+        if (desired.Binaries.IsEmpty)
             return;
-        var binary = File.ReadAllBytes(wanted.Binary);
-        foreach (var path in wanted.Binaries)
+        var binary = File.ReadAllBytes(desired.Binary);
+        foreach (var path in desired.Binaries)
             Install(path, binary, AtomicFile.Executable);
-        foreach (var other in Directory.Exists(wanted.OthersDir) ? Directory.GetFiles(wanted.OthersDir).Where(f => !Path.HasExtension(f)) : [])
+        foreach (var plugin in Directory.Exists(desired.ThirdPartyPluginsDir) ? Directory.GetFiles(desired.ThirdPartyPluginsDir).Where(f => !Path.HasExtension(f)) : [])
         {
             // Keep an existing plugin: another program or an earlier start has installed it.
-            var path = Path.Combine(wanted.BinDir!, Path.GetFileName(other));
+            var path = Path.Combine(desired.BinDir!, Path.GetFileName(plugin));
             if (!File.Exists(path))
-                Install(path, File.ReadAllBytes(other), AtomicFile.Executable);
+                Install(path, File.ReadAllBytes(plugin), AtomicFile.Executable);
         }
-        if (Path.Combine(wanted.BinDir!, RuntimeDirectories.Loopback) is var loopback && !File.Exists(loopback))
+        if (Path.Combine(desired.BinDir!, RuntimeDirectories.Loopback) is var loopback && !File.Exists(loopback))
             Install(loopback, binary, AtomicFile.Executable);
     }
 
     private void Install(string path, byte[] content, UnixFileMode mode)
     {
-        if (AtomicFile.Is(path, content, mode))
+        if (AtomicFile.IsUpToDate(path, content, mode))
             return;
         files.RecordPending(path, content);
         AtomicFile.Write(path, content, mode);
-        log.LogInformation("{File} written", NameOf(path));
+        log.LogInformation("{File} written", HostPathOf(path));
     }
 
     /// <summary>Warns once, however long a fault lasts.</summary>
-    private void WarnOnce(ref string? known, string fault)
+    private void WarnOnce(ref string? lastFault, string fault)
     {
-        if (known != fault)
+        if (lastFault != fault)
             log.LogWarning("{Problem}", fault);
-        known = fault;
+        lastFault = fault;
     }
 
-    private string NameOf(string path) => Paths?.Of(path) ?? path;
+    private string HostPathOf(string path) => Paths?.ToHostPath(path) ?? path;
 }

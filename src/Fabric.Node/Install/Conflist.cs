@@ -22,7 +22,7 @@ public static class Conflist
     public const string Network = "pods";
 
     /// <summary>The newest CNI version of runtimes that ignore <c>cniVersions</c>: libcni before 1.2, in containerd 1.6 and 1.7.</summary>
-    private const string NewestWithoutList = "1.0.0";
+    private const string MaxLegacyVersion = "1.0.0";
 
     private const string Portmap = "portmap";
 
@@ -38,10 +38,10 @@ public static class Conflist
         new() { WriteIndented = true, IndentSize = 2, Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
     /// <summary>The CNI versions that Fabric's plugin supports in a list, ascending.</summary>
-    public static ImmutableArray<string> Versions { get; } = [.. CniProtocol.SupportedVersions.ToArray().Where(v => !CniProtocol.IsBeforeInterfaces(v))];
+    public static ImmutableArray<string> Versions { get; } = [.. CniProtocol.SupportedVersions.ToArray().Where(v => !CniProtocol.IsLegacyVersion(v))];
 
     /// <summary>The versions that both Fabric's plugin and another plugin support, ascending.</summary>
-    public static ImmutableArray<string> Common(ImmutableArray<string> versions) =>
+    public static ImmutableArray<string> CommonVersions(ImmutableArray<string> versions) =>
         [.. Versions.Where(v => versions.Contains(v))];
 
     /// <summary>Parses an existing list.</summary>
@@ -56,43 +56,43 @@ public static class Conflist
     }
 
     /// <summary>The types of the third-party plugins in a list.</summary>
-    public static ImmutableArray<string> OthersIn(JsonObject list) => [.. PluginsOf(list).Where(p => !IsOwn(p)).Select(p => TypeOf(p)!)];
+    public static ImmutableArray<string> ThirdPartyPlugins(JsonObject list) => [.. PluginsOf(list).Where(p => !IsManaged(p)).Select(p => TypeOf(p)!)];
 
     /// <summary>Whether Fabric's plugin is in a list.</summary>
-    public static bool IsFabrics(JsonObject list) => PluginsOf(list).Any(p => TypeOf(p) == Plugin);
+    public static bool HasFabricPlugin(JsonObject list) => PluginsOf(list).Any(p => TypeOf(p) == Plugin);
 
     /// <param name="socket">The agent's socket, written only if it is not the default.</param>
     /// <param name="portmap">The versions that the host's portmap supports, including at least one of Fabric's; empty to omit portmap.</param>
-    /// <param name="there">The existing list, whose third-party content is preserved; null if there is none.</param>
-    /// <param name="others">The supported versions of each third-party plugin, where known.</param>
+    /// <param name="existing">The existing list, whose third-party content is preserved; null if there is none.</param>
+    /// <param name="pluginVersions">The supported versions of each third-party plugin, where known.</param>
     /// <param name="hasIptables">Whether the host has iptables.</param>
     /// <remarks>
     /// A runtime calls all plugins of a list with the same version: the highest of <c>cniVersions</c> that it supports, or <c>cniVersion</c> if it ignores that
     /// key. From 1.1.0 on it also calls STATUS. If portmap is installed it serves hostPort, because the pods that it has set up need it for their teardown.
     /// Otherwise Fabric's plugin does.
     /// </remarks>
-    public static JsonObject Of(
-        string socket, ImmutableArray<string> portmap, JsonObject? there, IEnumerable<ImmutableArray<string>> others, bool hasIptables = false)
+    public static JsonObject Build(
+        string socket, ImmutableArray<string> portmap, JsonObject? existing, IEnumerable<ImmutableArray<string>> pluginVersions, bool hasIptables = false)
     {
-        var plugins = there is null ? [] : PluginsOf(there).ToList();
+        var plugins = existing is null ? [] : PluginsOf(existing).ToList();
         var ownIndex = plugins.FindIndex(p => TypeOf(p) == Plugin);
-        var before = plugins.Take(Math.Max(ownIndex, 0)).Where(p => !IsOwn(p)).ToArray();
-        var after = plugins.Skip(Math.Max(ownIndex, 0)).Where(p => !IsOwn(p)).ToArray();
+        var before = plugins.Take(Math.Max(ownIndex, 0)).Where(p => !IsManaged(p)).ToArray();
+        var after = plugins.Skip(Math.Max(ownIndex, 0)).Where(p => !IsManaged(p)).ToArray();
         var hasPortmap = before.Concat(after).Any(p => TypeOf(p) == Portmap);
-        var fabric = OwnEntry(ownIndex < 0 ? null : plugins[ownIndex], socket, servesHostPorts: portmap.IsEmpty && !hasPortmap,
+        var fabric = FabricEntry(ownIndex < 0 ? null : plugins[ownIndex], socket, servesHostPorts: portmap.IsEmpty && !hasPortmap,
             shapesIngress: !before.Concat(after).Any(ShapesIngress));
-        JsonObject[] own = portmap.IsEmpty || hasPortmap ? [fabric] : [fabric, OwnPortmap(hasIptables)];
+        JsonObject[] ownEntries = portmap.IsEmpty || hasPortmap ? [fabric] : [fabric, PortmapEntry(hasIptables)];
         var versions = Versions;
-        foreach (var supported in portmap.IsEmpty ? others : others.Prepend(portmap))
+        foreach (var supported in portmap.IsEmpty ? pluginVersions : pluginVersions.Prepend(portmap))
             versions = [.. versions.Where(v => supported.Contains(v))];
         // Plugins without a common version can't be called anyway.
         if (versions.IsEmpty)
-            versions = portmap.IsEmpty ? Versions : Common(portmap);
-        var list = (JsonObject?)there?.DeepClone() ?? [];
-        list["cniVersion"] = versions.Contains(NewestWithoutList) ? NewestWithoutList : versions[^1];
+            versions = portmap.IsEmpty ? Versions : CommonVersions(portmap);
+        var list = (JsonObject?)existing?.DeepClone() ?? [];
+        list["cniVersion"] = versions.Contains(MaxLegacyVersion) ? MaxLegacyVersion : versions[^1];
         list["cniVersions"] = new JsonArray([.. versions.Select(v => JsonValue.Create(v))]);
         list["name"] = Network;
-        list["plugins"] = new JsonArray([.. before.Concat(own).Concat(after).Select(p => p.DeepClone())]);
+        list["plugins"] = new JsonArray([.. before.Concat(ownEntries).Concat(after).Select(p => p.DeepClone())]);
         return list;
     }
 
@@ -100,37 +100,37 @@ public static class Conflist
     public static byte[] Encode(JsonObject list) => Encoding.UTF8.GetBytes(list.ToJsonString(Indented) + "\n");
 
     /// <summary>Describes each value that a rewrite replaces or restores, except values that are derived from other plugins.</summary>
-    public static IEnumerable<string> Overruled(JsonObject there, JsonObject wanted)
+    public static IEnumerable<string> RevertedEdits(JsonObject existing, JsonObject desired)
     {
-        if (!JsonNode.DeepEquals(there["name"], wanted["name"]))
-            yield return Change("name", there["name"], wanted["name"]);
-        var (before, after) = (PluginsOf(there).Select(TypeOf).ToArray(), PluginsOf(wanted).Select(TypeOf).ToArray());
+        if (!JsonNode.DeepEquals(existing["name"], desired["name"]))
+            yield return Change("name", existing["name"], desired["name"]);
+        var (before, after) = (PluginsOf(existing).Select(TypeOf).ToArray(), PluginsOf(desired).Select(TypeOf).ToArray());
         if (!before.SequenceEqual(after))
             yield return $"the plugins were [{string.Join(", ", before)}] and are [{string.Join(", ", after)}]";
-        var versions = wanted["cniVersions"]!.AsArray();
-        var given = there["cniVersions"] as JsonArray ?? [];
-        if (!versions.All(v => given.Any(g => JsonNode.DeepEquals(g, v))) || given.Any(g => !Versions.Contains($"{g}")))
-            yield return Change("cniVersions", there["cniVersions"], versions);
-        if (!JsonNode.DeepEquals(there["cniVersion"], wanted["cniVersion"]) && $"{there["cniVersion"]}" != NewestWithoutList)
-            yield return Change("cniVersion", there["cniVersion"], wanted["cniVersion"]);
-        if (PluginsOf(there).FirstOrDefault(p => TypeOf(p) == Plugin) is not { } entry)
+        var versions = desired["cniVersions"]!.AsArray();
+        var existingVersions = existing["cniVersions"] as JsonArray ?? [];
+        if (!versions.All(v => existingVersions.Any(g => JsonNode.DeepEquals(g, v))) || existingVersions.Any(g => !Versions.Contains($"{g}")))
+            yield return Change("cniVersions", existing["cniVersions"], versions);
+        if (!JsonNode.DeepEquals(existing["cniVersion"], desired["cniVersion"]) && $"{existing["cniVersion"]}" != MaxLegacyVersion)
+            yield return Change("cniVersion", existing["cniVersion"], desired["cniVersion"]);
+        if (PluginsOf(existing).FirstOrDefault(p => TypeOf(p) == Plugin) is not { } entry)
             yield break;
-        var own = PluginsOf(wanted).First(p => TypeOf(p) == Plugin);
-        if (!JsonNode.DeepEquals(entry[Socket], own[Socket]))
-            yield return Change(Socket, entry[Socket], own[Socket]);
-        if (entry[CniProtocol.ShapesIngressKey] is { } shapes && !JsonNode.DeepEquals(shapes, own[CniProtocol.ShapesIngressKey]))
-            yield return Change(CniProtocol.ShapesIngressKey, shapes, own[CniProtocol.ShapesIngressKey]);
-        if (!JsonNode.DeepEquals(entry[Capabilities], own[Capabilities]))
-            yield return Change(Capabilities, entry[Capabilities], own[Capabilities]) + " (false turns one off)";
+        var desiredEntry = PluginsOf(desired).First(p => TypeOf(p) == Plugin);
+        if (!JsonNode.DeepEquals(entry[Socket], desiredEntry[Socket]))
+            yield return Change(Socket, entry[Socket], desiredEntry[Socket]);
+        if (entry[CniProtocol.ShapesIngressKey] is { } shapes && !JsonNode.DeepEquals(shapes, desiredEntry[CniProtocol.ShapesIngressKey]))
+            yield return Change(CniProtocol.ShapesIngressKey, shapes, desiredEntry[CniProtocol.ShapesIngressKey]);
+        if (!JsonNode.DeepEquals(entry[Capabilities], desiredEntry[Capabilities]))
+            yield return Change(Capabilities, entry[Capabilities], desiredEntry[Capabilities]) + " (false turns one off)";
 
-        static string Change(string key, JsonNode? was, JsonNode? now) =>
-            $"{key} was {was?.ToJsonString() ?? "absent"} and is {now?.ToJsonString() ?? "absent"}";
+        static string Change(string key, JsonNode? oldValue, JsonNode? newValue) =>
+            $"{key} was {oldValue?.ToJsonString() ?? "absent"} and is {newValue?.ToJsonString() ?? "absent"}";
     }
 
     /// <summary>Fabric's entry. Keys that the agent does not manage stay, and so do capabilities that are turned off.</summary>
-    private static JsonObject OwnEntry(JsonNode? there, string socket, bool servesHostPorts, bool shapesIngress)
+    private static JsonObject FabricEntry(JsonNode? existing, string socket, bool servesHostPorts, bool shapesIngress)
     {
-        var entry = (JsonObject?)there?.DeepClone() ?? new JsonObject { ["type"] = Plugin };
+        var entry = (JsonObject?)existing?.DeepClone() ?? new JsonObject { ["type"] = Plugin };
         if (entry[Capabilities] is not JsonObject capabilities)
             entry[Capabilities] = capabilities = [];
         string[] served = servesHostPorts ? ["mac", "ips", Bandwidth, HostPorts] : ["mac", "ips", Bandwidth];
@@ -154,13 +154,13 @@ public static class Conflist
         && ((plugin[Capabilities] as JsonObject)?[Bandwidth]?.GetValueKind() == JsonValueKind.True || $"{plugin["ingressRate"]}" is not ("" or "0"));
 
     /// <summary>Whether Fabric wrote a plugin entry. A portmap entry with custom settings counts as third-party.</summary>
-    private static bool IsOwn(JsonNode plugin) => TypeOf(plugin) == Plugin
-        || JsonNode.DeepEquals(plugin, OwnPortmap(hasIptables: true)) || JsonNode.DeepEquals(plugin, OwnPortmap(hasIptables: false));
+    private static bool IsManaged(JsonNode plugin) => TypeOf(plugin) == Plugin
+        || JsonNode.DeepEquals(plugin, PortmapEntry(hasIptables: true)) || JsonNode.DeepEquals(plugin, PortmapEntry(hasIptables: false));
 
     /// <summary>
     /// Fabric's portmap entry. Its conditions keep host ports off virtual IPs. Their syntax chooses portmap's backend, so only a host with iptables gets them.
     /// </summary>
-    private static JsonObject OwnPortmap(bool hasIptables)
+    private static JsonObject PortmapEntry(bool hasIptables)
     {
         var entry = new JsonObject { ["type"] = Portmap, [Capabilities] = new JsonObject { [HostPorts] = true } };
         foreach (var family in hasIptables ? (string[])["V4", "V6"] : [])

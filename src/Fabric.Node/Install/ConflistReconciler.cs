@@ -21,26 +21,26 @@ internal sealed class ConflistReconciler(string path, string? binDir, string soc
 
     public bool HasIptables { get; init; }
 
-    /// <summary>The edits that the last result of <see cref="ChangedAsync"/> reverts.</summary>
-    public ImmutableArray<string> Overruled { get; private set; } = [];
+    /// <summary>The edits that the last result of <see cref="ComputeUpdateAsync"/> reverts.</summary>
+    public ImmutableArray<string> RevertedEdits { get; private set; } = [];
 
     /// <summary>Whether that result replaces a file that is not a valid list.</summary>
     public bool ReplacesDamaged { get; private set; }
 
     /// <summary>The content to write; null if the file is already equivalent. Formatting is ignored, because other programs reformat the file.</summary>
     /// <exception cref="IOException">The file is unreadable or invalid. If its content is unchanged at the next call, it is replaced.</exception>
-    public async Task<byte[]?> ChangedAsync()
+    public async Task<byte[]?> ComputeUpdateAsync()
     {
         var portmap = await VersionsOfAsync("portmap", "portmap is omitted from the network configuration, and Fabric serves hostPort itself");
-        var others = new List<ImmutableArray<string>>();
-        foreach (var type in Read() is { } before ? Conflist.OthersIn(before) : [])
-            others.Add(await VersionsOfAsync(type, $"{type}, which is not Fabric's, is in the network configuration, and the runtime can't call it"));
+        var pluginVersions = new List<ImmutableArray<string>>();
+        foreach (var type in Read() is { } before ? Conflist.ThirdPartyPlugins(before) : [])
+            pluginVersions.Add(await VersionsOfAsync(type, $"{type}, which is not Fabric's, is in the network configuration, and the runtime can't call it"));
         // Querying the plugins takes time, so preserve entries that were added meanwhile.
-        var there = Read();
-        var list = Conflist.Of(socket, portmap, there, others.Where(v => !v.IsEmpty), HasIptables);
-        Overruled = there is null ? [] : [.. Conflist.Overruled(there, list)];
-        ReplacesDamaged = there is null && File.Exists(path);
-        return there is not null && JsonNode.DeepEquals(there, list) ? null : Conflist.Encode(list);
+        var existing = Read();
+        var list = Conflist.Build(socket, portmap, existing, pluginVersions.Where(v => !v.IsEmpty), HasIptables);
+        RevertedEdits = existing is null ? [] : [.. Conflist.RevertedEdits(existing, list)];
+        ReplacesDamaged = existing is null && File.Exists(path);
+        return existing is not null && JsonNode.DeepEquals(existing, list) ? null : Conflist.Encode(list);
     }
 
     private JsonObject? Read()
@@ -63,9 +63,9 @@ internal sealed class ConflistReconciler(string path, string? binDir, string soc
     }
 
     /// <summary>The versions that a plugin supports. If it rejected the list's version, no pod could be started or deleted.</summary>
-    /// <param name="without">The consequence to log if there is no common version.</param>
+    /// <param name="consequence">The consequence to log if there is no common version.</param>
     /// <returns>Empty if the plugin is not installed, does not answer, or supports none of Fabric's versions.</returns>
-    private async Task<ImmutableArray<string>> VersionsOfAsync(string type, string without)
+    private async Task<ImmutableArray<string>> VersionsOfAsync(string type, string consequence)
     {
         // Runtimes also reject a plugin type that contains a path.
         if (binDir is null || type.Contains('/'))
@@ -74,8 +74,8 @@ internal sealed class ConflistReconciler(string path, string? binDir, string soc
             _plugins[type] = plugin = new PluginVersions(System.IO.Path.Combine(binDir, type), PluginTimeout, time);
         try
         {
-            var versions = await plugin.AskAsync();
-            if (!versions.IsEmpty && Conflist.Common(versions).IsEmpty)
+            var versions = await plugin.GetSupportedAsync();
+            if (!versions.IsEmpty && Conflist.CommonVersions(versions).IsEmpty)
                 throw new IOException($"it speaks CNI {string.Join(", ", versions)}, and Fabric {string.Join(", ", Conflist.Versions)}");
             _faults.Remove(type);
             return versions;
@@ -83,7 +83,7 @@ internal sealed class ConflistReconciler(string path, string? binDir, string soc
         catch (IOException e)
         {
             if (_faults.GetValueOrDefault(type) != e.Message)
-                log.LogWarning("{Problem}: {Reason}", without, e.Message);
+                log.LogWarning("{Problem}: {Reason}", consequence, e.Message);
             _faults[type] = e.Message;
             return [];
         }

@@ -11,7 +11,7 @@ public static class ContainerdConfiguration
     /// <param name="path">The main file. containerd runs on its defaults if there is none.</param>
     /// <returns>Null if containerd's CRI plugin is disabled, as in Docker's installation.</returns>
     /// <exception cref="IOException">A file can't be read.</exception>
-    public static RuntimeDirectories? Read(HostTree host, string path)
+    public static RuntimeDirectories? Read(HostFileSystem host, string path)
     {
         string[] bins = [];
         var conf = "";
@@ -22,23 +22,23 @@ public static class ContainerdConfiguration
         {
             if (!seen.Add(file) || host.ReadToml(file) is not { } toml)
                 continue;
-            version ??= toml.Value("version") as long? ?? 1;
-            if (toml.Texts("disabled_plugins").Intersect(Sections).Any())
+            version ??= toml.GetValue("version") as long? ?? 1;
+            if (toml.GetStrings("disabled_plugins").Intersect(Sections).Any())
                 return null;
-            foreach (var section in Sections.Select(s => toml.Table("plugins", s)).OfType<TomlTable>())
+            foreach (var section in Sections.Select(s => toml.GetTable("plugins", s)).OfType<TomlTable>())
             {
                 // Before containerd 2, which introduced version 3, an imported section replaced the earlier section entirely.
                 if (version < 3)
                     (bins, conf) = ([], "");
-                var cni = section.Table("cni");
-                string[] given = [.. cni.Texts("bin_dirs"), .. cni.Texts("bin_dir")];
-                bins = given.Length > 0 ? given : bins;
-                conf = cni.Texts("conf_dir").FirstOrDefault(conf);
+                var cni = section.GetTable("cni");
+                string[] configured = [.. cni.GetStrings("bin_dirs"), .. cni.GetStrings("bin_dir")];
+                bins = configured.Length > 0 ? configured : bins;
+                conf = cni.GetStrings("conf_dir").FirstOrDefault(conf);
             }
-            foreach (var import in toml.Texts("imports"))
+            foreach (var import in toml.GetStrings("imports"))
             {
                 var full = Path.GetFullPath(import, Path.GetDirectoryName(file)!);
-                foreach (var imported in full.Contains('*') ? host.List(Path.GetDirectoryName(full)!, Path.GetFileName(full)) : [full])
+                foreach (var imported in full.Contains('*') ? host.ListFiles(Path.GetDirectoryName(full)!, Path.GetFileName(full)) : [full])
                     pending.Enqueue(imported);
             }
         }

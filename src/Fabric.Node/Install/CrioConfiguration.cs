@@ -9,25 +9,25 @@ public static class CrioConfiguration
     private const string Socket = "/var/run/crio/crio.sock";
 
     /// <summary>Whether CRI-O runs on the host.</summary>
-    public static bool Runs(HostTree host) => host.Find(Socket) is not null;
+    public static bool IsRunning(HostFileSystem host) => host.Resolve(Socket) is not null;
 
     /// <summary>Whether CRI-O is installed.</summary>
-    public static bool IsThere(HostTree host) => host.Find(Folder) is not null;
+    public static bool IsInstalled(HostFileSystem host) => host.Resolve(Folder) is not null;
 
     /// <exception cref="IOException">A file can't be read.</exception>
-    public static RuntimeDirectories Read(HostTree host)
+    public static RuntimeDirectories Read(HostFileSystem host)
     {
         string[] bins = [];
-        var (conf, chosen) = ("", "");
-        foreach (var file in host.List($"{Folder}/crio.conf.d", "*").Prepend($"{Folder}/crio.conf"))
+        var (conf, defaultNetwork) = ("", "");
+        foreach (var file in host.ListFiles($"{Folder}/crio.conf.d", "*").Prepend($"{Folder}/crio.conf"))
         {
-            if (host.ReadToml(file) is not { } toml || toml.Table("crio", "network") is not { } network)
+            if (host.ReadToml(file) is not { } toml || toml.GetTable("crio", "network") is not { } network)
                 continue;
-            bins = network.Texts("plugin_dirs") is { Length: > 0 } given ? given : bins;
-            conf = network.Texts("network_dir").FirstOrDefault(conf);
+            bins = network.GetStrings("plugin_dirs") is { Length: > 0 } configured ? configured : bins;
+            conf = network.GetStrings("network_dir").FirstOrDefault(conf);
             // An empty string resets the value from an earlier file.
-            chosen = network.Value("cni_default_network") as string ?? chosen;
+            defaultNetwork = network.GetValue("cni_default_network") as string ?? defaultNetwork;
         }
-        return RuntimeDirectories.Of("CRI-O", Folder, host, bins, conf) with { Network = chosen };
+        return RuntimeDirectories.Of("CRI-O", Folder, host, bins, conf) with { Network = defaultNetwork };
     }
 }

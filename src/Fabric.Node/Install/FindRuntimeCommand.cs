@@ -16,7 +16,7 @@ public static class FindRuntimeCommand
         var stateDir = new Option<string>("--state-dir")
         {
             Description = "The agent's state directory, in which the symlinks are created.", HelpName = "DIR",
-            DefaultValueFactory = _ => NodeOptionSpecs.Named("state-dir").Default!,
+            DefaultValueFactory = _ => NodeOptionSpecs.Get("state-dir").Default!,
         };
         var command = new Command("find-runtime", "Finds out where the container runtime looks for CNI plugins, and links to it in the state directory.\n\n"
             + "The agent's pod mounts these symlinks as volumes.\n\n"
@@ -28,7 +28,7 @@ public static class FindRuntimeCommand
         {
             try
             {
-                var tree = new HostTree(parsed.GetValue(host)!.TrimEnd('/'));
+                var tree = new HostFileSystem(parsed.GetValue(host)!.TrimEnd('/'));
                 var mounts = File.ReadAllText("/proc/self/mountinfo");
                 new RuntimeLinks(parsed.GetValue(stateDir)!).Write(RuntimeDirectories.Find(tree, mounts), tree, mounts, Console.WriteLine);
                 return 0;

@@ -9,19 +9,19 @@ namespace Fabric.Node.Install;
 /// </remarks>
 public sealed class HostPaths
 {
-    private const int DeviceField = 2, RootField = 3, PointField = 4;
+    private const int DeviceField = 2, RootField = 3, MountPointField = 4;
 
-    private readonly Dictionary<string, string> _names;
+    private readonly Dictionary<string, string> _hostPaths;
     private readonly string _mounts;
 
-    private HostPaths(Dictionary<string, string> names, string mounts) => (_names, _mounts) = (names, mounts);
+    private HostPaths(Dictionary<string, string> names, string mounts) => (_hostPaths, _mounts) = (names, mounts);
 
-    /// <summary>Reads the mapping that <see cref="Note"/> wrote. Without one, paths are not translated.</summary>
+    /// <summary>Reads the mapping that <see cref="Record"/> wrote. Without one, paths are not translated.</summary>
     /// <param name="mounts">This process's <c>/proc/self/mountinfo</c>.</param>
     public static HostPaths Read(RuntimeLinks links, string mounts) => new(
-        File.Exists(links.Places)
-            ? File.ReadAllLines(links.Places).Select(line => line.Split('\t')).Where(parts => parts.Length == 2)
-                .GroupBy(parts => parts[0]).ToDictionary(same => same.Key, same => same.First()[1])
+        File.Exists(links.HostPathsFile)
+            ? File.ReadAllLines(links.HostPathsFile).Select(line => line.Split('\t')).Where(parts => parts.Length == 2)
+                .GroupBy(parts => parts[0]).ToDictionary(group => group.Key, group => group.First()[1])
             : [],
         mounts);
 
@@ -29,25 +29,25 @@ public sealed class HostPaths
     public static HostPaths Read(string stateDir) => Read(new RuntimeLinks(stateDir), File.ReadAllText("/proc/self/mountinfo"));
 
     /// <summary>The file's path on the host; the given path if its directory is not in the mapping.</summary>
-    public string Of(string file) => PlaceOf(Path.GetDirectoryName(file)!, _mounts) is { } place && _names.TryGetValue(place, out var directory)
+    public string ToHostPath(string file) => LocationOf(Path.GetDirectoryName(file)!, _mounts) is { } location && _hostPaths.TryGetValue(location, out var directory)
         ? Path.Combine(directory, Path.GetFileName(file))
         : file;
 
     /// <summary>Records the directories' locations, for containers that mount only these directories.</summary>
     /// <param name="mounts">This process's <c>/proc/self/mountinfo</c>.</param>
     /// <param name="directories">Each directory's path on the host, and its path in this process.</param>
-    internal static void Note(RuntimeLinks links, string mounts, params IEnumerable<(string OnHost, string Here)> directories) =>
-        AtomicFile.Ensure(
-            links.Places,
-            System.Text.Encoding.UTF8.GetBytes(string.Concat(directories.Select(d => $"{PlaceOf(d.Here, mounts)}\t{d.OnHost}\n"))),
+    internal static void Record(RuntimeLinks links, string mounts, params IEnumerable<(string OnHost, string Here)> directories) =>
+        AtomicFile.WriteIfChanged(
+            links.HostPathsFile,
+            System.Text.Encoding.UTF8.GetBytes(string.Concat(directories.Select(d => $"{LocationOf(d.Here, mounts)}\t{d.OnHost}\n"))),
             AtomicFile.Readable);
 
     /// <summary>The location of a path, according to this process's <c>/proc/self/mountinfo</c>.</summary>
-    internal static string? PlaceOf(string directory, string mounts) =>
+    internal static string? LocationOf(string directory, string mounts) =>
         // A later mount hides an earlier one at the same mount point.
         mounts.Split('\n').Reverse().Select(line => line.Split(' '))
-            .Where(mount => mount.Length > PointField && $"{directory}/".StartsWith($"{mount[PointField].TrimEnd('/')}/", StringComparison.Ordinal))
-            .MaxBy(mount => mount[PointField].Length) is { } nearest
-            ? $"{nearest[DeviceField]} {nearest[RootField].TrimEnd('/')}{directory[nearest[PointField].TrimEnd('/').Length..]}"
+            .Where(mount => mount.Length > MountPointField && $"{directory}/".StartsWith($"{mount[MountPointField].TrimEnd('/')}/", StringComparison.Ordinal))
+            .MaxBy(mount => mount[MountPointField].Length) is { } nearest
+            ? $"{nearest[DeviceField]} {nearest[RootField].TrimEnd('/')}{directory[nearest[MountPointField].TrimEnd('/').Length..]}"
             : null;
 }

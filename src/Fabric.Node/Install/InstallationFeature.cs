@@ -8,18 +8,18 @@ namespace Fabric.Node.Install;
 internal static class InstallationFeature
 {
     /// <summary>Registers the installer of the CNI binary and its configuration.</summary>
-    public static IServiceCollection AddInstallation(this IServiceCollection services, CniInstallation wanted)
+    public static IServiceCollection AddInstallation(this IServiceCollection services, CniInstallation installation)
     {
-        foreach (var directory in ((string?[])[wanted.BinDir, wanted.ConfDir]).OfType<string>())
+        foreach (var directory in ((string?[])[installation.BinDir, installation.ConfDir]).OfType<string>())
             services.AddSingleton(new WatchedPath(directory));
         return services.AddPart(s =>
         {
-            var state = s.GetRequiredService<StateDirectory>().Path;
-            return new CniInstaller(wanted, new InstalledFiles(state), s.GetRequiredService<NodeOptions>().CniSocket, s.GetRequiredService<Func<Readiness>>(),
-                s.GetRequiredService<TimeProvider>(), s.GetLogger<CniInstaller>(), new RuntimeLinks(state).HasIptables())
+            var stateDir = s.GetRequiredService<StateDirectory>().Path;
+            return new CniInstaller(installation, new InstalledFiles(stateDir), s.GetRequiredService<NodeOptions>().CniSocket, s.GetRequiredService<Func<Readiness>>(),
+                s.GetRequiredService<TimeProvider>(), s.GetLogger<CniInstaller>(), new RuntimeLinks(stateDir).HasIptables())
             {
-                Paths = HostPaths.Read(state),
-                ChosenNetwork = new RuntimeLinks(state).ChosenNetwork,
+                Paths = HostPaths.Read(stateDir),
+                RuntimeNetwork = new RuntimeLinks(stateDir).ReadDefaultNetwork,
             };
         }).AddStatus<CniInstaller>();
     }

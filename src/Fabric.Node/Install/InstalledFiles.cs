@@ -39,9 +39,9 @@ public sealed class InstalledFiles(string stateDir)
     {
         var recorded = Read();
         var digest = Digest(content);
-        var before = recorded.GetValueOrDefault(path, []);
-        if (!before.Contains(digest))
-            Write(recorded.SetItem(path, [.. before, digest]));
+        var digests = recorded.GetValueOrDefault(path, []);
+        if (!digests.Contains(digest))
+            Write(recorded.SetItem(path, [.. digests, digest]));
     }
 
     /// <summary>Whether an agent has written this content.</summary>
@@ -55,39 +55,39 @@ public sealed class InstalledFiles(string stateDir)
     /// <exception cref="IOException">Something can't be read or removed.</exception>
     public bool Remove(Action<string> report, HostPaths? paths = null)
     {
-        var isAllGone = true;
+        var isClean = true;
         foreach (var (path, digests) in Read())
         {
-            var name = paths?.Of(path) ?? path;
+            var name = paths?.ToHostPath(path) ?? path;
             if (!Directory.Exists(Path.GetDirectoryName(path)))
             {
                 report($"{name} may be left: its directory does not exist; run this where the agent ran, with the same mounts");
-                isAllGone = false;
+                isClean = false;
                 continue;
             }
-            File.Delete(AtomicFile.BesideOf(path));
+            File.Delete(AtomicFile.TemporaryPathOf(path));
             var content = File.Exists(path) ? File.ReadAllBytes(path) : [];
-            var others = ThirdPartyPlugins(path, content);
+            var thirdPartyPlugins = ThirdPartyPlugins(path, content);
             // Remove an edited conflist too: with its plugin gone, the runtime would report the node as ready but fail to start pods.
-            var isChanged = File.Exists(path) && others is null && !digests.Contains(Digest(content));
+            var isChanged = File.Exists(path) && thirdPartyPlugins is null && !digests.Contains(Digest(content));
             // A package or another network plugin has replaced the file.
             var isThirdParty = isChanged && Path.GetFileName(path) is RuntimeDirectories.Loopback or RuntimeDirectories.Portmap;
             if (isChanged && !isThirdParty)
             {
                 report($"{name} is left: it has been changed since Fabric wrote it");
-                isAllGone = false;
+                isClean = false;
                 continue;
             }
             if (!isThirdParty && AtomicFile.Delete(path))
             {
-                report($"{name} removed" + (others is not { IsEmpty: false } ? ""
-                    : $", including these third-party plugins: {string.Join(", ", others)}; a service mesh adds its plugin to the next network itself"));
+                report($"{name} removed" + (thirdPartyPlugins is not { IsEmpty: false } ? ""
+                    : $", including these third-party plugins: {string.Join(", ", thirdPartyPlugins)}; a service mesh adds its plugin to the next network itself"));
             }
             Write(Read().Remove(path));
         }
-        if (isAllGone && File.Exists(RecordPath))
+        if (isClean && File.Exists(RecordPath))
             File.Delete(RecordPath);
-        return isAllGone;
+        return isClean;
     }
 
     /// <summary>The third-party plugins in Fabric's list; null if the file does not use Fabric's plugin.</summary>
@@ -95,8 +95,8 @@ public sealed class InstalledFiles(string stateDir)
     {
         try
         {
-            return path.EndsWith(".conflist", StringComparison.Ordinal) && Conflist.Read(content) is var list && Conflist.IsFabrics(list)
-                ? Conflist.OthersIn(list)
+            return path.EndsWith(".conflist", StringComparison.Ordinal) && Conflist.Read(content) is var list && Conflist.HasFabricPlugin(list)
+                ? Conflist.ThirdPartyPlugins(list)
                 : null;
         }
         catch (JsonException)

@@ -26,14 +26,14 @@ internal sealed class PluginVersions(string path, TimeSpan timeout, TimeProvider
 
     /// <summary>The versions that the plugin supports; empty if it is not installed.</summary>
     /// <exception cref="IOException">The plugin gave no valid response; the message says why.</exception>
-    public async Task<ImmutableArray<string>> AskAsync()
+    public async Task<ImmutableArray<string>> GetSupportedAsync()
     {
-        var file = SymbolicLinks.Follow(path);
+        var file = SymbolicLinks.Resolve(path);
         if (!file.Exists)
             return [];
         var stamp = (file.LastWriteTimeUtc, file.Length);
         if (_cachedVersions.IsDefault || _cachedStamp != stamp)
-            (_cachedVersions, _cachedStamp) = (Read(await RunAsync()), stamp);
+            (_cachedVersions, _cachedStamp) = (ParseVersions(await RunAsync()), stamp);
         return _cachedVersions;
     }
 
@@ -83,11 +83,11 @@ internal sealed class PluginVersions(string path, TimeSpan timeout, TimeProvider
         return new string(text, 0, length);
     }
 
-    private ImmutableArray<string> Read(string answer)
+    private ImmutableArray<string> ParseVersions(string response)
     {
         try
         {
-            using var json = JsonDocument.Parse(answer);
+            using var json = JsonDocument.Parse(response);
             if (json.RootElement.TryGetProperty("supportedVersions", out var versions))
                 return [.. versions.EnumerateArray().Select(v => v.GetString()!)];
         }
@@ -95,7 +95,7 @@ internal sealed class PluginVersions(string path, TimeSpan timeout, TimeProvider
         {
             // Reported below, with the plugin's actual output.
         }
-        var output = string.Join(' ', answer.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries));
+        var output = string.Join(' ', response.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries));
         throw new IOException($"{path} does not answer VERSION: it says '{(output.Length > 200 ? output[..200] + "…" : output)}'");
     }
 }

@@ -17,38 +17,38 @@ public sealed partial record RuntimeDirectories(string Source, string BinDir, st
     private const string DefaultConfDir = "/etc/cni/net.d";
 
     /// <summary>The default data directories of k3s and RKE2.</summary>
-    private static readonly string[] Bundled = ["/var/lib/rancher/k3s", "/var/lib/rancher/rke2"];
+    private static readonly string[] RancherDataDirs = ["/var/lib/rancher/k3s", "/var/lib/rancher/rke2"];
 
     /// <summary>Finds the runtime that runs this container.</summary>
     /// <param name="mounts">
     /// This process's <c>/proc/self/mountinfo</c>: a host may have several runtimes, and the paths of a container's own files tell them apart.
     /// </param>
     /// <exception cref="IOException">The runtime's configuration can't be read.</exception>
-    public static RuntimeDirectories Find(HostTree host, string mounts)
+    public static RuntimeDirectories Find(HostFileSystem host, string mounts)
     {
-        if (mounts.Contains("/containers/storage/", StringComparison.Ordinal) && CrioConfiguration.IsThere(host))
+        if (mounts.Contains("/containers/storage/", StringComparison.Ordinal) && CrioConfiguration.IsInstalled(host))
             return CrioConfiguration.Read(host);
-        foreach (var data in BundledContainerd().Matches(mounts).Select(m => m.Groups["data"].Value).Concat(Bundled).Distinct())
+        foreach (var data in BundledContainerd().Matches(mounts).Select(m => m.Groups["data"].Value).Concat(RancherDataDirs).Distinct())
         {
             // This file may be left over from an earlier k3s installation, although another runtime runs this container.
             var file = $"{data}/agent/etc/containerd/config.toml";
-            if (mounts.Contains("/agent/containerd/", StringComparison.Ordinal) && host.Find(file) is not null
+            if (mounts.Contains("/agent/containerd/", StringComparison.Ordinal) && host.Resolve(file) is not null
                 && ContainerdConfiguration.Read(host, file) is { } bundled)
                 return bundled;
         }
         return ContainerdConfiguration.Read(host, "/etc/containerd/config.toml")
-            ?? (CrioConfiguration.IsThere(host) ? CrioConfiguration.Read(host) : new RuntimeDirectories("defaults", DefaultBinDir, DefaultConfDir));
+            ?? (CrioConfiguration.IsInstalled(host) ? CrioConfiguration.Read(host) : new RuntimeDirectories("defaults", DefaultBinDir, DefaultConfDir));
     }
 
     /// <summary>If there are several plugin directories, prefers the one with the <c>loopback</c> plugin, which the runtime needs.</summary>
-    internal static RuntimeDirectories Of(string runtime, string file, HostTree host, string[] bins, string conf)
+    internal static RuntimeDirectories Of(string runtime, string file, HostFileSystem host, string[] bins, string conf)
     {
-        var bin = bins.FirstOrDefault(b => host.Find($"{b}/{Loopback}") is not null)
-            ?? bins.FirstOrDefault(b => host.Find(b) is not null) ?? bins.FirstOrDefault() ?? DefaultBinDir;
-        return new RuntimeDirectories($"{runtime}, {file}", Trimmed(bin), Trimmed(conf.Length > 0 ? conf : DefaultConfDir));
+        var bin = bins.FirstOrDefault(b => host.Resolve($"{b}/{Loopback}") is not null)
+            ?? bins.FirstOrDefault(b => host.Resolve(b) is not null) ?? bins.FirstOrDefault() ?? DefaultBinDir;
+        return new RuntimeDirectories($"{runtime}, {file}", TrimTrailingSlash(bin), TrimTrailingSlash(conf.Length > 0 ? conf : DefaultConfDir));
     }
 
-    private static string Trimmed(string directory) => directory.Length > 1 ? directory.TrimEnd('/') : directory;
+    private static string TrimTrailingSlash(string directory) => directory.Length > 1 ? directory.TrimEnd('/') : directory;
 
     [GeneratedRegex(@"(?<data>/[^\s:=,]+)/agent/containerd/io\.containerd\.")]
     private static partial Regex BundledContainerd();

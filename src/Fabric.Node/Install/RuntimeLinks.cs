@@ -20,79 +20,79 @@ public sealed class RuntimeLinks(string stateDir)
     private string Folder => Path.Combine(stateDir, "runtime");
 
     /// <summary>The link to the plugin directory.</summary>
-    public string Bin => Path.Combine(Folder, "bin");
+    public string BinLink => Path.Combine(Folder, "bin");
 
     /// <summary>The link to the configuration directory.</summary>
-    public string Conf => Path.Combine(Folder, "conf");
+    public string ConfLink => Path.Combine(Folder, "conf");
 
     /// <summary>The file that stores the mapping of <see cref="HostPaths"/>.</summary>
-    public string Places => Path.Combine(Folder, "places");
+    public string HostPathsFile => Path.Combine(Folder, "places");
 
-    /// <summary>The file that stores <see cref="ChosenNetwork"/>.</summary>
-    private string Network => Path.Combine(Folder, "network");
+    /// <summary>The file that stores <see cref="ReadDefaultNetwork"/>.</summary>
+    private string NetworkFile => Path.Combine(Folder, "network");
 
     /// <summary>The network name that the runtime is configured to use; empty if it uses the first file by name.</summary>
     /// <exception cref="IOException">The stored name or CRI-O's configuration can't be read.</exception>
-    public string ChosenNetwork()
+    public string ReadDefaultNetwork()
     {
-        if (File.Exists(Network))
-            return File.ReadAllText(Network);
+        if (File.Exists(NetworkFile))
+            return File.ReadAllText(NetworkFile);
         // An agent outside a container reads the runtime's configuration directly.
-        var host = new HostTree("");
-        return !Directory.Exists(Folder) && CrioConfiguration.Runs(host) ? CrioConfiguration.Read(host).Network : "";
+        var host = new HostFileSystem("");
+        return !Directory.Exists(Folder) && CrioConfiguration.IsRunning(host) ? CrioConfiguration.Read(host).Network : "";
     }
 
     /// <summary>An empty marker file for <see cref="HasIptables()"/>.</summary>
-    private string Iptables => Path.Combine(Folder, "iptables");
+    private string IptablesMarker => Path.Combine(Folder, "iptables");
 
     /// <summary>Whether the host has iptables, which portmap calls. An agent outside a container checks this directly.</summary>
-    public bool HasIptables() => Directory.Exists(Folder) ? File.Exists(Iptables) : HasIptables(new HostTree(""));
+    public bool HasIptables() => Directory.Exists(Folder) ? File.Exists(IptablesMarker) : HasIptables(new HostFileSystem(""));
 
     /// <summary>The directory with copies of required plugins that the runtime's own directory lacks, for the agent to install.</summary>
-    public string Plugins => Path.Combine(Folder, "plugins");
+    public string PluginCopiesDir => Path.Combine(Folder, "plugins");
 
     /// <summary>Points the links to these directories, and copies missing plugins. Up-to-date files are not rewritten, and so need no disk space.</summary>
     /// <param name="mounts">This process's <c>/proc/self/mountinfo</c>.</param>
     /// <param name="report">Receives one sentence for each finding.</param>
     /// <exception cref="IOException">A directory does not exist, or a write failed.</exception>
-    public void Write(RuntimeDirectories found, HostTree host, string mounts, Action<string> report)
+    public void Write(RuntimeDirectories runtime, HostFileSystem host, string mounts, Action<string> report)
     {
-        report($"{found.Source}: plugins in {found.BinDir}, their configuration in {found.ConfDir}");
-        (string OnHost, string Here)[] directories = [.. new[] { found.BinDir, found.ConfDir }.Select(d => (d, host.Find(d)
+        report($"{runtime.Source}: plugins in {runtime.BinDir}, their configuration in {runtime.ConfDir}");
+        (string OnHost, string Here)[] directories = [.. new[] { runtime.BinDir, runtime.ConfDir }.Select(d => (d, host.Resolve(d)
             ?? throw new IOException($"{d} does not exist; is the runtime running, and are the CNI plugins installed (containernetworking-plugins)?")))];
-        Directory.CreateDirectory(Plugins);
-        Point(Bin, found.BinDir);
-        Point(Conf, found.ConfDir);
-        HostPaths.Note(this, mounts, directories);
-        AtomicFile.Ensure(Network, Encoding.UTF8.GetBytes(found.Network), AtomicFile.Readable);
+        Directory.CreateDirectory(PluginCopiesDir);
+        EnsureSymlink(BinLink, runtime.BinDir);
+        EnsureSymlink(ConfLink, runtime.ConfDir);
+        HostPaths.Record(this, mounts, directories);
+        AtomicFile.WriteIfChanged(NetworkFile, Encoding.UTF8.GetBytes(runtime.Network), AtomicFile.Readable);
         if (HasIptables(host))
-            AtomicFile.Ensure(Iptables, [], AtomicFile.Readable);
+            AtomicFile.WriteIfChanged(IptablesMarker, [], AtomicFile.Readable);
         else
-            File.Delete(Iptables);
-        Copy(RuntimeDirectories.Portmap, found.BinDir, host, report);
+            File.Delete(IptablesMarker);
+        CopyIfMissing(RuntimeDirectories.Portmap, runtime.BinDir, host, report);
     }
 
-    private void Copy(string plugin, string binDir, HostTree host, Action<string> report)
+    private void CopyIfMissing(string plugin, string binDir, HostFileSystem host, Action<string> report)
     {
-        var copy = Path.Combine(Plugins, plugin);
-        if (host.Find($"{binDir}/{plugin}") is not null)
+        var copy = Path.Combine(PluginCopiesDir, plugin);
+        if (host.Resolve($"{binDir}/{plugin}") is not null)
             return;
-        if (PluginDirectories.FirstOrDefault(d => host.Find($"{d}/{plugin}") is not null) is { } other)
+        if (PluginDirectories.FirstOrDefault(d => host.Resolve($"{d}/{plugin}") is not null) is { } sourceDir)
         {
-            AtomicFile.Ensure(copy, File.ReadAllBytes(host.Find($"{other}/{plugin}")!), AtomicFile.Executable);
-            report($"{plugin} is missing in {binDir}; the agent installs a copy from {other}");
+            AtomicFile.WriteIfChanged(copy, File.ReadAllBytes(host.Resolve($"{sourceDir}/{plugin}")!), AtomicFile.Executable);
+            report($"{plugin} is missing in {binDir}; the agent installs a copy from {sourceDir}");
         }
     }
 
-    private static bool HasIptables(HostTree host) => IptablesPaths.Any(path => host.Find(path) is not null);
+    private static bool HasIptables(HostFileSystem host) => IptablesPaths.Any(path => host.Resolve(path) is not null);
 
-    private static void Point(string link, string target)
+    private static void EnsureSymlink(string link, string target)
     {
-        var there = new FileInfo(link).LinkTarget;
-        if (there == target)
+        var currentTarget = new FileInfo(link).LinkTarget;
+        if (currentTarget == target)
             return;
         // A runtime creates a missing mount source as a directory, and an agent may have installed its files there.
-        if (there is null && Directory.Exists(link))
+        if (currentTarget is null && Directory.Exists(link))
             Directory.Delete(link, recursive: true);
         File.Delete(link);
         File.CreateSymbolicLink(link, target);

@@ -5,20 +5,20 @@ namespace Fabric.Node.Install;
 /// <summary>Reads TOML values that may be missing or of the wrong type, in which case the runtime uses its default.</summary>
 internal static class TomlValues
 {
-    public static TomlTable? Table(this TomlTable from, params ReadOnlySpan<string> path)
+    public static TomlTable? GetTable(this TomlTable from, params ReadOnlySpan<string> path)
     {
         TomlTable? table = from;
         foreach (var key in path)
-            table = table?.Value(key) as TomlTable;
+            table = table?.GetValue(key) as TomlTable;
         return table;
     }
 
     /// <summary>The non-empty strings of a value that is either an array or a single string.</summary>
-    public static string[] Texts(this TomlTable? from, string key)
+    public static string[] GetStrings(this TomlTable? from, string key)
     {
-        var value = from?.Value(key);
+        var value = from?.GetValue(key);
         return [.. (value as IEnumerable<object?> ?? [value]).OfType<string>().Where(t => t.Length > 0)];
     }
 
-    public static object? Value(this TomlTable from, string key) => from.TryGetValue(key, out var value) ? value : null;
+    public static object? GetValue(this TomlTable from, string key) => from.TryGetValue(key, out var value) ? value : null;
 }

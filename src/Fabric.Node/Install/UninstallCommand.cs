@@ -13,7 +13,7 @@ namespace Fabric.Node.Install;
 /// <summary><c>fabric-node uninstall</c></summary>
 internal static class UninstallCommand
 {
-    private static readonly TimeSpan RetryAfter = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(10);
 
     /// <summary>Defines the command.</summary>
     public static Command Create(TimeProvider time)
@@ -28,10 +28,10 @@ internal static class UninstallCommand
             Description = "With --stay: the address that answers GET /uninstalled, with 200 once nothing is left.", HelpName = "HOST:PORT|off",
             DefaultValueFactory = _ => "off",
         };
-        health.Validators.Add(given =>
+        health.Validators.Add(result =>
         {
-            if (given.GetValue(health) is { } text and not "off" && !IPEndPoint.TryParse(text, out _))
-                given.AddError($"--health-address: '{text}' must be an address with a port, such as 127.0.0.1:9440, or off");
+            if (result.GetValue(health) is { } text and not "off" && !IPEndPoint.TryParse(text, out _))
+                result.AddError($"--health-address: '{text}' must be an address with a port, such as 127.0.0.1:9440, or off");
         });
         var command = new Command("uninstall", "Removes everything that the agent has installed on this host, and reports each removal.\n\n"
             + "It refuses while an agent runs or pods are attached. It leaves Open vSwitch itself, other bridges, and files that have been edited.\n\n"
@@ -47,37 +47,37 @@ internal static class UninstallCommand
             var errors = new List<string>();
             var raw = RawOptions.Read(parsed, shared, parsed.GetValue(config), errors, refusesUnknown: false);
             HostCleanup[] features = [.. AgentFeature.All.Select(feature => feature.CleanupOf(raw))];
-            using var remains = RemainsOf(raw, features, errors, time);
+            using var nodeCleanup = CreateNodeCleanup(raw, features, errors, time);
             if (!raw.Text("ovs-db")!.StartsWith("unix:/", StringComparison.Ordinal))
                 errors.Add($"{raw.Source("ovs-db")}: '{raw.Text("ovs-db")}' must be unix: and the absolute path of a socket");
             errors.ForEach(error => Console.Error.WriteLine($"fabric-node: {error}"));
             if (errors.Count > 0)
                 return 2;
-            Uninstallation To(Action<string> report) => new(raw.Text("state-dir")!, [raw.Text("cni-socket")!, raw.Text("admin-socket")!],
+            Uninstallation Uninstaller(Action<string> report) => new(raw.Text("state-dir")!, [raw.Text("cni-socket")!, raw.Text("admin-socket")!],
                 raw.Text("ovs-db")!, new Sysctl(raw.Text("sysctl-dir")!), features, time, report)
             {
-                CleanNodeObjectAsync = remains is null ? null : remains.RemoveAsync,
+                CleanNodeObjectAsync = nodeCleanup is null ? null : nodeCleanup.RemoveAsync,
             };
             if (!parsed.GetValue(stay))
             {
-                return await TryAsync(To(Console.WriteLine), parsed.GetValue(force), m => Console.Error.WriteLine($"fabric-node: {m}"), cancellationToken)
+                return await TryAsync(Uninstaller(Console.WriteLine), parsed.GetValue(force), m => Console.Error.WriteLine($"fabric-node: {m}"), cancellationToken)
                     ? 0 : 1;
             }
             await using var probe = IPEndPoint.TryParse(parsed.GetValue(health)!, out var address) ? new UninstallationProbe(address) : null;
-            return await StayAsync(To, parsed.GetValue(force), probe, time, cancellationToken);
+            return await RetryThenWaitAsync(Uninstaller, parsed.GetValue(force), probe, time, cancellationToken);
         });
         return command;
     }
 
-    private static async Task<int> StayAsync(
-        Func<Action<string>, Uninstallation> to, bool force, UninstallationProbe? probe, TimeProvider time, CancellationToken cancellationToken)
+    private static async Task<int> RetryThenWaitAsync(
+        Func<Action<string>, Uninstallation> create, bool force, UninstallationProbe? probe, TimeProvider time, CancellationToken cancellationToken)
     {
-        using var end = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        using var stopping = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         // PID 1 of a container ignores signals for which it has no handler.
-        using var term = PosixSignalRegistration.Create(PosixSignal.SIGTERM, signal =>
+        using var sigterm = PosixSignalRegistration.Create(PosixSignal.SIGTERM, signal =>
         {
             signal.Cancel = true;
-            end.Cancel();
+            stopping.Cancel();
         });
         var lastOutput = "";
         try
@@ -85,14 +85,14 @@ internal static class UninstallCommand
             while (true)
             {
                 var lines = new List<string>();
-                var isAllGone = await TryAsync(to(lines.Add), force, lines.Add, end.Token);
-                var isProbeUpdated = probe is null || await TryAsync(() => probe.SayAsync(isAllGone, end.Token), lines.Add);
-                lines.Add(isAllGone ? "nothing of Fabric is left on this node" : $"retrying every {RetryAfter.TotalSeconds:0} s");
+                var isClean = await TryAsync(create(lines.Add), force, lines.Add, stopping.Token);
+                var isProbeUpdated = probe is null || await TryAsync(() => probe.PublishAsync(isClean, stopping.Token), lines.Add);
+                lines.Add(isClean ? "nothing of Fabric is left on this node" : $"retrying every {RetryInterval.TotalSeconds:0} s");
                 var text = string.Join('\n', lines);
                 if (text != lastOutput)
                     Console.WriteLine(text);
                 lastOutput = text;
-                await Task.Delay(isAllGone && isProbeUpdated ? Timeout.InfiniteTimeSpan : RetryAfter, time, end.Token);
+                await Task.Delay(isClean && isProbeUpdated ? Timeout.InfiniteTimeSpan : RetryInterval, time, stopping.Token);
             }
         }
         catch (OperationCanceledException)
@@ -101,13 +101,13 @@ internal static class UninstallCommand
         }
     }
 
-    private static async Task<bool> TryAsync(Uninstallation uninstallation, bool force, Action<string> failed, CancellationToken cancellationToken)
+    private static async Task<bool> TryAsync(Uninstallation uninstallation, bool force, Action<string> onError, CancellationToken cancellationToken)
     {
-        var isAllGone = false;
-        return await TryAsync(async () => isAllGone = await uninstallation.RunAsync(force, cancellationToken), failed) && isAllGone;
+        var isClean = false;
+        return await TryAsync(async () => isClean = await uninstallation.RunAsync(force, cancellationToken), onError) && isClean;
     }
 
-    private static async Task<bool> TryAsync(Func<Task> step, Action<string> failed)
+    private static async Task<bool> TryAsync(Func<Task> step, Action<string> onError)
     {
         try
         {
@@ -116,7 +116,7 @@ internal static class UninstallCommand
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or SystemCallException or NetlinkException)
         {
-            failed(e.Message);
+            onError(e.Message);
             return false;
         }
     }
@@ -128,23 +128,23 @@ internal static class UninstallCommand
         _ => new KubernetesTarget(Kubeconfig: text),
     };
 
-    private static NodeObjectRemains? RemainsOf(RawOptions raw, HostCleanup[] features, List<string> errors, TimeProvider time)
+    private static NodeObjectCleanup? CreateNodeCleanup(RawOptions raw, HostCleanup[] features, List<string> errors, TimeProvider time)
     {
-        if (ParseKubernetesTarget(raw.Text("kubernetes")!) is not { } place)
+        if (ParseKubernetesTarget(raw.Text("kubernetes")!) is not { } target)
             return null;
         var name = raw.Text("node-name") ?? Environment.MachineName;
-        if (NodeName.Fault(name) is { } fault)
+        if (NodeName.Validate(name) is { } fault)
         {
             errors.Add($"{raw.Source("node-name")} '{name}': {fault}");
             return null;
         }
         // A feature may need the journal to find the API server, so the journal is removed last.
-        return new NodeObjectRemains(IStartStep.Locate(place, raw, time), new NodeName(name), features, time);
+        return new NodeObjectCleanup(IStartStep.LocateApi(target, raw, time), new NodeName(name), features, time);
     }
 
     private static Option<string?> CreateSharedOption(OptionSpec spec)
     {
-        var byDefault = spec.Name == "kubernetes" ? "off" : spec.DefaultText ?? spec.Default;
-        return new Option<string?>(spec.Flag) { Description = $"Same as for the agent: {spec.Help} [default: {byDefault}]", HelpName = spec.Value };
+        var defaultText = spec.Name == "kubernetes" ? "off" : spec.DefaultText ?? spec.Default;
+        return new Option<string?>(spec.Flag) { Description = $"Same as for the agent: {spec.Help} [default: {defaultText}]", HelpName = spec.Value };
     }
 }

@@ -26,7 +26,7 @@ public sealed class Uninstallation(
 
     private const int MaxNames = 20;
 
-    private bool _isAllGone;
+    private bool _isClean;
 
     /// <summary>Removes the agent's changes from the Node object; null outside Kubernetes.</summary>
     public Func<Action<string>, CancellationToken, Task>? CleanNodeObjectAsync { get; init; }
@@ -39,48 +39,48 @@ public sealed class Uninstallation(
     {
         // The lock excludes a running agent, which would reinstall everything within a minute.
         using var stateLock = Directory.Exists(stateDir) ? FileLock.Acquire(stateDir) : null;
-        using var kernel = new KernelRemains(features);
-        _isAllGone = true;
+        using var kernel = new KernelCleanup(features);
+        _isClean = true;
         await using var ovs = await OpenSwitchAsync(cancellationToken);
-        var pods = kernel.Attached.Select(a => ovs?.Pods.GetValueOrDefault(a) ?? a.ToString()).Distinct().Order(StringComparer.Ordinal).ToImmutableArray();
+        var pods = kernel.Attachments.Select(a => ovs?.Pods.GetValueOrDefault(a) ?? a.ToString()).Distinct().Order(StringComparer.Ordinal).ToImmutableArray();
         if (!pods.IsEmpty && !force)
         {
-            throw new IOException($"pods are attached: {Names(pods)}. Without an agent the runtime can't delete them: start it again and delete them, "
+            throw new IOException($"pods are attached: {FormatNames(pods)}. Without an agent the runtime can't delete them: start it again and delete them, "
                 + "or disconnect them with --force");
         }
         if (!pods.IsEmpty)
-            report($"cut off: {Names(pods)}");
+            report($"cut off: {FormatNames(pods)}");
         if (!Directory.Exists(stateDir))
             report($"{stateDir} does not exist, so the installed files are unknown; set --state-dir as for the agent");
         // Remove the CNI configuration first, because the runtime starts pods as long as it exists.
-        await TryAsync(() => _isAllGone &= new InstalledFiles(stateDir).Remove(report, HostPaths.Read(stateDir)));
+        await TryAsync(() => _isClean &= new InstalledFiles(stateDir).Remove(report, HostPaths.Read(stateDir)));
         if (ovs is not null)
             await TryAsync(() => ovs.RemoveAsync(features, report, cancellationToken));
-        if (_isAllGone && kernel.HasGateway)
+        if (_isClean && kernel.HasGateway)
         {
-            _isAllGone = false;
+            _isClean = false;
             report($"not done: the device {GatewayLayout.Device} is left, and no Open vSwitch at {ovsDb} has its bridge; set --ovs-db as for the agent");
         }
         await TryAsync(() => kernel.Remove(report));
-        await TryAsync(() => new ChangedSettings(stateDir, BootId.Read().ToString()).RestoreOriginals(sysctl, report));
+        await TryAsync(() => new SysctlBackup(stateDir, BootId.Read().ToString()).RestoreOriginals(sysctl, report));
         foreach (var feature in features)
             await TryAsync(feature.RemoveFiles);
         await TryAsync(() => RemoveIfEmpty(features.SelectMany(feature => feature.Folders)));
         await TryAsync(RemoveSockets);
         if (CleanNodeObjectAsync is { } clean)
             await TryAsync(() => clean(report, cancellationToken));
-        if (_isAllGone)
+        if (_isClean)
             await TryAsync(RemoveState);
-        return _isAllGone;
+        return _isClean;
     }
 
-    private async Task<SwitchRemains?> OpenSwitchAsync(CancellationToken cancellationToken)
+    private async Task<OvsCleanup?> OpenSwitchAsync(CancellationToken cancellationToken)
     {
         var socket = ovsDb["unix:".Length..];
         if (!Directory.Exists(Path.GetDirectoryName(socket)))
             return null;
-        SwitchRemains? ovs = null;
-        await TryAsync(async () => ovs = await SwitchRemains.OpenAsync(ovsDb, time, cancellationToken));
+        OvsCleanup? ovs = null;
+        await TryAsync(async () => ovs = await OvsCleanup.OpenAsync(ovsDb, time, cancellationToken));
         return ovs;
     }
 
@@ -145,11 +145,11 @@ public sealed class Uninstallation(
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or SystemCallException or NetlinkException or NftablesException
             or KubernetesException)
         {
-            _isAllGone = false;
+            _isClean = false;
             report($"not done: {e.Message}");
         }
     }
 
-    private static string Names(ImmutableArray<string> pods) =>
+    private static string FormatNames(ImmutableArray<string> pods) =>
         string.Join(", ", pods.Take(MaxNames)) + (pods.Length > MaxNames ? $" and {pods.Length - MaxNames} more" : "");
 }

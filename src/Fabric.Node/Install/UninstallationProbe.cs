@@ -17,12 +17,12 @@ internal sealed class UninstallationProbe(IPEndPoint address) : IAsyncDisposable
 
     /// <summary>Starts listening. Later calls only update the result.</summary>
     /// <exception cref="IOException">The address is in use by a running agent or another program.</exception>
-    public async Task SayAsync(bool isClean, CancellationToken cancellationToken)
+    public async Task PublishAsync(bool isClean, CancellationToken cancellationToken)
     {
         _isClean = isClean;
         try
         {
-            _socket ??= await HttpSocket.ListenAsync(address, AnswerAsync, cancellationToken);
+            _socket ??= await HttpSocket.ListenAsync(address, HandleAsync, cancellationToken);
         }
         catch (HttpSocketException e)
         {
@@ -32,7 +32,7 @@ internal sealed class UninstallationProbe(IPEndPoint address) : IAsyncDisposable
 
     public ValueTask DisposeAsync() => _socket?.DisposeAsync() ?? ValueTask.CompletedTask;
 
-    private Task AnswerAsync(HttpContext context)
+    private Task HandleAsync(HttpContext context)
     {
         var (status, text) = context.Request.Path.Value != ProbePath ? (404, ProbePath)
             : _isClean ? (200, "nothing of Fabric is left") : (503, "the uninstallation is incomplete; see this pod's log");

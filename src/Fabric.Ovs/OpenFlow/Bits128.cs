@@ -41,20 +41,20 @@ internal readonly record struct Bits128(ulong High, ulong Low)
 
     public static Bits128 operator ~(Bits128 bits) => new(~bits.High, ~bits.Low);
 
-    public static Bits128 operator <<(Bits128 bits, int places) => places switch
+    public static Bits128 operator <<(Bits128 bits, int shift) => shift switch
     {
         0 => bits,
         >= 128 => None,
-        >= 64 => new(bits.Low << (places - 64), 0),
-        _ => new(bits.High << places | bits.Low >> (64 - places), bits.Low << places),
+        >= 64 => new(bits.Low << (shift - 64), 0),
+        _ => new(bits.High << shift | bits.Low >> (64 - shift), bits.Low << shift),
     };
 
-    public static Bits128 operator >>(Bits128 bits, int places) => places switch
+    public static Bits128 operator >>(Bits128 bits, int shift) => shift switch
     {
         0 => bits,
         >= 128 => None,
-        >= 64 => new(0, bits.High >> (places - 64)),
-        _ => new(bits.High >> places, bits.Low >> places | bits.High << (64 - places)),
+        >= 64 => new(0, bits.High >> (shift - 64)),
+        _ => new(bits.High >> shift, bits.Low >> shift | bits.High << (64 - shift)),
     };
 
     /// <summary>Hexadecimal, without leading zeros.</summary>

@@ -18,21 +18,21 @@ internal sealed class BundleTransaction(OpenFlowChannel channel, uint bundle, IR
             }
         }
 
-        var first = channel.TakeXids(mods.Count + 3);
+        var firstXid = channel.ReserveXids(mods.Count + 3);
         BridgeChange? ModAt(int index) => index >= 1 && index <= mods.Count ? mods[index - 1] : null;
-        var commits = mods.All(static mod => mod.IsDeletion);
-        var filling = Messages(first, commits);
-        if (commits)
+        var commitsAtOnce = mods.All(static mod => mod.IsDeletion);
+        var messages = EncodeMessages(firstXid, commitsAtOnce);
+        if (commitsAtOnce)
         {
-            var whole = new SimpleRequest(first, mods.Count + 3, "bundle", ModAt, BundleReply(BundleControl.CommitReply));
-            await channel.SendAndWaitAsync(filling, whole, "bundle", cancellationToken).ConfigureAwait(false);
+            var request = new SimpleRequest(firstXid, mods.Count + 3, "bundle", ModAt, BundleReply(BundleControl.CommitReply));
+            await channel.SendAndWaitAsync(messages, request, "bundle", cancellationToken).ConfigureAwait(false);
             return;
         }
 
-        var fill = new SimpleRequest(first, mods.Count + 2, "bundle", ModAt, BundleReply(BundleControl.CloseReply));
+        var closeRequest = new SimpleRequest(firstXid, mods.Count + 2, "bundle", ModAt, BundleReply(BundleControl.CloseReply));
         try
         {
-            await channel.SendAndWaitAsync(filling, fill, "bundle", cancellationToken).ConfigureAwait(false);
+            await channel.SendAndWaitAsync(messages, closeRequest, "bundle", cancellationToken).ConfigureAwait(false);
         }
         catch
         {
@@ -41,30 +41,30 @@ internal sealed class BundleTransaction(OpenFlowChannel channel, uint bundle, IR
         }
 
         // If the commit refuses a change, the error has the xid of that change. So this request owns those xids as well.
-        var commit = new SimpleRequest(first, mods.Count + 3, "bundle", ModAt, BundleReply(BundleControl.CommitReply));
+        var commit = new SimpleRequest(firstXid, mods.Count + 3, "bundle", ModAt, BundleReply(BundleControl.CommitReply));
         var message = new WireWriter(64);
-        MessageWriter.Bundle(message, BundleControl.CommitRequest, bundle, first + (uint)mods.Count + 2);
+        MessageWriter.Bundle(message, BundleControl.CommitRequest, bundle, firstXid + (uint)mods.Count + 2);
         await channel.SendAndWaitAsync([message], commit, "bundle commit", cancellationToken).ConfigureAwait(false);
     }
 
-    private static SimpleRequest.Read BundleReply(BundleControl wanted) => (type, body) =>
-        type == MessageType.BundleControl && body.Length >= 6 && (BundleControl)((body[4] << 8) | body[5]) == wanted;
+    private static SimpleRequest.ReplyHandler BundleReply(BundleControl expected) => (type, body) =>
+        type == MessageType.BundleControl && body.Length >= 6 && (BundleControl)((body[4] << 8) | body[5]) == expected;
 
     /// <summary>
     /// The messages of a bundle, in parts: the next part is encoded while the switch reads one, and no part is large.
     /// </summary>
-    private IEnumerable<WireWriter> Messages(uint first, bool commits)
+    private IEnumerable<WireWriter> EncodeMessages(uint firstXid, bool commitsAtOnce)
     {
         const int partLength = 256;
         for (var start = 0; start < mods.Count; start += partLength)
         {
             var end = Math.Min(start + partLength, mods.Count);
             var part = new WireWriter(64 + 192 * (end - start));
-            if (start == 0) MessageWriter.Bundle(part, BundleControl.OpenRequest, bundle, first);
-            for (var i = start; i < end; i++) MessageWriter.BundleAdd(part, bundle, mods[i], first + 1 + (uint)i);
-            var closeXid = first + 1 + (uint)mods.Count;
+            if (start == 0) MessageWriter.Bundle(part, BundleControl.OpenRequest, bundle, firstXid);
+            for (var i = start; i < end; i++) MessageWriter.BundleAdd(part, bundle, mods[i], firstXid + 1 + (uint)i);
+            var closeXid = firstXid + 1 + (uint)mods.Count;
             if (end == mods.Count) MessageWriter.Bundle(part, BundleControl.CloseRequest, bundle, closeXid);
-            if (end == mods.Count && commits) MessageWriter.Bundle(part, BundleControl.CommitRequest, bundle, closeXid + 1);
+            if (end == mods.Count && commitsAtOnce) MessageWriter.Bundle(part, BundleControl.CommitRequest, bundle, closeXid + 1);
             yield return part;
         }
     }
@@ -72,7 +72,7 @@ internal sealed class BundleTransaction(OpenFlowChannel channel, uint bundle, IR
     /// <summary>Drops a bundle that will not be committed; otherwise the switch keeps it until it ages out.</summary>
     private void Discard()
     {
-        var xid = channel.TakeXids(1);
+        var xid = channel.ReserveXids(1);
         var message = new WireWriter(64);
         MessageWriter.Bundle(message, BundleControl.DiscardRequest, bundle, xid);
         channel.SendInBackground(message);

@@ -7,7 +7,7 @@ namespace Fabric.Ovs.OpenFlow;
 internal static class FieldMasks
 {
     /// <param name="bits">Null: the whole field.</param>
-    public static Bits128 Checked(OxmField field, Bits128 value, Bits128? bits)
+    public static Bits128 Validate(OxmField field, Bits128 value, Bits128? bits)
     {
         ArgumentNullException.ThrowIfNull(field);
         var mask = bits ?? field.FullMask;
@@ -19,7 +19,7 @@ internal static class FieldMasks
     }
 
     /// <summary>The value and mask that a subfield's value has in its field.</summary>
-    public static (Bits128 Value, Bits128 Mask) Place(Subfield subfield, Bits128 value)
+    public static (Bits128 Value, Bits128 Mask) ShiftIntoField(Subfield subfield, Bits128 value)
     {
         var mask = Bits128.Ones(subfield.Bits) << subfield.Offset;
         var shifted = value << subfield.Offset;
@@ -31,8 +31,8 @@ internal static class FieldMasks
     public static Bits128 OfPrefix(OxmField field, IPAddress address, int prefix)
     {
         ArgumentNullException.ThrowIfNull(address);
-        var wanted = field.Bits == 32 ? AddressFamily.InterNetwork : AddressFamily.InterNetworkV6;
-        if (address.AddressFamily != wanted)
+        var family = field.Bits == 32 ? AddressFamily.InterNetwork : AddressFamily.InterNetworkV6;
+        if (address.AddressFamily != family)
             throw new ArgumentException($"{field} takes no address of family {address.AddressFamily}");
         ArgumentOutOfRangeException.ThrowIfNegative(prefix);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(prefix, field.Bits);

@@ -181,7 +181,7 @@ internal static class FieldText
 }
 
 /// <summary>Fields that are aliases for one or more fields, as xreg0 is for reg0 and reg1.</summary>
-internal static class FieldParts
+internal static class FieldAliases
 {
     private static readonly FrozenDictionary<OxmField, (OxmField Part, int Offset)[]> Parts = OxmField.XRegisters
         .Select((field, i) => (field, Registers(2 * i, 2)))
@@ -191,7 +191,7 @@ internal static class FieldParts
         .ToFrozenDictionary(pair => pair.field, pair => pair.Item2);
 
     /// <summary>The underlying fields of an alias, each with the offset of its lowest bit; null if the field is not an alias.</summary>
-    internal static (OxmField Part, int Offset)[]? Of(OxmField field) => Parts.GetValueOrDefault(field);
+    internal static (OxmField Part, int Offset)[]? PartsOf(OxmField field) => Parts.GetValueOrDefault(field);
 
     private static (OxmField, int)[] Registers(int first, int count) =>
         [.. Enumerable.Range(0, count).Select(i => (OxmField.Registers[first + i], 32 * (count - 1 - i)))];

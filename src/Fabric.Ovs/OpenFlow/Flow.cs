@@ -52,7 +52,7 @@ public sealed record Flow
     public static bool TryParse(string text, [NotNullWhen(true)] out Flow? flow, [NotNullWhen(false)] out string? fault)
     {
         ArgumentNullException.ThrowIfNull(text);
-        return FlowParser.Try(text, FlowParser.Read, out flow, out fault);
+        return FlowParser.TryParse(text, FlowParser.Read, out flow, out fault);
     }
 
     /// <summary>The text of ovs-ofctl.</summary>

@@ -44,7 +44,7 @@ public sealed partial class Match : IEquatable<Match>
     public static bool TryParse(string text, [NotNullWhen(true)] out Match? match, [NotNullWhen(false)] out string? fault)
     {
         ArgumentNullException.ThrowIfNull(text);
-        return FlowParser.Try(text, static text => MatchParser.Read(FlowTerms.Split(text)), out match, out fault);
+        return FlowParser.TryParse(text, static text => MatchParser.Read(FlowTerms.Split(text)), out match, out fault);
     }
 
     /// <summary>The field's value and mask, or null when the field is wildcarded.</summary>
@@ -130,18 +130,18 @@ public sealed partial class Match : IEquatable<Match>
     /// <summary>Adds OXM entries of unknown fields, as received.</summary>
     internal Match WithOpaque(ReadOnlySpan<byte> oxm) => new(Fields, Opaque + Convert.ToHexStringLower(oxm));
 
-    private Match Require(OxmField field, Bits128 value, Bits128? bits = null) => Put(field, value, FieldMasks.Checked(field, value, bits));
+    private Match Require(OxmField field, Bits128 value, Bits128? bits = null) => Put(field, value, FieldMasks.Validate(field, value, bits));
 
     private Match Require(Subfield subfield, Bits128 value)
     {
-        var (field, (shifted, mask)) = (subfield.Field, FieldMasks.Place(subfield, value));
+        var (field, (shifted, mask)) = (subfield.Field, FieldMasks.ShiftIntoField(subfield, value));
         return Find(field) is { } old ? Require(field, (old.ValueBits & ~mask) | shifted, old.MaskBits | mask) : Require(field, shifted, mask);
     }
 
     /// <summary>Like <see cref="With(OxmField, UInt128, UInt128)"/> for values that came from the switch.</summary>
     internal Match Put(OxmField field, Bits128 value, Bits128 mask)
     {
-        if (FieldParts.Of(field) is { } parts)
+        if (FieldAliases.PartsOf(field) is { } parts)
         {
             return parts.Aggregate(this, (match, part) =>
                 match.Insert(new MatchField(part.Part, value >> part.Offset, mask >> part.Offset)));

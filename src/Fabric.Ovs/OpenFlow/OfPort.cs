@@ -58,8 +58,8 @@ public readonly record struct OfPort(uint Value)
         return found || reserved >= 0;
     }
 
-    internal static OfPort Read(string? text, string what) =>
-        TryRead(text, out var port) ? port : throw new FormatException($"{what}: '{text}' is not an OpenFlow port");
+    internal static OfPort Read(string? text, string label) =>
+        TryRead(text, out var port) ? port : throw new FormatException($"{label}: '{text}' is not an OpenFlow port");
 
     /// <summary>Widens a 16-bit OpenFlow 1.0 port number, whose reserved range starts at 0xff00.</summary>
     internal static OfPort FromUInt16(ushort value) => new(value >= 0xff00 ? 0xffff_0000u | value : value);

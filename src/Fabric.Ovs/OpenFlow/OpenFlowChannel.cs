@@ -5,9 +5,9 @@ using System.Net.Sockets;
 namespace Fabric.Ovs.OpenFlow;
 
 /// <summary>The transport under an <see cref="OpenFlowConnection"/>: version negotiation, framing, matching replies to requests, and keepalive.</summary>
-/// <param name="unsolicited">Receives the messages that belong to no request, on the receive loop.</param>
+/// <param name="onUnsolicited">Receives the messages that belong to no request, on the receive loop.</param>
 internal sealed class OpenFlowChannel(
-    string address, TimeProvider time, OpenFlowConnectionOptions options, Action<MessageType, ReadOnlySpan<byte>> unsolicited) : IAsyncDisposable
+    string address, TimeProvider time, OpenFlowConnectionOptions options, Action<MessageType, ReadOnlySpan<byte>> onUnsolicited) : IAsyncDisposable
 {
     // A message has a 16-bit length, so one always fits.
     private const int ReceiveBufferLength = 256 * 1024;
@@ -22,7 +22,7 @@ internal sealed class OpenFlowChannel(
     // Guards the two fields below.
     private readonly Lock _gate = new();
     private readonly List<PendingRequest> _pending = [];
-    private OpenFlowException? _reason;
+    private OpenFlowException? _closeReason;
 
     private uint _nextXid;
     private Task _receiving = Task.CompletedTask;
@@ -43,21 +43,21 @@ internal sealed class OpenFlowChannel(
         _receiving = Task.Run(ReceiveLoopAsync, CancellationToken.None);
         _keepalive = time.CreateTimer(_ => KeepAlive(), null, options.EchoInterval, options.EchoInterval);
         var hello = new WireWriter(64);
-        MessageWriter.Hello(hello, TakeXids(1));
+        MessageWriter.Hello(hello, ReserveXids(1));
         await SendAsync(hello, cancellationToken).ConfigureAwait(false);
         await WaitAsync(_hello.Task, "negotiate", null, cancellationToken).ConfigureAwait(false);
     }
 
     public async ValueTask DisposeAsync()
     {
-        Break(new OpenFlowException(OpenFlowFailure.Disconnected, address, "closed by this side"));
+        Close(new OpenFlowException(OpenFlowFailure.Disconnected, address, "closed by this side"));
         await _receiving.ConfigureAwait(false);
     }
 
     public Task RequestAsync(
-        string operation, Action<WireWriter, uint> write, SimpleRequest.Read read, CancellationToken cancellationToken)
+        string operation, Action<WireWriter, uint> write, SimpleRequest.ReplyHandler read, CancellationToken cancellationToken)
     {
-        var xid = TakeXids(1);
+        var xid = ReserveXids(1);
         var message = new WireWriter(256);
         write(message, xid);
         var request = new SimpleRequest(xid, 1, operation, null, read);
@@ -78,19 +78,19 @@ internal sealed class OpenFlowChannel(
         foreach (var message in messages) await SendAsync(message, cancellationToken).ConfigureAwait(false);
     }
 
-    public uint TakeXids(int count) => Interlocked.Add(ref _nextXid, (uint)count) - (uint)count + 1;
+    public uint ReserveXids(int count) => Interlocked.Add(ref _nextXid, (uint)count) - (uint)count + 1;
 
     /// <summary>Registers a request before any part of it is sent, so that its answers find it.</summary>
     private void Register(PendingRequest request)
     {
         lock (_gate)
         {
-            if (_reason is not null) throw Lost(_reason);
+            if (_closeReason is not null) throw CopyException(_closeReason);
             _pending.Add(request);
         }
     }
 
-    private void Forget(PendingRequest request)
+    private void Unregister(PendingRequest request)
     {
         lock (_gate) _pending.Remove(request);
     }
@@ -115,8 +115,8 @@ internal sealed class OpenFlowChannel(
         }
         catch (Exception e) when (e is SocketException or ObjectDisposedException)
         {
-            Break(new OpenFlowException(OpenFlowFailure.Disconnected, address, e.Message, e));
-            throw Lost(_reason!);
+            Close(new OpenFlowException(OpenFlowFailure.Disconnected, address, e.Message, e));
+            throw CopyException(_closeReason!);
         }
         finally
         {
@@ -126,11 +126,11 @@ internal sealed class OpenFlowChannel(
 
     /// <summary>Waits for the reply until the deadline. An abandoned request is unregistered.</summary>
     private async Task WaitAsync(
-        Task answer, string operation, PendingRequest? request, CancellationToken cancellationToken)
+        Task reply, string operation, PendingRequest? request, CancellationToken cancellationToken)
     {
         try
         {
-            await answer.WaitAsync(options.RequestTimeout, time, cancellationToken).ConfigureAwait(false);
+            await reply.WaitAsync(options.RequestTimeout, time, cancellationToken).ConfigureAwait(false);
         }
         catch (TimeoutException e)
         {
@@ -139,34 +139,34 @@ internal sealed class OpenFlowChannel(
         }
         finally
         {
-            if (!answer.IsCompleted)
+            if (!reply.IsCompleted)
             {
-                if (request is not null) Forget(request);
-                Observe(answer);
+                if (request is not null) Unregister(request);
+                ObserveException(reply);
             }
         }
     }
 
     /// <summary>Closes the connection. If called repeatedly, the first reason is kept.</summary>
-    private void Break(OpenFlowException reason)
+    private void Close(OpenFlowException reason)
     {
-        PendingRequest[] orphans;
+        PendingRequest[] pending;
         lock (_gate)
         {
-            if (_reason is not null) return;
-            _reason = reason;
-            orphans = [.. _pending];
+            if (_closeReason is not null) return;
+            _closeReason = reason;
+            pending = [.. _pending];
             _pending.Clear();
         }
 
         _keepalive?.Dispose();
         _socket.Dispose();
-        foreach (var request in orphans) request.Fail(Lost(reason));
-        _hello.TrySetException(Lost(reason));
+        foreach (var request in pending) request.Fail(CopyException(reason));
+        _hello.TrySetException(CopyException(reason));
         _disconnected.TrySetResult(reason);
     }
 
-    private static OpenFlowException Lost(OpenFlowException reason) =>
+    private static OpenFlowException CopyException(OpenFlowException reason) =>
         new(reason.Failure, reason.Operation, reason.Message, reason);
 
     private async Task ReceiveLoopAsync()
@@ -182,7 +182,7 @@ internal sealed class OpenFlowChannel(
                     .ConfigureAwait(false);
                 if (count == 0)
                 {
-                    Break(new OpenFlowException(OpenFlowFailure.Disconnected, address, "closed by the switch"));
+                    Close(new OpenFlowException(OpenFlowFailure.Disconnected, address, "closed by the switch"));
                     return;
                 }
 
@@ -195,17 +195,17 @@ internal sealed class OpenFlowChannel(
         }
         catch (Exception e) when (e is SocketException or ObjectDisposedException)
         {
-            Break(new OpenFlowException(OpenFlowFailure.Disconnected, address, e.Message, e));
+            Close(new OpenFlowException(OpenFlowFailure.Disconnected, address, e.Message, e));
         }
         catch (OpenFlowException e)
         {
-            Break(e);
+            Close(e);
         }
         catch (Exception e)
         {
             // Usually WireReader ran past the end of a message with contradictory lengths. Whatever the cause, pending requests must learn that no
             // answer will come.
-            Break(new OpenFlowException(OpenFlowFailure.Protocol, address, "a message could not be read", e));
+            Close(new OpenFlowException(OpenFlowFailure.Protocol, address, "a message could not be read", e));
         }
         finally
         {
@@ -252,8 +252,8 @@ internal sealed class OpenFlowChannel(
                 break;
             default:
                 // Messages that no request caused (packet-in, flow removed, port status) have no owner.
-                if (Owner(xid) is not { } request) unsolicited(type, body);
-                else if (request.OnMessage(type, xid, body)) Forget(request);
+                if (FindRequest(xid) is not { } request) onUnsolicited(type, body);
+                else if (request.OnMessage(type, xid, body)) Unregister(request);
                 break;
         }
     }
@@ -290,10 +290,10 @@ internal sealed class OpenFlowChannel(
             throw new OpenFlowException(OpenFlowFailure.Protocol, address, ErrorNames.Find(type, code));
         }
 
-        if (Owner(xid) is { } request && request.OnError(xid, type, code)) Forget(request);
+        if (FindRequest(xid) is { } request && request.OnError(xid, type, code)) Unregister(request);
     }
 
-    private PendingRequest? Owner(uint xid)
+    private PendingRequest? FindRequest(uint xid)
     {
         lock (_gate)
         {
@@ -318,20 +318,20 @@ internal sealed class OpenFlowChannel(
         {
             _echoSent = time.GetTimestamp();
             var echo = new WireWriter(WireConstants.HeaderLength);
-            MessageWriter.Empty(echo, MessageType.EchoRequest, TakeXids(1));
+            MessageWriter.Empty(echo, MessageType.EchoRequest, ReserveXids(1));
             SendInBackground(echo);
         }
         else if (time.GetElapsedTime(_echoSent) >= options.EchoInterval / 2)
         {
-            Break(new OpenFlowException(OpenFlowFailure.Disconnected, address, $"the switch has sent nothing for {silence}"));
+            Close(new OpenFlowException(OpenFlowFailure.Disconnected, address, $"the switch has sent nothing for {silence}"));
         }
     }
 
     /// <summary>Sends without waiting; a failure ends the connection, and with it all pending requests.</summary>
-    public void SendInBackground(WireWriter message) => Observe(SendAsync(message, CancellationToken.None));
+    public void SendInBackground(WireWriter message) => ObserveException(SendAsync(message, CancellationToken.None));
 
     /// <summary>Observes the exception of a task that is not awaited; the failure has been reported elsewhere.</summary>
-    private static void Observe(Task task) => _ = task.ContinueWith(
+    private static void ObserveException(Task task) => _ = task.ContinueWith(
         static done => done.Exception, CancellationToken.None,
         TaskContinuationOptions.ExecuteSynchronously | TaskContinuationOptions.OnlyOnFaulted, TaskScheduler.Default);
 }

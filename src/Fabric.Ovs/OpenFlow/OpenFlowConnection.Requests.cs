@@ -46,19 +46,19 @@ public sealed partial class OpenFlowConnection
         var count = mods.Count + packets.Count;
         if (count == 0) return;
 
-        var first = _channel.TakeXids(count + 1);
+        var first = _channel.ReserveXids(count + 1);
         var message = new WireWriter(64 + 160 * count);
         for (var i = 0; i < mods.Count; i++) MessageWriter.FlowMod(message, mods[i], first + (uint)i);
         for (var i = 0; i < packets.Count; i++) MessageWriter.PacketOut(message, packets[i], first + (uint)(mods.Count + i));
         MessageWriter.Empty(message, MessageType.BarrierRequest, first + (uint)count);
 
-        var request = new SimpleRequest(first, count + 1, "flow_mod", place => place < mods.Count ? mods[place] : null, BarrierReply);
+        var request = new SimpleRequest(first, count + 1, "flow_mod", index => index < mods.Count ? mods[index] : null, IsBarrierReply);
         await _channel.SendAndWaitAsync([message], request, "flow_mod", cancellationToken).ConfigureAwait(false);
     }
 
     /// <summary>Waits until the switch has finished everything sent before.</summary>
     public Task BarrierAsync(CancellationToken cancellationToken = default) => _channel.RequestAsync(
-        "barrier", static (w, xid) => MessageWriter.Empty(w, MessageType.BarrierRequest, xid), BarrierReply,
+        "barrier", static (w, xid) => MessageWriter.Empty(w, MessageType.BarrierRequest, xid), IsBarrierReply,
         cancellationToken);
 
     /// <summary>Checks that the switch answers.</summary>
@@ -112,14 +112,14 @@ public sealed partial class OpenFlowConnection
             "flush connections", (w, xid) => MessageWriter.CtFlush(w, flush, xid), cancellationToken);
     }
 
-    private static bool BarrierReply(MessageType type, ReadOnlySpan<byte> body) => type == MessageType.BarrierReply;
+    private static bool IsBarrierReply(MessageType type, ReadOnlySpan<byte> body) => type == MessageType.BarrierReply;
 
     private static bool ReadMultipart(
-        MessageType type, MultipartType wanted, ReadOnlySpan<byte> body, Action<ReadOnlySpan<byte>> read)
+        MessageType type, MultipartType expected, ReadOnlySpan<byte> body, Action<ReadOnlySpan<byte>> read)
     {
         if (type != MessageType.MultipartReply) return false;
         var r = new WireReader(body);
-        if ((MultipartType)r.U16() != wanted) throw OpenFlowException.Malformed("a multipart reply of another type");
+        if ((MultipartType)r.U16() != expected) throw OpenFlowException.Malformed("a multipart reply of another type");
         var more = (r.U16() & 1) != 0;
         r.Skip(4);
         read(body[8..]);
@@ -129,11 +129,11 @@ public sealed partial class OpenFlowConnection
     private Task WithBarrierAsync(
         string operation, Action<WireWriter, uint> write, CancellationToken cancellationToken)
     {
-        var xid = _channel.TakeXids(2);
+        var xid = _channel.ReserveXids(2);
         var message = new WireWriter(256);
         write(message, xid);
         MessageWriter.Empty(message, MessageType.BarrierRequest, xid + 1);
-        var request = new SimpleRequest(xid, 2, operation, null, BarrierReply);
+        var request = new SimpleRequest(xid, 2, operation, null, IsBarrierReply);
         return _channel.SendAndWaitAsync([message], request, operation, cancellationToken);
     }
 

@@ -50,7 +50,7 @@ public sealed class OpenFlowException : Exception
         || ErrorName is "OFPFMFC_TABLE_FULL" or "OFPBFC_TIMEOUT" or "OFPBFC_OUT_OF_BUNDLES"
             or "OFPBFC_BUNDLE_IN_PROGRESS" or "OFPBRC_MULTIPART_REQUEST_TIMEOUT" or "OFPBRC_MULTIPART_REPLY_TIMEOUT";
 
-    internal static OpenFlowException Malformed(string what) => new(OpenFlowFailure.Protocol, "read", what);
+    internal static OpenFlowException Malformed(string details) => new(OpenFlowFailure.Protocol, "read", details);
 }
 
 /// <summary>The kinds of <see cref="OpenFlowException"/>.</summary>

@@ -6,16 +6,16 @@ namespace Fabric.Ovs.OpenFlow;
 /// <param name="firstXid">Xid of the first message.</param>
 /// <param name="count">Number of messages.</param>
 /// <param name="operation">The operation's name, for errors.</param>
-/// <param name="change">Returns the change that the message at a position has, or null.</param>
+/// <param name="changeAt">Returns the change that the message at a position has, or null.</param>
 /// <param name="read">Reads a reply; returns whether it was the last part.</param>
 internal sealed class SimpleRequest(
-    uint firstXid, int count, string operation, Func<int, BridgeChange?>? change, SimpleRequest.Read? read)
+    uint firstXid, int count, string operation, Func<int, BridgeChange?>? changeAt, SimpleRequest.ReplyHandler? read)
     : PendingRequest(firstXid, count)
 {
     private readonly TaskCompletionSource _done = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private OpenFlowException? _error;
 
-    internal delegate bool Read(MessageType type, ReadOnlySpan<byte> body);
+    internal delegate bool ReplyHandler(MessageType type, ReadOnlySpan<byte> body);
 
     internal Task Done => _done.Task;
 
@@ -30,7 +30,7 @@ internal sealed class SimpleRequest(
     internal override bool OnError(uint xid, ushort type, ushort code)
     {
         var index = (int)unchecked(xid - FirstXid);
-        var mod = change?.Invoke(index);
+        var mod = changeAt?.Invoke(index);
         _error ??= new OpenFlowException(type, code, mod is null ? operation : $"{operation}: {mod}", mod);
         if (index != Count - 1) return false;
 

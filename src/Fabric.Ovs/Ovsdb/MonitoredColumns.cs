@@ -13,7 +13,7 @@ internal sealed class MonitoredColumns
     internal MonitoredColumns(OvsdbSchema schema, ImmutableArray<OvsdbMonitorTable> tables)
     {
         _schema = schema;
-        _tables = [.. tables.Select(Known)];
+        _tables = [.. tables.Select(RestrictToSchema)];
         foreach (var (table, columns) in _tables)
         {
             _defaults[table] = new OvsdbRow(columns!.Value
@@ -53,10 +53,10 @@ internal sealed class MonitoredColumns
         writer.WriteEndObject();
     }
 
-    private OvsdbMonitorTable Known(OvsdbMonitorTable table)
+    private OvsdbMonitorTable RestrictToSchema(OvsdbMonitorTable table)
     {
-        if (!_schema.Tables.TryGetValue(table.Table, out var known))
+        if (!_schema.Tables.TryGetValue(table.Table, out var schemaColumns))
             return table with { Columns = table.Columns ?? [] };
-        return table with { Columns = [.. table.Columns?.Where(known.ContainsKey) ?? known.Keys] };
+        return table with { Columns = [.. table.Columns?.Where(schemaColumns.ContainsKey) ?? schemaColumns.Keys] };
     }
 }

@@ -66,27 +66,27 @@ public readonly struct OvsdbAtom : IEquatable<OvsdbAtom>, IComparable<OvsdbAtom>
     }
 
     /// <summary>The integer; throws <see cref="InvalidOperationException"/> for another kind.</summary>
-    public long AsInteger() => Kind is OvsdbAtomKind.Integer ? _bits : throw Not(OvsdbAtomKind.Integer);
+    public long AsInteger() => Kind is OvsdbAtomKind.Integer ? _bits : throw WrongKind(OvsdbAtomKind.Integer);
 
     /// <summary>The real, or the integer as a real; throws <see cref="InvalidOperationException"/> otherwise.</summary>
     public double AsReal() => Kind switch
     {
         OvsdbAtomKind.Real => BitConverter.Int64BitsToDouble(_bits),
         OvsdbAtomKind.Integer => _bits,
-        _ => throw Not(OvsdbAtomKind.Real),
+        _ => throw WrongKind(OvsdbAtomKind.Real),
     };
 
     /// <summary>The boolean; throws <see cref="InvalidOperationException"/> for another kind.</summary>
-    public bool AsBoolean() => Kind is OvsdbAtomKind.Boolean ? _bits != 0 : throw Not(OvsdbAtomKind.Boolean);
+    public bool AsBoolean() => Kind is OvsdbAtomKind.Boolean ? _bits != 0 : throw WrongKind(OvsdbAtomKind.Boolean);
 
     /// <summary>The text; throws <see cref="InvalidOperationException"/> for another kind.</summary>
-    public string AsString() => Kind is OvsdbAtomKind.String ? _text! : throw Not(OvsdbAtomKind.String);
+    public string AsString() => Kind is OvsdbAtomKind.String ? _text! : throw WrongKind(OvsdbAtomKind.String);
 
     /// <summary>The uuid; throws <see cref="InvalidOperationException"/> for another kind.</summary>
-    public Guid AsUuid() => Kind is OvsdbAtomKind.Uuid ? _uuid : throw Not(OvsdbAtomKind.Uuid);
+    public Guid AsUuid() => Kind is OvsdbAtomKind.Uuid ? _uuid : throw WrongKind(OvsdbAtomKind.Uuid);
 
     /// <summary>The name of a named uuid; throws <see cref="InvalidOperationException"/> for another kind.</summary>
-    public string AsName() => Kind is OvsdbAtomKind.NamedUuid ? _text! : throw Not(OvsdbAtomKind.NamedUuid);
+    public string AsName() => Kind is OvsdbAtomKind.NamedUuid ? _text! : throw WrongKind(OvsdbAtomKind.NamedUuid);
 
     /// <summary>By kind, then by value; text in ordinal order.</summary>
     public int CompareTo(OvsdbAtom other) => Kind != other.Kind
@@ -136,7 +136,7 @@ public readonly struct OvsdbAtom : IEquatable<OvsdbAtom>, IComparable<OvsdbAtom>
         && !char.IsAsciiDigit(text[0])
         && text.All(character => char.IsAsciiLetterOrDigit(character) || character == '_');
 
-    private InvalidOperationException Not(OvsdbAtomKind wanted) => new($"'{this}' is {Kind}, not {wanted}.");
+    private InvalidOperationException WrongKind(OvsdbAtomKind expected) => new($"'{this}' is {Kind}, not {expected}.");
 }
 
 /// <summary>The atomic types of RFC 7047 section 3.2, and the named uuid of section 5.1.</summary>

@@ -26,12 +26,12 @@ public sealed record OvsdbColumnType(OvsdbAtomKind Key, OvsdbAtomKind? Value, in
                 return value.Count == 0 ? OvsdbValue.EmptyMap : value;
             return Key is OvsdbAtomKind.Real || kind is OvsdbAtomKind.Real
                 ? OvsdbValue.Map(value.Keys.Zip(
-                    value.Values, (left, right) => KeyValuePair.Create(To(Key, left), To(kind, right))))
+                    value.Values, (left, right) => KeyValuePair.Create(Coerce(Key, left), Coerce(kind, right))))
                 : value;
         }
 
         return Key is OvsdbAtomKind.Real && !value.IsMap
-            ? OvsdbValue.Set(value.Keys.Select(atom => To(Key, atom)))
+            ? OvsdbValue.Set(value.Keys.Select(atom => Coerce(Key, atom)))
             : value;
     }
 
@@ -39,11 +39,11 @@ public sealed record OvsdbColumnType(OvsdbAtomKind Key, OvsdbAtomKind? Value, in
     {
         if (json.ValueKind is JsonValueKind.String)
             return new(ReadBase(json), null, 1, 1);
-        OvsdbAtomKind? value = json.TryGetProperty("value", out var second) ? ReadBase(second) : null;
-        var min = json.TryGetProperty("min", out var least) ? least.GetInt32() : 1;
-        var max = !json.TryGetProperty("max", out var most) ? 1
-            : most.ValueKind is JsonValueKind.String ? int.MaxValue
-            : most.GetInt32();
+        OvsdbAtomKind? value = json.TryGetProperty("value", out var valueJson) ? ReadBase(valueJson) : null;
+        var min = json.TryGetProperty("min", out var minJson) ? minJson.GetInt32() : 1;
+        var max = !json.TryGetProperty("max", out var maxJson) ? 1
+            : maxJson.ValueKind is JsonValueKind.String ? int.MaxValue
+            : maxJson.GetInt32();
         return new(ReadBase(json.GetProperty("key")), value, min, max);
     }
 
@@ -61,7 +61,7 @@ public sealed record OvsdbColumnType(OvsdbAtomKind Key, OvsdbAtomKind? Value, in
         };
     }
 
-    private static OvsdbAtom To(OvsdbAtomKind kind, OvsdbAtom atom) =>
+    private static OvsdbAtom Coerce(OvsdbAtomKind kind, OvsdbAtom atom) =>
         kind is OvsdbAtomKind.Real && atom.Kind is OvsdbAtomKind.Integer ? OvsdbAtom.Real(atom.AsReal()) : atom;
 
     private static OvsdbAtom DefaultOf(OvsdbAtomKind kind) => kind switch

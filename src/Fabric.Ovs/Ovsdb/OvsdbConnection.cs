@@ -21,7 +21,7 @@ internal sealed class OvsdbConnection(OvsdbEndpoint endpoint, string database, T
     private volatile TaskCompletionSource<Reply<OvsdbSchema>> _ready = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     // Only the loop touches the following fields.
-    private readonly Dictionary<long, Pending> _pending = [];
+    private readonly Dictionary<long, PendingCall> _pending = [];
     private OvsdbSession? _session;
     private Task _pumps = Task.CompletedTask;
     private TimeSpan _backoff = options.InitialBackoff;
@@ -29,7 +29,7 @@ internal sealed class OvsdbConnection(OvsdbEndpoint endpoint, string database, T
     private bool _hasReceived;
     private bool _probing;
 
-    private OvsdbMonitors Monitors => field ??= new(database, Ask, () => _backoff = options.InitialBackoff);
+    private OvsdbMonitors Monitors => field ??= new(database, SendRequest, () => _backoff = options.InitialBackoff);
 
     public OvsdbSchema Schema => _schema!;
 
@@ -91,8 +91,8 @@ internal sealed class OvsdbConnection(OvsdbEndpoint endpoint, string database, T
         {
             _inbox.Writer.TryComplete();
             Close();
-            while (_inbox.Reader.TryRead(out var late))
-                Refuse(late);
+            while (_inbox.Reader.TryRead(out var unhandled))
+                Reject(unhandled);
             await _pumps.ConfigureAwait(false);
             await _reconnecting.ConfigureAwait(false);
         }
@@ -103,7 +103,7 @@ internal sealed class OvsdbConnection(OvsdbEndpoint endpoint, string database, T
         switch (input)
         {
             case OvsdbInput.Request or OvsdbInput.StartMonitor when !_connected:
-                Refuse(input);
+                Reject(input);
                 break;
             case OvsdbInput.Request request:
                 Send(request.Id, request.Method, request.Message, reply => request.Done.TrySetResult(reply));
@@ -138,7 +138,7 @@ internal sealed class OvsdbConnection(OvsdbEndpoint endpoint, string database, T
         _session = session;
         (_hasReceived, _probing) = (true, false);
         _pumps = PumpAsync(session);
-        Ask("get_schema", writer => writer.WriteStringValue(database), reply =>
+        SendRequest("get_schema", writer => writer.WriteStringValue(database), reply =>
         {
             if (reply.Failure is { } failure)
             {
@@ -173,9 +173,9 @@ internal sealed class OvsdbConnection(OvsdbEndpoint endpoint, string database, T
         if (_ready.Task.IsCompleted)
             _ready = new(TaskCreationOptions.RunContinuationsAsynchronously);
         FailPending(OvsdbErrorCode.ConnectionLost, cause.Message);
-        Monitors.Lose(cause.Message);
+        Monitors.OnConnectionLost(cause.Message);
         _reconnecting = ReconnectAsync(_backoff);
-        _backoff = Doubled(_backoff);
+        _backoff = NextBackoff(_backoff);
     }
 
     /// <summary>Tries until it succeeds or the client is disposed; it shares no state with the loop.</summary>
@@ -195,7 +195,7 @@ internal sealed class OvsdbConnection(OvsdbEndpoint endpoint, string database, T
                 }
                 catch (OvsdbException exception) when (exception.Code is OvsdbErrorCode.NotConnected)
                 {
-                    backoff = Doubled(backoff);
+                    backoff = NextBackoff(backoff);
                 }
             }
         }
@@ -205,24 +205,24 @@ internal sealed class OvsdbConnection(OvsdbEndpoint endpoint, string database, T
         }
     }
 
-    private TimeSpan Doubled(TimeSpan backoff) => backoff * 2 < options.MaxBackoff ? backoff * 2 : options.MaxBackoff;
+    private TimeSpan NextBackoff(TimeSpan backoff) => backoff * 2 < options.MaxBackoff ? backoff * 2 : options.MaxBackoff;
 
-    private void Ask(string method, Action<Utf8JsonWriter> write, Action<Reply<JsonElement>> done)
+    private void SendRequest(string method, Action<Utf8JsonWriter> write, Action<Reply<JsonElement>> onReply)
     {
         var id = NextId();
-        Send(id, method, OvsdbRpc.Encode(method, id, write), done);
+        Send(id, method, OvsdbRpc.Encode(method, id, write), onReply);
     }
 
-    private void Send(long id, string method, ReadOnlyMemory<byte> message, Action<Reply<JsonElement>> done)
+    private void Send(long id, string method, ReadOnlyMemory<byte> message, Action<Reply<JsonElement>> onReply)
     {
         if (_pending.Count >= MaxPending)
         {
-            done(new(default, new OvsdbException(
+            onReply(new(default, new OvsdbException(
                 OvsdbErrorCode.ResourcesExhausted, method, "too many requests are pending")));
             return;
         }
 
-        _pending.Add(id, new Pending(method, done));
+        _pending.Add(id, new PendingCall(method, onReply));
         _session!.Send(message);
     }
 
@@ -297,7 +297,7 @@ internal sealed class OvsdbConnection(OvsdbEndpoint endpoint, string database, T
         }
 
         _probing = true;
-        Ask("echo", _ => { }, _ => { });
+        SendRequest("echo", _ => { }, _ => { });
     }
 
     private void FailPending(OvsdbErrorCode code, string reason)
@@ -321,9 +321,9 @@ internal sealed class OvsdbConnection(OvsdbEndpoint endpoint, string database, T
         Monitors.Close(disposed);
     }
 
-    private static void Refuse(OvsdbInput late)
+    private static void Reject(OvsdbInput unhandled)
     {
-        switch (late)
+        switch (unhandled)
         {
             case OvsdbInput.Request request:
                 request.Done.TrySetResult(new(default, NotConnected(request.Method)));
@@ -340,5 +340,5 @@ internal sealed class OvsdbConnection(OvsdbEndpoint endpoint, string database, T
     private static OvsdbException NotConnected(string method) =>
         new(OvsdbErrorCode.NotConnected, method, "there is no connection to the server");
 
-    private sealed record Pending(string Method, Action<Reply<JsonElement>> Done);
+    private sealed record PendingCall(string Method, Action<Reply<JsonElement>> Done);
 }

@@ -187,10 +187,10 @@ internal static class OvsdbJson
         return new OvsdbResult(uuid, count, rows);
     }
 
-    internal static FormatException Malformed(JsonElement json, string what)
+    internal static FormatException Malformed(JsonElement json, string expected)
     {
         var text = json.ValueKind is JsonValueKind.Undefined ? "nothing" : json.GetRawText();
-        return new($"Not an OVSDB {what}: {(text.Length > 200 ? text[..200] + "…" : text)}");
+        return new($"Not an OVSDB {expected}: {(text.Length > 200 ? text[..200] + "…" : text)}");
     }
 
     private static void WriteAtom(Utf8JsonWriter writer, OvsdbAtom atom)

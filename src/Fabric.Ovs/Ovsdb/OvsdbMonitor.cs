@@ -17,7 +17,7 @@ public sealed class OvsdbMonitor : IAsyncDisposable
     private readonly Lock _gate = new();
     private readonly List<OvsdbSubscription> _subscriptions = [];
     private volatile Version _version = new(OvsdbSnapshot.Empty);
-    private volatile bool _current;
+    private volatile bool _isCurrent;
     private Exception? _failure;
 
     // Owned by the client's loop.
@@ -38,7 +38,7 @@ public sealed class OvsdbMonitor : IAsyncDisposable
     public OvsdbSnapshot Snapshot => _version.Snapshot;
 
     /// <summary>False from the loss of the connection until the rows are current again.</summary>
-    public bool IsCurrent => _current;
+    public bool IsCurrent => _isCurrent;
 
     /// <summary>
     /// The last known commit (update3 of ovsdb-server(7)); the zero uuid when the server does not number its commits, which a standalone database
@@ -106,7 +106,7 @@ public sealed class OvsdbMonitor : IAsyncDisposable
             _subscriptions.Remove(subscription);
     }
 
-    internal void Begin(OvsdbSchema schema) => _columns = new MonitoredColumns(schema, Tables);
+    internal void SetSchema(OvsdbSchema schema) => _columns = new MonitoredColumns(schema, Tables);
 
     internal void WriteParameters(Utf8JsonWriter writer, MonitorMethod method, string database)
     {
@@ -120,45 +120,45 @@ public sealed class OvsdbMonitor : IAsyncDisposable
     /// <summary>Applies the reply to the monitor request, which is sent once on each connection.</summary>
     internal void Synchronise(MonitorMethod method, JsonElement reply)
     {
-        var since = method is MonitorMethod.MonitorCondSince;
-        var found = since && reply[0].GetBoolean();
-        var transaction = since ? ReadTransaction(reply[1]) : Guid.Empty;
-        var updates = since ? reply[2] : reply;
+        var isCondSince = method is MonitorMethod.MonitorCondSince;
+        var isIncremental = isCondSince && reply[0].GetBoolean();
+        var transaction = isCondSince ? ReadTransaction(reply[1]) : Guid.Empty;
+        var updates = isCondSince ? reply[2] : reply;
 
         var before = Snapshot;
-        var start = found ? before : OvsdbSnapshot.Empty;
+        var start = isIncremental ? before : OvsdbSnapshot.Empty;
         var after = method is MonitorMethod.Monitor
-            ? TableCache.Apply1(start, _columns!, updates)
-            : TableCache.Apply2(start, _columns!, updates);
-        _current = true;
+            ? TableCache.ApplyUpdates(start, _columns!, updates)
+            : TableCache.ApplyUpdates2(start, _columns!, updates);
+        _isCurrent = true;
         var first = !_synchronisedOnce;
         _synchronisedOnce = true;
         Publish(new Version(after, transaction), first
             ? null
-            : new OvsdbMonitorEvent.Resynchronised(!found, TableCache.Differences(before, after), after));
+            : new OvsdbMonitorEvent.Resynchronised(!isIncremental, TableCache.Differences(before, after), after));
         Started.TrySetResult(new(this, null));
     }
 
     /// <summary>Applies a notification: update (RFC 7047), update2 or update3 (ovsdb-server(7)).</summary>
     internal void Update(string method, JsonElement parameters)
     {
-        var numbered = method is "update3";
-        var updates = parameters[numbered ? 2 : 1];
+        var hasTransactionId = method is "update3";
+        var updates = parameters[hasTransactionId ? 2 : 1];
         var before = Snapshot;
         var after = method is "update"
-            ? TableCache.Apply1(before, _columns!, updates)
-            : TableCache.Apply2(before, _columns!, updates);
-        var transaction = numbered ? ReadTransaction(parameters[1]) : Guid.Empty;
+            ? TableCache.ApplyUpdates(before, _columns!, updates)
+            : TableCache.ApplyUpdates2(before, _columns!, updates);
+        var transaction = hasTransactionId ? ReadTransaction(parameters[1]) : Guid.Empty;
         Publish(
             new Version(after, transaction),
             new OvsdbMonitorEvent.Changed(TableCache.Differences(before, after, updates), after));
     }
 
-    internal void Lose(string reason)
+    internal void OnConnectionLost(string reason)
     {
-        if (!_current)
+        if (!_isCurrent)
             return;
-        _current = false;
+        _isCurrent = false;
         Publish(new Version(Snapshot, LastTransactionId), new OvsdbMonitorEvent.ConnectionLost(reason));
     }
 
@@ -174,11 +174,11 @@ public sealed class OvsdbMonitor : IAsyncDisposable
             _subscriptions.Clear();
         }
 
-        _current = false;
+        _isCurrent = false;
         Publish(new Version(Snapshot, LastTransactionId), null);
     }
 
-    private void Publish(Version next, OvsdbMonitorEvent? happened)
+    private void Publish(Version next, OvsdbMonitorEvent? monitorEvent)
     {
         Version previous;
         lock (_gate)
@@ -186,8 +186,8 @@ public sealed class OvsdbMonitor : IAsyncDisposable
             previous = _version;
             // Set the version before the events: a subscriber that is told to read the snapshot must find this one.
             _version = next;
-            foreach (var subscription in happened is null ? [] : _subscriptions)
-                subscription.Publish(happened!);
+            foreach (var subscription in monitorEvent is null ? [] : _subscriptions)
+                subscription.Publish(monitorEvent!);
         }
 
         previous.Superseded.TrySetResult();

@@ -3,8 +3,8 @@ using System.Text.Json;
 namespace Fabric.Ovs.Ovsdb;
 
 /// <summary>Restores a client's monitors after each reconnect. Only the connection's loop uses it.</summary>
-/// <param name="ask">Sends a request on the current connection.</param>
-internal sealed class OvsdbMonitors(string database, Action<string, Action<Utf8JsonWriter>, Action<Reply<JsonElement>>> ask, Action resetBackoff)
+/// <param name="sendRequest">Sends a request on the current connection.</param>
+internal sealed class OvsdbMonitors(string database, Action<string, Action<Utf8JsonWriter>, Action<Reply<JsonElement>>> sendRequest, Action resetBackoff)
 {
     private readonly List<OvsdbMonitor> _monitors = [];
     private MonitorMethod _method;
@@ -18,7 +18,7 @@ internal sealed class OvsdbMonitors(string database, Action<string, Action<Utf8J
     public void Stop(OvsdbMonitor monitor, bool isConnected)
     {
         if (_monitors.Remove(monitor) && isConnected)
-            ask("monitor_cancel", writer => writer.WriteStringValue(monitor.Id), _ => { });
+            sendRequest("monitor_cancel", writer => writer.WriteStringValue(monitor.Id), _ => { });
     }
 
     /// <summary>Requests all monitors on a new connection.</summary>
@@ -37,7 +37,7 @@ internal sealed class OvsdbMonitors(string database, Action<string, Action<Utf8J
         _monitors.Find(monitor => monitor.Id == id)?.Update(method, parameters);
     }
 
-    public void Lose(string reason) => _monitors.ForEach(monitor => monitor.Lose(reason));
+    public void OnConnectionLost(string reason) => _monitors.ForEach(monitor => monitor.OnConnectionLost(reason));
 
     public void Close(OvsdbException disposed)
     {
@@ -59,8 +59,8 @@ internal sealed class OvsdbMonitors(string database, Action<string, Action<Utf8J
             MonitorMethod.MonitorCond => "monitor_cond",
             _ => "monitor",
         };
-        monitor.Begin(schema);
-        ask(name, writer => monitor.WriteParameters(writer, method, database), reply =>
+        monitor.SetSchema(schema);
+        sendRequest(name, writer => monitor.WriteParameters(writer, method, database), reply =>
         {
             if (reply.Failure is not { } failure)
             {

@@ -46,8 +46,8 @@ internal static class OvsdbRpc
             return OvsdbException.FromServer(error.GetString()!, "", operation, index);
         if (error.ValueKind is not JsonValueKind.Object)
             return OvsdbException.FromServer(error.GetRawText(), "", operation, index);
-        var name = error.TryGetProperty("error", out var first) ? first.ToString() : error.GetRawText();
-        var details = error.TryGetProperty("details", out var second) ? second.ToString() : "";
+        var name = error.TryGetProperty("error", out var nameJson) ? nameJson.ToString() : error.GetRawText();
+        var details = error.TryGetProperty("details", out var detailsJson) ? detailsJson.ToString() : "";
         return OvsdbException.FromServer(name, details, operation, index);
     }
 

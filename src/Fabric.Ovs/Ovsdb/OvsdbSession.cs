@@ -26,10 +26,10 @@ internal sealed class OvsdbSession : IDisposable
     internal static async Task<OvsdbSession> OpenAsync(OvsdbEndpoint endpoint, TimeSpan timeout, TimeProvider time, CancellationToken cancellation)
     {
         using var deadline = new CancellationTokenSource(timeout, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(deadline.Token, cancellation);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(deadline.Token, cancellation);
         try
         {
-            return new(await endpoint.ConnectAsync(either.Token).ConfigureAwait(false));
+            return new(await endpoint.ConnectAsync(linked.Token).ConfigureAwait(false));
         }
         catch (Exception exception) when (
             exception is SocketException
@@ -84,7 +84,7 @@ internal sealed class OvsdbSession : IDisposable
                 pipe.AdvanceTo(buffer.Start, buffer.End);
             }
         }
-        catch (Exception exception) when (IsEnd(exception))
+        catch (Exception exception) when (EndsSession(exception))
         {
             return exception;
         }
@@ -102,13 +102,13 @@ internal sealed class OvsdbSession : IDisposable
                 await stream.WriteAsync(message, _closing.Token).ConfigureAwait(false);
             return new EndOfStreamException("The client closed the connection.");
         }
-        catch (Exception exception) when (IsEnd(exception))
+        catch (Exception exception) when (EndsSession(exception))
         {
             return exception;
         }
     }
 
-    private static bool IsEnd(Exception exception) =>
+    private static bool EndsSession(Exception exception) =>
         exception is IOException or SocketException or OperationCanceledException or FormatException
             or ChannelClosedException;
 }

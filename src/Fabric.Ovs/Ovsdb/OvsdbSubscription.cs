@@ -41,13 +41,13 @@ public sealed class OvsdbSubscription : IDisposable
     /// <see cref="OvsdbMonitorEvent.Lagged"/> takes the queue's last free slot. Further events are dropped until it has been read, because the
     /// subscriber then reads the newer snapshot. That snapshot may already include the next event.
     /// </remarks>
-    internal void Publish(OvsdbMonitorEvent happened)
+    internal void Publish(OvsdbMonitorEvent monitorEvent)
     {
-        var waiting = _events.Reader.Count;
-        if (_lagging && waiting > 0)
+        var queued = _events.Reader.Count;
+        if (_lagging && queued > 0)
             return;
-        _lagging = waiting == _capacity - 1;
-        _events.Writer.TryWrite(_lagging ? new OvsdbMonitorEvent.Lagged() : happened);
+        _lagging = queued == _capacity - 1;
+        _events.Writer.TryWrite(_lagging ? new OvsdbMonitorEvent.Lagged() : monitorEvent);
     }
 
     internal void Complete(Exception failure) =>

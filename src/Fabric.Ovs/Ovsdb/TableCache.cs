@@ -12,7 +12,7 @@ internal static class TableCache
     /// <c>table-updates2</c> of ovsdb-server(7), section 4.1.14. Columns omitted from a new row have their default. The
     /// difference of a column that holds at most one element is its new value; that of a set or map holds what to toggle.
     /// </summary>
-    internal static OvsdbSnapshot Apply2(OvsdbSnapshot before, MonitoredColumns columns, JsonElement updates) =>
+    internal static OvsdbSnapshot ApplyUpdates2(OvsdbSnapshot before, MonitoredColumns columns, JsonElement updates) =>
         Apply(before, updates, (table, old, update) =>
         {
             if (update.TryGetProperty("initial", out var row) || update.TryGetProperty("insert", out row))
@@ -23,7 +23,7 @@ internal static class TableCache
         });
 
     /// <summary><c>table-updates</c> of RFC 7047, section 4.1.6: "new" holds all watched columns.</summary>
-    internal static OvsdbSnapshot Apply1(OvsdbSnapshot before, MonitoredColumns columns, JsonElement updates) =>
+    internal static OvsdbSnapshot ApplyUpdates(OvsdbSnapshot before, MonitoredColumns columns, JsonElement updates) =>
         Apply(before, updates, (table, _, update) => update.TryGetProperty("new", out var row)
             ? columns.DefaultsOf(table).With(columns.Normalize(table, OvsdbJson.ReadRow(row)))
             : null);
@@ -34,17 +34,17 @@ internal static class TableCache
         var changes = ImmutableArray.CreateBuilder<OvsdbRowChange>();
         foreach (var table in before.Tables.Keys.Union(after.Tables.Keys).Order(StringComparer.Ordinal))
         {
-            var (old, now) = (before[table], after[table]);
-            if (ReferenceEquals(old, now))
+            var (old, current) = (before[table], after[table]);
+            if (ReferenceEquals(old, current))
                 continue;
             foreach (var (uuid, row) in old)
             {
-                var next = now.GetValueOrDefault(uuid);
+                var next = current.GetValueOrDefault(uuid);
                 if (!ReferenceEquals(row, next) && !row.Equals(next))
                     changes.Add(new(table, uuid, row, next));
             }
 
-            foreach (var (uuid, row) in now)
+            foreach (var (uuid, row) in current)
             {
                 if (!old.ContainsKey(uuid))
                     changes.Add(new(table, uuid, null, row));
@@ -67,9 +67,9 @@ internal static class TableCache
             {
                 var uuid = ReadUuid(row.Name);
                 var old = before[table.Name].GetValueOrDefault(uuid);
-                var now = after[table.Name].GetValueOrDefault(uuid);
-                if (!Equals(old, now))
-                    changes.Add(new(table.Name, uuid, old, now));
+                var current = after[table.Name].GetValueOrDefault(uuid);
+                if (!Equals(old, current))
+                    changes.Add(new(table.Name, uuid, old, current));
             }
         }
 

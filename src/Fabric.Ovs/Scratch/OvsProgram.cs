@@ -22,7 +22,7 @@ internal static class OvsProgram
     /// <summary>Runs a program to its end. A daemon with <c>--detach</c> returns when it serves its sockets.</summary>
     internal static async Task RunAsync(string folder, string program, string[] arguments, CancellationToken cancellation)
     {
-        var start = new ProcessStartInfo(Find(Folders.Select(place => Path.Combine(place, program))), arguments)
+        var start = new ProcessStartInfo(Find(Folders.Select(directory => Path.Combine(directory, program))), arguments)
         {
             RedirectStandardError = true,
         };

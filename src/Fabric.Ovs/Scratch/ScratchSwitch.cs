@@ -112,22 +112,22 @@ public sealed class ScratchSwitch : IAsyncDisposable
         foreach (var port in dummies)
         {
             var number = await database.WaitForOfportAsync(port.Name, cancellation).ConfigureAwait(false);
-            if (port.OfPortRequest is { } wanted && wanted != number)
-                throw new ScratchSwitchException($"port {port.Name} of {name} got number {number}, because {wanted} is taken");
+            if (port.OfPortRequest is { } requested && requested != number)
+                throw new ScratchSwitchException($"port {port.Name} of {name} got number {number}, because {requested} is taken");
         }
 
         var connection = await OpenFlowConnection.ConnectAsync($"unix:{Folder}/{name}.mgmt", _time, cancellationToken: cancellation)
             .ConfigureAwait(false);
-        Flow[] all = [.. flows];
-        GroupDescription[] given = [.. groups];
-        var missing = all.SelectMany(flow => flow.Actions).OfType<GroupAction>().Select(action => action.Id).Distinct().Except(given.Select(group => group.Id));
+        Flow[] allFlows = [.. flows];
+        GroupDescription[] defined = [.. groups];
+        var missing = allFlows.SelectMany(flow => flow.Actions).OfType<GroupAction>().Select(action => action.Id).Distinct().Except(defined.Select(group => group.Id));
         BridgeChange[] changes =
         [
-            .. missing.Select(id => GroupMod.Set(new GroupDescription(id, GroupType.Select, []))), .. given.Select(GroupMod.Set), .. all.Select(FlowMod.Add),
+            .. missing.Select(id => GroupMod.Set(new GroupDescription(id, GroupType.Select, []))), .. defined.Select(GroupMod.Set), .. allFlows.Select(FlowMod.Add),
         ];
         await using (connection.ConfigureAwait(false))
             await connection.ApplyBundleAsync(changes, cancellation).ConfigureAwait(false);
-        _flows[name] = FlowTables.Of(all);
+        _flows[name] = FlowTables.Of(allFlows);
     }
 
     /// <summary>Traces a packet through a bridge; see <see cref="OfprotoTrace.RunAsync"/>.</summary>

@@ -4,7 +4,7 @@ using Fabric.Ovs.OpenFlow;
 namespace Fabric.Ovs.Tracing;
 
 /// <summary>Simulates <c>ct(…)</c> with the states that the trace's caller has supplied.</summary>
-internal sealed class ConnectionTracker(ImmutableArray<ConnectionState> answers)
+internal sealed class ConnectionTracker(ImmutableArray<ConnectionState> states)
 {
     private static readonly OxmField[] ConntrackFields =
     [
@@ -15,7 +15,7 @@ internal sealed class ConnectionTracker(ImmutableArray<ConnectionState> answers)
     private int _nextIndex;
 
     /// <summary>The packet without connection state, as the actions after <c>ct(…)</c> get it.</summary>
-    internal static Packet Forget(Packet packet) => ConntrackFields.Aggregate(packet, (packet, field) => packet.With(field, 0));
+    internal static Packet ClearState(Packet packet) => ConntrackFields.Aggregate(packet, (packet, field) => packet.With(field, 0));
 
     /// <summary>
     /// The packet as it enters the table of <c>ct(table=…)</c>; null if a translation or a write can't be simulated. Without a table, the result only
@@ -24,13 +24,13 @@ internal sealed class ConnectionTracker(ImmutableArray<ConnectionState> answers)
     internal Packet? Track(CtAction ct, Packet packet)
     {
         if (ct.Table is null) return ct.Actions is [NatAction { Flags: not NatFlags.None }, ..] ? null : packet;
-        var state = _nextIndex < answers.Length ? answers[_nextIndex] : ConnectionState.New;
+        var state = _nextIndex < states.Length ? states[_nextIndex] : ConnectionState.New;
         _nextIndex++;
         var zone = ct.ZoneField is { } field ? packet[field] : ct.Zone;
-        var tracked = Forget(packet)
+        var tracked = ClearState(packet)
             .With(OxmField.CtState, (uint)(state.State | CtStates.Trk)).With(OxmField.CtZone, zone)
             .With(OxmField.CtMark, state.Mark).With(OxmField.CtLabel, state.Label);
-        tracked = WithTuple(tracked, state);
+        tracked = WithOriginalTuple(tracked, state);
         foreach (var action in ct.Actions)
         {
             var next = action is NatAction nat ? AddressTranslation.Apply(nat, state.State, tracked) : FieldWriter.Apply(action, tracked);
@@ -42,7 +42,7 @@ internal sealed class ConnectionTracker(ImmutableArray<ConnectionState> answers)
     }
 
     /// <summary>Sets the packet's original-tuple fields, assuming no NAT. An invalid packet has no connection, so it gets none.</summary>
-    internal static Packet WithTuple(Packet packet, ConnectionState state)
+    internal static Packet WithOriginalTuple(Packet packet, ConnectionState state)
     {
         var ipv6 = packet[OxmField.EthType] == 0x86dd;
         if ((state.State & CtStates.Inv) != 0 || (!ipv6 && packet[OxmField.EthType] != 0x0800)) return packet;
@@ -72,12 +72,12 @@ internal sealed class ConnectionTracker(ImmutableArray<ConnectionState> answers)
     }
 
     /// <summary>Maps an ICMP reply type to its request type: echo, timestamp, information, ICMPv6 echo.</summary>
-    private static uint RequestTypeOf(uint answer) => answer switch
+    private static uint RequestTypeOf(uint replyType) => replyType switch
     {
         0 => 8,
         14 => 13,
         16 => 15,
         129 => 128,
-        _ => answer,
+        _ => replyType,
     };
 }

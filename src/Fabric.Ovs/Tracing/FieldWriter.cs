@@ -15,7 +15,7 @@ internal static class FieldWriter
         // A Packet holds only one VLAN tag, so the result of a second one can't be expressed.
         PushVlanAction => packet[OxmField.VlanVid] == 0 ? packet.With(OxmField.VlanVid, 0x1000) : null,
         PopVlanAction => packet.With(OxmField.VlanTci, 0),
-        CtClearAction => ConnectionTracker.Forget(packet),
+        CtClearAction => ConnectionTracker.ClearState(packet),
         // A Packet has no length, and counts as a small one.
         CheckPacketLargerAction check => packet.With(check.Target, 0),
         NoteAction or LearnAction => packet,

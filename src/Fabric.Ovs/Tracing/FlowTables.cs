@@ -32,7 +32,7 @@ public sealed class FlowTables
     public int Count { get; }
 
     /// <summary>Every flow, in no order.</summary>
-    public IEnumerable<Flow> All => _tables.Values.SelectMany(table => table.Values).SelectMany(alike => alike.Values);
+    public IEnumerable<Flow> All => _tables.Values.SelectMany(table => table.Values).SelectMany(subtable => subtable.Values);
 
     /// <summary>Tables with these flows; of several with an equal key the last one stays.</summary>
     public static FlowTables Of(IEnumerable<Flow> flows)
@@ -47,9 +47,9 @@ public sealed class FlowTables
         ArgumentNullException.ThrowIfNull(flow);
         var shape = Shape.Of(flow.Key);
         var table = _tables.GetValueOrDefault(flow.Table, Table.Empty);
-        var alike = table.GetValueOrDefault(shape, ImmutableDictionary<Match, Flow>.Empty);
-        var count = alike.ContainsKey(flow.Match) ? Count : Count + 1;
-        return new FlowTables(_tables.SetItem(flow.Table, table.SetItem(shape, alike.SetItem(flow.Match, flow))), count);
+        var subtable = table.GetValueOrDefault(shape, ImmutableDictionary<Match, Flow>.Empty);
+        var count = subtable.ContainsKey(flow.Match) ? Count : Count + 1;
+        return new FlowTables(_tables.SetItem(flow.Table, table.SetItem(shape, subtable.SetItem(flow.Match, flow))), count);
     }
 
     /// <summary>Removes the flow with this key, if there is one.</summary>
@@ -57,8 +57,8 @@ public sealed class FlowTables
     {
         if (Find(key) is null) return this;
         var shape = Shape.Of(key);
-        var alike = _tables[key.Table][shape].Remove(key.Match);
-        var table = alike.IsEmpty ? _tables[key.Table].Remove(shape) : _tables[key.Table].SetItem(shape, alike);
+        var subtable = _tables[key.Table][shape].Remove(key.Match);
+        var table = subtable.IsEmpty ? _tables[key.Table].Remove(shape) : _tables[key.Table].SetItem(shape, subtable);
         return new FlowTables(_tables.SetItem(key.Table, table), Count - 1);
     }
 
@@ -66,8 +66,8 @@ public sealed class FlowTables
     public Flow? Find(FlowKey key)
     {
         ArgumentNullException.ThrowIfNull(key);
-        return _tables.TryGetValue(key.Table, out var table) && table.TryGetValue(Shape.Of(key), out var alike)
-            ? alike.GetValueOrDefault(key.Match)
+        return _tables.TryGetValue(key.Table, out var table) && table.TryGetValue(Shape.Of(key), out var subtable)
+            ? subtable.GetValueOrDefault(key.Match)
             : null;
     }
 
@@ -87,7 +87,7 @@ public sealed class FlowTables
         {
             if (clauses.Count > 0 && clauses[0].Priority != shape.Priority)
             {
-                if (Conjoin(shapes, packet, clauses) is { } met) return met;
+                if (MatchConjunction(shapes, packet, clauses) is { } matched) return matched;
                 clauses.Clear();
             }
 
@@ -97,14 +97,14 @@ public sealed class FlowTables
             if (conjunctive) clauses.Add(flow);
         }
 
-        return clauses.Count > 0 ? Conjoin(shapes, packet, clauses) : null;
+        return clauses.Count > 0 ? MatchConjunction(shapes, packet, clauses) : null;
     }
 
     /// <summary>
     /// The flow of a conjunction whose clauses are all satisfied by flows of one priority, or null. Open vSwitch looks it up in the whole table, with
     /// the conjunction's number in conj_id and without regard to other conjunctions.
     /// </summary>
-    private static Flow? Conjoin(Table shapes, Packet packet, List<Flow> clauses) => clauses
+    private static Flow? MatchConjunction(Table shapes, Packet packet, List<Flow> clauses) => clauses
         .SelectMany(flow => flow.Actions).OfType<ConjunctionAction>()
         .GroupBy(action => (action.Id, action.Clauses))
         .Where(conjunction => conjunction.Select(action => action.Clause).Distinct().Count() == conjunction.Key.Clauses)
@@ -134,9 +134,9 @@ public sealed class FlowTables
             var order = other.Priority.CompareTo(Priority);
             for (var i = 0; order == 0 && i < Mask.Fields.Length && i < other.Mask.Fields.Length; i++)
             {
-                var (mine, theirs) = (Mask.Fields[i], other.Mask.Fields[i]);
-                order = mine.Field.MatchOrder.CompareTo(theirs.Field.MatchOrder);
-                if (order == 0) order = mine.Mask.CompareTo(theirs.Mask);
+                var (left, right) = (Mask.Fields[i], other.Mask.Fields[i]);
+                order = left.Field.MatchOrder.CompareTo(right.Field.MatchOrder);
+                if (order == 0) order = left.Mask.CompareTo(right.Mask);
             }
 
             if (order == 0) order = Mask.Fields.Length.CompareTo(other.Mask.Fields.Length);

@@ -35,12 +35,12 @@ public static class OfprotoTrace
     {
         ArgumentNullException.ThrowIfNull(packet);
         ArgumentNullException.ThrowIfNull(connections);
-        if (connections.DistinctBy(connection => (connection.Mark, connection.Label, ConnectionTracker.WithTuple(packet, connection))).Skip(1).Any())
+        if (connections.DistinctBy(connection => (connection.Mark, connection.Label, ConnectionTracker.WithOriginalTuple(packet, connection))).Skip(1).Any())
             throw new ArgumentException("ofproto/trace takes one mark, one label and one first packet for all connections", nameof(connections));
-        var known = connections.Count > 0 ? connections[0] : ConnectionState.New;
-        packet = packet.With(OxmField.CtMark, known.Mark).With(OxmField.CtLabel, known.Label);
+        var state = connections.Count > 0 ? connections[0] : ConnectionState.New;
+        packet = packet.With(OxmField.CtMark, state.Mark).With(OxmField.CtLabel, state.Label);
         // Original-tuple fields are accepted only for a tracked packet. Its actual state comes from --ct-next.
-        var tracked = ConnectionTracker.WithTuple(packet, known);
+        var tracked = ConnectionTracker.WithOriginalTuple(packet, state);
         if (!ReferenceEquals(tracked, packet)) packet = tracked.With(OxmField.CtState, (uint)(CtStates.New | CtStates.Trk));
         return [bridge, FlowOf(packet), .. connections.SelectMany(connection => new[] { "--ct-next", StateOf(connection) })];
     }

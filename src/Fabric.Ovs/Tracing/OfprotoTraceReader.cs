@@ -12,29 +12,29 @@ internal sealed partial class OfprotoTraceReader(Packet packet, FlowTables flows
 {
     private readonly List<Step> _steps = [];
     private readonly List<(OfPort Port, Packet Packet, Step Step)> _outputs = [];
-    private readonly Queue<Packet> _tracked = new();
+    private readonly Queue<Packet> _recirculated = new();
 
     // The flows and group buckets that enclose the current line.
-    private readonly Stack<(int Indent, Step Step, Packet? Restore)> _around = new();
-    private readonly Queue<string> _repeated = new();
+    private readonly Stack<(int Indent, Step Step, Packet? Restore)> _scopes = new();
+    private readonly Queue<string> _repeatedLines = new();
     private (DropReason Reason, Step Step)? _dropped;
     private Packet _packet = packet;
 
     private string? _bridge;
 
     // The indentation of another bridge's name, while the lines of that bridge are skipped.
-    private int? _elsewhere;
+    private int? _otherBridgeIndent;
 
     internal PacketTrace Read(string text)
     {
         foreach (var line in text.Split('\n'))
         {
-            if (IsElsewhere(line)) continue;
+            if (IsInOtherBridge(line)) continue;
             if (line.StartsWith("Flow: ", StringComparison.Ordinal))
-                _packet = _tracked.TryDequeue(out var tracked) ? ReadFlow(line["Flow: ".Length..], tracked) : _packet;
-            else if (line.StartsWith("Final flow: ", StringComparison.Ordinal)) Leave(0);
-            else if (StepLine().Match(line) is { Success: true } found) Enter(found, IndentOf(line));
-            else if (_around.Count > 0 && line.StartsWith("    ", StringComparison.Ordinal)) ReadBelow(line.Trim(), IndentOf(line));
+                _packet = _recirculated.TryDequeue(out var tracked) ? ReadFlow(line["Flow: ".Length..], tracked) : _packet;
+            else if (line.StartsWith("Final flow: ", StringComparison.Ordinal)) CloseScopes(0);
+            else if (StepLine().Match(line) is { Success: true } found) BeginStep(found, IndentOf(line));
+            else if (_scopes.Count > 0 && line.StartsWith("    ", StringComparison.Ordinal)) ReadActionLine(line.Trim(), IndentOf(line));
         }
 
         if (_steps.Count == 0) throw new FormatException($"ofproto/trace printed no flow: {text}");
@@ -51,14 +51,14 @@ internal sealed partial class OfprotoTraceReader(Packet packet, FlowTables flows
 
     /// <summary>
     /// Reads a packet as ovs-vswitchd prints it. The text lacks fields that can't be matched, and tun_id unless the packet was received with it: both
-    /// are taken from <paramref name="known"/>. Terms that this library does not know are skipped.
+    /// are taken from <paramref name="previous"/>. Terms that this library does not know are skipped.
     /// </summary>
-    internal static Packet ReadFlow(string text, Packet known)
+    internal static Packet ReadFlow(string text, Packet previous)
     {
-        var terms = FlowTerms.Split(text).Where(term => FlowTerms.Parts(term) is var (name, value)
+        var terms = FlowTerms.Split(text).Where(term => FlowTerms.SplitTerm(term) is var (name, value)
             && (value is null || name is "dl_vlan" or "dl_vlan_pcp" || FieldNames.IsKnown(name)));
         var printed = Packet.From(MatchParser.Read(terms));
-        return known.Fields.Where(pair => !pair.Key.Matchable || pair.Key == OxmField.TunId)
+        return previous.Fields.Where(pair => !pair.Key.Matchable || pair.Key == OxmField.TunId)
             .Aggregate(printed, (packet, pair) => packet.With(pair.Key, pair.Value));
     }
 
@@ -66,27 +66,27 @@ internal sealed partial class OfprotoTraceReader(Packet packet, FlowTables flows
     /// Whether a line belongs to another bridge. After output to a patch port or a userspace tunnel, ofproto/trace continues on the next bridge, but
     /// this trace ends at the output.
     /// </summary>
-    private bool IsElsewhere(string line)
+    private bool IsInOtherBridge(string line)
     {
         var text = line.AsSpan().TrimStart(' ');
         var spaces = line.Length - text.Length;
         if (text.StartsWith("bridge(\"", StringComparison.Ordinal))
         {
             _bridge ??= text.ToString();
-            _elsewhere = text.SequenceEqual(_bridge) ? null : _elsewhere ?? spaces;
+            _otherBridgeIndent = text.SequenceEqual(_bridge) ? null : _otherBridgeIndent ?? spaces;
         }
-        else if (spaces <= _elsewhere && text.Length > 0 && text[0] != '-')
+        else if (spaces <= _otherBridgeIndent && text.Length > 0 && text[0] != '-')
         {
-            _elsewhere = null;
+            _otherBridgeIndent = null;
         }
-        return _elsewhere is not null;
+        return _otherBridgeIndent is not null;
     }
 
     private static int IndentOf(string line) => (line.Length - line.AsSpan().TrimStart(' ').Length) / 4;
 
-    private void Enter(System.Text.RegularExpressions.Match line, int indent)
+    private void BeginStep(System.Text.RegularExpressions.Match line, int indent)
     {
-        Leave(indent);
+        CloseScopes(indent);
         var table = byte.Parse(line.Groups["table"].ValueSpan, CultureInfo.InvariantCulture);
         var flow = line.Groups["flow"] is { Success: true } found
             ? Flow.Parse($"table={table},cookie={(line.Groups["cookie"] is { Success: true } cookie ? cookie.Value : "0")}," +
@@ -95,21 +95,21 @@ internal sealed partial class OfprotoTraceReader(Packet packet, FlowTables flows
         var step = new Step(table, flow, _packet);
         if (flow is null) _dropped = (DropReason.NoMatch, step);
         _steps.Add(step);
-        _around.Push((indent, step, null));
+        _scopes.Push((indent, step, null));
     }
 
     /// <summary>Ends the flows and buckets that are indented by <paramref name="indent"/> or more.</summary>
-    private void Leave(int indent)
+    private void CloseScopes(int indent)
     {
-        while (_around.TryPeek(out var inner) && inner.Indent >= indent)
+        while (_scopes.TryPeek(out var inner) && inner.Indent >= indent)
         {
-            _around.Pop();
+            _scopes.Pop();
             if (inner.Restore is { } packet) _packet = packet;
             else inner.Step.After = _packet;
         }
     }
 
-    private void ReadBelow(string text, int indent)
+    private void ReadActionLine(string text, int indent)
     {
         if (text.StartsWith("->", StringComparison.Ordinal) || text.StartsWith(">>", StringComparison.Ordinal))
         {
@@ -117,19 +117,19 @@ internal sealed partial class OfprotoTraceReader(Packet packet, FlowTables flows
             return;
         }
 
-        Leave(indent);
-        if (!_around.TryPeek(out var around) || around.Step.Flow is not { } flow) return;
-        if (text.StartsWith("bucket ", StringComparison.Ordinal)) _around.Push((indent, around.Step, _packet));
-        else if (_repeated.TryPeek(out var repeated) && repeated == text) _repeated.Dequeue();
-        else if (text == "drop" && around.Step.Actions.Count > 0) return;
-        else if (text == "drop") _dropped = (DropReason.ByFlow, around.Step);
-        else if (!FlowParser.Try(text, text => ActionParser.Read(text, flow.Match), out var actions, out _)) around.Step.Notes.Add(text);
-        else Follow(actions[0], around.Step, ofFlow: around.Restore is null);
+        CloseScopes(indent);
+        if (!_scopes.TryPeek(out var scope) || scope.Step.Flow is not { } flow) return;
+        if (text.StartsWith("bucket ", StringComparison.Ordinal)) _scopes.Push((indent, scope.Step, _packet));
+        else if (_repeatedLines.TryPeek(out var repeated) && repeated == text) _repeatedLines.Dequeue();
+        else if (text == "drop" && scope.Step.Actions.Count > 0) return;
+        else if (text == "drop") _dropped = (DropReason.ByFlow, scope.Step);
+        else if (!FlowParser.TryParse(text, text => ActionParser.Read(text, flow.Match), out var actions, out _)) scope.Step.Notes.Add(text);
+        else ApplyAction(actions[0], scope.Step, isFlowAction: scope.Restore is null);
     }
 
-    private void Follow(FlowAction action, Step step, bool ofFlow)
+    private void ApplyAction(FlowAction action, Step step, bool isFlowAction)
     {
-        if (ofFlow) step.Actions.Add(action);
+        if (isFlowAction) step.Actions.Add(action);
         switch (action)
         {
             case OutputAction output:
@@ -140,9 +140,9 @@ internal sealed partial class OfprotoTraceReader(Packet packet, FlowTables flows
                 break;
             case CtAction ct:
                 // ofproto/trace prints the writes and the translation once more, each on a line of its own.
-                foreach (var inner in ct.Actions) _repeated.Enqueue(inner.ToString());
-                if (ct.Table is not null) _tracked.Enqueue(_packet);
-                _packet = ConnectionTracker.Forget(_packet);
+                foreach (var inner in ct.Actions) _repeatedLines.Enqueue(inner.ToString());
+                if (ct.Table is not null) _recirculated.Enqueue(_packet);
+                _packet = ConnectionTracker.ClearState(_packet);
                 break;
             default:
                 _packet = FieldWriter.Apply(action, _packet) ?? _packet;
@@ -152,13 +152,13 @@ internal sealed partial class OfprotoTraceReader(Packet packet, FlowTables flows
 
     private void ReadOutcome(string text)
     {
-        var step = _around.Peek().Step;
+        var step = _scopes.Peek().Step;
         DropReason? reason =
             text == "skipping output to input port" ? DropReason.SamePort
             : text == "Nonexistent output port" || text.EndsWith("is out of range", StringComparison.Ordinal) ? DropReason.NoSuchPort
             : text.EndsWith("decrement TTL exception", StringComparison.Ordinal) ? DropReason.TtlExpired
             : null;
-        if (reason is { } known) _dropped = (known, step);
+        if (reason is { } dropReason) _dropped = (dropReason, step);
         if (reason is DropReason.SamePort or DropReason.NoSuchPort) _outputs.RemoveAt(_outputs.Count - 1);
         step.Notes.Add(text);
     }

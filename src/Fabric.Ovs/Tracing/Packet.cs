@@ -35,7 +35,7 @@ public sealed class Packet : IEquatable<Packet>
     {
         get
         {
-            if (field.Matchable || FieldParts.Of(field) is not { } parts)
+            if (field.Matchable || FieldAliases.PartsOf(field) is not { } parts)
                 return field == OxmField.InPort16 ? new OfPort((uint)this[OxmField.InPort]).ToUInt16() : _values.GetValueOrDefault(field);
             return parts.Aggregate(UInt128.Zero, (value, part) => value | this[part.Part] << part.Offset);
         }
@@ -68,7 +68,7 @@ public sealed class Packet : IEquatable<Packet>
         ArgumentNullException.ThrowIfNull(field);
         if ((value & ~field.FullMask) != 0) throw new ArgumentException($"{value:x} does not fit into {field}", nameof(value));
         if (field == OxmField.InPort16) return With(OxmField.InPort, OfPort.FromUInt16((ushort)value).Value);
-        if (FieldParts.Of(field) is { } parts)
+        if (FieldAliases.PartsOf(field) is { } parts)
             return parts.Aggregate(this, (packet, part) => packet.With(part.Part, value >> part.Offset & part.Part.FullMask.ToNumber()));
         return new Packet(value == 0 ? _values.Remove(field) : _values.SetItem(field, value));
     }

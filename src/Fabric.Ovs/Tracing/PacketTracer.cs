@@ -11,44 +11,44 @@ internal sealed class PacketTracer(FlowTables tables, TraceOptions options)
 
     private readonly List<TraceStep> _steps = [];
     private readonly List<TraceOutput> _outputs = [];
-    private readonly Queue<(byte Table, Packet Packet)> _tracked = new();
+    private readonly Queue<(byte Table, Packet Packet)> _recirculated = new();
     private readonly ConnectionTracker _tracker = new(options.Connections);
-    private TraceVerdict? _end;
-    private TraceVerdict? _dropped;
+    private TraceVerdict? _finalVerdict;
+    private TraceVerdict? _lastDrop;
     private List<string> _notes = [];
 
     internal PacketTrace Run(Packet packet)
     {
-        _tracked.Enqueue((0, packet));
-        while (_end is null && _tracked.TryDequeue(out var next)) Search(next.Table, next.Packet, packet[OxmField.InPort], 0);
-        return new PacketTrace([.. _steps], _end ?? (_outputs.Count > 0 ? new TraceVerdict.Sent([.. _outputs]) : _dropped!));
+        _recirculated.Enqueue((0, packet));
+        while (_finalVerdict is null && _recirculated.TryDequeue(out var next)) LookUp(next.Table, next.Packet, packet[OxmField.InPort], 0);
+        return new PacketTrace([.. _steps], _finalVerdict ?? (_outputs.Count > 0 ? new TraceVerdict.Sent([.. _outputs]) : _lastDrop!));
     }
 
     /// <summary>
     /// Looks up a packet as if it came from <paramref name="inPort"/>, executes the flow's actions, and returns the resulting packet.
     /// </summary>
-    private Packet Search(byte table, Packet packet, UInt128 inPort, int depth)
+    private Packet LookUp(byte table, Packet packet, UInt128 inPort, int depth)
     {
-        var at = _steps.Count;
+        var stepIndex = _steps.Count;
         var flow = tables.Find(table, packet.With(OxmField.InPort, inPort));
         _steps.Add(new TraceStep(table, flow, packet, packet, []));
         if (flow is null) return Drop(DropReason.NoMatch, table, null, packet);
-        if (flow.Match.Opaque.Length > 0) return Stop($"oxm(0x{flow.Match.Opaque})", flow, packet);
-        if (depth > MaxDepth || at >= MaxSteps)
+        if (flow.Match.Opaque.Length > 0) return StopAsUnknown($"oxm(0x{flow.Match.Opaque})", flow, packet);
+        if (depth > MaxDepth || stepIndex >= MaxSteps)
         {
-            _end = new TraceVerdict.Dropped(DropReason.Endless, table, flow);
+            _finalVerdict = new TraceVerdict.Dropped(DropReason.Endless, table, flow);
             return packet;
         }
 
-        var (outer, sofar) = (_notes, (_outputs.Count, _tracked.Count, _dropped));
+        var (outerNotes, before) = (_notes, (_outputs.Count, _recirculated.Count, _lastDrop));
         _notes = [];
         var after = Execute(flow.Actions, flow, packet, depth, out var goTo);
-        _steps[at] = _steps[at] with { After = after, Notes = [.. _notes] };
-        _notes = outer;
-        if (_end is not null) return after;
-        if (goTo is { } next) return Search(next, after, after[OxmField.InPort], depth);
+        _steps[stepIndex] = _steps[stepIndex] with { After = after, Notes = [.. _notes] };
+        _notes = outerNotes;
+        if (_finalVerdict is not null) return after;
+        if (goTo is { } next) return LookUp(next, after, after[OxmField.InPort], depth);
         if (flow.Actions.Count == 0) Drop(DropReason.ByFlow, table, flow, after);
-        else if (sofar == (_outputs.Count, _tracked.Count, _dropped)) Drop(DropReason.NoOutput, table, flow, after);
+        else if (before == (_outputs.Count, _recirculated.Count, _lastDrop)) Drop(DropReason.NoOutput, table, flow, after);
         return after;
     }
 
@@ -57,7 +57,7 @@ internal sealed class PacketTracer(FlowTables tables, TraceOptions options)
         goTo = null;
         foreach (var action in actions)
         {
-            if (_end is not null) return packet;
+            if (_finalVerdict is not null) return packet;
             switch (action)
             {
                 case GotoTableAction next:
@@ -79,7 +79,7 @@ internal sealed class PacketTracer(FlowTables tables, TraceOptions options)
                 case ResubmitAction { WithConnectionTuple: false } resubmit:
                     var table = resubmit.Table == 255 ? flow.Table : resubmit.Table;
                     var inPort = resubmit.Port == OfPort.InPort ? packet[OxmField.InPort] : resubmit.Port.Value;
-                    packet = Search(table, packet, inPort, table > flow.Table ? depth : depth + 1);
+                    packet = LookUp(table, packet, inPort, table > flow.Table ? depth : depth + 1);
                     break;
                 case GroupAction group when options.Groups.TryGetValue(group.Id, out var description):
                     SendToGroup(description, flow, packet, depth);
@@ -87,15 +87,15 @@ internal sealed class PacketTracer(FlowTables tables, TraceOptions options)
                 case CtAction ct when _tracker.Track(ct, packet) is { } tracked:
                     if (ct.Table is { } resumed)
                     {
-                        _tracked.Enqueue((resumed, tracked));
+                        _recirculated.Enqueue((resumed, tracked));
                         var state = OxmField.CtState.TextOf(tracked[OxmField.CtState]);
                         _notes.Add($"connection {state}, zone {tracked[OxmField.CtZone]}; continues in table {resumed}");
                     }
 
-                    packet = ConnectionTracker.Forget(packet);
+                    packet = ConnectionTracker.ClearState(packet);
                     break;
                 default:
-                    if (FieldWriter.Apply(action, packet) is not { } written) return Stop(action.ToString(), flow, packet);
+                    if (FieldWriter.Apply(action, packet) is not { } written) return StopAsUnknown(action.ToString(), flow, packet);
                     packet = written;
                     break;
             }
@@ -107,7 +107,7 @@ internal sealed class PacketTracer(FlowTables tables, TraceOptions options)
     private void Send(OfPort port, Flow flow, Packet packet)
     {
         var inPort = new OfPort((uint)packet[OxmField.InPort]);
-        if (port == OfPort.Normal || port == OfPort.Table) Stop(new OutputAction(port).ToString(), flow, packet);
+        if (port == OfPort.Normal || port == OfPort.Table) StopAsUnknown(new OutputAction(port).ToString(), flow, packet);
         else if (port == inPort) Drop(DropReason.SamePort, flow.Table, flow, packet, $"port {port} skipped: it is the ingress port");
         else if (port == OfPort.InPort) SendOut(inPort, flow, packet);
         else SendOut(port, flow, packet);
@@ -115,8 +115,8 @@ internal sealed class PacketTracer(FlowTables tables, TraceOptions options)
 
     private void SendOut(OfPort port, Flow flow, Packet packet)
     {
-        var many = port == OfPort.Flood || port == OfPort.All || port == OfPort.Controller;
-        if (many || options.Ports?.Contains(port) != false) _outputs.Add(new TraceOutput(port, packet.OnTheWire(), flow));
+        var isReserved = port == OfPort.Flood || port == OfPort.All || port == OfPort.Controller;
+        if (isReserved || options.Ports?.Contains(port) != false) _outputs.Add(new TraceOutput(port, packet.OnTheWire(), flow));
         else Drop(DropReason.NoSuchPort, flow.Table, flow, packet, $"port {port} does not exist");
     }
 
@@ -126,9 +126,9 @@ internal sealed class PacketTracer(FlowTables tables, TraceOptions options)
     private void SendToGroup(GroupDescription group, Flow flow, Packet packet, int depth)
     {
         var live = group.Buckets.Where(bucket => bucket.WatchPort is not { } port || options.Ports?.Contains(port) != false).ToArray();
-        var taken = group.Type == GroupType.All ? live : live[..Math.Min(1, live.Length)];
-        if (taken.Length == 0) Drop(DropReason.NoOutput, flow.Table, flow, packet, $"group {group.Id} has no live bucket");
-        foreach (var bucket in taken)
+        var selected = group.Type == GroupType.All ? live : live[..Math.Min(1, live.Length)];
+        if (selected.Length == 0) Drop(DropReason.NoOutput, flow.Table, flow, packet, $"group {group.Id} has no live bucket");
+        foreach (var bucket in selected)
         {
             _notes.Add($"group {group.Id}: bucket {bucket.Id} of {group.Buckets.Length}");
             Execute(bucket.Actions, flow, packet, depth, out _);
@@ -137,14 +137,14 @@ internal sealed class PacketTracer(FlowTables tables, TraceOptions options)
 
     private Packet Drop(DropReason reason, byte table, Flow? flow, Packet packet, string? note = null)
     {
-        _dropped = new TraceVerdict.Dropped(reason, table, flow);
+        _lastDrop = new TraceVerdict.Dropped(reason, table, flow);
         if (note is not null) _notes.Add(note);
         return packet;
     }
 
-    private Packet Stop(string what, Flow flow, Packet packet)
+    private Packet StopAsUnknown(string unsupported, Flow flow, Packet packet)
     {
-        _end = new TraceVerdict.Unknown(what, flow);
+        _finalVerdict = new TraceVerdict.Unknown(unsupported, flow);
         return packet;
     }
 

@@ -54,7 +54,7 @@ public static class ConntrackDump
         UnixctlClient vswitchd, string datapathType, int? zone, [EnumeratorCancellation] CancellationToken cancellation)
     {
         ArgumentNullException.ThrowIfNull(vswitchd);
-        string[] arguments = zone is null ? [NameOf(datapathType)] : [NameOf(datapathType), string.Create(CultureInfo.InvariantCulture, $"zone={zone}")];
+        string[] arguments = zone is null ? [DatapathOf(datapathType)] : [DatapathOf(datapathType), string.Create(CultureInfo.InvariantCulture, $"zone={zone}")];
         await foreach (var line in vswitchd.ReadLinesAsync("dpctl/dump-conntrack", arguments, cancellation).ConfigureAwait(false))
         {
             if (Parse(line) is { } connection) yield return connection;
@@ -64,12 +64,12 @@ public static class ConntrackDump
     /// <summary>Reads the entries of all zones, unanswered ones too.</summary>
     /// <exception cref="UnixctlException">The daemon does not run, or has no such datapath.</exception>
     public static IAsyncEnumerable<TrackedEntry> ReadEntriesAsync(UnixctlClient vswitchd, string datapathType, CancellationToken cancellation) =>
-        ListAsync(vswitchd, [NameOf(datapathType)], cancellation);
+        ListAsync(vswitchd, [DatapathOf(datapathType)], cancellation);
 
     /// <summary>As <see cref="ReadEntriesAsync"/>, with each entry's handshake and timeout.</summary>
     /// <exception cref="UnixctlException">The daemon does not run, or has no such datapath.</exception>
     public static IAsyncEnumerable<TrackedEntry> ReadDetailsAsync(UnixctlClient vswitchd, string datapathType, CancellationToken cancellation) =>
-        ListAsync(vswitchd, ["-m", "-s", NameOf(datapathType)], cancellation);
+        ListAsync(vswitchd, ["-m", "-s", DatapathOf(datapathType)], cancellation);
 
     private static async IAsyncEnumerable<TrackedEntry> ListAsync(
         UnixctlClient vswitchd, string[] arguments, [EnumeratorCancellation] CancellationToken cancellation)
@@ -88,7 +88,7 @@ public static class ConntrackDump
         ArgumentNullException.ThrowIfNull(vswitchd);
         try
         {
-            var text = await vswitchd.CallAsync("dpctl/ct-get-nconns", [NameOf(datapathType)], cancellation).ConfigureAwait(false);
+            var text = await vswitchd.CallAsync("dpctl/ct-get-nconns", [DatapathOf(datapathType)], cancellation).ConfigureAwait(false);
             return int.TryParse(text.AsSpan().Trim(), NumberStyles.None, CultureInfo.InvariantCulture, out var count) ? count : null;
         }
         catch (UnixctlException exception) when (!exception.IsTransient)
@@ -98,7 +98,7 @@ public static class ConntrackDump
     }
 
     // A datapath's name depends only on its type, not on its bridges.
-    internal static string NameOf(string datapathType) => $"{datapathType}@ovs-{datapathType}";
+    internal static string DatapathOf(string datapathType) => $"{datapathType}@ovs-{datapathType}";
 
     /// <summary>Parses a line of the dump; null for an unrecognized line or an unanswered connection.</summary>
     public static TrackedConnection? Parse(ReadOnlySpan<char> line) => ParseEntry(line) is { State: not "SYN_SENT" } entry ? entry.Connection : null;
@@ -107,57 +107,57 @@ public static class ConntrackDump
     public static TrackedEntry? ParseEntry(ReadOnlySpan<char> line)
     {
         var comma = line.IndexOf(',');
-        var details = After(line, "protoinfo=(", ")");
-        var state = StateIn(details);
+        var details = Extract(line, "protoinfo=(", ")");
+        var state = ParseState(details);
         if (comma < 0 || ProtocolOf(line[..comma]) is not { } protocol) return null;
-        var first = After(line, "orig=(", ")");
-        if (!IPAddress.TryParse(After(first, "src=", ","), out var source) || !IPAddress.TryParse(After(first, "dst=", ","), out var target)) return null;
+        var orig = Extract(line, "orig=(", ")");
+        if (!IPAddress.TryParse(Extract(orig, "src=", ","), out var source) || !IPAddress.TryParse(Extract(orig, "dst=", ","), out var target)) return null;
         ushort port = 0;
-        if (After(first, "dport=", ",") is { IsEmpty: false } given && !ushort.TryParse(given, NumberStyles.None, CultureInfo.InvariantCulture, out port))
+        if (Extract(orig, "dport=", ",") is { IsEmpty: false } dport && !ushort.TryParse(dport, NumberStyles.None, CultureInfo.InvariantCulture, out port))
             return null;
         // Zone 0 is not printed.
-        _ = int.TryParse(After(line, ",zone=", ","), NumberStyles.None, CultureInfo.InvariantCulture, out var zone);
+        _ = int.TryParse(Extract(line, ",zone=", ","), NumberStyles.None, CultureInfo.InvariantCulture, out var zone);
         var isOpen = state is not ("CLOSING" or "LAST_ACK" or "FIN_WAIT_2" or "TIME_WAIT" or "CLOSED");
-        var reply = After(line, "reply=(", ")");
+        var reply = Extract(line, "reply=(", ")");
         return new TrackedEntry(new TrackedConnection(zone, protocol, source, target, port, isOpen),
-            (ushort)(Number(first, "sport=") | Number(first, ",id=")), IPAddress.TryParse(After(reply, "src=", ","), out var responder) ? responder : target,
+            (ushort)(Number(orig, "sport=") | Number(orig, ",id=")), IPAddress.TryParse(Extract(reply, "src=", ","), out var responder) ? responder : target,
             (ushort)Number(reply, "sport="), Number(line, ",mark="), state.ToString())
         {
-            Handshake = HandshakeIn(details),
+            Handshake = ParseHandshake(details),
             TimeoutSeconds = Number(line, ",timeout="),
         };
     }
 
     /// <summary>A detailed listing has a state for each direction.</summary>
-    private static ReadOnlySpan<char> StateIn(ReadOnlySpan<char> details) => After(details, "state_orig=", ",") switch
+    private static ReadOnlySpan<char> ParseState(ReadOnlySpan<char> details) => Extract(details, "state_orig=", ",") switch
     {
-        "" => After(details, "state=", ","),
-        "ESTABLISHED" => After(details, "state_reply=", ","),
+        "" => Extract(details, "state=", ","),
+        "ESTABLISHED" => Extract(details, "state_reply=", ","),
         var original => original,
     };
 
-    private static TcpHandshake HandshakeIn(ReadOnlySpan<char> details)
+    private static TcpHandshake ParseHandshake(ReadOnlySpan<char> details)
     {
-        var reply = After(details, "state_reply=", ",");
+        var reply = Extract(details, "state_reply=", ",");
         if (reply is not "TIME_WAIT")
             return reply switch { "" => TcpHandshake.Unknown, "CLOSED" => TcpHandshake.Pending, _ => TcpHandshake.Accepted };
         // Any reset leads to this state. After a SYN-ACK, both directions have window scaling or neither has.
-        if (After(details, "flags_reply=", ",").Contains("WINDOW_SCALE", StringComparison.Ordinal))
+        if (Extract(details, "flags_reply=", ",").Contains("WINDOW_SCALE", StringComparison.Ordinal))
             return TcpHandshake.Accepted;
-        return After(details, "flags_orig=", ",").Contains("WINDOW_SCALE", StringComparison.Ordinal) ? TcpHandshake.Reset : TcpHandshake.Unknown;
+        return Extract(details, "flags_orig=", ",").Contains("WINDOW_SCALE", StringComparison.Ordinal) ? TcpHandshake.Reset : TcpHandshake.Unknown;
     }
 
     /// <summary>0 if it is not printed.</summary>
     private static uint Number(ReadOnlySpan<char> text, string name) =>
-        uint.TryParse(After(text, name, ","), NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number : 0;
+        uint.TryParse(Extract(text, name, ","), NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number : 0;
 
     /// <summary>The text from after the name up to the next delimiter or the end; empty if the name is missing.</summary>
-    private static ReadOnlySpan<char> After(ReadOnlySpan<char> text, string name, string ends)
+    private static ReadOnlySpan<char> Extract(ReadOnlySpan<char> text, string name, string delimiters)
     {
         var at = text.IndexOf(name, StringComparison.Ordinal);
         if (at < 0) return default;
         var rest = text[(at + name.Length)..];
-        return rest.IndexOfAny(ends) is >= 0 and var end ? rest[..end] : rest;
+        return rest.IndexOfAny(delimiters) is >= 0 and var end ? rest[..end] : rest;
     }
 
     private static byte? ProtocolOf(ReadOnlySpan<char> name) => name switch

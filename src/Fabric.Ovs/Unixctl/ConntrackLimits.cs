@@ -34,7 +34,7 @@ public static class ConntrackLimits
         {
             try
             {
-                return await vswitchd.CallAsync(command, [ConntrackDump.NameOf(datapathType), .. arguments], cancellation).ConfigureAwait(false);
+                return await vswitchd.CallAsync(command, [ConntrackDump.DatapathOf(datapathType), .. arguments], cancellation).ConfigureAwait(false);
             }
             catch (UnixctlException exception) when (!exception.IsTransient)
             {

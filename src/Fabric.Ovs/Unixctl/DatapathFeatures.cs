@@ -17,13 +17,13 @@ public sealed partial record DatapathFeatures(Version? Version, ImmutableSortedS
         // Without a feature argument, the command only lists the current values. show-dp-features reports only the values at startup.
         var features = await vswitchd.CallAsync("dpif/set-dp-features", [bridge], cancellation).ConfigureAwait(false);
         return new DatapathFeatures(
-            System.Version.TryParse(Number().Match(version).Value, out var number) ? number : null,
-            [.. Lacking().Matches(features).Select(match => match.Groups[1].Value)]);
+            System.Version.TryParse(VersionPattern().Match(version).Value, out var number) ? number : null,
+            [.. DisabledFeaturePattern().Matches(features).Select(match => match.Groups[1].Value)]);
     }
 
     [GeneratedRegex(@"\d+\.\d+\.\d+")]
-    private static partial Regex Number();
+    private static partial Regex VersionPattern();
 
     [GeneratedRegex(@"\((.+)\) : \[run time\]:false")]
-    private static partial Regex Lacking();
+    private static partial Regex DisabledFeaturePattern();
 }

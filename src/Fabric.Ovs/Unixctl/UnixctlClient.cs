@@ -29,13 +29,13 @@ public sealed class UnixctlClient(string socketPath)
         {
             var socket = Path.Combine(runFolder, $"{program}.{File.ReadAllText(pidFile).Trim()}.ctl");
             // The usual path for a daemon that was started with --unixctl.
-            var plain = Path.Combine(runFolder, program + ".ctl");
-            return new UnixctlClient(!File.Exists(socket) && File.Exists(plain) ? plain : socket);
+            var socketWithoutPid = Path.Combine(runFolder, program + ".ctl");
+            return new UnixctlClient(!File.Exists(socket) && File.Exists(socketWithoutPid) ? socketWithoutPid : socket);
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {
-            var why = exception is FileNotFoundException or DirectoryNotFoundException ? "there is no such file" : exception.Message;
-            throw new UnixctlException($"find {program}", $"can't read {pidFile}: {why}", isTransient: true, exception);
+            var reason = exception is FileNotFoundException or DirectoryNotFoundException ? "there is no such file" : exception.Message;
+            throw new UnixctlException($"find {program}", $"can't read {pidFile}: {reason}", isTransient: true, exception);
         }
     }
 
@@ -47,7 +47,7 @@ public sealed class UnixctlClient(string socketPath)
         await foreach (var part in ReadPartsAsync(command, arguments, cancellation).ConfigureAwait(false))
         {
             text.Append(part);
-            Check(text.Length, command);
+            CheckLength(text.Length, command);
         }
 
         return text.ToString();
@@ -69,13 +69,13 @@ public sealed class UnixctlClient(string socketPath)
             }
 
             partialLine += part[start..];
-            Check(partialLine.Length, command);
+            CheckLength(partialLine.Length, command);
         }
 
         if (partialLine.Length > 0) yield return partialLine;
     }
 
-    private void Check(int length, string command)
+    private void CheckLength(int length, string command)
     {
         if (length > MaxCharacters)
             throw new UnixctlException(command, $"the daemon at {SocketPath} answers with more than {MaxCharacters >> 20} MiB", isTransient: false);
@@ -117,7 +117,7 @@ public sealed class UnixctlClient(string socketPath)
     private async Task<int> ExchangeAsync(
         Socket socket, ReadOnlyMemory<byte> request, Memory<byte> buffer, string operation, CancellationToken cancellation)
     {
-        SocketException? end = null;
+        SocketException? error = null;
         try
         {
             while (!request.IsEmpty) request = request[await socket.SendAsync(request, cancellation).ConfigureAwait(false)..];
@@ -125,10 +125,10 @@ public sealed class UnixctlClient(string socketPath)
         }
         catch (SocketException exception)
         {
-            end = exception;
+            error = exception;
         }
 
-        throw new UnixctlException(operation, $"the daemon at {SocketPath} gave no complete answer: {end?.Message ?? "it closed the connection"}", isTransient: true, end);
+        throw new UnixctlException(operation, $"the daemon at {SocketPath} gave no complete answer: {error?.Message ?? "it closed the connection"}", isTransient: true, error);
     }
 }
 

@@ -13,8 +13,8 @@ internal sealed class UnixctlReply
     private readonly StringBuilder _string = new();
     private readonly StringBuilder _result = new();
     private char[] _chars = [];
-    private string? _last;
-    private string? _name;
+    private string? _lastString;
+    private string? _propertyName;
     private bool _isInString;
 
     /// <summary>The incomplete escape sequence read so far, if any.</summary>
@@ -37,7 +37,7 @@ internal sealed class UnixctlReply
         return text;
     }
 
-    private StringBuilder Value => _name == "result" ? _result : _string;
+    private StringBuilder Value => _propertyName == "result" ? _result : _string;
 
     private int TakeStructure(char c)
     {
@@ -47,10 +47,10 @@ internal sealed class UnixctlReply
                 _isInString = true;
                 break;
             case ':':
-                _name = _last;
+                _propertyName = _lastString;
                 break;
             case ',':
-                _name = null;
+                _propertyName = null;
                 break;
             case '}':
                 IsComplete = true;
@@ -65,20 +65,20 @@ internal sealed class UnixctlReply
         if (_escape.Length > 0)
         {
             _escape += rest[0];
-            if (Unescape(_escape) is { } meant)
+            if (Unescape(_escape) is { } unescaped)
             {
-                Value.Append(meant);
+                Value.Append(unescaped);
                 _escape = "";
             }
 
             return 1;
         }
 
-        var plain = rest.IndexOfAny('"', '\\');
-        if (plain != 0)
+        var literalLength = rest.IndexOfAny('"', '\\');
+        if (literalLength != 0)
         {
-            Value.Append(plain < 0 ? rest : rest[..plain]);
-            return plain < 0 ? rest.Length : plain;
+            Value.Append(literalLength < 0 ? rest : rest[..literalLength]);
+            return literalLength < 0 ? rest.Length : literalLength;
         }
 
         if (rest[0] == '\\')
@@ -88,9 +88,9 @@ internal sealed class UnixctlReply
         }
 
         _isInString = false;
-        _last = _string.ToString();
+        _lastString = _string.ToString();
         _string.Clear();
-        if (_name == "error") Error = _last;
+        if (_propertyName == "error") Error = _lastString;
         return 1;
     }
 
@@ -104,7 +104,7 @@ internal sealed class UnixctlReply
         [_, 'r'] => '\r',
         [_, 'b'] => '\b',
         [_, 'f'] => '\f',
-        [_, var itself] => itself,
+        [_, var literal] => literal,
         _ => null,
     };
 }

@@ -84,13 +84,13 @@ public sealed class AgentCertificates
         {
             try
             {
-                var began = _time.GetTimestamp();
+                var startedAt = _time.GetTimestamp();
                 await _handshakeFailed.WaitAsync(failures, _times.RefreshInterval, _time, cancellationToken);
                 failures = _handshakeFailed.Count;
-                if (_time.GetElapsedTime(began) > RejectionLifetime)
+                if (_time.GetElapsedTime(startedAt) > RejectionLifetime)
                     backoff.Reset();
                 await RefreshAsync(cancellationToken);
-                await Quiet.Delay(backoff.Next(), _time, cancellationToken);
+                await NoThrow.Delay(backoff.Next(), _time, cancellationToken);
             }
             catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
             {
@@ -108,12 +108,12 @@ public sealed class AgentCertificates
     }
 
     /// <param name="peer">The peer of an outbound connection; null for an inbound one, which may come from any program.</param>
-    internal void HandshakeFailed(Refusal refusal, IPAddress? peer)
+    internal void OnHandshakeFailed(ConnectionRefusal refusal, IPAddress? peer)
     {
-        if (refusal is Refusal.ForeignCertificate && peer is not null)
+        if (refusal is ConnectionRefusal.ForeignCertificate && peer is not null)
             _rejection = new Rejection(peer, _time.GetTimestamp());
         // A peer that rejects this agent's certificate just ends the handshake.
-        if (refusal is Refusal.ForeignCertificate or Refusal.NoHandshake)
+        if (refusal is ConnectionRefusal.ForeignCertificate or ConnectionRefusal.NoHandshake)
             _handshakeFailed.Raise();
     }
 
@@ -129,7 +129,7 @@ public sealed class AgentCertificates
         catch (Exception e) when (e is JournalException or FormatException)
         {
             _readFault = $"the cluster's certificate authority can't be read: {e.Message}";
-            if (_failures.Begin())
+            if (_failures.RecordFailure())
                 _report(_readFault);
         }
         Renew();

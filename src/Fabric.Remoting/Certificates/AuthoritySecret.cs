@@ -17,7 +17,7 @@ public sealed class AuthoritySecret(IKubernetesApi api, string ns) : ISharedReco
     private const string Key = "authority";
 
     public async ValueTask<SharedValue?> ReadAsync(CancellationToken cancellationToken) =>
-        await SecretAsync(cancellationToken) is { Data: { } data } secret && data.TryGetValue(Key, out var value)
+        await GetSecretAsync(cancellationToken) is { Data: { } data } secret && data.TryGetValue(Key, out var value)
             ? new SharedValue(Version(secret), value)
             : null;
 
@@ -26,7 +26,7 @@ public sealed class AuthoritySecret(IKubernetesApi api, string ns) : ISharedReco
         if (expectedVersion == 0)
         {
             // The empty Secret already exists, so the first write must use its resource version.
-            var empty = await SecretAsync(cancellationToken);
+            var empty = await GetSecretAsync(cancellationToken);
             if (empty.Data?.ContainsKey(Key) == true)
                 return false;
             expectedVersion = Version(empty);
@@ -48,13 +48,13 @@ public sealed class AuthoritySecret(IKubernetesApi api, string ns) : ISharedReco
         {
             // Admission control runs before the version check, so an agent that lost the race to create the CA may get a denial, not a conflict.
             // A write whose answer was lost has changed the version as well.
-            if (Version(await SecretAsync(cancellationToken)) != expectedVersion)
+            if (Version(await GetSecretAsync(cancellationToken)) != expectedVersion)
                 return false;
-            throw Failed("write", e);
+            throw ToJournalException("write", e);
         }
     }
 
-    private async Task<SecretObject> SecretAsync(CancellationToken cancellationToken)
+    private async Task<SecretObject> GetSecretAsync(CancellationToken cancellationToken)
     {
         try
         {
@@ -62,12 +62,12 @@ public sealed class AuthoritySecret(IKubernetesApi api, string ns) : ISharedReco
         }
         catch (KubernetesException e)
         {
-            throw Failed("read", e);
+            throw ToJournalException("read", e);
         }
     }
 
-    private JournalException Failed(string what, KubernetesException e) => new(
-        $"{what} secret {ns}/{Name}", e.Fault is ApiFault.NotFound or ApiFault.Forbidden
+    private JournalException ToJournalException(string operation, KubernetesException e) => new(
+        $"{operation} secret {ns}/{Name}", e.Fault is ApiFault.NotFound or ApiFault.Forbidden
             ? $"{e.Message}; apply the manifest of this version, which creates the Secret and its RBAC rule"
             : e.Message,
         isTransient: true, e);

@@ -11,15 +11,15 @@ internal sealed class ClientConnection(ActorSystem system, string node, ClientOb
 
     private static readonly TimeSpan ReplyTimeout = TimeSpan.FromSeconds(4);
 
-    public async Task RunAsync(MemberChoice members, CancellationToken cancellationToken)
+    public async Task RunAsync(ContactSelector members, CancellationToken cancellationToken)
     {
         try
         {
             while (!cancellationToken.IsCancellationRequested)
             {
                 if (members.Current is { } contact && !await StayConnectedAsync(contact, cancellationToken))
-                    members.Unreachable(contact);
-                await Quiet.Delay(PingInterval, time, cancellationToken);
+                    members.RecordUnreachable(contact);
+                await NoThrow.Delay(PingInterval, time, cancellationToken);
             }
         }
         finally
@@ -42,7 +42,7 @@ internal sealed class ClientConnection(ActorSystem system, string node, ClientOb
             while (observations.IsConnected = await PingAsync(client, cancellationToken))
             {
                 wasConnected = true;
-                await Quiet.Delay(PingInterval, time, cancellationToken);
+                await NoThrow.Delay(PingInterval, time, cancellationToken);
             }
             return wasConnected;
         }

@@ -15,22 +15,22 @@ internal sealed class ClientMode(ClusterContext context)
     public async Task RunAsync(CancellationToken cancellationToken)
     {
         await using var system = await context.StartSystemAsync(slot: null, cancellationToken);
-        using var end = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        var connected = context.ConnectAsClientAsync(system.System, end.Token);
+        using var stopping = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        var connection = context.ConnectAsClientAsync(system.System, stopping.Token);
         try
         {
             while (!system.System.WhenTerminated.IsCompleted && !await PollAsync(system, cancellationToken))
             {
                 // Without the address of any member, this agent would be cut off until the next poll.
                 var interval = context.Contacts.Current is null ? context.Options.LeaseDuration : context.Options.SlotPollInterval;
-                await Quiet.Delay(interval, context.Time, cancellationToken);
+                await NoThrow.Delay(interval, context.Time, cancellationToken);
                 cancellationToken.ThrowIfCancellationRequested();
             }
         }
         finally
         {
-            await end.CancelAsync();
-            await connected;
+            await stopping.CancelAsync();
+            await connection;
             context.Publish(new AgentClusterStatus(null, null, 0, []));
         }
     }
@@ -42,7 +42,7 @@ internal sealed class ClientMode(ClusterContext context)
         {
             var snapshot = await ReadAsync(cancellationToken);
             // Omit the partitioned agents, because a partition may heal long before the next poll.
-            var status = new AgentClusterStatus(system.System, null, 0, []).With(snapshot, context.Slots, []) with { Waiting = [] };
+            var status = new AgentClusterStatus(system.System, null, 0, []).WithSnapshot(snapshot, context.Slots, []) with { Partitioned = [] };
             context.StoreFault = null;
             context.Contacts.Update(status.Members);
             context.Publish(status);

@@ -44,9 +44,9 @@ internal sealed class ClientsActor : ReceiveActor, IWithTimers
             if (_localClients.Add(up.ClusterClient))
                 SendReport();
         });
-        Receive<ClusterClientUnreachable>(gone =>
+        Receive<ClusterClientUnreachable>(unreachable =>
         {
-            if (_localClients.Remove(gone.ClusterClient))
+            if (_localClients.Remove(unreachable.ClusterClient))
                 SendReport();
         });
         Receive<ConnectedClients>(report =>
@@ -56,7 +56,7 @@ internal sealed class ClientsActor : ReceiveActor, IWithTimers
             if (before?.Nodes.SequenceEqual(report.Nodes) != true)
                 ScheduleMerge();
         });
-        Receive<Due>(_ =>
+        Receive<ReportTick>(_ =>
         {
             if (_localClients.Count > 0)
                 SendReport();
@@ -66,7 +66,7 @@ internal sealed class ClientsActor : ReceiveActor, IWithTimers
                 ScheduleMerge();
             }
         });
-        Receive<CountDue>(_ => _observations.ConnectedNodes = _reports.Values.SelectMany(t => t.Report.Nodes).ToImmutableHashSet(StringComparer.Ordinal));
+        Receive<MergeTick>(_ => _observations.ConnectedNodes = _reports.Values.SelectMany(t => t.Report.Nodes).ToImmutableHashSet(StringComparer.Ordinal));
     }
 
     public ITimerScheduler Timers { get; set; } = null!;
@@ -77,7 +77,7 @@ internal sealed class ClientsActor : ReceiveActor, IWithTimers
         // Clients ask this actor whether they are connected.
         receptionist.RegisterService(Self);
         receptionist.Underlying.Tell(SubscribeClusterClients.Instance);
-        Timers.StartPeriodicTimer(nameof(Due), new Due(), ReportInterval);
+        Timers.StartPeriodicTimer(nameof(ReportTick), new ReportTick(), ReportInterval);
     }
 
     protected override void PostStop() => _observations.ConnectedNodes = [];
@@ -91,11 +91,11 @@ internal sealed class ClientsActor : ReceiveActor, IWithTimers
 
     private void ScheduleMerge()
     {
-        if (!Timers.IsTimerActive(nameof(CountDue)))
-            Timers.StartSingleTimer(nameof(CountDue), new CountDue(), MergeDelay);
+        if (!Timers.IsTimerActive(nameof(MergeTick)))
+            Timers.StartSingleTimer(nameof(MergeTick), new MergeTick(), MergeDelay);
     }
 
-    private sealed record Due;
+    private sealed record ReportTick;
 
-    private sealed record CountDue;
+    private sealed record MergeTick;
 }

@@ -38,14 +38,14 @@ public sealed class AgentCluster(
 
     /// <summary>The nodes that may run the cluster's singletons, in order of preference; empty while none is known.</summary>
     /// <remarks>A member excludes unreachable members before they are downed. A client reads the candidates from the store.</remarks>
-    public ImmutableArray<string> Candidates => Status.IsUp ? _context.Observations.Candidates : Status.ControlNodes;
+    public ImmutableArray<string> LeaderCandidates => Status.IsUp ? _context.Observations.LeaderCandidates : Status.ControlNodes;
 
     /// <summary>Whether the other agents reach this one. An isolated member finds most of them unreachable.</summary>
     public bool IsReachable => IsConnectedClient || Status.IsUp
         && Members.Any(m => m.Node == options.Node && m.IsReachable) && Members.Count(m => !m.IsUnreachableFrom(options.Node)) * 2 > Members.Length;
 
     /// <summary>Selects the member that serves this agent while it is a client.</summary>
-    public MemberChoice Contacts => _context.Contacts;
+    public ContactSelector Contacts => _context.Contacts;
 
     /// <summary>Whether this agent is a client that is connected to a member.</summary>
     public bool IsConnectedClient => _context.Observations.Clients.IsConnected;
@@ -81,7 +81,7 @@ public sealed class AgentCluster(
             catch (InvalidOperationException e)
             {
                 _context.StartFault = e.Message;
-                await Quiet.Delay(StartRetryDelay, _context.Time, cancellationToken);
+                await NoThrow.Delay(StartRetryDelay, _context.Time, cancellationToken);
             }
             catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
             {

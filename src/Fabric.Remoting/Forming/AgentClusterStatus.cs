@@ -17,15 +17,15 @@ public sealed record AgentClusterStatus(ActorSystem? System, int? Slot, long Epo
     public ImmutableArray<string> NonMembers { get; init; } = [];
 
     /// <summary>The agents that stay out of the cluster because of a partition.</summary>
-    public ImmutableArray<AgentObservation> Waiting { get; init; } = [];
+    public ImmutableArray<AgentObservation> Partitioned { get; init; } = [];
 
     /// <summary>Whether this agent stays out of the cluster because of a partition.</summary>
-    public bool IsWaiting { get; init; }
+    public bool IsPartitioned { get; init; }
 
     public bool IsUp => Epoch > 0;
 
     /// <summary>Whether the agent reaches the cluster through a member.</summary>
-    public bool IsClient => Slot is null || IsWaiting;
+    public bool IsClient => Slot is null || IsPartitioned;
 
     private ImmutableArray<ObservedSlot> Slots { get; init; } = [];
 
@@ -34,7 +34,7 @@ public sealed record AgentClusterStatus(ActorSystem? System, int? Slot, long Epo
         Slots.Where(s => s.Record?.Node == node).MaxBy(s => s.IsAlive)?.Record!.Address is { } address ? Address.Parse(address) : null;
 
     /// <param name="members">The members in this agent's gossip.</param>
-    internal AgentClusterStatus With(ClusterSnapshot snapshot, MemberSlotSelector slots, ImmutableArray<AgentObservation> members)
+    internal AgentClusterStatus WithSnapshot(ClusterSnapshot snapshot, MemberSlotSelector slots, ImmutableArray<AgentObservation> members)
     {
         var running = snapshot.Slots.Where(s => s is { IsAlive: true, Record.Address: not null }).Select(s => (s.Number, Record: s.Record!)).ToList();
         var up = running.FindAll(s => s.Record.Epoch > 0);
@@ -44,7 +44,7 @@ public sealed record AgentClusterStatus(ActorSystem? System, int? Slot, long Epo
             Members = [.. up.Select(s => Address.Parse(s.Record.Address))],
             ControlNodes = [.. up.Where(s => slots.IsControl(s.Number)).Select(s => s.Record.Node)],
             NonMembers = [.. running.Where(s => !s.Record.IsRenewedRarely).Select(s => s.Record.Node).Except(members.Select(m => m.Node))],
-            Waiting =
+            Partitioned =
             [
                 .. running.Where(s => s.Record.Partition is { Nodes.IsDefaultOrEmpty: false }).Select(s => new AgentObservation(
                     s.Record.Node, Address.Parse(s.Record.Address), s.Number, slots.IsControl(s.Number), AgentObservation.Waiting,
@@ -53,7 +53,7 @@ public sealed record AgentClusterStatus(ActorSystem? System, int? Slot, long Epo
         };
     }
 
-    internal bool IsSame(AgentClusterStatus other) => (System, Slot, Epoch, IsWaiting) == (other.System, other.Slot, other.Epoch, other.IsWaiting)
+    internal bool IsSame(AgentClusterStatus other) => (System, Slot, Epoch, IsPartitioned) == (other.System, other.Slot, other.Epoch, other.IsPartitioned)
         && Members.SequenceEqual(other.Members) && ControlNodes.SequenceEqual(other.ControlNodes) && NonMembers.SequenceEqual(other.NonMembers)
-        && Waiting.SelectMany(a => a.UnreachableFrom.Prepend(a.Node)).SequenceEqual(other.Waiting.SelectMany(a => a.UnreachableFrom.Prepend(a.Node)));
+        && Partitioned.SelectMany(a => a.UnreachableFrom.Prepend(a.Node)).SequenceEqual(other.Partitioned.SelectMany(a => a.UnreachableFrom.Prepend(a.Node)));
 }

@@ -23,11 +23,11 @@ internal sealed class ClusterContext(
     public MemberSlotSelector Slots { get; } = new(options.MemberSlots, options.ControlSlots);
 
     /// <summary>This agent's slot record while it has no actor system.</summary>
-    public SlotRecord Vacant { get; } = new(options.Node, Guid.NewGuid().ToString("N"));
+    public SlotRecord IdleSlotRecord { get; } = new(options.Node, Guid.NewGuid().ToString("N"));
 
     public MemberObservations Observations { get; } = new(time);
 
-    public MemberChoice Contacts { get; } = new(options.Node);
+    public ContactSelector Contacts { get; } = new(options.Node);
 
     public TransportCounters Counters { get; } = new();
 
@@ -50,8 +50,8 @@ internal sealed class ClusterContext(
     }
 
     /// <returns>This agent's previous slot or a free one, not yet written; null if all are taken.</returns>
-    public HeldSlot? ChooseSlot(ClusterSnapshot snapshot) => Slots.Choose(snapshot, options.Node) is var (number, version)
-        ? new HeldSlot(store, number, version, Vacant, options.LeaseDuration, time)
+    public MemberSlotLease? ChooseSlot(ClusterSnapshot snapshot) => Slots.Choose(snapshot, options.Node) is var (number, version)
+        ? new MemberSlotLease(store, number, version, IdleSlotRecord, options.LeaseDuration, time)
         : null;
 
     /// <summary>Keeps an actor system that has not joined the cluster connected to a member, until cancelled.</summary>
@@ -80,8 +80,8 @@ internal sealed class ClusterContext(
                 builder.WithActors((system, _) =>
                 {
                     system.ActorOf(Props.Create(() => new MembersActor(observations)), "members");
-                    if (options.System.RequestHandler is { } answers)
-                        system.ActorOf(Props.Create(() => new RequestsActor(answers)), RequestsActor.Name);
+                    if (options.System.RequestHandler is { } handler)
+                        system.ActorOf(Props.Create(() => new RequestsActor(handler)), RequestsActor.Name);
                 });
                 options.System.Configure(builder);
             },

@@ -6,14 +6,14 @@ using AkkaCluster = Akka.Cluster.Cluster;
 
 namespace Fabric.Remoting;
 
-/// <summary>Carries out <see cref="Formation"/> for one actor system: it joins the seed nodes in the store, or founds a cluster.</summary>
+/// <summary>Carries out <see cref="ClusterFormation"/> for one actor system: it joins the seed nodes in the store, or founds a cluster.</summary>
 /// <param name="joinsFirstSlot">See <see cref="IncarnationEnd.JoinsFirstSlot"/>.</param>
 internal sealed class ClusterJoiner(ClusterContext context, AkkaCluster cluster, RejoinGate gate, bool joinsFirstSlot)
 {
     /// <summary>Joining takes seconds. Akka alone would wait forever for seed nodes that are gone.</summary>
     private static readonly TimeSpan JoinTimeout = TimeSpan.FromSeconds(15);
 
-    private Formation.Step.Join? _join;
+    private ClusterFormation.Step.Join? _join;
     private long _joinedAt;
     private long _foundedEpoch;
 
@@ -31,32 +31,32 @@ internal sealed class ClusterJoiner(ClusterContext context, AkkaCluster cluster,
     {
         if (Epoch == 0 && cluster.SelfMember.Status is MemberStatus.Up or MemberStatus.WeaklyUp)
             Epoch = _foundedEpoch > 0 ? _foundedEpoch : EpochOfMembers(snapshot);
-        switch (Formation.Decide(snapshot, context.Options.Node, Epoch, joinsFirstSlot))
+        switch (ClusterFormation.Decide(snapshot, context.Options.Node, Epoch, joinsFirstSlot))
         {
-            case Formation.Step.Leave leave:
+            case ClusterFormation.Step.Leave leave:
                 return $"cluster {leave.Epoch} has replaced cluster {Epoch}: this agent joins the new cluster";
             // Once the old cluster has welcomed a system, Akka ignores further requests to join.
-            case Formation.Step.Join join when _join is not null && _join.Epoch != join.Epoch:
-            case Formation.Step.Found when _join is not null:
+            case ClusterFormation.Step.Join join when _join is not null && _join.Epoch != join.Epoch:
+            case ClusterFormation.Step.FoundCluster when _join is not null:
                 return $"cluster {_join.Epoch} ended before this agent was up in it";
-            case Formation.Step.Join join when _foundedEpoch == 0 && (_join is null ? gate.MayJoin(snapshot) : !join.Members.SequenceEqual(_join.Members)):
+            case ClusterFormation.Step.Join join when _foundedEpoch == 0 && (_join is null ? gate.MayJoin(snapshot) : !join.SeedNodes.SequenceEqual(_join.SeedNodes)):
                 gate.Open();
                 (_join, _joinedAt) = (join, context.Time.GetTimestamp());
-                cluster.JoinSeedNodes(join.Members.Select(Address.Parse));
+                cluster.JoinSeedNodes(join.SeedNodes.Select(Address.Parse));
                 break;
-            case Formation.Step.Found found when _foundedEpoch == 0:
-                await TryFoundAsync(snapshot, found.Epoch, cancellationToken);
+            case ClusterFormation.Step.FoundCluster found when _foundedEpoch == 0:
+                await TryFoundClusterAsync(snapshot, found.Epoch, cancellationToken);
                 break;
             default:
                 break;
         }
         if (Epoch > 0 || _join is null || ReachesMember() || context.Time.GetElapsedTime(_joinedAt) <= JoinTimeout)
             return null;
-        context.Observations.Suspects.Add(snapshot.Slots.Where(s => s.Record?.Address is { } seed && _join.Members.Contains(seed)).Select(s => s.Record!.Node));
+        context.Observations.Suspects.Add(snapshot.Slots.Where(s => s.Record?.Address is { } seed && _join.SeedNodes.Contains(seed)).Select(s => s.Record!.Node));
         return $"no seed node of cluster {_join.Epoch} has answered: this agent tries again";
     }
 
-    private async Task TryFoundAsync(ClusterSnapshot snapshot, long epoch, CancellationToken cancellationToken)
+    private async Task TryFoundClusterAsync(ClusterSnapshot snapshot, long epoch, CancellationToken cancellationToken)
     {
         var record = JsonSerializer.SerializeToUtf8Bytes(new FoundingRecord(epoch, context.Options.Node), RemotingJson.Default.FoundingRecord);
         if (await context.Store.PutLeaseAsync(FoundingRecord.LeaseName, record, context.Options.LeaseDuration, snapshot.FoundingVersion, cancellationToken)

@@ -26,7 +26,7 @@ internal sealed record ClusterSnapshot(FoundingRecord Founding, long FoundingVer
                     IsFoundingFresh = isAlive,
                 };
             }
-            else if (SlotRecord.Number(lease.Name) is { } number)
+            else if (SlotRecord.ParseSlotNumber(lease.Name) is { } number)
             {
                 var record = RemotingJson.TryDecode(lease.Value, RemotingJson.Default.SlotRecord);
                 // Another version may write addresses that this version can't use to join.

@@ -3,7 +3,7 @@ using Fabric.Cluster;
 namespace Fabric.Remoting;
 
 /// <summary>Supervises one actor system of a member: renews its slot (membership lease), publishes its status, and decides when it must be replaced.</summary>
-internal sealed class MemberIncarnation(ClusterContext context, ClusterSystem system, HeldSlot slot, LeaseWatcher watcher, ClusterJoiner joiner)
+internal sealed class MemberIncarnation(ClusterContext context, ClusterSystem system, MemberSlotLease slot, LeaseWatcher watcher, ClusterJoiner joiner)
 {
     /// <summary>Akka publishes MemberUp a moment before its own state shows it, so a joining member polls that state.</summary>
     private static readonly TimeSpan JoinPollInterval = TimeSpan.FromMilliseconds(100);
@@ -13,20 +13,20 @@ internal sealed class MemberIncarnation(ClusterContext context, ClusterSystem sy
 
     public async Task<IncarnationEnd> RunAsync(CancellationToken cancellationToken)
     {
-        slot.Record = context.Vacant with { Address = system.Cluster.SelfAddress.ToString(), Uid = system.Cluster.SelfUniqueAddress.Uid };
-        var status = new AgentClusterStatus(system.System, slot.Number, 0, []).With(ClusterSnapshot.Of(watcher.Observer.Snapshot()), context.Slots, []);
+        slot.Record = context.IdleSlotRecord with { Address = system.Cluster.SelfAddress.ToString(), Uid = system.Cluster.SelfUniqueAddress.Uid };
+        var status = new AgentClusterStatus(system.System, slot.Number, 0, []).WithSnapshot(ClusterSnapshot.Of(watcher.Observer.Snapshot()), context.Slots, []);
         context.Contacts.Update(status.Members);
         context.Publish(status);
         while (true)
         {
-            var seen = watcher.Changed.Count;
+            var changeCount = watcher.Changed.Count;
             if (system.System.WhenTerminated.IsCompleted)
                 return new IncarnationEnd("this agent was downed, and joins again");
-            if (watcher.Observer.IsReady)
+            if (watcher.Observer.HasSynced)
             {
                 var snapshot = ClusterSnapshot.Of(watcher.Observer.Snapshot());
                 var before = status.Members;
-                status = status.With(snapshot, context.Slots, context.Observations.Members);
+                status = status.WithSnapshot(snapshot, context.Slots, context.Observations.Members);
                 // An update restarts the search for a reachable member.
                 if (joiner.Epoch == 0 && !before.SequenceEqual(status.Members))
                     context.Contacts.Update(status.Members);
@@ -34,13 +34,13 @@ internal sealed class MemberIncarnation(ClusterContext context, ClusterSystem sy
                 if (slot.Fault is null && await StepAsync(snapshot, cancellationToken) is { } end)
                     return end;
             }
-            if (slot.Due == TimeSpan.Zero && !await slot.WriteAsync(cancellationToken))
+            if (slot.NextWriteDelay == TimeSpan.Zero && !await slot.WriteAsync(cancellationToken))
                 return new IncarnationEnd("another agent has taken this agent's member slot") { NeedsOtherSlot = true };
-            if (watcher.Observer.IsReady)
+            if (watcher.Observer.HasSynced)
                 context.StoreFault = slot.Fault;
             // After the write, so that the store shows the agent as up when its status does.
-            context.Publish(status with { Epoch = joiner.Epoch, IsWaiting = joiner.Partition is not null });
-            await watcher.WaitAsync(seen, joiner.IsJoining ? JoinPollInterval : NextDeadline(), cancellationToken);
+            context.Publish(status with { Epoch = joiner.Epoch, IsPartitioned = joiner.Partition is not null });
+            await watcher.WaitAsync(changeCount, joiner.IsJoining ? JoinPollInterval : NextDeadline(), cancellationToken);
         }
     }
 
@@ -58,7 +58,7 @@ internal sealed class MemberIncarnation(ClusterContext context, ClusterSystem sy
         {
             Epoch = joiner.Epoch,
             Partition = joiner.Partition,
-            IsRenewedRarely = isStored && context.Slots.MayRenewRarely(snapshot, slot.Number, joiner.Epoch),
+            IsRenewedRarely = isStored && context.Slots.MayUseLongLease(snapshot, slot.Number, joiner.Epoch),
         };
         return null;
     }
@@ -66,13 +66,13 @@ internal sealed class MemberIncarnation(ClusterContext context, ClusterSystem sy
     /// <summary>Whether another cluster has the same epoch and the first slot. The split brain resolver gets time to down one of them first.</summary>
     private bool IsSplitBrain(ClusterSnapshot snapshot)
     {
-        var isSplit = Formation.IsSplitFromFirstSlot(snapshot, joiner.Epoch, [.. context.Observations.Members.Select(m => m.Node)]);
+        var isSplit = ClusterFormation.IsSplitFromFirstSlot(snapshot, joiner.Epoch, [.. context.Observations.Members.Select(m => m.Node)]);
         _splitSince = isSplit ? _splitSince ?? context.Time.GetTimestamp() : null;
         return _splitSince is { } since && context.Time.GetElapsedTime(since) > _options.LeaseDuration + ClusterSystem.StableAfter(_options.MemberSlots);
     }
 
     /// <summary>The time until the slot must be renewed, or another lease expires.</summary>
-    private TimeSpan NextDeadline() => watcher.Observer.NextExpiry() is { } expiry && expiry < slot.Due ? expiry : slot.Due;
+    private TimeSpan NextDeadline() => watcher.Observer.NextExpiry() is { } expiry && expiry < slot.NextWriteDelay ? expiry : slot.NextWriteDelay;
 }
 
 /// <summary>Why a member's actor system ends, and what its successor must do.</summary>

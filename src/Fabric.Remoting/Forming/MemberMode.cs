@@ -13,8 +13,8 @@ internal sealed class MemberMode(ClusterContext context)
     public async Task RunAsync(CancellationToken cancellationToken)
     {
         // Leaving needs the watch too, so the caller's token does not end it.
-        using var end = new CancellationTokenSource();
-        var watching = _watcher.RunAsync(end.Token);
+        using var stopping = new CancellationTokenSource();
+        var watching = _watcher.RunAsync(stopping.Token);
         try
         {
             while (await TakeSlotAsync(cancellationToken) is { } slot)
@@ -27,20 +27,20 @@ internal sealed class MemberMode(ClusterContext context)
         }
         finally
         {
-            await end.CancelAsync();
+            await stopping.CancelAsync();
             await watching;
             _watcher.Observer.Invalidate();
         }
     }
 
     /// <returns>Null if all slots are taken.</returns>
-    private async Task<HeldSlot?> TakeSlotAsync(CancellationToken cancellationToken)
+    private async Task<MemberSlotLease?> TakeSlotAsync(CancellationToken cancellationToken)
     {
         var backoff = new Backoff(context.Options.LeaseDuration / 3);
         while (true)
         {
-            var seen = _watcher.Changed.Count;
-            if (_watcher.Observer.IsReady)
+            var changeCount = _watcher.Changed.Count;
+            if (_watcher.Observer.HasSynced)
             {
                 if (context.ChooseSlot(ClusterSnapshot.Of(_watcher.Observer.Snapshot())) is not { } slot)
                     return null;
@@ -49,11 +49,11 @@ internal sealed class MemberMode(ClusterContext context)
                 if (slot.IsWritten)
                     return slot;
             }
-            await _watcher.WaitAsync(seen, backoff.Next(), cancellationToken);
+            await _watcher.WaitAsync(changeCount, backoff.Next(), cancellationToken);
         }
     }
 
-    private async Task<IncarnationEnd> RunIncarnationAsync(HeldSlot slot, bool joinsFirstSlot, CancellationToken cancellationToken)
+    private async Task<IncarnationEnd> RunIncarnationAsync(MemberSlotLease slot, bool joinsFirstSlot, CancellationToken cancellationToken)
     {
         await using var system = await context.StartSystemAsync(slot.Number, cancellationToken);
         _ = system.System.WhenTerminated.ContinueWith(_ => _watcher.Changed.Raise(), TaskScheduler.Default);

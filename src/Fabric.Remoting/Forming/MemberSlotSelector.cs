@@ -14,9 +14,9 @@ internal sealed record MemberSlotSelector(int Slots, int MaxControlSlots)
     /// <returns>The slot's number and the version of its lease (0 without a lease); null if all slots are taken.</returns>
     public (int Number, long Version)? Choose(ClusterSnapshot snapshot, string node)
     {
-        var own = snapshot.Slots.FirstOrDefault(s => s.Record?.Node == node && s.Number < Slots);
-        if (own is not null && !ShouldPromote(snapshot, own.Number, node))
-            return (own.Number, own.Version);
+        var currentSlot = snapshot.Slots.FirstOrDefault(s => s.Record?.Node == node && s.Number < Slots);
+        if (currentSlot is not null && !ShouldPromote(snapshot, currentSlot.Number, node))
+            return (currentSlot.Number, currentSlot.Version);
         return FindFree(snapshot, 0, ControlSlots, node) ?? FindFree(snapshot, ControlSlots, Slots, node);
     }
 
@@ -34,7 +34,7 @@ internal sealed record MemberSlotSelector(int Slots, int MaxControlSlots)
     /// live control member, only control members need short leases to show that it is alive.
     /// </summary>
     /// <param name="epoch">The epoch of the cluster in which the member is up; 0 if there is none.</param>
-    public bool MayRenewRarely(ClusterSnapshot snapshot, int slot, long epoch) =>
+    public bool MayUseLongLease(ClusterSnapshot snapshot, int slot, long epoch) =>
         !IsControl(slot) && epoch > 0 && snapshot.Slots.Any(s => s.IsAlive && IsControl(s.Number) && s.Record?.Epoch == epoch);
 
     /// <summary>Finds a free slot. Each agent starts at a different one, so that agents that start together do not all try the same one.</summary>

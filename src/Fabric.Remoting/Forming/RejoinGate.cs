@@ -73,7 +73,7 @@ internal sealed class RejoinGate(ClusterContext context, ActorSystem system, int
     private async Task ProbeAsync(SlotRecord peer)
     {
         // Akka answers at once, with an empty identity, for an address that it has gated.
-        var interval = Quiet.Delay(ProbeTimeout, context.Time, _opened.Token);
+        var interval = NoThrow.Delay(ProbeTimeout, context.Time, _opened.Token);
         if (await IdentifyAsync(peer) is null)
             await interval;
         else

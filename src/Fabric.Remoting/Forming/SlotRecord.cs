@@ -24,7 +24,7 @@ internal sealed record SlotRecord(string Node, string Instance, string? Address 
     public static string LeaseName(int slot) => string.Create(CultureInfo.InvariantCulture, $"{NamePrefix}{slot:000}");
 
     /// <returns>Null if the lease is not for a member slot.</returns>
-    public static int? Number(string leaseName) => leaseName.StartsWith(NamePrefix, StringComparison.Ordinal)
+    public static int? ParseSlotNumber(string leaseName) => leaseName.StartsWith(NamePrefix, StringComparison.Ordinal)
         && int.TryParse(leaseName.AsSpan(NamePrefix.Length), NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number : null;
 }
 

@@ -43,7 +43,7 @@ internal sealed class ClusterSystem : IAsyncDisposable
             .AddSingleton<IHostApplicationLifetime>(new SystemLifetime())
             .AddAkka(Name, builder =>
             {
-                builder.AddHocon(Settings(options, roles), HoconAddMode.Prepend).AddSetup(transport).AddSetup(new LogSetup(options.Log));
+                builder.AddHocon(BuildConfig(options, roles), HoconAddMode.Prepend).AddSetup(transport).AddSetup(new LogSetup(options.Log));
                 options.Configure(builder);
             })
             .BuildServiceProvider();
@@ -68,11 +68,11 @@ internal sealed class ClusterSystem : IAsyncDisposable
     }
 
     /// <summary>Leaves the cluster gracefully, which takes seconds, and terminates the system. Idempotent.</summary>
-    /// <param name="isAlone">Completes when no other member remains to be notified. The system is then aborted immediately.</param>
-    public async Task LeaveAsync(Task isAlone)
+    /// <param name="whenAlone">Completes when no other member remains to be notified. The system is then aborted immediately.</param>
+    public async Task LeaveAsync(Task whenAlone)
     {
         var leaving = CoordinatedShutdown.Get(System).Run(CoordinatedShutdown.ClusterLeavingReason.Instance);
-        if (await Task.WhenAny(leaving, isAlone) != leaving)
+        if (await Task.WhenAny(leaving, whenAlone) != leaving)
             ((ExtendedActorSystem)System).Abort();
         await System.WhenTerminated;
     }
@@ -83,7 +83,7 @@ internal sealed class ClusterSystem : IAsyncDisposable
         await _services.DisposeAsync();
     }
 
-    private static Config Settings(ClusterSystemOptions options, ImmutableArray<string> roles)
+    private static Config BuildConfig(ClusterSystemOptions options, ImmutableArray<string> roles)
     {
         var hocon = $"akka.cluster.roles = [{string.Join(", ", roles.Select(r => $"\"{r}\""))}]\n"
             + $"akka.cluster.split-brain-resolver.stable-after = {StableAfter(options.MaxMembers).TotalMilliseconds:0}ms\n";

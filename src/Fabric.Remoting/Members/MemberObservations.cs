@@ -31,7 +31,7 @@ internal sealed class MemberObservations
     /// The nodes of the control members that are up and reachable. Members of the newest release come first, because the others can't read the cluster's
     /// data after an upgrade. Within a release, the oldest member comes first.
     /// </summary>
-    public ImmutableArray<string> Candidates => ImmutableCollectionsMarshal.AsImmutableArray(Volatile.Read(ref _candidates));
+    public ImmutableArray<string> LeaderCandidates => ImmutableCollectionsMarshal.AsImmutableArray(Volatile.Read(ref _candidates));
 
     /// <summary>Replaces the previous observations. An unchanged observation keeps its timestamp.</summary>
     /// <param name="members">The oldest first.</param>

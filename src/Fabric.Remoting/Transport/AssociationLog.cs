@@ -21,9 +21,9 @@ public sealed class AssociationLog(Action<string> report, TimeProvider time)
             Report($"Akka: {text.Trim()}{(e.Cause is { } cause ? $" ({cause.GetBaseException().Message})" : "")}");
     }
 
-    internal void Ended(string? host, bool isInbound, string cause) => Report($"the connection {(isInbound ? "from" : "to")} {host} ended: {cause}");
+    internal void LogClosed(string? host, bool isInbound, string cause) => Report($"the connection {(isInbound ? "from" : "to")} {host} ended: {cause}");
 
-    internal void Failed(string? host, string cause) => Report($"no connection to {host}: {cause}");
+    internal void LogConnectFailed(string? host, string cause) => Report($"no connection to {host}: {cause}");
 
     private void Report(string text)
     {

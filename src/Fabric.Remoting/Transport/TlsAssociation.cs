@@ -19,19 +19,19 @@ internal sealed class TlsAssociation(Address local, Address remote, Stream strea
     private const int BatchBytes = 1 << 14;
 
     private readonly Channel<ByteString> _queue = Channel.CreateUnbounded<ByteString>(new UnboundedChannelOptions { SingleReader = true });
-    private readonly CancellationTokenSource _end = new();
+    private readonly CancellationTokenSource _stopping = new();
     private readonly TaskCompletionSource _closed = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private long _queuedBytes;
 
     /// <summary>Why the connection closed. Only the first reason is kept, because later failures follow from it.</summary>
-    private string? _cause;
+    private string? _closeReason;
 
     /// <summary>Completes when the connection has ended on this side.</summary>
     public Task Closed => _closed.Task;
 
     public override bool Write(ByteString payload)
     {
-        if (Interlocked.Add(ref _queuedBytes, payload.Length) <= setup.Limits.QueueBytes && _queue.Writer.TryWrite(payload))
+        if (Interlocked.Add(ref _queuedBytes, payload.Length) <= setup.Limits.MaxQueueBytes && _queue.Writer.TryWrite(payload))
             return true;
         Interlocked.Add(ref _queuedBytes, -payload.Length);
         return false;
@@ -56,15 +56,15 @@ internal sealed class TlsAssociation(Address local, Address remote, Stream strea
         await Task.WhenAny(reading, writing);
         Close();
         // Give the peer time to read the remaining data and close. Closing immediately would reset the connection and discard that data.
-        _end.CancelAfter(setup.Limits.CloseTimeout);
+        _stopping.CancelAfter(setup.Limits.CloseTimeout);
         await Task.WhenAll(reading, writing);
         await stream.DisposeAsync();
-        _end.Dispose();
+        _stopping.Dispose();
         _closed.TrySetResult();
-        return _cause!;
+        return _closeReason!;
     }
 
-    private void SetCloseReason(string cause) => Interlocked.CompareExchange(ref _cause, cause, null);
+    private void SetCloseReason(string cause) => Interlocked.CompareExchange(ref _closeReason, cause, null);
 
     private string Describe(Exception e) => e is OperationCanceledException
         ? $"a frame took longer than {setup.Limits.FrameTimeout.TotalSeconds:0} s"
@@ -76,38 +76,38 @@ internal sealed class TlsAssociation(Address local, Address remote, Stream strea
         var isInFrame = false;
         try
         {
-            listener = await ReadHandlerSource.Task.WaitAsync(_end.Token);
+            listener = await ReadHandlerSource.Task.WaitAsync(_stopping.Token);
             var header = new byte[HeaderBytes];
-            var rate = new FrameRate(setup.Limits.FramesPerSecond, TimeProvider.System);
-            using var deadline = CancellationTokenSource.CreateLinkedTokenSource(_end.Token);
-            while (await stream.ReadAsync(header, _end.Token) is > 0 and var read)
+            var rate = new FrameRateLimiter(setup.Limits.MaxFramesPerSecond, TimeProvider.System);
+            using var deadline = CancellationTokenSource.CreateLinkedTokenSource(_stopping.Token);
+            while (await stream.ReadAsync(header, _stopping.Token) is > 0 and var read)
             {
                 isInFrame = true;
                 deadline.CancelAfter(setup.Limits.FrameTimeout);
                 await stream.ReadExactlyAsync(header.AsMemory(read), deadline.Token);
                 var length = BinaryPrimitives.ReadInt32LittleEndian(header);
-                if (length < 0 || length > setup.Limits.FrameBytes)
-                    throw new RefusedException(Refusal.OversizedFrame);
+                if (length < 0 || length > setup.Limits.MaxFrameBytes)
+                    throw new RefusedException(ConnectionRefusal.OversizedFrame);
                 var payload = new byte[length];
                 await stream.ReadExactlyAsync(payload, deadline.Token);
                 deadline.CancelAfter(Timeout.InfiniteTimeSpan);
                 isInFrame = false;
                 listener.Notify(new InboundPayload(UnsafeByteOperations.UnsafeWrap(payload)));
                 if (rate.Take() is var pause && pause > TimeSpan.Zero)
-                    await Task.Delay(pause, TimeProvider.System, _end.Token);
+                    await Task.Delay(pause, TimeProvider.System, _stopping.Token);
             }
             SetCloseReason("the other agent closed it");
         }
         catch (RefusedException e)
         {
             SetCloseReason(e.Message);
-            setup.Counters.Refuse(e.Refusal);
+            setup.Counters.RecordRefusal(e.Refusal);
         }
         catch (Exception e) when (e is IOException or OperationCanceledException or ObjectDisposedException)
         {
             SetCloseReason($"reading failed: {Describe(e)}");
-            if (isInFrame && !_end.IsCancellationRequested)
-                setup.Counters.Refuse(Refusal.BrokenFrame);
+            if (isInFrame && !_stopping.IsCancellationRequested)
+                setup.Counters.RecordRefusal(ConnectionRefusal.BrokenFrame);
         }
         listener?.Notify(new Disassociated(DisassociateInfo.Unknown));
     }
@@ -118,8 +118,8 @@ internal sealed class TlsAssociation(Address local, Address remote, Stream strea
         var header = new byte[HeaderBytes];
         try
         {
-            using var deadline = CancellationTokenSource.CreateLinkedTokenSource(_end.Token);
-            while (await _queue.Reader.WaitToReadAsync(_end.Token))
+            using var deadline = CancellationTokenSource.CreateLinkedTokenSource(_stopping.Token);
+            while (await _queue.Reader.WaitToReadAsync(_stopping.Token))
             {
                 batch.SetLength(0);
                 while (batch.Length < BatchBytes && _queue.Reader.TryRead(out var payload))
@@ -136,13 +136,13 @@ internal sealed class TlsAssociation(Address local, Address remote, Stream strea
                     batch = new MemoryStream();
             }
             if (stream is System.Net.Security.SslStream tls)
-                await tls.ShutdownAsync().WaitAsync(_end.Token);
+                await tls.ShutdownAsync().WaitAsync(_stopping.Token);
         }
         catch (Exception e) when (e is IOException or OperationCanceledException or ObjectDisposedException or InvalidOperationException)
         {
             SetCloseReason($"writing failed: {Describe(e)}");
             // Stop the read loop, which notifies Akka of the disassociation.
-            await _end.CancelAsync();
+            await _stopping.CancelAsync();
         }
     }
 }

@@ -47,14 +47,14 @@ internal static class TlsHandshake
     {
         using var deadline = new CancellationTokenSource(setup.Limits.HandshakeTimeout);
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(deadline.Token, cancellationToken);
-        var refusal = Refusal.NoHandshake;
+        var refusal = ConnectionRefusal.NoHandshake;
         var tls = new SslStream(plain, leaveInnerStreamOpen: false);
         try
         {
             await authenticate(tls, (_, certificate, _, errors) =>
             {
                 if (errors != SslPolicyErrors.None)
-                    refusal = certificate is null ? Refusal.NoCertificate : Refusal.ForeignCertificate;
+                    refusal = certificate is null ? ConnectionRefusal.NoCertificate : ConnectionRefusal.ForeignCertificate;
                 return errors == SslPolicyErrors.None;
             }, linked.Token);
             return tls;
@@ -64,8 +64,8 @@ internal static class TlsHandshake
         {
             await tls.DisposeAsync();
             cancellationToken.ThrowIfCancellationRequested();
-            refusal = deadline.IsCancellationRequested ? Refusal.SlowHandshake : refusal;
-            setup.Certificates.HandshakeFailed(refusal, peer);
+            refusal = deadline.IsCancellationRequested ? ConnectionRefusal.SlowHandshake : refusal;
+            setup.Certificates.OnHandshakeFailed(refusal, peer);
             throw new RefusedException(refusal, e);
         }
     }

@@ -31,10 +31,10 @@ public sealed class TlsTransport : Transport
         _setup = system.Settings.Setup.Get<TlsTransportSetup>() is { HasValue: true } setup
             ? setup.Value
             : throw new InvalidOperationException($"the actor system was made without a {nameof(TlsTransportSetup)}");
-        _handshakes = new ConnectionQuota(_setup.Limits.Handshakes, _setup.Limits.HandshakesPerAddress);
+        _handshakes = new ConnectionQuota(_setup.Limits.MaxHandshakes, _setup.Limits.MaxHandshakesPerAddress);
         (System, Config) = (system, config);
         SchemeIdentifier = Scheme;
-        MaximumPayloadBytes = _setup.Limits.FrameBytes;
+        MaximumPayloadBytes = _setup.Limits.MaxFrameBytes;
     }
 
     public override bool IsResponsibleFor(Address remote) => true;
@@ -71,14 +71,14 @@ public sealed class TlsTransport : Transport
         }
         catch (RefusedException e)
         {
-            _setup.Counters.Refuse(e.Refusal);
-            _setup.Log?.Failed(remote.Host, $"{e.Message}: {e.InnerException?.Message}");
+            _setup.Counters.RecordRefusal(e.Refusal);
+            _setup.Log?.LogConnectFailed(remote.Host, $"{e.Message}: {e.InnerException?.Message}");
             throw new InvalidAssociationException($"{remote}: {e.Message}: {e.InnerException?.Message}", e);
         }
         catch (Exception e) when (e is IOException or SocketException or OperationCanceledException)
         {
             if (!_stop.IsCancellationRequested)
-                _setup.Log?.Failed(remote.Host, e is OperationCanceledException ? "the attempt timed out" : e.Message);
+                _setup.Log?.LogConnectFailed(remote.Host, e is OperationCanceledException ? "the attempt timed out" : e.Message);
             throw new InvalidAssociationException($"{remote}: {e.Message}", e);
         }
     }
@@ -107,7 +107,7 @@ public sealed class TlsTransport : Transport
             catch (Exception e) when (e is SocketException or OperationCanceledException or ObjectDisposedException)
             {
                 // Avoid a busy loop: if file descriptors are exhausted, the next accept fails immediately too.
-                await Quiet.Delay(AcceptRetryDelay, TimeProvider.System, _stop.Token);
+                await NoThrow.Delay(AcceptRetryDelay, TimeProvider.System, _stop.Token);
             }
         }
     }
@@ -128,23 +128,23 @@ public sealed class TlsTransport : Transport
         }
         if (!_handshakes.TryEnter(from.Address))
         {
-            _setup.Counters.Refuse(Refusal.TooMany);
+            _setup.Counters.RecordRefusal(ConnectionRefusal.TooMany);
             socket.Dispose();
             return;
         }
         try
         {
             var stream = await TlsHandshake.AcceptAsync(new NetworkStream(socket, ownsSocket: true), _setup, _stop.Token);
-            if (Volatile.Read(ref _inbound) >= _setup.Limits.Connections)
+            if (Volatile.Read(ref _inbound) >= _setup.Limits.MaxConnections)
             {
                 await stream.DisposeAsync();
-                throw new RefusedException(Refusal.TooMany);
+                throw new RefusedException(ConnectionRefusal.TooMany);
             }
             listener.Notify(new InboundAssociation(Start(AddressOf(from), stream, isInbound: true)));
         }
         catch (RefusedException e)
         {
-            _setup.Counters.Refuse(e.Refusal);
+            _setup.Counters.RecordRefusal(e.Refusal);
         }
         catch (OperationCanceledException) when (_stop.IsCancellationRequested)
         {
@@ -161,7 +161,7 @@ public sealed class TlsTransport : Transport
         var association = new TlsAssociation(_self, remote, stream, _setup);
         if (isInbound)
             Interlocked.Increment(ref _inbound);
-        _setup.Counters.Opened();
+        _setup.Counters.RecordOpened();
         _associations[association] = true;
         _ = RunAsync(association, isInbound);
         // Handles a race with Shutdown: either it finds the association in the dictionary, or this check sees the cancellation.
@@ -176,13 +176,13 @@ public sealed class TlsTransport : Transport
         {
             var cause = await association.RunAsync();
             if (!_stop.IsCancellationRequested)
-                _setup.Log?.Ended(association.RemoteAddress.Host, isInbound, cause);
+                _setup.Log?.LogClosed(association.RemoteAddress.Host, isInbound, cause);
         }
         finally
         {
             if (isInbound)
                 Interlocked.Decrement(ref _inbound);
-            _setup.Counters.Closed();
+            _setup.Counters.RecordClosed();
             _associations.TryRemove(association, out _);
         }
     }

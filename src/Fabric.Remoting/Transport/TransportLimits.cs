@@ -4,22 +4,22 @@ namespace Fabric.Remoting;
 public sealed record TransportLimits
 {
     /// <summary>The maximum message size. Gossip for 100 members takes about 10 kB.</summary>
-    public int FrameBytes { get; init; } = 1 << 20;
+    public int MaxFrameBytes { get; init; } = 1 << 20;
 
     /// <summary>The read rate limit per connection. In a cluster of 100, a member sends about 20, and response parts are sent one at a time.</summary>
-    public int FramesPerSecond { get; init; } = 2000;
+    public int MaxFramesPerSecond { get; init; } = 2000;
 
     /// <summary>The size of each connection's send queue. When it is full, Akka buffers further messages.</summary>
-    public int QueueBytes { get; init; } = 8 << 20;
+    public int MaxQueueBytes { get; init; } = 8 << 20;
 
     /// <summary>The maximum number of authenticated inbound connections. A member has one from each other member and each of its clients.</summary>
-    public int Connections { get; init; } = 4096;
+    public int MaxConnections { get; init; } = 4096;
 
     /// <summary>The maximum number of concurrent inbound handshakes.</summary>
-    public int Handshakes { get; init; } = 256;
+    public int MaxHandshakes { get; init; } = 256;
 
     /// <summary>The maximum number of concurrent handshakes from one address, so that a single host can't lock the others out.</summary>
-    public int HandshakesPerAddress { get; init; } = 16;
+    public int MaxHandshakesPerAddress { get; init; } = 16;
 
     /// <summary>Applies separately to the TCP connect and to the TLS handshake.</summary>
     public TimeSpan HandshakeTimeout { get; init; } = TimeSpan.FromSeconds(5);

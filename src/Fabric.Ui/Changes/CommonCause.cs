@@ -13,16 +13,16 @@ public sealed record CommonCause(CauseEntry? Cause, ImmutableArray<(ImmutableArr
     public bool IsPodChurn => Cause is null || Cause.Entity.Kind == Port.PersistenceKind || Cause.Text.StartsWith("Pod ", StringComparison.Ordinal);
 
     /// <returns>Ordered by the time of the cause.</returns>
-    public static ImmutableArray<CommonCause> Group(IEnumerable<DiffAnswer> nodes) =>
+    public static ImmutableArray<CommonCause> Group(IEnumerable<DiffResult> nodes) =>
     [
         .. from node in nodes
            from part in node.Groups
-           group (node.Node, part) by KeyOf(part.Cause) into same
-           let first = same.MinBy(g => g.part.Cause?.Time)
+           group (node.Node, part) by KeyOf(part.Cause) into byCause
+           let first = byCause.MinBy(g => g.part.Cause?.Time)
            orderby first.part.Cause is null, first.part.Cause?.Time
            select new CommonCause(first.part.Cause,
            [
-               .. same.OrderBy(g => g.Node != first.Node).ThenBy(g => g.Node).GroupBy(g => string.Join('\n', g.part.Changes.Where(c => c.Name.Length > 0)))
+               .. byCause.OrderBy(g => g.Node != first.Node).ThenBy(g => g.Node).GroupBy(g => string.Join('\n', g.part.Changes.Where(c => c.Name.Length > 0)))
                    .Select(identical => (identical.Select(g => g.Node).ToImmutableArray(), identical.First().part.Changes)),
            ]),
     ];

@@ -17,9 +17,9 @@ public sealed partial class LinkedText : ComponentBase
 
     protected override void BuildRenderTree(RenderTreeBuilder builder)
     {
-        var text = Words.ShortIds(Text);
+        var text = Humanize.ShortIds(Text);
         var written = 0;
-        foreach (var name in Names().EnumerateMatches(text))
+        foreach (var name in ReferencePattern().EnumerateMatches(text))
         {
             var reference = text.Substring(name.Index, name.Length);
             builder.AddContent(0, text[written..name.Index]);
@@ -41,5 +41,5 @@ public sealed partial class LinkedText : ComponentBase
     }
 
     [GeneratedRegex(@"\b(?:(?:[Pp]od|NetworkPolicy|MultiNetworkPolicy) [a-z0-9][a-z0-9.-]*/|ClusterNetworkPolicy )[a-z0-9.-]*[a-z0-9]")]
-    private static partial Regex Names();
+    private static partial Regex ReferencePattern();
 }

@@ -72,8 +72,8 @@ internal sealed class SessionAuthenticator
     private static bool IsLoopbackHost(HostString host) =>
         host.Host is "localhost" || IPAddress.TryParse(host.Host.Trim('[', ']'), out var address) && IPAddress.IsLoopback(address);
 
-    private static bool SecretEquals(string? given, string? secret) =>
-        secret is not null && CryptographicOperations.FixedTimeEquals(Encoding.UTF8.GetBytes(given ?? ""), Encoding.UTF8.GetBytes(secret));
+    private static bool SecretEquals(string? presented, string? secret) =>
+        secret is not null && CryptographicOperations.FixedTimeEquals(Encoding.UTF8.GetBytes(presented ?? ""), Encoding.UTF8.GetBytes(secret));
 
     private static string NewSecret() => Convert.ToHexStringLower(RandomNumberGenerator.GetBytes(24));
 }

@@ -38,7 +38,7 @@ internal static class UiServer
         await using var source = await JournalSource.OpenAsync(request, cancellationToken);
         // Reading begins while the web server starts.
         var cluster = new ClusterIndex(source);
-        var firstRead = Task.Run(() => cluster.AtAsync(null, cancellationToken), cancellationToken);
+        var firstRead = Task.Run(() => cluster.StatesAtAsync(null, cancellationToken), cancellationToken);
         var auth = new SessionAuthenticator();
         await using var app = await StartAsync(request.Port, cluster, auth, cancellationToken);
         ProgressLine.End();
@@ -77,7 +77,7 @@ internal static class UiServer
             return port switch
             {
                 null => await StartAsync(0, cluster, auth, cancellationToken),
-                0 => throw new CommandException(ExitCode.Wrong,
+                0 => throw new CommandException(ExitCode.Failure,
                     $"no port of 127.0.0.1 can be opened ({error.Message}): check that the loopback interface has this address", e),
                 _ => throw new CommandException(ExitCode.Usage, $"port {port} {problem}: choose another with --port, or omit the option", e),
             };
@@ -96,7 +96,7 @@ internal static class UiServer
         builder.Services.AddRouting();
         builder.Services.AddRazorComponents().AddInteractiveServerComponents();
         // ASP.NET creates a key at its start, by default in the user's home folder. No key is needed after this process.
-        builder.Services.Configure<KeyManagementOptions>(keys => (keys.XmlRepository, keys.XmlEncryptor) = (new MemoryKeys(), new NullXmlEncryptor()));
+        builder.Services.Configure<KeyManagementOptions>(keys => (keys.XmlRepository, keys.XmlEncryptor) = (new InMemoryKeyRepository(), new NullXmlEncryptor()));
         builder.Services.AddSingleton(cluster.Journals).AddSingleton(cluster).AddSingleton<Timeline.TimelineReader>()
             .AddSingleton<Timeline.DenialMarks>().AddSingleton<Traffic.TrafficSource>()
             .AddSingleton<ConnectionReader>().AddSingleton<MapReader>().AddScoped<ViewState>();

@@ -20,10 +20,10 @@ internal sealed class ClusterIndex(JournalSource journals)
     public JournalSource Journals => journals;
 
     /// <summary>The node names, available before any journal is indexed.</summary>
-    public ImmutableArray<NodeName> Names => [.. journals.Nodes.Select(n => n.Node).Distinct()];
+    public ImmutableArray<NodeName> NodeNames => [.. journals.Nodes.Select(n => n.Node).Distinct()];
 
     /// <summary>Returns the nodes' indexes, after updating those whose journals have changed.</summary>
-    public async Task<ImmutableArray<NodeIndex>> NodesAsync(CancellationToken cancellationToken)
+    public async Task<ImmutableArray<NodeIndex>> GetIndexesAsync(CancellationToken cancellationToken)
     {
         await _lock.WaitAsync(cancellationToken);
         try
@@ -31,9 +31,9 @@ internal sealed class ClusterIndex(JournalSource journals)
             if (_indexed == journals.Nodes)
                 return _nodes;
             var current = journals.Nodes;
-            var known = _nodes.ToDictionary(n => n.Journal.Key);
-            _nodes = [.. await Task.WhenAll(current.Select(j => known.GetValueOrDefault(j.Key) is { } old && old.Journal == j ? Task.FromResult(old)
-                : ThrottleAsync(() => NodeIndex.ReadAsync(j, _decoder, known.GetValueOrDefault(j.Key), cancellationToken), cancellationToken)))];
+            var previous = _nodes.ToDictionary(n => n.Journal.Key);
+            _nodes = [.. await Task.WhenAll(current.Select(j => previous.GetValueOrDefault(j.Key) is { } old && old.Journal == j ? Task.FromResult(old)
+                : ThrottleAsync(() => NodeIndex.ReadAsync(j, _decoder, previous.GetValueOrDefault(j.Key), cancellationToken), cancellationToken)))];
             _indexed = current;
             return _nodes;
         }
@@ -44,16 +44,16 @@ internal sealed class ClusterIndex(JournalSource journals)
     }
 
     /// <summary>The nodes' states at a moment, ordered by node; null where a journal does not cover the moment.</summary>
-    public async Task<ImmutableArray<(NodeIndex Node, PastState? State)>> AtAsync(DateTimeOffset? at, CancellationToken cancellationToken)
+    public async Task<ImmutableArray<(NodeIndex Node, PastState? State)>> StatesAtAsync(DateTimeOffset? at, CancellationToken cancellationToken)
     {
-        var nodes = (await NodesAsync(cancellationToken)).RemoveAll(node => !node.Journal.Covers(at));
-        return [.. nodes.Zip(await Task.WhenAll(nodes.Select(n => ThrottleAsync(() => n.AtAsync(at, cancellationToken), cancellationToken))))];
+        var nodes = (await GetIndexesAsync(cancellationToken)).RemoveAll(node => !node.Journal.Covers(at));
+        return [.. nodes.Zip(await Task.WhenAll(nodes.Select(n => ThrottleAsync(() => n.StateAtAsync(at, cancellationToken), cancellationToken))))];
     }
 
     /// <summary>Warms the caches for all moments, one node at a time, so that user queries are not starved.</summary>
     public async Task WarmUpAsync(CancellationToken cancellationToken)
     {
-        foreach (var node in await NodesAsync(cancellationToken))
+        foreach (var node in await GetIndexesAsync(cancellationToken))
             await ThrottleAsync(() => node.WarmUpAsync(cancellationToken), cancellationToken);
     }
 

@@ -9,43 +9,43 @@ using Fabric.Messages;
 namespace Fabric.Ui.Journals;
 
 /// <summary>The journals of a cluster: this node's from its file, the others' through its agent.</summary>
-internal sealed class ClusterJournals(UiRequest request) : IJournalOrigin
+internal sealed class ClusterJournals(UiRequest request) : IJournalProvider
 {
     private readonly AgentClient _agent = new(request.AdminSocket);
     private readonly Lazy<DirectoryInfo> _folder = new(() => Directory.CreateTempSubdirectory("fabric-ui-"));
     private NodeName _agentNode;
-    private int _copies;
+    private int _copyCount;
 
     public string Name { get; private set; } = "";
 
     public string AdminSocket => request.AdminSocket;
 
-    public async Task<CurrentJournals> RefreshAsync(ImmutableArray<NodeJournal> known, CancellationToken cancellationToken)
+    public async Task<CurrentJournals> RefreshAsync(ImmutableArray<NodeJournal> opened, CancellationToken cancellationToken)
     {
-        var (_, status) = await _agent.GetAsync(AdminPaths.Status, AdminJson.Default.StatusAnswer, cancellationToken);
+        var (_, status) = await _agent.GetAsync(AdminPaths.Status, AdminJson.Default.StatusResult, cancellationToken);
         (Name, _agentNode) = ($"through {status.Node}", status.Node);
         using var history = await ClusterHistory.OpenAsync(_agent, new HistoryRange(request.Since), cancellationToken);
         // Without remoting, the agent can't reach other nodes.
         var nodes = status.Remoting is null ? [status.Node] : await history.ListNodesAsync();
-        var (byNode, missing) = (known.ToLookup(journal => journal.Node), new ConcurrentDictionary<NodeName, string>());
+        var (byNode, missing) = (opened.ToLookup(journal => journal.Node), new ConcurrentDictionary<NodeName, string>());
         var uids = history.Members.Members.Where(member => !member.IsFormer).ToLookup(member => member.Node, member => member.NodeUid);
-        var journals = await NodeQuery.ForEachAsync(nodes, async node => NodeJournal.Chain(await ReadAsync(node, [.. byNode[node]])), cancellationToken);
-        foreach (var (node, reason) in history.Lost)
+        var journals = await NodeQuery.ForEachAsync(nodes, async node => NodeJournal.AssignTimeRanges(await ReadAsync(node, [.. byNode[node]])), cancellationToken);
+        foreach (var (node, reason) in history.MissingNodes)
             missing.TryAdd(node, reason);
         return new CurrentJournals([.. journals.SelectMany(perNode => perNode).OrderBy(journal => journal.Node)], missing.ToImmutableSortedDictionary());
 
         async Task<List<NodeJournal>> ReadAsync(NodeName node, List<NodeJournal> old)
         {
             if (!history.IsMember(node))
-                return old is [.., { LeftAt: not null }] ? old : await RestoreAsync(history, node, null, cancellationToken);
+                return old is [.., { Until: not null }] ? old : await RestoreAsync(history, node, null, cancellationToken);
             try
             {
                 var uid = uids[node].FirstOrDefault("");
-                var previous = old.Find(journal => journal.Installation == uid);
-                var own = (node == status.Node ? await OpenLocalAsync(status, previous, cancellationToken) : null)
+                var previous = old.Find(journal => journal.InstallationId == uid);
+                var current = (node == status.Node ? await OpenLocalAsync(status, previous, cancellationToken) : null)
                     ?? await FetchAsync(node, previous, cancellationToken);
-                var earlier = previous is null ? await RestoreAsync(history, node, own.History.Horizon.FirstTime, cancellationToken) : old[..^1];
-                return [.. earlier, own with { Installation = uid }];
+                var earlier = previous is null ? await RestoreAsync(history, node, current.History.Extent.FirstTime, cancellationToken) : old[..^1];
+                return [.. earlier, current with { InstallationId = uid }];
             }
             catch (Exception e) when (e is CommandException or HistoryException or Actors.JournalException)
             {
@@ -64,11 +64,11 @@ internal sealed class ClusterJournals(UiRequest request) : IJournalOrigin
     }
 
     /// <returns>Null if the agent is on another host. A local file at the same path may be another node's journal.</returns>
-    private async Task<NodeJournal?> OpenLocalAsync(StatusAnswer status, NodeJournal? old, CancellationToken cancellationToken)
+    private async Task<NodeJournal?> OpenLocalAsync(StatusResult status, NodeJournal? old, CancellationToken cancellationToken)
     {
         if (_agent.IsRemote || !File.Exists(status.Journal.Path) || old?.Folder is not null)
             return null;
-        if (old?.History.Horizon.LastOrdering >= status.Journal.LastOrdering)
+        if (old?.History.Extent.LastOrdering >= status.Journal.LastOrdering)
             return old;
         var local = await NodeJournal.OpenAsync(status.Journal.Path, null, cancellationToken);
         if (local.Node == status.Node)
@@ -85,11 +85,11 @@ internal sealed class ClusterJournals(UiRequest request) : IJournalOrigin
             var newest = PathFor(node, AdminPaths.Events) + EventQueryText.Format(new EventQuery { Limit = 1 });
             await foreach (var line in _agent.GetLinesAsync(newest, cancellationToken))
             {
-                if (AgentClient.Read(line, AdminJson.Default.EventEntry).Ordering <= old.History.Horizon.LastOrdering)
+                if (AgentClient.Deserialize(line, AdminJson.Default.EventEntry).Ordering <= old.History.Extent.LastOrdering)
                     return old;
             }
         }
-        var folder = _folder.Value.CreateSubdirectory($"{Interlocked.Increment(ref _copies)}").FullName;
+        var folder = _folder.Value.CreateSubdirectory($"{Interlocked.Increment(ref _copyCount)}").FullName;
         try
         {
             var copy = await FetchedJournals.FetchAsync(_agent, node, PathFor(node, AdminPaths.Journal), request.Since, folder, cancellationToken);
@@ -111,18 +111,18 @@ internal sealed class ClusterJournals(UiRequest request) : IJournalOrigin
             return journals;
         foreach (var period in restored.Periods.Where(period => !(period.From >= before)))
         {
-            var folder = Path.Combine(_folder.Value.FullName, $"{Interlocked.Increment(ref _copies)}");
+            var folder = Path.Combine(_folder.Value.FullName, $"{Interlocked.Increment(ref _copyCount)}");
             Directory.Move(Path.GetDirectoryName(period.Journal)!, folder);
             var journal = await NodeJournal.OpenAsync(Path.Combine(folder, Path.GetFileName(period.Journal)), folder, cancellationToken);
-            journals.Add(journal with { Installation = folder, LeftAt = period.To });
+            journals.Add(journal with { InstallationId = folder, Until = period.To });
         }
 
         // A node that is down but still a member stays visible, in its last known state.
         if (before is null)
-            journals[^1] = journals[^1] with { LeftAt = history.IsMember(node) ? null : history.LeftAt(node) ?? restored.Periods[^1].To };
+            journals[^1] = journals[^1] with { Until = history.IsMember(node) ? null : history.LeftAt(node) ?? restored.Periods[^1].To };
         return journals;
     }
 
     /// <summary>Addresses the agent's own node directly, which also works without remoting.</summary>
-    private string PathFor(NodeName node, string path) => node == _agentNode ? path : AgentClient.On(node, path);
+    private string PathFor(NodeName node, string path) => node == _agentNode ? path : AgentClient.ProxyPath(node, path);
 }

@@ -25,20 +25,20 @@ internal sealed class JournalSource : IAsyncDisposable
     /// <summary>The pause after a refresh, as a multiple of its duration. This limits the load on this host and on the agents.</summary>
     private const int PauseFactor = 20;
 
-    private readonly IJournalOrigin _origin;
+    private readonly IJournalProvider _provider;
     private readonly Queue<(NodeJournal Journal, long Since)> _replaced = [];
     private CurrentJournals _current = new([], ImmutableSortedDictionary<NodeName, string>.Empty);
 
-    private JournalSource(IJournalOrigin origin) => _origin = origin;
+    private JournalSource(IJournalProvider provider) => _provider = provider;
 
     /// <summary>A short description of the journals' source.</summary>
-    public string Origin => _origin.Name;
+    public string Description => _provider.Name;
 
     /// <summary>Whether the journals come from a running cluster.</summary>
-    public bool IsLive => _origin is ClusterJournals;
+    public bool IsLive => _provider is ClusterJournals;
 
     /// <summary>The admin socket of the agent that supplies the journals; null when reading files.</summary>
-    public string? AdminSocket => (_origin as ClusterJournals)?.AdminSocket;
+    public string? AdminSocket => (_provider as ClusterJournals)?.AdminSocket;
 
     /// <summary>The open journals, sorted by node and then oldest first. Don't keep them: they are closed some time after a refresh replaces them.</summary>
     public ImmutableArray<NodeJournal> Nodes => _current.Nodes;
@@ -52,12 +52,12 @@ internal sealed class JournalSource : IAsyncDisposable
     /// <exception cref="CommandException">No journal is available.</exception>
     /// <exception cref="HistoryException">A specified file is missing or is not a journal.</exception>
     public static async Task<JournalSource> OpenAsync(UiRequest request, CancellationToken cancellationToken) =>
-        await OpenAsync(await OriginAsync(request, cancellationToken), cancellationToken);
+        await OpenAsync(await CreateProviderAsync(request, cancellationToken), cancellationToken);
 
     /// <exception cref="CommandException">No journal is available.</exception>
-    public static async Task<JournalSource> OpenAsync(IJournalOrigin origin, CancellationToken cancellationToken)
+    public static async Task<JournalSource> OpenAsync(IJournalProvider provider, CancellationToken cancellationToken)
     {
-        var source = new JournalSource(origin);
+        var source = new JournalSource(provider);
         try
         {
             await source.RefreshAsync(cancellationToken);
@@ -81,7 +81,7 @@ internal sealed class JournalSource : IAsyncDisposable
     {
         while (true)
         {
-            var (began, missing, hasChanged) = (Stopwatch.GetTimestamp(), Missing, false);
+            var (startedAt, missing, hasChanged) = (Stopwatch.GetTimestamp(), Missing, false);
             try
             {
                 hasChanged = await RefreshAsync(cancellationToken);
@@ -93,7 +93,7 @@ internal sealed class JournalSource : IAsyncDisposable
             }
             if (hasChanged || !missing.Keys.SequenceEqual(Missing.Keys))
                 Refreshed?.Invoke();
-            var pause = Stopwatch.GetElapsedTime(began) * PauseFactor;
+            var pause = Stopwatch.GetElapsedTime(startedAt) * PauseFactor;
             await Task.Delay(pause > MinPollInterval ? pause : MinPollInterval, cancellationToken);
         }
     }
@@ -102,23 +102,23 @@ internal sealed class JournalSource : IAsyncDisposable
     {
         foreach (var journal in _replaced.Select(r => r.Journal).Concat(Nodes))
             await journal.DisposeAsync();
-        _origin.Dispose();
+        _provider.Dispose();
     }
 
-    private static async Task<IJournalOrigin> OriginAsync(UiRequest request, CancellationToken cancellationToken)
+    private static async Task<IJournalProvider> CreateProviderAsync(UiRequest request, CancellationToken cancellationToken)
     {
         if (request.Journals is { } paths)
             return new JournalFiles(paths);
         try
         {
             using var agent = new AgentClient(request.AdminSocket);
-            var (_, status) = await agent.GetAsync(AdminPaths.Status, AdminJson.Default.StatusAnswer, cancellationToken);
+            var (_, status) = await agent.GetAsync(AdminPaths.Status, AdminJson.Default.StatusResult, cancellationToken);
             // If the environment names a journal other than the agent's, show that file instead of the cluster.
             return request.LocalJournal is { } localPath && localPath != status.Journal.Path ? new JournalFiles([localPath]) : new ClusterJournals(request);
         }
         catch (CommandException e) when (e.ExitCode == ExitCode.Unreachable && File.Exists(request.LocalJournal ?? HistoryOptions.DefaultJournal))
         {
-            ProgressLine.Interrupt($"fabric: {e.Message.Split('\n')[0]}; only this node's journal is shown");
+            ProgressLine.WriteMessage($"fabric: {e.Message.Split('\n')[0]}; only this node's journal is shown");
             return new JournalFiles([request.LocalJournal ?? HistoryOptions.DefaultJournal]);
         }
     }
@@ -126,7 +126,7 @@ internal sealed class JournalSource : IAsyncDisposable
     private async Task<bool> RefreshAsync(CancellationToken cancellationToken)
     {
         var old = _current.Nodes;
-        _current = await _origin.RefreshAsync(old, cancellationToken);
+        _current = await _provider.RefreshAsync(old, cancellationToken);
         foreach (var journal in old.ExceptBy(_current.Nodes.Select(n => n.History), n => n.History))
             _replaced.Enqueue((journal, Stopwatch.GetTimestamp()));
         while (_replaced.TryPeek(out var oldest) && Stopwatch.GetElapsedTime(oldest.Since) > CloseDelay)

@@ -29,12 +29,12 @@ internal sealed class NodeIndex(NodeJournal journal, NodeTopology? topology)
     /// <summary>The error if the journal is partly or wholly unreadable; otherwise null.</summary>
     public string? Fault { get; private set; }
 
-    /// <param name="earlier">The node's previous index, which is extended.</param>
-    public static async Task<NodeIndex> ReadAsync(NodeJournal journal, SharedDecoder decoder, NodeIndex? earlier, CancellationToken cancellationToken)
+    /// <param name="previous">The node's previous index, which is extended.</param>
+    public static async Task<NodeIndex> ReadAsync(NodeJournal journal, SharedDecoder decoder, NodeIndex? previous, CancellationToken cancellationToken)
     {
         try
         {
-            return new NodeIndex(journal, await NodeTopology.ReadAsync(journal.History, decoder, earlier?.Topology, cancellationToken));
+            return new NodeIndex(journal, await NodeTopology.ReadAsync(journal.History, decoder, previous?.Topology, cancellationToken));
         }
         catch (JournalException e)
         {
@@ -48,11 +48,11 @@ internal sealed class NodeIndex(NodeJournal journal, NodeTopology? topology)
     /// <summary>Fills the caches for the whole journal, from its end backwards.</summary>
     public async Task WarmUpAsync(CancellationToken cancellationToken)
     {
-        var horizon = journal.History.Horizon;
+        var horizon = journal.History.Extent;
         try
         {
             for (var ordering = horizon.LastOrdering; topology is not null && ordering >= horizon.FirstOrdering; ordering -= WarmUpStep)
-                await topology.AtAsync(ordering, cancellationToken);
+                await topology.StateAtAsync(ordering, cancellationToken);
         }
         catch (JournalException e)
         {
@@ -62,7 +62,7 @@ internal sealed class NodeIndex(NodeJournal journal, NodeTopology? topology)
 
     /// <param name="at">Null for the latest state.</param>
     /// <returns>The state from <see cref="NodeTopology"/>; null if the journal begins later, has dropped the required events, or is damaged.</returns>
-    public async Task<PastState?> AtAsync(DateTimeOffset? at, CancellationToken cancellationToken)
+    public async Task<PastState?> StateAtAsync(DateTimeOffset? at, CancellationToken cancellationToken)
     {
         // Serialize the calls, so that concurrent queries for the same moment hit the cache.
         await _lock.WaitAsync(cancellationToken);
@@ -83,23 +83,23 @@ internal sealed class NodeIndex(NodeJournal journal, NodeTopology? topology)
 
     private async Task<PastState?> ReadStateAsync(DateTimeOffset? at, CancellationToken cancellationToken)
     {
-        if (topology is null || await MomentAsync(at, cancellationToken) is not { } moment || moment.Ordering < journal.History.Horizon.FirstOrdering)
+        if (topology is null || await MomentAsync(at, cancellationToken) is not { } moment || moment.Ordering < journal.History.Extent.FirstOrdering)
             return null;
         if (_last.Ordering != moment.Ordering)
-            _last = (moment.Ordering, await topology.AtAsync(moment.Ordering, cancellationToken));
+            _last = (moment.Ordering, await topology.StateAtAsync(moment.Ordering, cancellationToken));
         return _last.State is { Agent: not null } state ? new PastState(moment, state, null) : null;
     }
 
     private async Task<Moment?> MomentAsync(DateTimeOffset? at, CancellationToken cancellationToken)
     {
-        var horizon = journal.History.Horizon;
+        var horizon = journal.History.Extent;
         if (at is not { } time)
             return new Moment(horizon.LastOrdering, horizon.LastTime!.Value, null);
         if (time.Ticks % TimeSpan.TicksPerSecond == 0)
             return new Moment(OrderingAt(time.ToUnixTimeSeconds()), time, null);
         try
         {
-            return await journal.History.MomentAsync(new EventBound(null, time), cancellationToken);
+            return await journal.History.FindMomentAsync(new EventBound(null, time), cancellationToken);
         }
         catch (HistoryException)
         {
@@ -108,7 +108,7 @@ internal sealed class NodeIndex(NodeJournal journal, NodeTopology? topology)
         }
     }
 
-    /// <summary>Computes the position of <see cref="NodeHistory.MomentAsync"/> for a whole second from the index, without reading the journal.</summary>
+    /// <summary>Computes the position of <see cref="NodeHistory.FindMomentAsync"/> for a whole second from the index, without reading the journal.</summary>
     private long OrderingAt(long second)
     {
         var seconds = Seconds;
@@ -118,7 +118,7 @@ internal sealed class NodeIndex(NodeJournal journal, NodeTopology? topology)
             var middle = (low + high) / 2;
             (low, high) = seconds[middle].End <= second ? (middle + 1, high) : (low, middle);
         }
-        return low == seconds.Length ? journal.History.Horizon.LastOrdering : _minOrderings[low] - 1;
+        return low == seconds.Length ? journal.History.Extent.LastOrdering : _minOrderings[low] - 1;
     }
 
     /// <summary>For each second, the lowest journal position of its events and all later ones.</summary>

@@ -8,26 +8,26 @@ namespace Fabric.Ui.Journals;
 internal sealed record NodeJournal(NodeName Node, NodeHistory History, string? Folder) : IAsyncDisposable
 {
     /// <summary>When the node was deleted or its next journal began; null otherwise. The web UI ignores this journal from then on.</summary>
-    public DateTimeOffset? LeftAt { get; init; }
+    public DateTimeOffset? Until { get; init; }
 
     /// <summary>When this journal took over from the node's previous one; null if there is none.</summary>
     public DateTimeOffset? Since { get; init; }
 
     /// <summary>Distinguishes the journals of a reinstalled node. It stays the same when one is reopened with more events.</summary>
-    public string Installation { get; init; } = "";
+    public string InstallationId { get; init; } = "";
 
-    public (NodeName, string) Key => (Node, Installation);
+    public (NodeName, string) Key => (Node, InstallationId);
 
     /// <summary>Sets the time ranges of one node's journals so that they don't overlap.</summary>
     /// <param name="journals">Oldest first.</param>
-    public static IEnumerable<NodeJournal> Chain(IReadOnlyList<NodeJournal> journals) => journals.Select((journal, i) => journal with
+    public static IEnumerable<NodeJournal> AssignTimeRanges(IReadOnlyList<NodeJournal> journals) => journals.Select((journal, i) => journal with
     {
-        Since = i > 0 ? journal.History.Horizon.FirstTime : null,
-        LeftAt = i + 1 < journals.Count ? new[] { journal.LeftAt, journals[i + 1].History.Horizon.FirstTime }.Min() : journal.LeftAt,
+        Since = i > 0 ? journal.History.Extent.FirstTime : null,
+        Until = i + 1 < journals.Count ? new[] { journal.Until, journals[i + 1].History.Extent.FirstTime }.Min() : journal.Until,
     });
 
     /// <param name="at">Null for the newest moment.</param>
-    public bool Covers(DateTimeOffset? at) => !(LeftAt <= (at ?? DateTimeOffset.MaxValue)) && !(Since > at);
+    public bool Covers(DateTimeOffset? at) => !(Until <= (at ?? DateTimeOffset.MaxValue)) && !(Since > at);
 
     /// <exception cref="HistoryException">There is no such file, or it has no event.</exception>
     /// <exception cref="Fabric.Actors.JournalException">The file is not a journal, or is damaged.</exception>
@@ -36,7 +36,7 @@ internal sealed record NodeJournal(NodeName Node, NodeHistory History, string? F
         var history = await NodeHistory.OpenAsync(path, cancellationToken);
         try
         {
-            await foreach (var e in history.Journal.ReadAllAsync(history.Horizon.LastOrdering, cancellationToken))
+            await foreach (var e in history.Journal.ReadAllAsync(history.Extent.LastOrdering, cancellationToken))
             {
                 if (NodeName.TryParse(e.CommitId.Writer, null, out var node))
                     return new NodeJournal(node, history, folder);

@@ -11,14 +11,14 @@ internal static class CheckPods
 
     public static bool AreShown(ViewState state) => state[Parameter] == Shown;
 
-    public static bool AreIn(TrafficRecord record) => CheckObjects.IsPod($"{record.Flow.Source}") || CheckObjects.IsPod($"{record.Flow.Target}");
+    public static bool AreInvolvedIn(TrafficRecord record) => CheckObjects.IsTestPod($"{record.Flow.Source}") || CheckObjects.IsTestPod($"{record.Flow.Target}");
 
     public static ClusterMap RemoveFrom(ClusterMap map) =>
-        !map.Pods.Any(pod => CheckObjects.IsPod(pod.Name)) && map.Connections?.Any(AreIn) != true ? map : map with
+        !map.Pods.Any(pod => CheckObjects.IsTestPod(pod.Name)) && map.Connections?.Any(AreInvolvedIn) != true ? map : map with
         {
-            Nodes = [.. map.Nodes.Select(node => node with { Pods = node.Pods.RemoveAll(pod => CheckObjects.IsPod(pod.Name)) })],
-            Connections = map.Connections?.RemoveAll(AreIn),
+            Nodes = [.. map.Nodes.Select(node => node with { Pods = node.Pods.RemoveAll(pod => CheckObjects.IsTestPod(pod.Name)) })],
+            Connections = map.Connections?.RemoveAll(AreInvolvedIn),
         };
 
-    private static bool AreIn(MapConnection connection) => CheckObjects.IsPod(connection.Source) || CheckObjects.IsPod(connection.Target);
+    private static bool AreInvolvedIn(MapConnection connection) => CheckObjects.IsTestPod(connection.Source) || CheckObjects.IsTestPod(connection.Target);
 }

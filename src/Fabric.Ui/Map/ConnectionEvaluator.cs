@@ -29,7 +29,7 @@ internal sealed class ConnectionEvaluator
         return cached.Denial is null ? connection : connection with { Denial = cached.Denial };
     }
 
-    private static bool IsPod(string end) => end.Contains('/', StringComparison.Ordinal);
+    private static bool IsPod(string endpoint) => endpoint.Contains('/', StringComparison.Ordinal);
 
     private PolicyVerdict? FindDenial(MapConnection connection, string pod, PolicyDirection direction, NodeState? state)
     {

@@ -12,27 +12,27 @@ internal sealed class ConnectionReader(TrafficSource traffic)
     /// <summary>The connections of the last day.</summary>
     public async Task<ImmutableArray<MapConnection>> LastDayAsync(CancellationToken cancellationToken)
     {
-        var day = await traffic.BeforeAsync(null, TimeSpan.FromDays(1), TrafficFilter.All, cancellationToken);
-        return await Task.Run(() => Of(day.Records), cancellationToken);
+        var day = await traffic.ReadRangeAsync(null, TimeSpan.FromDays(1), TrafficFilter.All, cancellationToken);
+        return await Task.Run(() => Aggregate(day.Records), cancellationToken);
     }
 
     /// <param name="at">Null for the newest records.</param>
     /// <returns>Null if no node keeps flow records.</returns>
     public async Task<ImmutableArray<MapConnection>?> HourBeforeAsync(DateTimeOffset? at, CancellationToken cancellationToken) =>
-        await traffic.HourBeforeAsync(at, cancellationToken) is { Answered: > 0 } hour ? await Task.Run(() => Of(hour.Records), cancellationToken) : null;
+        await traffic.ReadLastHourAsync(at, cancellationToken) is { RespondingNodes: > 0 } hour ? await Task.Run(() => Aggregate(hour.Records), cancellationToken) : null;
 
-    private static ImmutableArray<MapConnection> Of(ImmutableArray<TrafficRecord> records) =>
+    private static ImmutableArray<MapConnection> Aggregate(ImmutableArray<TrafficRecord> records) =>
     [
         .. from record in records
            let flow = record.Flow
-           where !flow.IsExempt
+           where !flow.IsPolicyExempt
            let connection = new ConnectionTuple(flow.TranslatedSource ?? flow.Source.Address, flow.Target.Address, flow.Protocol, flow.Port)
-           group record by (Source: NameOf(flow.Source), Target: NameOf(flow.Target), connection, flow.Network) into same
-           select new MapConnection(same.Key.Source, same.Key.Target, same.Key.connection, same.Key.Network, same.Min(r => r.First), same.Max(r => r.Last),
+           group record by (Source: NameOf(flow.Source), Target: NameOf(flow.Target), connection, flow.Network) into matches
+           select new MapConnection(matches.Key.Source, matches.Key.Target, matches.Key.connection, matches.Key.Network, matches.Min(r => r.First), matches.Max(r => r.Last),
                null)
            {
-               Domains = [.. same.SelectMany(r => r.Flow.Target.Domains).Distinct()],
-               HasRecordedDenial = same.Any(r => r.Flow.Verdict == TrafficVerdict.Denied),
+               Domains = [.. matches.SelectMany(r => r.Flow.Target.Domains).Distinct()],
+               HasRecordedDenial = matches.Any(r => r.Flow.Verdict == TrafficVerdict.Denied),
            },
     ];
 

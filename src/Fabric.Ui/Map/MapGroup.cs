@@ -8,7 +8,7 @@ namespace Fabric.Ui.Map;
 public sealed record MapGroup(Selection Id, ImmutableArray<MapPod> Pods, string Note, string? Problem)
 {
     /// <summary>For a node, its paths to the other nodes.</summary>
-    public string Paths { get; init; } = "";
+    public string PathSummary { get; init; } = "";
 
     public static ImmutableArray<MapGroup> Of(ClusterMap map, bool byNamespace) => byNamespace
         ?
@@ -17,17 +17,17 @@ public sealed record MapGroup(Selection Id, ImmutableArray<MapPod> Pods, string 
                orderby pod.Name
                group pod by pod.Namespace into ns
                orderby ns.Key
-               select new MapGroup(new Selection(Selection.Namespace, ns.Key.Length > 0 ? ns.Key : "(none)"), [.. ns], Count(ns.Count(), "pod"), null),
+               select new MapGroup(new Selection(Selection.Namespace, ns.Key.Length > 0 ? ns.Key : "(none)"), [.. ns], FormatCount(ns.Count(), "pod"), null),
         ]
-        : [.. map.Nodes.Select(n => new MapGroup(new Selection(Selection.Node, n.Node.Value), n.Pods, NoteOf(n), n.Problem) { Paths = n.Paths })];
+        : [.. map.Nodes.Select(n => new MapGroup(new Selection(Selection.Node, n.Node.Value), n.Pods, NoteOf(n), n.Problem) { PathSummary = n.PathSummary })];
 
     /// <summary>Formats a count with its noun, such as <c>3 pods</c>.</summary>
-    public static string Count(int number, string noun) => $"{number:n0} {noun}{(number == 1 ? "" : "s")}";
+    public static string FormatCount(int number, string noun) => $"{number:n0} {noun}{(number == 1 ? "" : "s")}";
 
     private static string NoteOf(MapNode node) => node switch
     {
         { IsLoading: true } => "…",
-        { IsKnown: true } => Count(node.Pods.Length, "pod"),
+        { HasJournal: true } => FormatCount(node.Pods.Length, "pod"),
         _ => "no journal",
     };
 }

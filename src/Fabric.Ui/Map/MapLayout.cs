@@ -22,28 +22,28 @@ public sealed class MapLayout
     private const int HeaderHeight = 30;
     private const int RowHeight = 22;
     private const int BoxWidth = 226;
-    private const int SmallWidth = 110;
-    private const int SmallHeight = 42;
+    private const int CollapsedWidth = 110;
+    private const int CollapsedHeight = 42;
 
     private readonly ImmutableArray<Box>.Builder _boxes = ImmutableArray.CreateBuilder<Box>();
     private readonly Dictionary<string, Anchor> _anchors = new(StringComparer.Ordinal);
 
-    private MapLayout(ImmutableArray<MapGroup> groups, Selection? open)
+    private MapLayout(ImmutableArray<MapGroup> groups, Selection? expanded)
     {
-        IsSmall = groups.Length <= MaxExpandedGroups && groups.Sum(g => g.Pods.Length) <= MaxExpandedPods;
-        if (IsSmall)
+        ShowsAllPods = groups.Length <= MaxExpandedGroups && groups.Sum(g => g.Pods.Length) <= MaxExpandedPods;
+        if (ShowsAllPods)
             LayOutExpanded(groups);
         else
-            LayOutCollapsed(groups, groups.FirstOrDefault(g => g.Id == open || open is { Kind: Selection.Pod } && g.Pods.Any(p => p.Name == open.Name)));
+            LayOutCollapsed(groups, groups.FirstOrDefault(g => g.Id == expanded || expanded is { Kind: Selection.Pod } && g.Pods.Any(p => p.Name == expanded.Name)));
     }
 
     /// <param name="Chips">The pods drawn in the box; <c>default</c> if it is collapsed.</param>
     public sealed record Box(MapGroup Group, int X, int Y, int Width, int Height, ImmutableArray<Chip> Chips)
     {
-        public bool IsOpen => !Chips.IsDefault;
+        public bool IsExpanded => !Chips.IsDefault;
 
         /// <summary>The number of pods that don't fit into the box.</summary>
-        public int Hidden => IsOpen ? Group.Pods.Length - Chips.Length : 0;
+        public int HiddenCount => IsExpanded ? Group.Pods.Length - Chips.Length : 0;
     }
 
     public sealed record Chip(MapPod Pod, int X, int Y, int Width);
@@ -52,52 +52,52 @@ public sealed class MapLayout
     public readonly record struct Anchor(string Name, int Left, int Right, int Y);
 
     /// <summary>Whether all pods are shown.</summary>
-    public bool IsSmall { get; }
+    public bool ShowsAllPods { get; }
 
     public int Height { get; private set; } = Gap;
 
     public ImmutableArray<Box> Boxes => _boxes.ToImmutable();
 
-    /// <param name="open">The selected group or pod, whose box is always expanded.</param>
-    public static MapLayout Of(ImmutableArray<MapGroup> groups, Selection? open) => new(groups, open);
+    /// <param name="expanded">The selected group or pod, whose box is always expanded.</param>
+    public static MapLayout Of(ImmutableArray<MapGroup> groups, Selection? expanded) => new(groups, expanded);
 
     /// <summary>The anchors of two pods, or of their collapsed groups; null if they coincide or a pod is not on the map.</summary>
-    public (Anchor From, Anchor To)? Between(string source, string target) =>
+    public (Anchor From, Anchor To)? FindAnchors(string source, string target) =>
         _anchors.TryGetValue(source, out var from) && _anchors.TryGetValue(target, out var to) && from.Name != to.Name ? (from, to) : null;
 
     private void LayOutExpanded(ImmutableArray<MapGroup> groups)
     {
         const int Columns = 3;
-        const int Between = (Width - Columns * BoxWidth) / (Columns - 1) - 20;
+        const int FindAnchors = (Width - Columns * BoxWidth) / (Columns - 1) - 20;
         foreach (var row in groups.Chunk(Columns))
         {
             var height = HeaderHeight + Math.Max(1, row.Max(g => g.Pods.Length)) * RowHeight + 6;
             foreach (var (i, group) in row.Index())
-                AddExpandedBox(group, i * (BoxWidth + Between), Height, BoxWidth, height, 1);
+                AddExpandedBox(group, i * (BoxWidth + FindAnchors), Height, BoxWidth, height, 1);
             Height += height + 3 * Gap;
         }
     }
 
-    private void LayOutCollapsed(ImmutableArray<MapGroup> groups, MapGroup? open)
+    private void LayOutCollapsed(ImmutableArray<MapGroup> groups, MapGroup? expanded)
     {
-        if (open is not null)
+        if (expanded is not null)
         {
             const int Columns = 4;
-            var rows = (Math.Min(open.Pods.Length, MaxPods) + Columns - 1) / Columns;
-            AddExpandedBox(open, 0, Height, Width, HeaderHeight + Math.Max(1, rows) * RowHeight + 6, Columns);
+            var rows = (Math.Min(expanded.Pods.Length, MaxPods) + Columns - 1) / Columns;
+            AddExpandedBox(expanded, 0, Height, Width, HeaderHeight + Math.Max(1, rows) * RowHeight + 6, Columns);
             Height = _boxes[^1].Y + _boxes[^1].Height + 2 * Gap;
         }
-        const int BoxesPerRow = Width / SmallWidth;
-        foreach (var row in groups.Where(g => g != open).Chunk(BoxesPerRow))
+        const int BoxesPerRow = Width / CollapsedWidth;
+        foreach (var row in groups.Where(g => g != expanded).Chunk(BoxesPerRow))
         {
             foreach (var (i, group) in row.Index())
             {
-                var box = new Box(group, i * (Width + Gap) / BoxesPerRow, Height, (Width + Gap) / BoxesPerRow - Gap, SmallHeight, default);
+                var box = new Box(group, i * (Width + Gap) / BoxesPerRow, Height, (Width + Gap) / BoxesPerRow - Gap, CollapsedHeight, default);
                 _boxes.Add(box);
                 foreach (var pod in group.Pods)
-                    _anchors[pod.Name] = new Anchor($"{group.Id}", box.X, box.X + box.Width, box.Y + SmallHeight / 2);
+                    _anchors[pod.Name] = new Anchor($"{group.Id}", box.X, box.X + box.Width, box.Y + CollapsedHeight / 2);
             }
-            Height += SmallHeight + Gap;
+            Height += CollapsedHeight + Gap;
         }
     }
 

@@ -21,8 +21,8 @@ public sealed record MapLine(string Path, double X, double Y, bool IsDenied, Imm
         return
         [
             .. (from connection in connections
-                where selected is not null ? selected.Contains(connection.Source) || selected.Contains(connection.Target) : layout.IsSmall
-                let ends = layout.Between(connection.Source, connection.Target)
+                where selected is not null ? selected.Contains(connection.Source) || selected.Contains(connection.Target) : layout.ShowsAllPods
+                let ends = layout.FindAnchors(connection.Source, connection.Target)
                 where ends is not null
                 group connection by (ends.Value.From, ends.Value.To, connection.IsDenied) into line
                 orderby line.Key.IsDenied descending, line.Count() descending
@@ -45,8 +45,8 @@ public sealed record MapLine(string Path, double X, double Y, bool IsDenied, Imm
         if (from.Right > to.Left && to.Right > from.Left)
         {
             var (x1, x2) = (from.Right, to.Right);
-            var far = Math.Max(x1, x2) + ArcWidth;
-            return new MapLine($"M{x1} {y1}C{far} {y1} {far} {y2} {x2} {y2}", (x1 + x2 + 6.0 * far) / 8, (y1 + y2) / 2.0, isDenied, connections);
+            var arcX = Math.Max(x1, x2) + ArcWidth;
+            return new MapLine($"M{x1} {y1}C{arcX} {y1} {arcX} {y2} {x2} {y2}", (x1 + x2 + 6.0 * arcX) / 8, (y1 + y2) / 2.0, isDenied, connections);
         }
         var (begin, end) = from.Right <= to.Left ? (from.Right, to.Left) : (from.Left, to.Right);
         var middle = (begin + end) / 2;

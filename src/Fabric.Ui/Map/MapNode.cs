@@ -5,9 +5,9 @@ namespace Fabric.Ui.Map;
 
 /// <summary>A node on the map.</summary>
 /// <param name="State">The member state, as in <c>fabric members</c>; null if unknown.</param>
-/// <param name="IsKnown">Whether the node's journal is available and covers that moment.</param>
-/// <param name="Unconnected">The nodes that had a pod CIDR but to which this node had no tunnel.</param>
-public sealed record MapNode(NodeName Node, string? State, bool IsKnown, ImmutableArray<MapPod> Pods, int Tunnels, ImmutableArray<NodeName> Unconnected)
+/// <param name="HasJournal">Whether the node's journal is available and covers that moment.</param>
+/// <param name="MissingPeers">The nodes that had a pod CIDR but to which this node had no tunnel.</param>
+public sealed record MapNode(NodeName Node, string? State, bool HasJournal, ImmutableArray<MapPod> Pods, int Tunnels, ImmutableArray<NodeName> MissingPeers)
 {
     /// <summary>Whether the node's pods are still being read.</summary>
     public bool IsLoading { get; init; }
@@ -16,10 +16,10 @@ public sealed record MapNode(NodeName Node, string? State, bool IsKnown, Immutab
     public string? Fault { get; init; }
 
     /// <summary>The number of peers that are routed directly, without a tunnel.</summary>
-    public int Direct { get; init; }
+    public int DirectPeers { get; init; }
 
     /// <summary>Its paths to other nodes: <c>2 direct, 1 tunnel</c>.</summary>
-    public string Paths => string.Join(", ", new[] { Direct > 0 ? $"{Direct} direct" : null, Tunnels > Direct ? MapGroup.Count(Tunnels - Direct, "tunnel") : null }.OfType<string>());
+    public string PathSummary => string.Join(", ", new[] { DirectPeers > 0 ? $"{DirectPeers} direct" : null, Tunnels > DirectPeers ? MapGroup.FormatCount(Tunnels - DirectPeers, "tunnel") : null }.OfType<string>());
 
     /// <summary>A short description of the node's problem; null if it is healthy.</summary>
     public string? Problem
@@ -30,9 +30,9 @@ public sealed record MapNode(NodeName Node, string? State, bool IsKnown, Immutab
                 return "damaged journal";
             if (State is not (null or "up"))
                 return State;
-            if (Unconnected.IsEmpty)
+            if (MissingPeers.IsEmpty)
                 return null;
-            return $"no tunnel to {string.Join(", ", Unconnected.Take(3))}{(Unconnected.Length > 3 ? $" and {Unconnected.Length - 3} more" : "")}";
+            return $"no tunnel to {string.Join(", ", MissingPeers.Take(3))}{(MissingPeers.Length > 3 ? $" and {MissingPeers.Length - 3} more" : "")}";
         }
     }
 }

@@ -20,6 +20,6 @@ public sealed record MapPod(string Name, NodeName Node, string Stage, ImmutableA
     public static IEnumerable<MapPod> Of(NodeName node, NodeState state) => state.Ports
         .GroupBy(port => port.Value.Request?.Pod?.ToString() ?? port.Key.Container.Value[..Math.Min(12, port.Key.Container.Value.Length)], port => port.Value)
         .OrderBy(pod => pod.Key, StringComparer.Ordinal)
-        .Select(pod => new MapPod(pod.Key, node, pod.FirstOrDefault(p => p.Stage != PortStage.Ready) is { } unready ? Names.Of(unready.Stage) : Ready,
+        .Select(pod => new MapPod(pod.Key, node, pod.FirstOrDefault(p => p.Stage != PortStage.Ready) is { } unready ? EnumNames.Of(unready.Stage) : Ready,
             [.. pod.SelectMany(p => p.Addresses).Select(a => a.Address)]));
 }

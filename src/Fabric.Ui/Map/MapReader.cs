@@ -7,7 +7,7 @@ using Fabric.Ui.Journals;
 namespace Fabric.Ui.Map;
 
 /// <summary>Builds the map of a moment from the nodes' states and flow records. Thread-safe.</summary>
-internal sealed class MapReader(ClusterIndex cluster, ConnectionReader recorded)
+internal sealed class MapReader(ClusterIndex cluster, ConnectionReader connectionReader)
 {
     /// <summary>How far back from the moment connections are shown.</summary>
     public static readonly TimeSpan Hour = TimeSpan.FromHours(1);
@@ -22,14 +22,14 @@ internal sealed class MapReader(ClusterIndex cluster, ConnectionReader recorded)
     /// <param name="onPartial">Receives partial maps: only the nodes if reading their pods is slow, then the map before the connections are evaluated.</param>
     public async Task<ClusterMap> ReadAsync(DateTimeOffset? at, Action<ClusterMap> onPartial, CancellationToken cancellationToken)
     {
-        var reading = cluster.AtAsync(at, cancellationToken);
+        var reading = cluster.StatesAtAsync(at, cancellationToken);
         if (await Task.WhenAny(reading, Task.Delay(s_placeholderDelay, cancellationToken)) != reading)
-            onPartial(new ClusterMap(at ?? default, [.. cluster.Names.Select(n => new MapNode(n, null, true, [], 0, []) { IsLoading = true })], null));
+            onPartial(new ClusterMap(at ?? default, [.. cluster.NodeNames.Select(n => new MapNode(n, null, true, [], 0, []) { IsLoading = true })], null));
         var nodes = await reading;
-        var moment = at ?? nodes.Max(n => n.Node.Journal.History.Horizon.LastTime!.Value);
+        var moment = at ?? nodes.Max(n => n.Node.Journal.History.Extent.LastTime!.Value);
         var map = new ClusterMap(moment, await Task.Run(() => BuildNodesAsync(nodes, cancellationToken), cancellationToken), null);
         onPartial(map);
-        var connections = await recorded.HourBeforeAsync(at, cancellationToken);
+        var connections = await connectionReader.HourBeforeAsync(at, cancellationToken);
         await _lock.WaitAsync(cancellationToken);
         try
         {
@@ -63,22 +63,22 @@ internal sealed class MapReader(ClusterIndex cluster, ConnectionReader recorded)
     public static async Task<ImmutableArray<MapNode>> BuildNodesAsync(
         ImmutableArray<(NodeIndex Node, PastState? State)> nodes, CancellationToken cancellationToken)
     {
-        var known = nodes.Where(n => n.State is not null).ToDictionary(n => n.Node.Node, n => n.State!.State);
+        var states = nodes.Where(n => n.State is not null).ToDictionary(n => n.Node.Node, n => n.State!.State);
         var members = await MembersAsync(nodes, cancellationToken);
         // A node without a journal may be known only from other nodes' tunnels.
-        var all = nodes.Select(n => n.Node.Node).Concat(known.Values.SelectMany(s => s.Tunnels.Keys)).Concat(members.Keys).Distinct().Order();
-        var withPods = known.Where(n => !n.Value.PodCidrs.IsEmpty).Select(n => n.Key).ToArray();
-        return [.. all.Select(ToMapNode)];
+        var nodeNames = nodes.Select(n => n.Node.Node).Concat(states.Values.SelectMany(s => s.Tunnels.Keys)).Concat(members.Keys).Distinct().Order();
+        var withPods = states.Where(n => !n.Value.PodCidrs.IsEmpty).Select(n => n.Key).ToArray();
+        return [.. nodeNames.Select(ToMapNode)];
 
         MapNode ToMapNode(NodeName node)
         {
             var state = members.GetValueOrDefault(node);
-            if (known.GetValueOrDefault(node) is not { } nodeState)
+            if (states.GetValueOrDefault(node) is not { } nodeState)
                 return new MapNode(node, state, false, [], 0, []) { Fault = nodes.FirstOrDefault(n => n.Node.Node == node).Node?.Fault };
             return new MapNode(node, state, true, [.. MapPod.Of(node, nodeState)], nodeState.Tunnels.Count,
                 nodeState.PodCidrs.IsEmpty ? [] : [.. withPods.Where(other => other != node && !nodeState.Tunnels.ContainsKey(other))])
             {
-                Direct = nodeState.Tunnels.Values.Count(peer => peer.PodCidrs.Any(cidr => PeerPath.IsDirect(nodeState, peer.Peer, cidr))),
+                DirectPeers = nodeState.Tunnels.Values.Count(peer => peer.PodCidrs.Any(cidr => PeerPath.IsDirect(nodeState, peer.Peer, cidr))),
             };
         }
     }
@@ -90,7 +90,7 @@ internal sealed class MapReader(ClusterIndex cluster, ConnectionReader recorded)
         var newest = nodes.Where(n => n.State is not null).MaxBy(n => n.State!.State.Hlc);
         return newest.State is { } state
             && await PastMembers.ReadAsync(newest.Node.Journal.History.Journal, state.Moment.Ordering, cancellationToken) is { } members
-            ? PeerAnswers.Members(members.WithPodCidrs(state.State), null).Where(m => !m.IsFormer).ToDictionary(m => m.Node, m => m.State)
+            ? PeerResults.Members(members.WithPodCidrs(state.State), null).Where(m => !m.IsFormer).ToDictionary(m => m.Node, m => m.State)
             : [];
     }
 }

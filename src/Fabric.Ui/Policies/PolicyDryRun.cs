@@ -10,13 +10,13 @@ internal interface IPolicyDryRun
 {
     /// <param name="ns">The default namespace for policies without one.</param>
     /// <exception cref="CommandException">No agent is available, or the policies are invalid.</exception>
-    Task<PolicyTestAnswer> TestAsync(PolicyFiles policies, string ns, CancellationToken cancellationToken);
+    Task<PolicyTestResult> TestAsync(PolicyFiles policies, string ns, CancellationToken cancellationToken);
 }
 
 /// <summary>Requests the dry run from the agent, as <c>fabric policy test</c> does.</summary>
 internal sealed class PolicyDryRun(JournalSource journals) : IPolicyDryRun
 {
-    public async Task<PolicyTestAnswer> TestAsync(PolicyFiles policies, string ns, CancellationToken cancellationToken)
+    public async Task<PolicyTestResult> TestAsync(PolicyFiles policies, string ns, CancellationToken cancellationToken)
     {
         if (journals.AdminSocket is not { } socket)
         {
@@ -24,6 +24,6 @@ internal sealed class PolicyDryRun(JournalSource journals) : IPolicyDryRun
                 + "files: open it on a node, or run fabric policy test there.");
         }
         using var agent = new AgentClient(socket);
-        return (await PolicyTestRequest.AskAsync(agent, policies, [], ns, cancellationToken)).Answer;
+        return (await PolicyTestRequest.SendAsync(agent, policies, [], ns, cancellationToken)).Answer;
     }
 }

@@ -27,7 +27,7 @@ internal sealed class CauseSearch(JournalSource journals, ClusterIndex cluster, 
 
     public Task Completion { get; private set; } = Task.CompletedTask;
 
-    public WhyAnswer? Answer { get; private set; }
+    public WhyResult? Result { get; private set; }
 
     public ImmutableArray<VerdictPeriod> Periods { get; private set; } = [];
 
@@ -41,7 +41,7 @@ internal sealed class CauseSearch(JournalSource journals, ClusterIndex cluster, 
 
     public static DateTimeOffset HourOf(DateTimeOffset time) => new(time.Ticks - time.Ticks % s_hour.Ticks, time.Offset);
 
-    public bool IsAbout(ReachQuery other, DateTimeOffset moment) => other == query && HourOf(moment) == _hour;
+    public bool Covers(ReachQuery other, DateTimeOffset moment) => other == query && HourOf(moment) == _hour;
 
     /// <summary>Whether the searched journals have grown since. Other journals don't count, because in a large cluster some are always growing.</summary>
     public bool IsStale => _nodes.IsDefault || !_nodes.All(journals.Nodes.Contains);
@@ -49,7 +49,7 @@ internal sealed class CauseSearch(JournalSource journals, ClusterIndex cluster, 
     /// <summary>Starts the search, or restarts it if new events may have changed the result.</summary>
     public void Start()
     {
-        if (Completion.IsCompleted && !_cancellation.IsCancellationRequested && IsStale && Answer is not { Until: not null })
+        if (Completion.IsCompleted && !_cancellation.IsCancellationRequested && IsStale && Result is not { Until: not null })
             Completion = SearchAsync();
     }
 
@@ -70,26 +70,26 @@ internal sealed class CauseSearch(JournalSource journals, ClusterIndex cluster, 
         var cancellationToken = _cancellation.Token;
         try
         {
-            var packet = query.Packet();
-            var nodes = _nodes = await RelevantNodes.OfAsync(cluster, packet, at, cancellationToken);
-            var newest = nodes.Max(n => n.History.Horizon.LastTime!.Value);
+            var packet = query.ToPacketQuery();
+            var nodes = _nodes = await RelevantNodes.FindAsync(cluster, packet, at, cancellationToken);
+            var newest = nodes.Max(n => n.History.Extent.LastTime!.Value);
             var until = _hour + 2 * s_hour;
-            var oldest = nodes.Max(n => n.History.Horizon.FirstTime!.Value);
+            var oldest = nodes.Max(n => n.History.Extent.FirstTime!.Value);
             foreach (var (span, (_, label, length)) in ReachQuery.Spans.Index().Skip(_firstSpan)
                 .Where(s => query.LookBack is null || s.Item.Name == query.LookBack))
             {
                 (CurrentSpan, Progress, _firstSpan) = (label, 0, span);
                 changed();
-                var since = length is { } back ? _hour - back : DateTimeOffset.MinValue;
+                var since = length is { } lookBack ? _hour - lookBack : DateTimeOffset.MinValue;
                 await using var set = await JournalSet.OpenAsync(nodes.Select(n => n.History.Path), cancellationToken);
                 var (from, to) = (since > oldest ? since : oldest, until < newest ? until : newest);
                 var end = until < newest ? new EventBound(null, until) : null;
-                var why = await Task.Run(() => WhyQuestion.AskAsync(
-                    set, packet, new EventBound(null, since), end, cancellationToken, time => Report(time, from, to)), cancellationToken);
-                Answer = await why.AnswerAsync(cancellationToken);
-                Periods = VerdictPeriod.Of(Answer, newest);
+                var why = await Task.Run(() => WhyQuery.RunAsync(
+                    set, packet, new EventBound(null, since), end, cancellationToken, time => ReportProgress(time, from, to)), cancellationToken);
+                Result = await why.GetResultAsync(cancellationToken);
+                Periods = VerdictPeriod.Of(Result, newest);
                 // Stop if the journals reach no further back, or the verdict is explained.
-                if (Answer.Since > since || VerdictPeriod.At(Periods, at) is { IsAnswered: true } or { StartedBy: not null })
+                if (Result.Since > since || VerdictPeriod.Containing(Periods, at) is { IsReachable: true } or { StartedBy: not null })
                 {
                     await ConfirmAsync(why, cancellationToken);
                     break;
@@ -108,9 +108,9 @@ internal sealed class CauseSearch(JournalSource journals, ClusterIndex cluster, 
     }
 
     /// <summary>Checks the result against Open vSwitch while it is already displayed. Confirmations are kept when the journals grow.</summary>
-    private async Task ConfirmAsync(WhyQuestion why, CancellationToken cancellationToken)
+    private async Task ConfirmAsync(WhyQuery why, CancellationToken cancellationToken)
     {
-        if (Answer!.Flips.IsEmpty || IsConfirmed(Answer.Flips[^1]) is not null)
+        if (Result!.Flips.IsEmpty || IsConfirmed(Result.Flips[^1]) is not null)
             return;
         (CurrentSpan, IsConfirming) = (null, true);
         changed();
@@ -119,7 +119,7 @@ internal sealed class CauseSearch(JournalSource journals, ClusterIndex cluster, 
             _confirmed[(flip.Node, flip.Ordering)] = flip.Confirmed!.Value;
     }
 
-    private void Report(DateTimeOffset time, DateTimeOffset from, DateTimeOffset to)
+    private void ReportProgress(DateTimeOffset time, DateTimeOffset from, DateTimeOffset to)
     {
         var percent = (int)Math.Clamp(100 * ((time - from) / (to - from)), 0, 100);
         if (percent == Progress)

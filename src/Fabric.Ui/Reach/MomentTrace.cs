@@ -11,14 +11,14 @@ internal static class MomentTrace
 {
     /// <param name="at">Null for the latest moment.</param>
     /// <exception cref="HistoryException">The moment is outside a journal's range.</exception>
-    public static async Task<TraceAnswer> RunAsync(ClusterIndex cluster, PacketQuery packet, DateTimeOffset? at, CancellationToken cancellationToken)
+    public static async Task<TraceResult> RunAsync(ClusterIndex cluster, PacketQuery packet, DateTimeOffset? at, CancellationToken cancellationToken)
     {
-        var nodes = await RelevantNodes.OfAsync(cluster, packet, at, cancellationToken);
+        var nodes = await RelevantNodes.FindAsync(cluster, packet, at, cancellationToken);
         // Skip the nodes that joined later.
-        var existing = nodes.Where(n => at is null || n.History.Horizon.FirstTime <= at).ToArray();
+        var existing = nodes.Where(n => at is null || n.History.Extent.FirstTime <= at).ToArray();
         await using var journals = await JournalSet.OpenAsync((existing.Length > 0 ? existing : [.. nodes]).Select(n => n.History.Path), cancellationToken);
-        await journals.GoToAsync(at is null ? null : new EventBound(null, at), cancellationToken);
-        await using var evaluator = PacketEvaluator.OfRecordedFlows();
-        return await TraceQuestion.AskAsync(journals, packet, evaluator, cancellationToken);
+        await journals.LoadStateAtAsync(at is null ? null : new EventBound(null, at), cancellationToken);
+        await using var evaluator = PacketEvaluator.ForRecordedFlows();
+        return await TraceQuery.RunAsync(journals, packet, evaluator, cancellationToken);
     }
 }

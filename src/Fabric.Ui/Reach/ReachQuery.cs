@@ -15,7 +15,7 @@ internal sealed record ReachQuery(string From, string To, string? Protocol, usho
     public const string ToParameter = "to";
     public const string PortParameter = "port";
     public const string ProtocolParameter = "proto";
-    public const string BackParameter = "back";
+    public const string LookBackParameter = "back";
 
     public const string Ping = "icmp";
 
@@ -30,20 +30,20 @@ internal sealed record ReachQuery(string From, string To, string? Protocol, usho
     public bool IsSinglePacket => !NeedsDiagnosis(From) && !NeedsDiagnosis(To);
 
     /// <summary>The source in the URL, or else the selected pod.</summary>
-    public static string? SourceIn(ViewState state) => state[FromParameter] ?? (state.Selected is { Kind: Selection.Pod } pod ? pod.Name : null);
+    public static string? GetSource(ViewState state) => state[FromParameter] ?? (state.Selected is { Kind: Selection.Pod } pod ? pod.Name : null);
 
     /// <returns>Null if the source or target is missing.</returns>
-    public static ReachQuery? Parse(ViewState state) => SourceIn(state) is { } from && state[ToParameter] is { } to
-        ? new ReachQuery(from, to, state[ProtocolParameter], PortOf(state[PortParameter]), state[BackParameter])
+    public static ReachQuery? Parse(ViewState state) => GetSource(state) is { } from && state[ToParameter] is { } to
+        ? new ReachQuery(from, to, state[ProtocolParameter], PortOf(state[PortParameter]), state[LookBackParameter])
         : null;
 
     /// <summary>The protocol in the URL; by default TCP if there is a port, otherwise ICMP.</summary>
-    public static string ProtocolIn(ViewState state) => state[ProtocolParameter] ?? (PortOf(state[PortParameter]) is null ? Ping : "tcp");
+    public static string GetProtocol(ViewState state) => state[ProtocolParameter] ?? (PortOf(state[PortParameter]) is null ? Ping : "tcp");
 
     /// <exception cref="CommandException">The parameters don't describe a valid packet.</exception>
-    public PacketQuery Packet() => PacketDescription.Of(From, To, Protocol, Protocol == Ping ? null : Port, names: ("From", "To"));
+    public PacketQuery ToPacketQuery() => PacketDescription.Parse(From, To, Protocol, Protocol == Ping ? null : Port, names: ("From", "To"));
 
-    private static bool NeedsDiagnosis(string end) => EndName.Parse(end, "") is not { Kind: EndKind.Any or EndKind.Address, Port: null };
+    private static bool NeedsDiagnosis(string endpoint) => EndpointName.Parse(endpoint, "") is not { Kind: EndpointKind.Any or EndpointKind.Address, Port: null };
 
     private static ushort? PortOf(string? text) =>
         ushort.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var port) && port > 0 ? port : null;

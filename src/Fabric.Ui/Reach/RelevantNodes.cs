@@ -10,31 +10,31 @@ namespace Fabric.Ui.Reach;
 internal static class RelevantNodes
 {
     /// <returns>The nodes that have hosted the source, the target or an endpoint of the target Service; the first node if there are none.</returns>
-    public static async Task<ImmutableArray<NodeJournal>> OfAsync(
+    public static async Task<ImmutableArray<NodeJournal>> FindAsync(
         ClusterIndex cluster, PacketQuery query, DateTimeOffset? at, CancellationToken cancellationToken)
     {
-        var nodes = await cluster.AtAsync(at, cancellationToken);
+        var nodes = await cluster.StatesAtAsync(at, cancellationToken);
         var isRelevant = await Task.WhenAll(nodes.Select(async n =>
-            await HostsAsync(n.Node, n.State, query.Source, cancellationToken) || await HostsAsync(n.Node, n.State, query.Target, cancellationToken)));
+            await IsHostOfAsync(n.Node, n.State, query.Source, cancellationToken) || await IsHostOfAsync(n.Node, n.State, query.Target, cancellationToken)));
         ImmutableArray<NodeJournal> found = [.. nodes.Zip(isRelevant).Where(n => n.Second).Select(n => n.First.Node.Journal)];
         if (found.IsEmpty)
             return [.. nodes.Take(1).Select(n => n.Node.Journal)];
         var endpoints = await EndpointsAsync(found[0], at, query, cancellationToken);
         return endpoints.Length == 0 ? found
-            : [.. nodes.Where(n => found.Contains(n.Node.Journal) || n.State is { } s && endpoints.Any(s.State.IsRoutedHere))
+            : [.. nodes.Where(n => found.Contains(n.Node.Journal) || n.State is { } s && endpoints.Any(s.State.IsRoutedLocally))
                 .Select(n => n.Node.Journal)];
     }
 
-    private static async Task<bool> HostsAsync(NodeIndex node, PastState? state, PacketEnd end, CancellationToken cancellationToken) =>
+    private static async Task<bool> IsHostOfAsync(NodeIndex node, PastState? state, PacketEndpoint end, CancellationToken cancellationToken) =>
         state?.State.Ports.Values.Any(end.Matches) == true
-        || end.Address is { } address && state?.State.IsRoutedHere(address) == true
+        || end.Address is { } address && state?.State.IsRoutedLocally(address) == true
         // The pod may have run on this node at an earlier or later time.
         || end.Pod is { } pod && !(await new AttachmentFinder(node.Journal.History).FindAsync(pod, cancellationToken)).IsEmpty;
 
     private static async Task<IpAddress[]> EndpointsAsync(NodeJournal source, DateTimeOffset? at, PacketQuery query, CancellationToken cancellationToken)
     {
-        var moment = await source.History.MomentAsync(at is null ? null : new EventBound(null, at), cancellationToken);
-        var services = await ServiceHistory.OfAsync(source.History, moment, cancellationToken);
+        var moment = await source.History.FindMomentAsync(at is null ? null : new EventBound(null, at), cancellationToken);
+        var services = await ServiceHistory.StateAtAsync(source.History, moment, cancellationToken);
         return [.. services.Frontends.Where(f => query.Target.Pod == $"{f.Namespace}/{f.Name}" || f.Addresses.Any(a => a.Address == query.Target.Address))
             .SelectMany(f => f.Endpoints).Select(e => e.Address).Distinct()];
     }

@@ -6,27 +6,27 @@ namespace Fabric.Ui.Reach;
 /// <summary>A period during which a packet's reachability did not change.</summary>
 /// <param name="Verdict">The verdict's description.</param>
 /// <param name="StartedBy">The event that started the period; null if it started before the searched range.</param>
-public sealed record VerdictPeriod(DateTimeOffset From, DateTimeOffset To, bool IsAnswered, string Verdict, WhyFlip? StartedBy)
+public sealed record VerdictPeriod(DateTimeOffset From, DateTimeOffset To, bool IsReachable, string Verdict, WhyFlip? StartedBy)
 {
     /// <summary>
     /// Splits a result's time range into contiguous periods. Faults that are known only from their repair are skipped, because their start is unknown.
     /// </summary>
     /// <param name="end">The end time for a result that has none of its own.</param>
-    public static ImmutableArray<VerdictPeriod> Of(WhyAnswer answer, DateTimeOffset end)
+    public static ImmutableArray<VerdictPeriod> Of(WhyResult result, DateTimeOffset end)
     {
         var periods = ImmutableArray.CreateBuilder<VerdictPeriod>();
-        var current = new VerdictPeriod(answer.Since, answer.Since, answer.WasAnswered, answer.Before, null);
-        foreach (var flip in answer.Flips.Where(f => !f.WasBrief))
+        var current = new VerdictPeriod(result.Since, result.Since, result.WasAnswered, result.Before, null);
+        foreach (var flip in result.Flips.Where(f => !f.WasBrief))
         {
             periods.Add(current with { To = flip.Time });
             current = new VerdictPeriod(flip.Time, flip.Time, flip.IsForBetter, flip.Verdict, flip);
         }
         // Use the final verdict's text, because the path may have changed during the last period.
-        var last = answer.Until ?? end;
-        periods.Add(current with { To = last > current.From ? last : current.From, Verdict = answer.Now });
+        var last = result.Until ?? end;
+        periods.Add(current with { To = last > current.From ? last : current.From, Verdict = result.Now });
         return periods.ToImmutable();
     }
 
     /// <summary>The period that contains a moment.</summary>
-    public static VerdictPeriod At(ImmutableArray<VerdictPeriod> all, DateTimeOffset moment) => all.LastOrDefault(s => s.From <= moment) ?? all[0];
+    public static VerdictPeriod Containing(ImmutableArray<VerdictPeriod> history, DateTimeOffset moment) => history.LastOrDefault(s => s.From <= moment) ?? history[0];
 }

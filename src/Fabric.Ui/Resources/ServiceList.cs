@@ -8,8 +8,8 @@ using Fabric.Ui.Journals;
 namespace Fabric.Ui.Resources;
 
 /// <summary>The Services at a point in time, with their endpoints and their traffic.</summary>
-/// <param name="ServedBy">The node whose journal of Services was read; null if no node has one.</param>
-internal sealed record ServiceList(NodeName? ServedBy, ImmutableArray<ServiceList.Row> Rows)
+/// <param name="SourceNode">The node whose journal of Services was read; null if no node has one.</param>
+internal sealed record ServiceList(NodeName? SourceNode, ImmutableArray<ServiceList.Row> Rows)
 {
     internal sealed record Row(
         string Name, ImmutableArray<IpAddress> Addresses, ImmutableArray<string> Ports, ImmutableArray<TrafficEnd> Endpoints, TrafficCounts Counts);
@@ -18,9 +18,9 @@ internal sealed record ServiceList(NodeName? ServedBy, ImmutableArray<ServiceLis
         ClusterIndex cluster, DateTimeOffset? at, ImmutableArray<TrafficRecord> records, CancellationToken cancellationToken)
     {
         var traffic = records.Where(r => r.Flow.Service is not null).ToLookup(r => $"{r.Flow.Service}");
-        var nodes = await cluster.AtAsync(at, cancellationToken);
-        if (await NewestAnswer.AskAsync(nodes, at, answers => answers.ServicesAsync(cancellationToken), cancellationToken)
-            is not { Scope: not ServiceScope.Off } served)
+        var nodes = await cluster.StatesAtAsync(at, cancellationToken);
+        if (await NewestJournal.QueryAsync(nodes, at, answers => answers.ServicesAsync(cancellationToken), cancellationToken)
+            is not { Scope: not ServiceScope.Off } services)
         {
             return new ServiceList(null,
             [
@@ -32,9 +32,9 @@ internal sealed record ServiceList(NodeName? ServedBy, ImmutableArray<ServiceLis
         }
         var pods = nodes.SelectMany(n => n.State?.State.Ports.Values ?? []).Where(port => port.Request is { Pod: not null, Virtual: null })
             .SelectMany(port => port.Addresses.Select(a => (a.Address, port.Request!.Pod))).ToLookup(p => p.Address, p => p.Pod);
-        return new ServiceList(served.Node,
+        return new ServiceList(services.Node,
         [
-            .. served.Frontends.GroupBy(f => $"{f.Namespace}/{f.Name}").OrderBy(service => service.Key, StringComparer.Ordinal).Select(service => new Row(service.Key,
+            .. services.Frontends.GroupBy(f => $"{f.Namespace}/{f.Name}").OrderBy(service => service.Key, StringComparer.Ordinal).Select(service => new Row(service.Key,
                 [.. service.SelectMany(f => f.Addresses).Select(a => a.Address).Distinct()],
                 [.. service.Select(f => f.NodePort is { } nodePort ? $"{f.Port} (node port {nodePort})" : $"{f.Port}").Distinct()],
                 [.. service.SelectMany(f => f.Endpoints).Select(e => EndOf(e.Address)).DistinctBy(end => $"{end}")], Sum(traffic[service.Key]))),
@@ -44,5 +44,5 @@ internal sealed record ServiceList(NodeName? ServedBy, ImmutableArray<ServiceLis
             ? new TrafficEnd(address, TrafficEndKind.Pod) { Namespace = pod.Namespace, Pod = pod.Name } : new TrafficEnd(address, TrafficEndKind.External);
     }
 
-    private static TrafficCounts Sum(IEnumerable<TrafficRecord> records) => records.Aggregate(default(TrafficCounts), (sum, r) => sum.And(r.Counts));
+    private static TrafficCounts Sum(IEnumerable<TrafficRecord> records) => records.Aggregate(default(TrafficCounts), (sum, r) => sum.PlusConcurrent(r.Counts));
 }

@@ -27,7 +27,7 @@ public abstract class View : ComponentBase, IDisposable
     protected bool IsLoading { get; private set; }
 
     /// <summary>The reload interval while the present is shown, for data that changes without a journal event.</summary>
-    protected virtual TimeSpan? RefreshEvery => null;
+    protected virtual TimeSpan? RefreshInterval => null;
 
     /// <summary>Computes what is shown from <see cref="State"/> and the journals.</summary>
     protected abstract Task LoadAsync(CancellationToken cancellationToken);
@@ -36,8 +36,8 @@ public abstract class View : ComponentBase, IDisposable
     {
         State.Changed += Reload;
         Journals.Refreshed += Reload;
-        if (Journals.IsLive && RefreshEvery is { } every)
-            _refresh = new Timer(state => _ = InvokeAsync(() => State.At is null && !IsLoading ? ReloadAsync() : Task.CompletedTask), null, every, every);
+        if (Journals.IsLive && RefreshInterval is { } interval)
+            _refresh = new Timer(state => _ = InvokeAsync(() => State.At is null && !IsLoading ? ReloadAsync() : Task.CompletedTask), null, interval, interval);
         return ReloadAsync();
     }
 
@@ -73,7 +73,7 @@ public abstract class View : ComponentBase, IDisposable
         {
             return;
         }
-        catch (Exception e) when (Faults.IsForUser(e))
+        catch (Exception e) when (Faults.IsUserFacing(e))
         {
             Fault = e.Message;
         }

@@ -29,7 +29,7 @@ public sealed class ViewState : IDisposable
     public event Action? Changed;
 
     /// <summary>The selected moment; null to follow the present.</summary>
-    public DateTimeOffset? At => Moment(MomentParameter);
+    public DateTimeOffset? At => GetTime(MomentParameter);
 
     /// <summary>The selected moment as a bound for journal queries; null for the latest.</summary>
     public EventBound? Bound => At is { } at ? new EventBound(null, at) : null;
@@ -40,12 +40,12 @@ public sealed class ViewState : IDisposable
     public string? this[string parameter] => ReadParameters().GetValueOrDefault(parameter);
 
     /// <summary>Parses a query parameter as a time; null if it is invalid, or so extreme that date arithmetic could overflow.</summary>
-    public DateTimeOffset? Moment(string parameter) => DateTimeOffset.TryParse(
+    public DateTimeOffset? GetTime(string parameter) => DateTimeOffset.TryParse(
         this[parameter], CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal | DateTimeStyles.AdjustToUniversal, out var moment)
         && moment.Year is >= 1970 and < 9999 ? moment : null;
 
     /// <summary>Selects a moment for all views; null selects the present.</summary>
-    public void GoTo(DateTimeOffset? at) => Set((MomentParameter, at is { } time ? Rfc3339TimeConverter.Text(time) : null));
+    public void SelectMoment(DateTimeOffset? at) => Set((MomentParameter, at is { } time ? Rfc3339TimeConverter.Text(time) : null));
 
     public void Select(Selection? selection) => Set((SelectionParameter, selection?.ToString()));
 

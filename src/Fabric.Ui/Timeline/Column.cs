@@ -13,13 +13,13 @@ public sealed record Column(DateTimeOffset From, DateTimeOffset To, long Events,
     /// <param name="seconds">All seconds with events, oldest first.</param>
     /// <param name="targetCount">The approximate number of columns.</param>
     /// <param name="collapseIdle">Whether to collapse each idle period into one column.</param>
-    public static ImmutableArray<Column> Divide(ImmutableArray<BusySecond> seconds, DateTimeOffset from, DateTimeOffset to, int targetCount, bool collapseIdle)
+    public static ImmutableArray<Column> Divide(ImmutableArray<EventsInSecond> seconds, DateTimeOffset from, DateTimeOffset to, int targetCount, bool collapseIdle)
     {
         var (first, end) = (from.ToUnixTimeSeconds(), Math.Max(to.ToUnixTimeSeconds(), from.ToUnixTimeSeconds() + 1));
         var periods = collapseIdle ? BusyPeriods(seconds, first, end, Math.Max(30, (end - first) / 60)) : [(first, end)];
         var width = Math.Max(1, (periods.Sum(s => s.End - s.First) + targetCount - 1) / targetCount);
         var columns = ImmutableArray.CreateBuilder<Column>();
-        var next = IndexFrom(seconds, first);
+        var next = FirstIndexAfter(seconds, first);
         var at = first;
         foreach (var (begin, until) in periods.Append((end, end)))
         {
@@ -41,23 +41,23 @@ public sealed record Column(DateTimeOffset From, DateTimeOffset To, long Events,
     }
 
     /// <summary>Finds the periods with events, plus a margin. Periods less than <paramref name="idle"/> seconds apart are merged.</summary>
-    private static List<(long First, long End)> BusyPeriods(ImmutableArray<BusySecond> seconds, long first, long end, long idle)
+    private static List<(long First, long End)> BusyPeriods(ImmutableArray<EventsInSecond> seconds, long first, long end, long idle)
     {
-        var found = new List<(long First, long End)>();
+        var periods = new List<(long First, long End)>();
         var margin = idle / 6;
-        for (var i = IndexFrom(seconds, first); i < seconds.Length && seconds[i].End <= end; i++)
+        for (var i = FirstIndexAfter(seconds, first); i < seconds.Length && seconds[i].End <= end; i++)
         {
             var second = seconds[i].End - 1;
             var (begin, until) = (Math.Max(first, second - margin), Math.Min(end, second + 1 + margin));
-            if (found.Count > 0 && begin - found[^1].End < idle)
-                found[^1] = (found[^1].First, until);
+            if (periods.Count > 0 && begin - periods[^1].End < idle)
+                periods[^1] = (periods[^1].First, until);
             else
-                found.Add((begin, until));
+                periods.Add((begin, until));
         }
-        return found;
+        return periods;
     }
 
-    private static int IndexFrom(ImmutableArray<BusySecond> seconds, long first)
+    private static int FirstIndexAfter(ImmutableArray<EventsInSecond> seconds, long first)
     {
         var (low, high) = (0, seconds.Length);
         while (low < high)

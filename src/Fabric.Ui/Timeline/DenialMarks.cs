@@ -16,17 +16,17 @@ internal sealed class DenialMarks(JournalSource journals, TrafficSource traffic)
     /// <returns>The same array as long as the marks stay the same.</returns>
     public async Task<ImmutableArray<Mark>> ReadAsync(CancellationToken cancellationToken)
     {
-        if (_lastReadTimestamp is { } read && (!journals.IsLive || Stopwatch.GetElapsedTime(read) < TrafficSource.RefreshEvery / 2))
+        if (_lastReadTimestamp is { } read && (!journals.IsLive || Stopwatch.GetElapsedTime(read) < TrafficSource.RefreshInterval / 2))
             return _marks;
-        var since = journals.Nodes.Min(n => n.History.Horizon.FirstTime!.Value);
-        var denials = (await traffic.ReadAsync(new TrafficQuery(since, null, TrafficFilter.All) { Limit = 0, HasDenials = true }, cancellationToken)).Denials;
+        var since = journals.Nodes.Min(n => n.History.Extent.FirstTime!.Value);
+        var denials = (await traffic.ReadAsync(new TrafficQuery(since, null, TrafficFilter.All) { Limit = 0, IncludeDenials = true }, cancellationToken)).Denials;
         ImmutableArray<Mark> marks =
         [
             .. from denial in denials
                group denial by denial.Minute.Last.UtcTicks / TimeSpan.TicksPerMinute into minute
                let count = (int)Math.Clamp(minute.Sum(d => d.Minute.Connections), 1, int.MaxValue)
                select new Mark(minute.Max(d => d.Minute.Last), MarkKind.Denial, minute.MaxBy(d => d.Minute.Connections).Node, 0,
-                   $"{MapGroup.Count(count, "connection")} denied"),
+                   $"{MapGroup.FormatCount(count, "connection")} denied"),
         ];
         _lastReadTimestamp = Stopwatch.GetTimestamp();
         return marks.SequenceEqual(_marks) ? _marks : _marks = marks;

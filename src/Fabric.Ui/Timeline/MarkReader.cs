@@ -19,10 +19,10 @@ internal static class MarkReader
         {
             "attachment-failed", "drift-found", "foreign-groups-found", "attachments-stranded", "history-gap", "history-missing", "journal-replaced",
             "removed-from-cluster", "peer-path-changed", "agent-started", "agent-stopped", "switch-lost", "switch-recovered",
-        }.Select(name => new EventCriterion.Named(name))]),
+        }.Select(name => new EventCriterion.ManifestName(name))]),
         EventNames.Named("agent-unreachable"), EventNames.Named("agent-gone"),
         // Copies of cluster events that report a node failure.
-        new EventCriterion.All(new EventCriterion.Named("cluster-event-observed"), new EventCriterion.PayloadContains("\"member-unreachable/1\"")),
+        new EventCriterion.All(new EventCriterion.ManifestName("cluster-event-observed"), new EventCriterion.PayloadContains("\"member-unreachable/1\"")),
     ];
 
     // Pod churn also causes policies-changed events, so only the reason text identifies a change to a policy object.

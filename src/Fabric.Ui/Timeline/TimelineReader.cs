@@ -11,13 +11,13 @@ internal sealed class TimelineReader(ClusterIndex cluster, DenialMarks denials)
 {
     private readonly SemaphoreSlim _lock = new(1);
     private readonly Dictionary<(NodeName, string), (long Through, ImmutableArray<Mark> Marks)> _marks = [];
-    private Data _data = new([], []);
+    private TimelineData _data = new([], []);
     private ImmutableArray<NodeIndex> _loadedNodes = [];
     private ImmutableArray<Mark> _denied = [];
 
     /// <param name="Seconds">The seconds with events, oldest first.</param>
     /// <param name="Marks">Oldest first.</param>
-    internal sealed record Data(ImmutableArray<BusySecond> Seconds, ImmutableArray<Mark> Marks)
+    internal sealed record TimelineData(ImmutableArray<EventsInSecond> Seconds, ImmutableArray<Mark> Marks)
     {
         public bool IsEmpty => Seconds.IsEmpty;
 
@@ -27,11 +27,11 @@ internal sealed class TimelineReader(ClusterIndex cluster, DenialMarks denials)
     }
 
     /// <param name="onCounts">Receives the event counts early, before the slower search for markers.</param>
-    public async Task<Data> ReadAsync(CancellationToken cancellationToken, Action<Data>? onCounts = null)
+    public async Task<TimelineData> ReadAsync(CancellationToken cancellationToken, Action<TimelineData>? onCounts = null)
     {
-        var nodes = await cluster.NodesAsync(cancellationToken);
+        var nodes = await cluster.GetIndexesAsync(cancellationToken);
         if (_loadedNodes != nodes)
-            onCounts?.Invoke(new Data(Sum(nodes, _denied), _data.Marks));
+            onCounts?.Invoke(new TimelineData(CountPerSecond(nodes, _denied), _data.Marks));
         await _lock.WaitAsync(cancellationToken);
         try
         {
@@ -41,7 +41,7 @@ internal sealed class TimelineReader(ClusterIndex cluster, DenialMarks denials)
             await Task.WhenAll(nodes.Except(_loadedNodes)
                 .Select(n => cluster.ThrottleAsync(() => FindMarksAsync(n.Journal, cancellationToken), cancellationToken)));
             var marks = nodes.SelectMany(n => _marks.GetValueOrDefault(n.Journal.Key, (Through: 0, Marks: [])).Marks.Where(m => n.Journal.Covers(m.Time)));
-            _data = new Data(Sum(nodes, denied), [.. marks.Concat(denied).OrderBy(m => m.Time).ThenBy(m => m.Node)]);
+            _data = new TimelineData(CountPerSecond(nodes, denied), [.. marks.Concat(denied).OrderBy(m => m.Time).ThenBy(m => m.Node)]);
             (_loadedNodes, _denied) = (nodes, denied);
             return _data;
         }
@@ -53,14 +53,14 @@ internal sealed class TimelineReader(ClusterIndex cluster, DenialMarks denials)
 
     private async Task FindMarksAsync(NodeJournal journal, CancellationToken cancellationToken)
     {
-        (long Through, ImmutableArray<Mark> Marks) known;
+        (long Through, ImmutableArray<Mark> Marks) cached;
         lock (_marks)
-            known = _marks.GetValueOrDefault(journal.Key, (0, []));
+            cached = _marks.GetValueOrDefault(journal.Key, (0, []));
         try
         {
-            var found = await MarkReader.ReadAsync(journal, known.Through, cancellationToken);
+            var found = await MarkReader.ReadAsync(journal, cached.Through, cancellationToken);
             lock (_marks)
-                _marks[journal.Key] = (journal.History.Horizon.LastOrdering, [.. known.Marks, .. found]);
+                _marks[journal.Key] = (journal.History.Extent.LastOrdering, [.. cached.Marks, .. found]);
         }
         catch (JournalException)
         {
@@ -68,16 +68,16 @@ internal sealed class TimelineReader(ClusterIndex cluster, DenialMarks denials)
         }
     }
 
-    private static ImmutableArray<BusySecond> Sum(ImmutableArray<NodeIndex> nodes, ImmutableArray<Mark> denied)
+    private static ImmutableArray<EventsInSecond> CountPerSecond(ImmutableArray<NodeIndex> nodes, ImmutableArray<Mark> denied)
     {
         // Denials are not events, but the timeline must include their times and not collapse them as idle.
-        var all = denied.Select(mark => mark.Time.ToUnixTimeSeconds() + 1).Distinct().ToDictionary(end => end, _ => 0);
+        var counts = denied.Select(mark => mark.Time.ToUnixTimeSeconds() + 1).Distinct().ToDictionary(end => end, _ => 0);
         foreach (var second in nodes.SelectMany(n => n.Seconds))
-            all[second.End] = all.GetValueOrDefault(second.End) + second.Events;
-        return [.. all.Select(s => new BusySecond(s.Key, s.Value)).OrderBy(s => s.End)];
+            counts[second.End] = counts.GetValueOrDefault(second.End) + second.Events;
+        return [.. counts.Select(s => new EventsInSecond(s.Key, s.Value)).OrderBy(s => s.End)];
     }
 }
 
 /// <summary>The number of events in one second, over all journals.</summary>
 /// <param name="End">Unix time in seconds.</param>
-public readonly record struct BusySecond(long End, int Events);
+public readonly record struct EventsInSecond(long End, int Events);

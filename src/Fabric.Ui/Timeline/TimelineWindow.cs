@@ -6,7 +6,7 @@ namespace Fabric.Ui.Timeline;
 internal sealed class TimelineWindow
 {
     public const string SpanParameter = "span";
-    public const string FoldParameter = "idle";
+    public const string IdleParameter = "idle";
 
     /// <summary>The selectable lengths. Null means the whole journals.</summary>
     public static readonly (string Name, string Label, TimeSpan? Length)[] Spans =
@@ -27,7 +27,7 @@ internal sealed class TimelineWindow
     public static string SpanOf(ViewState state) => Spans.Any(s => s.Name == state[SpanParameter]) ? state[SpanParameter]! : Spans[0].Name;
 
     /// <summary>Moves the window only if the selected time is outside it, so that it stays fixed while the user drags.</summary>
-    public void Update(TimelineReader.Data data, ViewState state)
+    public void Update(TimelineReader.TimelineData data, ViewState state)
     {
         var length = Spans.Single(s => s.Name == SpanOf(state)).Length;
         if (length is not { } span || span >= data.Last - data.First)

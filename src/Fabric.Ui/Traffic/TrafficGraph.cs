@@ -21,8 +21,8 @@ public sealed record TrafficEdge(
 }
 
 /// <summary>The traffic between workloads and Services. If these are too many for one picture, it is the traffic between namespaces.</summary>
-/// <param name="LeftOut">The number of smaller edges that are not drawn.</param>
-public sealed record TrafficGraph(ImmutableArray<TrafficEdge> Edges, int LeftOut, bool IsOfNamespaces)
+/// <param name="OmittedEdges">The number of smaller edges that are not drawn.</param>
+public sealed record TrafficGraph(ImmutableArray<TrafficEdge> Edges, int OmittedEdges, bool IsByNamespace)
 {
     private const int MaxVertices = 36, MaxEdges = 250;
 
@@ -32,7 +32,7 @@ public sealed record TrafficGraph(ImmutableArray<TrafficEdge> Edges, int LeftOut
     /// <summary>The number of domain names that get their own boxes. Those with the most connections are chosen.</summary>
     private const int MaxDomains = 12;
 
-    private static readonly TrafficVertex s_lookups = new("failed lookups", "DNS", new TrafficFilter { IsFailed = true, Port = 53 });
+    private static readonly TrafficVertex s_failedLookups = new("failed lookups", "DNS", new TrafficFilter { OnlyFailed = true, Port = 53 });
 
     /// <param name="isCollapsed">Whether to group by namespace. If null, it does so only for many workloads in several namespaces.</param>
     public static TrafficGraph Of(ImmutableArray<TrafficRecord> records, bool? isCollapsed)
@@ -42,14 +42,14 @@ public sealed record TrafficGraph(ImmutableArray<TrafficEdge> Edges, int LeftOut
         var hasFewExternal = shown.SelectMany(r => new[] { r.Flow.Source, r.Flow.Target }).Where(e => e is { Kind: TrafficEndKind.External, Domain: null })
             .DistinctBy(e => e.Address).Count() <= MaxExternal;
         var domains = shown.Where(r => r.Flow.Target is { Kind: TrafficEndKind.External, Domain: not null }).GroupBy(r => r.Flow.Target.Domain!)
-            .OrderByDescending(same => same.Sum(r => r.Counts.Connections)).ThenBy(same => same.Key, StringComparer.Ordinal).Take(MaxDomains)
-            .Select(same => same.Key).ToHashSet();
-        var edges = EdgesOf(shown, end => Workload(end, end.Domain is { } domain ? domains.Contains(domain) : hasFewExternal), hasServices: true);
-        var isOfNamespaces = isCollapsed ?? edges.SelectMany(e => new[] { e.From, e.To }).Distinct().Count() > MaxVertices
+            .OrderByDescending(byDomain => byDomain.Sum(r => r.Counts.Connections)).ThenBy(byDomain => byDomain.Key, StringComparer.Ordinal).Take(MaxDomains)
+            .Select(byDomain => byDomain.Key).ToHashSet();
+        var edges = EdgesOf(shown, end => WorkloadVertex(end, end.Domain is { } domain ? domains.Contains(domain) : hasFewExternal), hasServices: true);
+        var isByNamespace = isCollapsed ?? edges.SelectMany(e => new[] { e.From, e.To }).Distinct().Count() > MaxVertices
             && shown.SelectMany(r => new[] { r.Flow.Source.Namespace, r.Flow.Target.Namespace }).OfType<string>().Distinct().Count() > 1;
-        if (isOfNamespaces)
-            edges = EdgesOf(shown, Namespace, hasServices: false);
-        return new TrafficGraph([.. edges.Take(MaxEdges)], Math.Max(0, edges.Length - MaxEdges), isOfNamespaces);
+        if (isByNamespace)
+            edges = EdgesOf(shown, NamespaceVertex, hasServices: false);
+        return new TrafficGraph([.. edges.Take(MaxEdges)], Math.Max(0, edges.Length - MaxEdges), isByNamespace);
     }
 
     private static TrafficEdge[] EdgesOf(TrafficRecord[] records, Func<TrafficEnd, TrafficVertex> vertexOf, bool hasServices) =>
@@ -57,7 +57,7 @@ public sealed record TrafficGraph(ImmutableArray<TrafficEdge> Edges, int LeftOut
         .. from record in records
            from hop in Hops(record.Flow, vertexOf, hasServices)
            group (record.Counts, record.Outcomes.Failed, hop.Port) by (hop.From, hop.To, record.Flow.Verdict) into same
-           let counts = same.Aggregate(default(TrafficCounts), (sum, r) => sum.And(r.Counts))
+           let counts = same.Aggregate(default(TrafficCounts), (sum, r) => sum.PlusConcurrent(r.Counts))
            let failed = same.Sum(r => r.Failed)
            orderby same.Key.Verdict descending, failed descending,
                counts.TotalBytes descending, counts.Connections descending, same.Key.From.Name, same.Key.To.Name
@@ -68,12 +68,12 @@ public sealed record TrafficGraph(ImmutableArray<TrafficEdge> Edges, int LeftOut
 
     private static (TrafficVertex From, TrafficVertex To, string Port)[] Hops(TrafficFlow flow, Func<TrafficEnd, TrafficVertex> vertexOf, bool hasServices)
     {
-        var (source, target) = (vertexOf(flow.Source), flow.Lookup is null ? vertexOf(flow.Target) : s_lookups);
+        var (source, target) = (vertexOf(flow.Source), flow.Lookup is null ? vertexOf(flow.Target) : s_failedLookups);
         // Draw a denial directly between the two workloads, even if the client used a Service.
         if (!hasServices || flow.Service is not { } service || flow.Verdict != TrafficVerdict.Allowed && flow.HasEndpoint)
             return [(source, target, flow.PortName)];
         var viaService = new TrafficVertex($"{service}", TrafficVertex.Service,
-            service.Name is null ? At(service.Address!.Value) : new TrafficFilter { Service = service.Name });
+            service.Name is null ? AddressFilter(service.Address!.Value) : new TrafficFilter { Service = service.Name });
         var toService = (source, viaService, (flow with { Port = service.Port }).PortName);
         return flow.HasEndpoint ? [toService, (viaService, target, flow.PortName)] : [toService];
     }
@@ -84,16 +84,16 @@ public sealed record TrafficGraph(ImmutableArray<TrafficEdge> Edges, int LeftOut
         Service = from.Filter.Service ?? to.Filter.Service, Address = from.Filter.Address ?? to.Filter.Address, Domain = to.Filter.Domain,
     };
 
-    private static TrafficVertex Workload(TrafficEnd end, bool namesExternal) => end switch
+    private static TrafficVertex WorkloadVertex(TrafficEnd end, bool namesExternal) => end switch
     {
         { Workload: not null } => new(end.WorkloadName, "workload", new TrafficFilter { Pod = end.WorkloadName }),
-        { Kind: TrafficEndKind.Pod } => new($"{end.Address}", "pod", At(end.Address)),
+        { Kind: TrafficEndKind.Pod } => new($"{end.Address}", "pod", AddressFilter(end.Address)),
         { Domain: { } domain } when namesExternal => new(domain, "external", new TrafficFilter { Domain = domain }),
-        { Kind: TrafficEndKind.External } when namesExternal => new($"{end}", "external", At(end.Address)),
-        _ => Namespace(end),
+        { Kind: TrafficEndKind.External } when namesExternal => new($"{end}", "external", AddressFilter(end.Address)),
+        _ => NamespaceVertex(end),
     };
 
-    private static TrafficVertex Namespace(TrafficEnd end) => end switch
+    private static TrafficVertex NamespaceVertex(TrafficEnd end) => end switch
     {
         { Namespace: { } ns } => new(ns, TrafficVertex.Namespace, new TrafficFilter { Namespace = ns }),
         { Kind: TrafficEndKind.Node } => new("nodes", "host network", TrafficFilter.All),
@@ -101,5 +101,5 @@ public sealed record TrafficGraph(ImmutableArray<TrafficEdge> Edges, int LeftOut
         _ => new("outside", "external", TrafficFilter.All),
     };
 
-    private static TrafficFilter At(IpAddress address) => new() { Address = new Cidr(address, address.Width) };
+    private static TrafficFilter AddressFilter(IpAddress address) => new() { Address = new Cidr(address, address.Width) };
 }

@@ -15,7 +15,7 @@ public sealed class TrafficLayout
 
     public TrafficLayout(TrafficGraph graph)
     {
-        var columnOf = Columns(graph.Edges);
+        var columnOf = AssignColumns(graph.Edges);
         foreach (var (vertex, column) in columnOf.OrderBy(v => v.Key.Name, StringComparer.Ordinal))
             _slots[vertex] = new Slot(column, BoxRow);
         var routes = graph.Edges.Select(RouteOf).ToArray();
@@ -23,7 +23,7 @@ public sealed class TrafficLayout
             .GroupBy(s => s.Column).OrderBy(c => c.Key).Select(c => c.ToList()).ToArray();
         var gap = Math.Clamp((MinWidth - columns.Length * BoxWidth) / Math.Max(1, columns.Length - 1), MinGap, MaxGap);
         (Width, Height) = (Math.Max(MinWidth, columns.Length * (BoxWidth + gap) - gap), columns.Max(c => c.Sum(s => s.Height)) + Margin);
-        Order(columns, routes, gap);
+        ReduceCrossings(columns, routes, gap);
         Boxes = [.. _slots.Select(s => new Box(s.Key, s.Value.X, s.Value.Y - BoxHeight / 2))];
         Lines = [.. graph.Edges.Zip(routes, (edge, route) => Draw(edge, route, graph.Edges))];
     }
@@ -43,7 +43,7 @@ public sealed class TrafficLayout
     public ImmutableArray<Line> Lines { get; }
 
     /// <summary>A vertex's column is the length of the longest path from a client, ignoring edges that close a cycle.</summary>
-    private static Dictionary<TrafficVertex, int> Columns(ImmutableArray<TrafficEdge> edges)
+    private static Dictionary<TrafficVertex, int> AssignColumns(ImmutableArray<TrafficEdge> edges)
     {
         var callers = edges.ToLookup(e => e.To, e => e.From);
         var (columns, visiting) = (new Dictionary<TrafficVertex, int>(), new HashSet<TrafficVertex>());
@@ -68,20 +68,20 @@ public sealed class TrafficLayout
     }
 
     /// <summary>Sorts each column by the mean height of its neighbors, a few times in each direction. That removes most crossings.</summary>
-    private void Order(List<Slot>[] columns, Slot[][] routes, int gap)
+    private void ReduceCrossings(List<Slot>[] columns, Slot[][] routes, int gap)
     {
         var hops = routes.SelectMany(route => route.Zip(route.Skip(1))).ToArray();
         var (before, after) = (hops.ToLookup(h => h.Second, h => h.First), hops.ToLookup(h => h.First, h => h.Second));
         foreach (var column in columns)
-            Place(column);
+            PositionColumn(column);
         for (var sweep = 0; sweep < 5; sweep++)
         {
             var neighbors = sweep % 2 == 0 ? before : after;
             foreach (var column in sweep % 2 == 0 ? columns : Enumerable.Reverse(columns))
-                Place([.. column.OrderBy(slot => neighbors[slot].Select(n => n.Y).DefaultIfEmpty(slot.Y).Average())]);
+                PositionColumn([.. column.OrderBy(slot => neighbors[slot].Select(n => n.Y).DefaultIfEmpty(slot.Y).Average())]);
         }
 
-        void Place(List<Slot> column)
+        void PositionColumn(List<Slot> column)
         {
             var y = (Height + Margin - column.Sum(s => s.Height)) / 2 - 4;
             foreach (var slot in column)

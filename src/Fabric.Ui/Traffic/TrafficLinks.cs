@@ -17,9 +17,9 @@ internal static class TrafficLinks
     /// <summary>The explanation of a record's verdict, at the record's own moment.</summary>
     public static string Why(ViewState state, TrafficRecord record)
     {
-        var (from, to) = TrafficWords.Ends(record.Flow);
+        var (from, to) = TrafficFormat.EndpointArguments(record.Flow);
         return state.Link("/reach", (ViewState.SelectionParameter, null), (ViewState.MomentParameter, Rfc3339TimeConverter.Text(record.Last)),
             (ReachQuery.FromParameter, from), (ReachQuery.ToParameter, to), (ReachQuery.ProtocolParameter, record.Flow.ProtocolName),
-            (ReachQuery.PortParameter, record.Flow.Port == 0 ? null : TrafficWords.Number(record.Flow.Port)));
+            (ReachQuery.PortParameter, record.Flow.Port == 0 ? null : TrafficFormat.Number(record.Flow.Port)));
     }
 }

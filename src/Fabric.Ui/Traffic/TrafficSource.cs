@@ -14,26 +14,26 @@ internal sealed class TrafficSource(JournalSource journals)
     private const int MaxRecords = 50_000;
 
     private readonly SemaphoreSlim _lock = new(1);
-    private (DateTimeOffset? At, long Read, ClusterTraffic Traffic)? _hour;
+    private (DateTimeOffset? At, long Read, ClusterTraffic Traffic)? _cachedHour;
 
     /// <summary>How often live views reload the records.</summary>
-    public static TimeSpan RefreshEvery { get; } = TimeSpan.FromSeconds(10);
+    public static TimeSpan RefreshInterval { get; } = TimeSpan.FromSeconds(10);
 
     /// <param name="at">The end of the time range; null for the newest records.</param>
-    public Task<ClusterTraffic> BeforeAsync(DateTimeOffset? at, TimeSpan length, TrafficFilter filter, CancellationToken cancellationToken) => ReadAsync(
-        new TrafficQuery((at ?? End()) - length, at, filter) { Limit = Math.Clamp(MaxRecords / journals.Nodes.Length, 1, TrafficQuery.DefaultLimit) },
+    public Task<ClusterTraffic> ReadRangeAsync(DateTimeOffset? at, TimeSpan length, TrafficFilter filter, CancellationToken cancellationToken) => ReadAsync(
+        new TrafficQuery((at ?? LatestTime()) - length, at, filter) { Limit = Math.Clamp(MaxRecords / journals.Nodes.Length, 1, TrafficQuery.DefaultLimit) },
         cancellationToken);
 
     /// <summary>All traffic of the hour before a moment. Several views show it at once, so the last result is cached.</summary>
-    public async Task<ClusterTraffic> HourBeforeAsync(DateTimeOffset? at, CancellationToken cancellationToken)
+    public async Task<ClusterTraffic> ReadLastHourAsync(DateTimeOffset? at, CancellationToken cancellationToken)
     {
         await _lock.WaitAsync(cancellationToken);
         try
         {
-            if (_hour is not { } cached || cached.At != at || Stopwatch.GetElapsedTime(cached.Read) > RefreshEvery / 2)
+            if (_cachedHour is not { } cached || cached.At != at || Stopwatch.GetElapsedTime(cached.Read) > RefreshInterval / 2)
             {
-                var traffic = await BeforeAsync(at, TimeSpan.FromHours(1), TrafficFilter.All, cancellationToken);
-                _hour = cached = (at, Stopwatch.GetTimestamp(), traffic);
+                var traffic = await ReadRangeAsync(at, TimeSpan.FromHours(1), TrafficFilter.All, cancellationToken);
+                _cachedHour = cached = (at, Stopwatch.GetTimestamp(), traffic);
             }
             return cached.Traffic;
         }
@@ -51,7 +51,7 @@ internal sealed class TrafficSource(JournalSource journals)
         try
         {
             using var agent = new AgentClient(socket);
-            return await ClusterTraffic.AskAsync(agent, null, query, cancellationToken);
+            return await ClusterTraffic.QueryAsync(agent, null, query, cancellationToken);
         }
         catch (CommandException e)
         {
@@ -59,5 +59,5 @@ internal sealed class TrafficSource(JournalSource journals)
         }
     }
 
-    private DateTimeOffset End() => journals.IsLive ? DateTimeOffset.UtcNow : journals.Nodes.Max(n => n.History.Horizon.LastTime!.Value);
+    private DateTimeOffset LatestTime() => journals.IsLive ? DateTimeOffset.UtcNow : journals.Nodes.Max(n => n.History.Extent.LastTime!.Value);
 }

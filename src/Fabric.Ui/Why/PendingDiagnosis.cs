@@ -21,44 +21,44 @@ internal sealed class PendingDiagnosis(JournalSource journals, ReachQuery? query
     private static readonly TimeSpan s_debounce = TimeSpan.FromMilliseconds(200);
 
     private readonly CancellationTokenSource _stop = new();
-    private readonly long _began = Stopwatch.GetTimestamp();
+    private readonly long _startedAt = Stopwatch.GetTimestamp();
     private TimeSpan _duration;
 
     public static TimeSpan MaxAge { get; } = TimeSpan.FromSeconds(10);
 
-    public Task<DiagnosisAnswer> Answer => field ??= Task.Run(() => AskAsync(_stop.Token));
+    public Task<DiagnosisResult> Completion => field ??= Task.Run(() => DiagnoseAsync(_stop.Token));
 
-    public bool IsFor(ReachQuery? question, DateTimeOffset? moment) => (question, moment) == (query, at);
+    public bool IsFor(ReachQuery? otherQuery, DateTimeOffset? moment) => (otherQuery, moment) == (query, at);
 
-    public bool IsCurrent(ReachQuery? question, DateTimeOffset? moment) => IsFor(question, moment)
-        && (at is not null || !Answer.IsCompleted || Stopwatch.GetElapsedTime(_began) < MaxAge / 2 + PauseFactor * _duration);
+    public bool IsCurrent(ReachQuery? otherQuery, DateTimeOffset? moment) => IsFor(otherQuery, moment)
+        && (at is not null || !Completion.IsCompleted || Stopwatch.GetElapsedTime(_startedAt) < MaxAge / 2 + PauseFactor * _duration);
 
     public void Dispose() => _stop.Cancel();
 
-    private async Task<DiagnosisAnswer> AskAsync(CancellationToken cancellationToken)
+    private async Task<DiagnosisResult> DiagnoseAsync(CancellationToken cancellationToken)
     {
         await Task.Delay(s_debounce, cancellationToken);
         try
         {
             if (journals.AdminSocket is not { } socket)
-                return await AskAsync(await FileEvidence.OpenAsync([.. journals.Nodes.Select(n => (n.Node, n.History.Path))], RangeBefore, cancellationToken));
+                return await DiagnoseAsync(await FileEvidence.OpenAsync([.. journals.Nodes.Select(n => (n.Node, n.History.Path))], RangeBefore, cancellationToken));
             using var agent = new AgentClient(socket);
             using var source = await AgentEvidence.ConnectAsync(agent, new Dictionary<NodeName, string>(),
                 RangeBefore(DateTimeOffset.UtcNow), cancellationToken);
-            return await AskAsync(source);
+            return await DiagnoseAsync(source);
         }
         catch (UnknownNameException e)
         {
-            throw new CommandException(ExitCode.Wrong, e.Message, e);
+            throw new CommandException(ExitCode.Failure, e.Message, e);
         }
         finally
         {
-            _duration = Stopwatch.GetElapsedTime(_began);
+            _duration = Stopwatch.GetElapsedTime(_startedAt);
         }
     }
 
-    private Task<DiagnosisAnswer> AskAsync(EvidenceSource source) => query is null ? FailureSurvey.OfClusterAsync(source)
-        : ConnectionDiagnosis.AskAsync(source, query.From, query.To, ("default", false), query.Protocol is { } name ? PacketDescription.Kind(name) : null,
+    private Task<DiagnosisResult> DiagnoseAsync(EvidenceSource source) => query is null ? FailureSurvey.RunForClusterAsync(source)
+        : ConnectionDiagnosis.DiagnoseAsync(source, query.From, query.To, ("default", false), query.Protocol is { } name ? PacketDescription.ParseProtocol(name) : null,
             query.Protocol == ReachQuery.Ping ? null : query.Port);
 
     private EvidenceQuery RangeBefore(DateTimeOffset newest)

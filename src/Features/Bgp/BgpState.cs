@@ -23,7 +23,7 @@ public sealed record BgpState(
     [JsonIgnore]
     public bool IsEmpty => Sessions.IsEmpty && Routes.IsEmpty;
 
-    (string Name, JsonTypeInfo Type)? IStateSlice.Stored => ("bgp", BgpStateJson.Default.BgpState);
+    (string Name, JsonTypeInfo Type)? IStateSlice.SnapshotProperty => ("bgp", BgpStateJson.Default.BgpState);
 
     IStateSlice IStateSlice.Apply(IEvent e) => e switch
     {

@@ -9,9 +9,9 @@ namespace Fabric.Diagnosis;
 public sealed record EvidenceState(ImmutableSortedDictionary<string, ServiceRecord> Services, ImmutableSortedDictionary<string, SliceRecord> Slices,
     ImmutableSortedDictionary<string, NodeFault> Faults, bool HasServices) : IStateSlice
 {
-    public static EvidenceState Empty { get; } = new(None<ServiceRecord>(), None<SliceRecord>(), None<NodeFault>(), false);
+    public static EvidenceState Empty { get; } = new(EmptyMap<ServiceRecord>(), EmptyMap<SliceRecord>(), EmptyMap<NodeFault>(), false);
 
-    (string Name, JsonTypeInfo Type)? IStateSlice.Stored => null;
+    (string Name, JsonTypeInfo Type)? IStateSlice.SnapshotProperty => null;
 
     IStateSlice IStateSlice.Apply(IEvent e) => this;
 
@@ -24,5 +24,5 @@ public sealed record EvidenceState(ImmutableSortedDictionary<string, ServiceReco
     /// <summary>The event that builds this state from the empty state.</summary>
     public EvidenceRecorded ToEvent() => new([.. Services.Values], [], [.. Slices.Values], [], [], [.. Faults.Values], [], HasServices);
 
-    private static ImmutableSortedDictionary<string, T> None<T>() => ImmutableSortedDictionary.Create<string, T>(StringComparer.Ordinal);
+    private static ImmutableSortedDictionary<string, T> EmptyMap<T>() => ImmutableSortedDictionary.Create<string, T>(StringComparer.Ordinal);
 }

@@ -18,18 +18,18 @@ public sealed class AddressFlows(ImmutableArray<IpAddress> sources, Func<IpAddre
         s_established = Match.Any.CtState(CtStates.Trk, CtStates.Inv | CtStates.New);
 
     /// <summary>The flows for connections to an address.</summary>
-    public ImmutableArray<Flow> To(IpAddress target)
+    public ImmutableArray<Flow> ForAddress(IpAddress target)
     {
         var valid = Clauses(target, DnsAnswerStatus.Valid).ToArray();
         var expired = Clauses(target, DnsAnswerStatus.Expired).Except(valid);
         return Merge(sources.Where(source => source.IsV6 == target.IsV6).SelectMany(source => valid
-            .Select(clause => new Part(clause, Between(s_any, source, target), clause.Action))
-            .Concat(expired.SelectMany(clause => Existing(source, target).Select(match => new Part(clause, match, clause.Action))))));
+            .Select(clause => new FlowPart(clause, MatchPair(s_any, source, target), clause.Action))
+            .Concat(expired.SelectMany(clause => MatchExisting(source, target).Select(match => new FlowPart(clause, match, clause.Action))))));
     }
 
     /// <summary>The flows for connections to the endpoints of resolved LoadBalancer IPs, which may share endpoints.</summary>
     /// <param name="pod">NAMESPACE/NAME.</param>
-    public ImmutableArray<Flow> ToEndpoints(LoadBalancerIndex balancers, PolicyEvaluator policies, string pod) => Merge(
+    public ImmutableArray<Flow> ForEndpoints(LoadBalancerIndex balancers, PolicyEvaluator policies, string pod) => Merge(
         from status in (DnsAnswerStatus[])[DnsAnswerStatus.Valid, DnsAnswerStatus.Expired]
         from balancer in balancers.Ports
         let port = balancer.Service.Port!.Value
@@ -37,12 +37,12 @@ public sealed class AddressFlows(ImmutableArray<IpAddress> sources, Func<IpAddre
         where clause.Rule.Ports?.Any(allowed => allowed.Contains(port.Protocol, port.First)) != false && IsReached(clause, balancer, policies, pod)
         from source in sources
         where source.IsV6 == balancer.Service.Block.IsV6
-        from endpoint in balancer.Endpoints.Concat(balancer.Former)
-        from part in ToEndpoint(source, endpoint, clause, balancer.Endpoints.Contains(endpoint) ? status : null)
+        from endpoint in balancer.Endpoints.Concat(balancer.FormerEndpoints)
+        from part in EndpointParts(source, endpoint, clause, balancer.Endpoints.Contains(endpoint) ? status : null)
         select part);
 
-    /// <summary>Reads a match that <see cref="To"/> has made; null for any other.</summary>
-    public static (IpAddress Source, IpAddress Target, bool IsValid)? Read(Match match)
+    /// <summary>Reads a match that <see cref="ForAddress"/> has made; null for any other.</summary>
+    public static (IpAddress Source, IpAddress Target, bool IsValid)? ParseMatch(Match match)
     {
         if (match.Find(OxmField.CtNwProto) is not null)
             return null;
@@ -56,54 +56,54 @@ public sealed class AddressFlows(ImmutableArray<IpAddress> sources, Func<IpAddre
 
     /// <summary>A Deny rule for the LoadBalancer IP takes precedence over its domain name, even if the bridge sees only the endpoint.</summary>
     private static bool IsReached(DomainClause clause, LoadBalancerPort balancer, PolicyEvaluator policies, string pod) =>
-        policies.State.Pods.GetValueOrDefault(pod) is not { } own || policies.IsReached(clause.Rule, own, balancer.Service);
+        policies.State.Pods.GetValueOrDefault(pod) is not { } podPolicies || policies.IsReached(clause.Rule, podPolicies, balancer.Service);
 
     /// <summary>The target port may differ from the rule's, so the endpoint joins the port clause too. One flow can't be in both clauses.</summary>
     /// <param name="status">Null for a former endpoint.</param>
-    private static IEnumerable<Part> ToEndpoint(IpAddress source, PolicyPeer endpoint, DomainClause clause, DnsAnswerStatus? status)
+    private static IEnumerable<FlowPart> EndpointParts(IpAddress source, PolicyPeer endpoint, DomainClause clause, DnsAnswerStatus? status)
     {
         var (target, port) = (endpoint.Block.Network, endpoint.Port!.Value);
         var peers = status switch
         {
-            DnsAnswerStatus.Valid => [Between(s_established, source, target), Between(s_new, source, target)],
-            DnsAnswerStatus.Expired => Existing(source, target),
-            _ => [Between(s_established, source, target)],
+            DnsAnswerStatus.Valid => [MatchPair(s_established, source, target), MatchPair(s_new, source, target)],
+            DnsAnswerStatus.Expired => MatchExisting(source, target),
+            _ => [MatchPair(s_established, source, target)],
         };
         foreach (var match in peers.Where(peer => port.Protocol == PortRange.Tcp || peer.Find(OxmField.NwProto) is null))
         {
-            yield return new Part(clause, ToPort(match), clause.Action);
+            yield return new FlowPart(clause, WithPort(match), clause.Action);
             // On the userspace datapath, later fragments have no port.
             if (port.Protocol == PortRange.Udp)
-                yield return new Part(clause, match.CtNwProto(PortRange.Udp).IpFrag(IpFragment.Later), clause.Action);
+                yield return new FlowPart(clause, match.CtNwProto(PortRange.Udp).IpFrag(IpFragment.Later), clause.Action);
         }
         if (clause.Rule.Ports is not null)
-            yield return new Part(clause, ToPort(Between(s_any, source, target)), FlowAction.Conjunction(clause.Action.Id, PortClause, PortClause));
+            yield return new FlowPart(clause, WithPort(MatchPair(s_any, source, target)), FlowAction.Conjunction(clause.Action.Id, PortClause, PortClause));
 
-        Match ToPort(Match match) => match.CtNwProto(port.Protocol).CtTpDst(port.First);
+        Match WithPort(Match match) => match.CtNwProto(port.Protocol).CtTpDst(port.First);
     }
 
     /// <summary>Known connections, and the TCP packets that recreate a lost conntrack entry.</summary>
-    private static Match[] Existing(IpAddress source, IpAddress target) =>
-        [Between(s_established, source, target), Between(s_new, source, target).NwProto(PortRange.Tcp).TcpFlags(0, Syn)];
+    private static Match[] MatchExisting(IpAddress source, IpAddress target) =>
+        [MatchPair(s_established, source, target), MatchPair(s_new, source, target).NwProto(PortRange.Tcp).TcpFlags(0, Syn)];
 
     /// <summary>Matches a connection's packets in both directions. The rule's clause for the pod matches the network.</summary>
-    private static Match Between(Match state, IpAddress source, IpAddress target) => source.IsV6
+    private static Match MatchPair(Match state, IpAddress source, IpAddress target) => source.IsV6
         ? state.Ipv6().CtIpv6Src(source.ToNet()).CtIpv6Dst(target.ToNet())
         : state.Ip().CtNwSrc(source.ToNet()).CtNwDst(target.ToNet());
 
-    private static ImmutableArray<Flow> Merge(IEnumerable<Part> parts) =>
+    private static ImmutableArray<Flow> Merge(IEnumerable<FlowPart> parts) =>
     [
         .. from part in parts
            orderby part.Clause.Action.Id
-           group part.Action by new FlowKey(part.Clause.Table, part.Clause.Priority, part.Match) into same
+           group part.Action by new FlowKey(part.Clause.Table, part.Clause.Priority, part.Match) into byKey
            select new Flow
            {
-               Cookie = DnsLayout.Cookie, Table = same.Key.Table, Priority = same.Key.Priority, Match = same.Key.Match, Actions = [.. same.Distinct()],
+               Cookie = DnsLayout.Cookie, Table = byKey.Key.Table, Priority = byKey.Key.Priority, Match = byKey.Key.Match, Actions = [.. byKey.Distinct()],
            },
     ];
 
     private IEnumerable<DomainClause> Clauses(IpAddress address, DnsAnswerStatus status) =>
         clausesOf(address, status).Distinct<DomainClause>(ReferenceEqualityComparer.Instance);
 
-    private sealed record Part(DomainClause Clause, Match Match, FlowAction Action);
+    private sealed record FlowPart(DomainClause Clause, Match Match, FlowAction Action);
 }

@@ -18,8 +18,8 @@ public sealed class DnsIndex(DnsState state, NodeState node)
     /// <summary>The pod's attachments. A recreated StatefulSet pod has the same name, but must not get the previous pod's answers.</summary>
     private IEnumerable<AttachmentId> AttachmentsOf(TrafficEnd pod)
     {
-        var named = _pods[$"{pod}"];
-        var own = named.Where(attachment => node.Ports.GetValueOrDefault(attachment)?.Addresses.Any(a => a.Address == pod.Address) == true).ToArray();
-        return own.Length > 0 ? own : named.Where(attachment => node.Ports.GetValueOrDefault(attachment) is not { IsWanted: true });
+        var withName = _pods[$"{pod}"];
+        var withAddress = withName.Where(attachment => node.Ports.GetValueOrDefault(attachment)?.Addresses.Any(a => a.Address == pod.Address) == true).ToArray();
+        return withAddress.Length > 0 ? withAddress : withName.Where(attachment => node.Ports.GetValueOrDefault(attachment) is not { IsDesired: true });
     }
 }

@@ -31,7 +31,7 @@ public sealed class DnsLayout : IFeatureTables
     public static Subfield IsResent { get; } = OxmField.Registers[0][19, 19];
 
     /// <summary>The cookie of the lease and of the addresses' flows.</summary>
-    public static ulong Cookie { get; } = new Cookie(FlowKind.Unplanned, (ulong)CauseSet.Of(new PersistenceId(DnsEvents.Kind, "all")).Id).Value;
+    public static ulong Cookie { get; } = new Cookie(FlowKind.Unplanned, (ulong)CookieCause.Of(new PersistenceId(DnsEvents.Kind, "all")).Id).Value;
 
     public IEnumerable<FeatureTable> Tables => [new(LeaseTable, "DnsLease"), new(AnswerTable, "DnsAnswer")];
 }

@@ -11,7 +11,7 @@ public sealed record DnsState(ImmutableSortedDictionary<AttachmentId, PodAnswers
 {
     public static DnsState Empty { get; } = new(ImmutableSortedDictionary<AttachmentId, PodAnswers>.Empty);
 
-    (string Name, JsonTypeInfo Type)? IStateSlice.Stored => null;
+    (string Name, JsonTypeInfo Type)? IStateSlice.SnapshotProperty => null;
 
     IStateSlice IStateSlice.Apply(IEvent e) => this;
 
@@ -23,13 +23,13 @@ public sealed record DnsState(ImmutableSortedDictionary<AttachmentId, PodAnswers
     {
         var answers = Pods.GetValueOrDefault(change.Attachment)?.ByAddress ?? ImmutableSortedDictionary<IpAddress, ImmutableArray<DnsAnswer>>.Empty;
         foreach (var key in change.Evicted.Concat(change.Forgotten))
-            answers = Without(key) is { IsEmpty: false } rest ? answers.SetItem(key.Address, rest) : answers.Remove(key.Address);
+            answers = AnswersExcept(key) is { IsEmpty: false } rest ? answers.SetItem(key.Address, rest) : answers.Remove(key.Address);
         foreach (var answer in change.Set)
-            answers = answers.SetItem(answer.Address, Without(answer.Key).Add(answer));
+            answers = answers.SetItem(answer.Address, AnswersExcept(answer.Key).Add(answer));
 
         return new DnsState(Pods.SetItem(change.Attachment, new PodAnswers(change.Pod, answers)));
 
-        ImmutableArray<DnsAnswer> Without(DnsAnswerKey key) => answers.GetValueOrDefault(key.Address, []).RemoveAll(answer => answer.Key == key);
+        ImmutableArray<DnsAnswer> AnswersExcept(DnsAnswerKey key) => answers.GetValueOrDefault(key.Address, []).RemoveAll(answer => answer.Key == key);
     }
 }
 

@@ -17,7 +17,7 @@ public sealed class DomainClauses
     public ImmutableArray<DomainClause> All { get; }
 
     /// <summary>Finds the clauses of a node's rules among flows, by the rules' ids.</summary>
-    public static Dictionary<uint, DomainClause> In(IEnumerable<Flow> flows, PolicyState policies) => (
+    public static Dictionary<uint, DomainClause> FromFlows(IEnumerable<Flow> flows, PolicyState policies) => (
         from flow in flows
         where flow.Match.Find(OxmField.CtLabel) is not null
         from action in flow.Actions.OfType<ConjunctionAction>()
@@ -26,15 +26,15 @@ public sealed class DomainClauses
         select new DomainClause(rule, flow.Table, flow.Priority, action)).DistinctBy(c => c.Action.Id).ToDictionary(c => c.Action.Id);
 
     /// <param name="pod">NAMESPACE/NAME.</param>
-    public static DomainClauses Of(string pod, PolicyState policies, IReadOnlyDictionary<uint, DomainClause> clauses) =>
+    public static DomainClauses ForPod(string pod, PolicyState policies, IReadOnlyDictionary<uint, DomainClause> clauses) =>
         new([.. (policies.Pods.GetValueOrDefault(pod)?.Rules ?? []).Select(r => clauses.GetValueOrDefault(r.Rule)).OfType<DomainClause>()]);
 
     /// <summary>These clauses, and those of earlier rules that the bridge may still have.</summary>
-    public DomainClauses With(DomainClauses earlier) => new([.. All.Concat(earlier.All).DistinctBy(c => (c.Table, c.Priority, c.Action.Id))]);
+    public DomainClauses Union(DomainClauses earlier) => new([.. All.Concat(earlier.All).DistinctBy(c => (c.Table, c.Priority, c.Action.Id))]);
 
-    public bool Match(DnsAnswer answer) => answer.Names.Any(Match);
+    public bool Matches(DnsAnswer answer) => answer.Names.Any(Matches);
 
-    public bool Match(string name) => !All.IsEmpty && DomainPattern.Matching(name).Any(_byPattern.Contains);
+    public bool Matches(string name) => !All.IsEmpty && DomainPattern.Matching(name).Any(_byPattern.Contains);
 
     /// <summary>The clauses with one of an answer's names.</summary>
     public DomainClause[] Matching(DnsAnswer answer) => All.IsEmpty ? []

@@ -9,6 +9,6 @@ internal sealed class EgressCommands : IPortsView, IClusterObjects
 {
     public IEnumerable<string> Resources => ["egressaddresses.fabric.cni.dev"];
 
-    public TableColumn<PortEntry>? ColumnOf(PortsAnswer ports) => ports.Ports.All(port => port.Egress is null) ? null
+    public TableColumn<PortEntry>? ColumnOf(PortsResult ports) => ports.Ports.All(port => port.Egress is null) ? null
         : new("EGRESS", port => port.Egress is { } route ? $"{route.Name} ({string.Join(", ", route.Exits)})" : null);
 }

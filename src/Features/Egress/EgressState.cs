@@ -10,7 +10,7 @@ namespace Fabric.Egress;
 /// <param name="Ways">The egress path (IPs and their nodes) of each EgressAddress. The name is part of the stored format.</param>
 /// <param name="Pods">By <see cref="PodEgress.Key"/>. While there are egress objects, a missing pod has not been evaluated yet.</param>
 public sealed record EgressState(
-    ImmutableSortedDictionary<EgressNumber, EgressPath> Ways, ImmutableSortedDictionary<string, PodEgress> Pods) : IPeerPathSource, IOutboundAddresses
+    ImmutableSortedDictionary<EgressNumber, EgressPath> Ways, ImmutableSortedDictionary<string, PodEgress> Pods) : IPeerPathSource, IEgressIpState
 {
     public static EgressState Empty { get; } = new(
         ImmutableSortedDictionary<EgressNumber, EgressPath>.Empty, ImmutableSortedDictionary.Create<string, PodEgress>(StringComparer.Ordinal));
@@ -31,14 +31,14 @@ public sealed record EgressState(
     [JsonIgnore]
     public bool IsEmpty => Ways.IsEmpty;
 
-    (string Name, JsonTypeInfo Type)? IStateSlice.Stored => ("egress", EgressStateJson.Default.EgressState);
+    (string Name, JsonTypeInfo Type)? IStateSlice.SnapshotProperty => ("egress", EgressStateJson.Default.EgressState);
 
     bool IPeerPathSource.UsesTunnel => !IsEmpty;
 
-    IpAddress? IOutboundAddresses.AddressOf(string pod, bool isV6) =>
-        Pods.GetValueOrDefault(pod)?.Number is { } number ? Ways.GetValueOrDefault(number)?.ExitOf(isV6)?.Address : null;
+    IpAddress? IEgressIpState.AddressOf(string pod, bool isV6) =>
+        Pods.GetValueOrDefault(pod)?.Number is { } number ? Ways.GetValueOrDefault(number)?.EgressIpOf(isV6)?.Address : null;
 
-    IEnumerable<(IpAddress Address, string Owner)> IOutboundAddresses.HeldBy(NodeName node) =>
+    IEnumerable<(IpAddress Address, string Owner)> IEgressIpState.AssignedTo(NodeName node) =>
         from path in Ways.Values from exit in path.Exits where exit.Node == node select (exit.Address, $"EgressAddress {path.Name}");
 
     IStateSlice IStateSlice.Apply(IEvent e) => e is EgressChanged change ? Apply(change) : this;
@@ -51,7 +51,7 @@ public sealed record EgressState(
     };
 
     /// <summary>The entry for exactly this pod; null if there is none.</summary>
-    public PodEgress? Of(PodRef pod) => Pods.GetValueOrDefault(pod.ToString())?.Flatten().FirstOrDefault(known => known.Pod == pod);
+    public PodEgress? FindPod(PodRef pod) => Pods.GetValueOrDefault(pod.ToString())?.Flatten().FirstOrDefault(entry => entry.Pod == pod);
 }
 
 public static class EgressStateSlice

@@ -14,7 +14,7 @@ public static class EncryptionFeature
     /// <summary>The admin route that takes <c>node</c> or <c>all</c>.</summary>
     public const string RotatePath = "/v1/encryption/rotate";
 
-    public static IContribution[] ForJournals() => [new EncryptionEvents(), EncryptionState.Empty, new EncryptionHistory(), new EncryptionInMesh()];
+    public static IContribution[] ForJournals() => [new EncryptionEvents(), EncryptionState.Empty, new EncryptionHistory(), new EncryptionMeshDetails()];
 
     public static IContribution[] ForCommandLine() => [.. ForJournals(), new EncryptionCommands(), new WireGuardPorts()];
 }

@@ -20,20 +20,20 @@ public sealed record EncryptionState(EncryptionMode Mode, ImmutableArray<WireGua
     [JsonIgnore]
     public bool IsInUse => Mode != EncryptionMode.Off || !Keys.IsEmpty;
 
-    (string Name, JsonTypeInfo Type)? IStateSlice.Stored => ("encryption", EncryptionStateJson.Default.EncryptionState);
+    (string Name, JsonTypeInfo Type)? IStateSlice.SnapshotProperty => ("encryption", EncryptionStateJson.Default.EncryptionState);
 
     // Direct packets would enter the bridge before the rules of strict mode see them.
     bool IPeerPathSource.RequiresTunnel => Mode == EncryptionMode.Strict;
 
-    IStateSlice IStateSlice.Apply(IEvent e) => e is EncryptionChanged change ? After(change) : this;
+    IStateSlice IStateSlice.Apply(IEvent e) => e is EncryptionChanged change ? WithChange(change) : this;
 
-    public EncryptionState After(EncryptionChanged change) =>
+    public EncryptionState WithChange(EncryptionChanged change) =>
         new(change.Mode, change.Keys, ByPeer.RemoveRange(change.RemovedPeers).SetItems(change.Peers.Select(p => KeyValuePair.Create(p.Peer, p))));
 
     public SessionKeys? SessionWith(NodeName peer) => ByPeer.GetValueOrDefault(peer)?.Session;
 
-    public SessionKeys? UsedOrNewestSession(NodeName peer) => ByPeer.GetValueOrDefault(peer) is not { } known || Keys.IsEmpty ? null
-        : known.Session ?? new SessionKeys(Keys[^1].PublicKey, known.Keys[^1].PublicKey);
+    public SessionKeys? UsedOrNewestSession(NodeName peer) => ByPeer.GetValueOrDefault(peer) is not { } entry || Keys.IsEmpty ? null
+        : entry.Session ?? new SessionKeys(Keys[^1].PublicKey, entry.Keys[^1].PublicKey);
 
     public PeerProtection ProtectionOf(NodeName peer) =>
         SessionWith(peer) is not null ? PeerProtection.Encrypted : Mode == EncryptionMode.Strict ? PeerProtection.Dropped : PeerProtection.Plaintext;

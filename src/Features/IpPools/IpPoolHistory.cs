@@ -50,7 +50,7 @@ internal sealed class IpPoolHistory : IFlowOwner, IDiffSource, IAddressSource
         await foreach (var e in history.ReadBackwardAsync(ClusterObserver.Id(IpPoolsChanged.Stream(agent.Node)), past.Moment.Ordering, cancellationToken))
         {
             if (e.Event is IpPoolsChanged change && change.Routed.Concat(change.Withdrawn).Any(route => route.Prefix.Contains(address)))
-                return [new AddressFinding(text, await new Causes(history).OfEventAsync(e, cancellationToken))];
+                return [new AddressFinding(text, await new CauseFinder(history).ExplainEventAsync(e, cancellationToken))];
         }
         return [new AddressFinding(text, CauseChain.Empty)];
     }

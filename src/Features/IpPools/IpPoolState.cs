@@ -29,7 +29,7 @@ public sealed class IpPoolState : IRoutedPrefixSource
 
     string IRoutedPrefixSource.StreamKind => IpPoolsChanged.StreamKind;
 
-    (string Name, JsonTypeInfo Type)? IStateSlice.Stored => ("ipPools", IpPoolJson.Default.IpPoolState);
+    (string Name, JsonTypeInfo Type)? IStateSlice.SnapshotProperty => ("ipPools", IpPoolJson.Default.IpPoolState);
 
     public IpPool? Find(string name) => Pools.FirstOrDefault(pool => pool.Name == name);
 

@@ -21,7 +21,7 @@ public static class PolicyPaths
     /// <summary>
     /// Uses POST, although it changes nothing. Takes policies as a JSON body, <c>delete</c> once for each policy that would be deleted, and
     /// <c>namespace</c> for policies that specify none. With <c>teamSince</c>, the namespace's creation time, it shows only what its users may see.
-    /// Returns a <see cref="PolicyTestAnswer"/>.
+    /// Returns a <see cref="PolicyTestResult"/>.
     /// </summary>
     public const string TestPolicies = "/v1/policies/test";
 }

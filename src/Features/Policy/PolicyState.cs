@@ -26,7 +26,7 @@ public sealed record PolicyState(
 
     /// <summary>The latest changes of <see cref="Sets"/>; null: none is known.</summary>
     [JsonIgnore]
-    public RecentMembers? Recent { get; private init; }
+    public RecentSetChanges? RecentChanges { get; private init; }
 
     /// <summary>Whether the cluster's policies have been read. Until then, an unknown policy may select a pod that is not in <see cref="Pods"/>.</summary>
     public bool AreRead { get; init; }
@@ -45,7 +45,7 @@ public sealed record PolicyState(
     [JsonIgnore]
     public bool HasDomains => Rules.Values.Any(r => r.Domain is not null);
 
-    (string Name, JsonTypeInfo Type)? IStateSlice.Stored => ("policies", PolicyStateJson.Default.PolicyState);
+    (string Name, JsonTypeInfo Type)? IStateSlice.SnapshotProperty => ("policies", PolicyStateJson.Default.PolicyState);
 
     IStateSlice IStateSlice.Apply(IEvent e) => e is PoliciesChanged change ? Apply(change.SequenceNr, change) : this;
 
@@ -61,7 +61,7 @@ public sealed record PolicyState(
             sets.ToImmutable(),
             Pods.RemoveRange(e.FreedPods).SetItems(e.Pods.Select(p => KeyValuePair.Create(p.Key, p))))
         {
-            Recent = RecentMembers.After(this, e),
+            RecentChanges = RecentSetChanges.Append(this, e),
             AreRead = e.AreRead ?? AreRead,
             AnyExist = e.AnyExist ?? AnyExist,
         };

@@ -36,11 +36,11 @@ public sealed record TrafficEnd(IpAddress Address, TrafficEndKind Kind, NodeName
 
     /// <summary>The names that a rule can match.</summary>
     [JsonIgnore]
-    public IEnumerable<string> Domains => Questions.Concat(Aliases?.Split(',') ?? []);
+    public IEnumerable<string> Domains => QueriedNames.Concat(Aliases?.Split(',') ?? []);
 
     /// <summary>The names in the source's DNS queries.</summary>
     [JsonIgnore]
-    public IEnumerable<string> Questions => Domain is null ? [] : [Domain, .. OtherDomains?.Split(',') ?? []];
+    public IEnumerable<string> QueriedNames => Domain is null ? [] : [Domain, .. OtherDomains?.Split(',') ?? []];
 
     /// <summary>True for a pod whose name the recording node could not find out.</summary>
     [JsonIgnore]

@@ -15,14 +15,14 @@ public sealed record RoutingChanged(RoutingMode Mode, ImmutableArray<PeerRoute> 
     public const string StreamKind = "node-routing";
 
     [JsonIgnore]
-    public ImmutableArray<(long Id, string Text)> Texts => [(CauseSet.Of(Source).Id, CauseSet.Of(Source).Text)];
+    public ImmutableArray<(long Id, string Text)> Texts => [(CookieCause.Of(Source).Id, CookieCause.Of(Source).Text)];
 
     public static PersistenceId Stream(NodeName node) => new(StreamKind, node.Value);
 
     public IEnumerable<NodeName>? AffectedPeers() => RemovedPaths.IsEmpty ? Paths.Select(path => path.Peer) : null;
 
-    public override string Summarize() => !Paths.IsEmpty ? Some(Paths, "; ")
-        : $"routing mode {Names.Of(Mode)}{(RemovedPaths.IsEmpty ? "" : $", no direct path to {Some(RemovedPaths, ", ")}")}";
+    public override string Summarize() => !Paths.IsEmpty ? JoinTruncated(Paths, "; ")
+        : $"routing mode {EnumNames.Of(Mode)}{(RemovedPaths.IsEmpty ? "" : $", no direct path to {JoinTruncated(RemovedPaths, ", ")}")}";
 }
 
 /// <summary>The path to one pod CIDR of a peer.</summary>

@@ -12,7 +12,7 @@ public static class RoutingFeature
     public const string Condition = "DirectRouting";
 
     public static IContribution[] ForJournals() =>
-        [new RoutingEvents(), RoutingState.Empty, new RoutingLayout(), new RoutingHistory(), new DirectHops(), new RoutingInMesh()];
+        [new RoutingEvents(), RoutingState.Empty, new RoutingLayout(), new RoutingHistory(), new DirectHops(), new RoutingMeshDetails()];
 
     public static IContribution[] ForCommandLine() => [.. ForJournals(), new RoutingCommands()];
 }

@@ -12,7 +12,7 @@ public sealed record RoutingState(RoutingMode Mode, ImmutableSortedDictionary<Ci
 {
     public static RoutingState Empty { get; } = new(RoutingMode.Tunnel, ImmutableSortedDictionary<Cidr, PeerRoute>.Empty);
 
-    (string Name, JsonTypeInfo Type)? IStateSlice.Stored => ("routing", RoutingStateJson.Default.RoutingState);
+    (string Name, JsonTypeInfo Type)? IStateSlice.SnapshotProperty => ("routing", RoutingStateJson.Default.RoutingState);
 
     IStateSlice IStateSlice.Apply(IEvent e) => e is RoutingChanged change
         ? new RoutingState(change.Mode, Paths.RemoveRange(change.RemovedPaths).SetItems(change.Paths.Select(p => KeyValuePair.Create(p.PodCidr, p))))

@@ -11,7 +11,7 @@ namespace Fabric.Services;
 public static class ServiceGroups
 {
     // A group's number: the frontend's id, then the policy, then the part index of a group that is too large for one message.
-    private const int PolicyBit = 20, PartBits = 21;
+    private const int PolicyBit = 20, PartShift = 21;
 
     /// <summary>
     /// The maximum buckets in a group: 520 of 80 bytes. A larger group is split into parts, each with more than 256 buckets. Open vSwitch then uses a different
@@ -64,18 +64,18 @@ public static class ServiceGroups
     public static IEnumerable<GroupDescription> For(ServiceFrontend frontend)
     {
         ArgumentNullException.ThrowIfNull(frontend);
-        return PoliciesOf(frontend).SelectMany(policy => Of(frontend, IdOf(frontend, policy), Choices(frontend, policy)));
+        return PoliciesOf(frontend).SelectMany(policy => BuildGroups(frontend, IdOf(frontend, policy), BucketActions(frontend, policy)));
     }
 
     /// <summary>Translates a new connection to an endpoint.</summary>
-    public static FlowAction To(ServiceEndpoint endpoint) => FlowAction.Ct(commit: true, zone: ServiceLayout.ServiceZone,
+    public static FlowAction DnatTo(ServiceEndpoint endpoint) => FlowAction.Ct(commit: true, zone: ServiceLayout.ServiceZone,
         table: (byte)ServiceLayout.EndpointConntrackTable, nat: NatAction.Dst(endpoint.Address.ToNet(), portMin: endpoint.Port));
 
     /// <summary>
     /// Derives each endpoint's number from its address and port, so that it is stable when other endpoints change. On a collision, which has a probability of 1
     /// in 2^31, the later endpoint gets the next number.
     /// </summary>
-    public static IEnumerable<(uint Number, ServiceEndpoint Endpoint)> Number(ImmutableArray<ServiceEndpoint> endpoints)
+    public static IEnumerable<(uint Number, ServiceEndpoint Endpoint)> NumberEndpoints(ImmutableArray<ServiceEndpoint> endpoints)
     {
         var taken = new HashSet<uint>();
         foreach (var endpoint in endpoints)
@@ -89,44 +89,44 @@ public static class ServiceGroups
         }
     }
 
-    private static ImmutableArray<ActionList> Choices(ServiceFrontend frontend, TrafficPolicy policy)
+    private static ImmutableArray<ActionList> BucketActions(ServiceFrontend frontend, TrafficPolicy policy)
     {
-        ImmutableArray<ServiceEndpoint> endpoints = [.. frontend.EndpointsBy(policy)];
-        if (endpoints.IsEmpty && !frontend.DropsUnder(policy))
+        ImmutableArray<ServiceEndpoint> endpoints = [.. frontend.EndpointsFor(policy)];
+        if (endpoints.IsEmpty && !frontend.DropsWithoutEndpoints(policy))
             return [[FlowAction.Load(ServiceLayout.Refused, 1), Track]];
         // A pod's dropped attempt leaves a conntrack entry, as with kube-proxy, so that flow records have it.
         if (endpoints.IsEmpty)
             return [frontend.InternalPolicy == TrafficPolicy.Local ? [s_commit] : ActionList.Drop];
         return frontend.AffinitySeconds == 0
-            ? [.. endpoints.Select(endpoint => ActionList.Create([To(endpoint)]))]
-            : [.. Number(endpoints).Select(e => ActionList.Create(
+            ? [.. endpoints.Select(endpoint => ActionList.Create([DnatTo(endpoint)]))]
+            : [.. NumberEndpoints(endpoints).Select(e => ActionList.Create(
                 [FlowAction.Load(ServiceLayout.AffinityEndpoint, e.Number), FlowAction.Resubmit((byte)ServiceLayout.EndpointDnatTable)]))];
     }
 
-    private static IEnumerable<GroupDescription> Of(ServiceFrontend frontend, uint id, ImmutableArray<ActionList> choices)
+    private static IEnumerable<GroupDescription> BuildGroups(ServiceFrontend frontend, uint id, ImmutableArray<ActionList> choices)
     {
         if (choices.Length <= MaxBuckets)
             return [Group(id, choices)];
         var parts = (choices.Length + MaxBuckets - 1) / MaxBuckets;
         int First(int part) => choices.Length * part / parts;
-        var groups = Enumerable.Range(0, parts).Select(part => Group(id | (uint)(part + 1) << PartBits, choices[First(part)..First(part + 1)])).ToArray();
+        var groups = Enumerable.Range(0, parts).Select(part => Group(id | (uint)(part + 1) << PartShift, choices[First(part)..First(part + 1)])).ToArray();
         return [.. groups, Group(id, [.. groups.Select(part => ActionList.Create([FlowAction.Group(part.Id)]))])];
 
         GroupDescription Group(uint number, ImmutableArray<ActionList> buckets) =>
-            frontend.AffinitySeconds != 0 ? ByClient(number, buckets, frontend.IsV6)
-            : frontend.Protocol != PortRange.Udp || buckets.Length == 1 ? ByConnection(number, buckets)
-            : ByConnection(number, buckets) with { Selection = WithUdpPorts(number, isPart: number != id, frontend.IsV6) };
+            frontend.AffinitySeconds != 0 ? ClientHashGroup(number, buckets, frontend.IsV6)
+            : frontend.Protocol != PortRange.Udp || buckets.Length == 1 ? ConnectionHashGroup(number, buckets)
+            : ConnectionHashGroup(number, buckets) with { Selection = UdpPortHash(number, isPart: number != id, frontend.IsV6) };
     }
 
     /// <summary>Open vSwitch's default hashes leave out UDP ports, so all sockets of a client would get the same endpoint.</summary>
-    private static GroupSelection WithUdpPorts(uint id, bool isPart, bool isV6) =>
+    private static GroupSelection UdpPortHash(uint id, bool isPart, bool isV6) =>
         isPart ? GroupSelection.Hash(id, isV6 ? OxmField.Ipv6Src : OxmField.IpSrc, OxmField.UdpSrc) : GroupSelection.DatapathHash;
 
     /// <summary>
     /// A group that chooses by the client's address. The flow that Open vSwitch learns from a client's first connection reaches the datapath only after
     /// revalidation, so the connections that follow at once pass the group too, and must get the same endpoint.
     /// </summary>
-    private static GroupDescription ByClient(uint id, ImmutableArray<ActionList> choices, bool isV6) =>
+    private static GroupDescription ClientHashGroup(uint id, ImmutableArray<ActionList> choices, bool isV6) =>
         new(id, GroupType.Select, [.. choices.Select((actions, i) => new GroupBucket((uint)i, 1, null, null, actions))])
         {
             Selection = GroupSelection.Hash(id, isV6 ? OxmField.Ipv6Src : OxmField.IpSrc),
@@ -136,12 +136,12 @@ public static class ServiceGroups
     /// A group that chooses each bucket with nearly equal probability. Open vSwitch rounds the number of hash values up to a power of two, so of 12 buckets
     /// with equal weights, four would get two of 16 values and the others one. An extra bucket with a small weight makes it use more hash values.
     /// </summary>
-    private static GroupDescription ByConnection(uint id, ImmutableArray<ActionList> choices)
+    private static GroupDescription ConnectionHashGroup(uint id, ImmutableArray<ActionList> choices)
     {
-        var isEven = BitOperations.IsPow2(choices.Length);
-        var weight = isEven ? 1 : Math.Max(2, (HashValues - 1) / choices.Length);
+        var isPowerOfTwo = BitOperations.IsPow2(choices.Length);
+        var weight = isPowerOfTwo ? 1 : Math.Max(2, (HashValues - 1) / choices.Length);
         var buckets = choices.Select((actions, i) => new GroupBucket((uint)i, (ushort)weight, null, null, actions));
         return new GroupDescription(id, GroupType.Select,
-            [.. buckets, .. isEven ? Array.Empty<GroupBucket>() : [new GroupBucket((uint)choices.Length, 1, null, null, choices[0])]]);
+            [.. buckets, .. isPowerOfTwo ? Array.Empty<GroupBucket>() : [new GroupBucket((uint)choices.Length, 1, null, null, choices[0])]]);
     }
 }

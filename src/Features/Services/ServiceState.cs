@@ -28,7 +28,7 @@ public sealed class ServiceState : IServiceProxyState
 
     [JsonConstructor]
     public ServiceState(long sequenceNr, IEnumerable<ServiceFrontend>? frontends)
-        : this(sequenceNr, Changed([], frontends ?? [], []))
+        : this(sequenceNr, UpdatePages([], frontends ?? [], []))
     {
     }
 
@@ -50,7 +50,7 @@ public sealed class ServiceState : IServiceProxyState
     public IEnumerable<ServiceFrontend> Frontends => _pages.Where(page => page is not null).SelectMany(page => page!).OfType<ServiceFrontend>();
 
     // It has its own journal, because endpoints change constantly. A reader of both journals adds it to the node's state.
-    (string Name, JsonTypeInfo Type)? IStateSlice.Stored => null;
+    (string Name, JsonTypeInfo Type)? IStateSlice.SnapshotProperty => null;
 
     IStateSlice IStateSlice.Apply(IEvent e) => this;
 
@@ -90,20 +90,20 @@ public sealed class ServiceState : IServiceProxyState
         (scope, areRead) == (Scope, AreRead) ? this : With(SequenceNr, [], [], scope, areRead);
 
     /// <summary>The events that turn an earlier state into this one; none if the two are equal.</summary>
-    /// <param name="because">The object changes that caused it, as a sentence.</param>
+    /// <param name="reason">The object changes that caused it, as a sentence.</param>
     /// <param name="maxEndpoints">A large change is several events, so that none keeps the journal and its readers busy for long.</param>
-    public IEnumerable<ServicesChanged> EventsSince(ServiceState before, string because, int maxEndpoints = 2000)
+    public IEnumerable<ServicesChanged> EventsSince(ServiceState before, string reason, int maxEndpoints = 2000)
     {
-        var (next, size) = (new ServicesChanged(because, [], [], []), 0);
+        var (next, size) = (new ServicesChanged(reason, [], [], []), 0);
         foreach (var change in ChangesSince(before))
         {
             if (size >= maxEndpoints)
             {
                 yield return next;
-                (next, size) = (new ServicesChanged(because, [], [], []), 0);
+                (next, size) = (new ServicesChanged(reason, [], [], []), 0);
             }
             next = next.With(change.Old, change.New);
-            size += change.New is null ? 1 : change.New.IsSameButEndpoints(change.Old) ? next.Endpoints[^1].Size : 10 + change.New.Endpoints.Length;
+            size += change.New is null ? 1 : change.New.EqualsExceptEndpoints(change.Old) ? next.Endpoints[^1].Size : 10 + change.New.Endpoints.Length;
         }
         // Only the last event may mark the Services as completely read.
         next = next with { Scope = Scope == before.Scope ? null : Scope, AreRead = AreRead == before.AreRead ? null : AreRead };
@@ -112,7 +112,7 @@ public sealed class ServiceState : IServiceProxyState
     }
 
     private ServiceState With(long sequenceNr, ImmutableArray<ServiceFrontend> changed, ImmutableArray<uint> removed, ServiceScope scope, bool areRead) =>
-        new(sequenceNr, Changed(_pages, changed, removed))
+        new(sequenceNr, UpdatePages(_pages, changed, removed))
         {
             Scope = scope,
             AreRead = areRead,
@@ -125,7 +125,7 @@ public sealed class ServiceState : IServiceProxyState
         return [.. endpoints.Where(e => !gone.Contains((e.Address, e.Port))).Concat(change.Set).Order()];
     }
 
-    private static ImmutableArray<ServiceFrontend?[]?> Changed(
+    private static ImmutableArray<ServiceFrontend?[]?> UpdatePages(
         ImmutableArray<ServiceFrontend?[]?> pages, IEnumerable<ServiceFrontend> changed, ImmutableArray<uint> removed)
     {
         var all = pages.ToList();

@@ -34,6 +34,6 @@ public sealed record AddressPoolStatus(
     PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase,
     DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,
     RespectRequiredConstructorParameters = false,
-    Converters = [typeof(WholeSeconds)])]
+    Converters = [typeof(KubernetesTimeConverter)])]
 [JsonSerializable(typeof(AddressPoolObject))]
 internal sealed partial class AddressPoolJson : JsonSerializerContext;

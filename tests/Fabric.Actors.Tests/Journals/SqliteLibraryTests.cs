@@ -60,7 +60,7 @@ public sealed class SqliteLibraryTests
             });
             using (var checkpointer = new LogCheckpointer(mover, new Lock()))
             {
-                checkpointer.Committed(int.MaxValue);
+                checkpointer.OnCommitted(int.MaxValue);
                 Assert.True(committed.Wait(TimeSpan.FromMinutes(1)), "the checkpoint never came to where it is held");
             }
             while (written < Rows)

@@ -70,7 +70,7 @@ public sealed class SqliteNodeJournalDiskTests : IDisposable
         if (isReadOnly)
             Run("mount", "-o", "remount,ro", Disk);
         var prepared = 0;
-        await using (var journal = SqliteNodeJournal.OpenOrWait(path, () => prepared++))
+        await using (var journal = SqliteNodeJournal.OpenOrDeferWrites(path, () => prepared++))
         {
             Assert.False(journal.IsReadOnly);
             var follower = journal.Follow();
@@ -113,7 +113,7 @@ public sealed class SqliteNodeJournalDiskTests : IDisposable
         var appends = new SampleAppends();
         await LeaveAsync(path, appends, isWhole: true, null);
         var fault = "not yet";
-        await using var journal = SqliteNodeJournal.OpenOrWait(path, () =>
+        await using var journal = SqliteNodeJournal.OpenOrDeferWrites(path, () =>
         {
             if (fault.Length > 0)
                 throw new IOException(fault);
@@ -128,7 +128,7 @@ public sealed class SqliteNodeJournalDiskTests : IDisposable
     {
         Mount();
         Fill();
-        var failure = Assert.Throws<JournalException>(() => SqliteNodeJournal.OpenOrWait(Path.Combine(Disk, "journal.db"), () => { }));
+        var failure = Assert.Throws<JournalException>(() => SqliteNodeJournal.OpenOrDeferWrites(Path.Combine(Disk, "journal.db"), () => { }));
         Assert.Equal((true, false), (failure.IsDiskFault, failure.IsDamage));
     }
 

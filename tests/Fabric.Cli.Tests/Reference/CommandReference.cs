@@ -7,7 +7,7 @@ internal static class CommandReference
 {
     public static string Generate()
     {
-        var root = FabricCommand.Root();
+        var root = FabricCommand.BuildRoot();
         return "All commands take these options:\n\n" + Parameters(root) + string.Concat(root.Subcommands.Select(command => Section(root, command, [])));
     }
 

@@ -100,7 +100,7 @@ public sealed class ClusterEntityTests
     public void A_rejection_is_checked_against_newer_events() => SimulatedLoop.Run(async time =>
     {
         // The holder of the singletons does not read before each command: it is told when others write.
-        var holder = new ClusterEntities(ClusterActors.StartHost(time), ClusterEntities.Singletons, _store, "test", StreamRules.Default, Node("one"), 1);
+        var holder = new ClusterEntities(ClusterActors.StartHost(time), ClusterEntities.Singletons, _store, "test", ClusterStreamSettings.Default, Node("one"), 1);
         Assert.IsType<AskResult.Rejected>(await Assign(holder, "a"));
         await Configure(ClusterActors.Start(_memory, time, "two"));
         Assert.IsType<AskResult.Replied>(await Assign(holder, "a"));
@@ -136,15 +136,15 @@ public sealed class ClusterEntityTests
             await Task.Delay(TimeSpan.FromMinutes(1), time);
         }
         var head = await _memory.ReadHeadAsync(Id, default);
-        Assert.InRange(head.SnapshotSequenceNr, head.LastSequenceNr - StreamRules.Default.SnapshotEvery, head.LastSequenceNr);
+        Assert.InRange(head.SnapshotSequenceNr, head.LastSequenceNr - ClusterStreamSettings.Default.SnapshotEvery, head.LastSequenceNr);
         var other = ClusterActors.Start(_memory, time, "two");
         await other.PodCidr.RefreshAsync(default);
         Assert.Equal(one.PodCidr.SequenceNr, other.PodCidr.SequenceNr);
         Assert.Equal(one.PodCidr.State.Quarantined, other.PodCidr.State.Quarantined);
-        var fold = new ClusterFold<PodCidr.State>(new PodCidr(), Id, _memory, ClusterEvents.Catalog, time);
+        var fold = new ClusterProjection<PodCidr.State>(new PodCidr(), Id, _memory, ClusterEvents.Catalog, time);
         await using var steps = fold.FollowAsync(new PodCidr().Initial, 2, default).GetAsyncEnumerator();
         Assert.True(await steps.MoveNextAsync());
-        Assert.Equal(head.SnapshotSequenceNr, Assert.IsType<FoldStep<PodCidr.State>.SnapshotLoaded>(steps.Current).SequenceNr);
+        Assert.Equal(head.SnapshotSequenceNr, Assert.IsType<ProjectionStep<PodCidr.State>.SnapshotLoaded>(steps.Current).SequenceNr);
     }, TimeSpan.FromDays(60));
 
     [Theory]
@@ -152,7 +152,7 @@ public sealed class ClusterEntityTests
     [InlineData(5)]
     public void A_snapshot_that_was_not_stored_is_tried_again_with_the_next_commit(int failsAfterSeconds) => SimulatedLoop.Run(async time =>
     {
-        var one = ClusterActors.Start(_store, time, "one", new StreamRules(ClusterEvents.Catalog, SnapshotEvery: 2, KeepEvents: 0));
+        var one = ClusterActors.Start(_store, time, "one", new ClusterStreamSettings(ClusterEvents.Catalog, SnapshotEvery: 2, KeepEvents: 0));
         _store.SnapshotsFail = Task.Delay(TimeSpan.FromSeconds(failsAfterSeconds), time);
         await Configure(one);
         await one.PodCidr.RefreshAsync(default);
@@ -168,7 +168,7 @@ public sealed class ClusterEntityTests
     public void A_writer_whose_stream_was_fully_pruned_resumes_from_the_snapshot() => SimulatedLoop.Run(async time =>
     {
         var one = ClusterActors.Start(_memory, time, "one");
-        var two = ClusterActors.Start(_memory, time, "two", new StreamRules(ClusterEvents.Catalog, SnapshotEvery: 1, KeepEvents: 0));
+        var two = ClusterActors.Start(_memory, time, "two", new ClusterStreamSettings(ClusterEvents.Catalog, SnapshotEvery: 1, KeepEvents: 0));
         await Configure(one);
         Assert.IsType<AskResult.Replied>(await Assign(two, "b"));
         await Task.Delay(TimeSpan.FromSeconds(1), time);
@@ -184,7 +184,7 @@ public sealed class ClusterEntityTests
         foreach (var uid in (string[])["uid-1", "uid-2"])
         {
             await using var entities = new ClusterEntities(ClusterActors.StartHost(time), ClusterEntities.Operations, _memory, "test",
-                StreamRules.Default, new NodeRef(new NodeName("one"), uid), 1);
+                ClusterStreamSettings.Default, new NodeRef(new NodeName("one"), uid), 1);
             await Configure(entities);
             await Assign(entities, uid);
         }
@@ -213,17 +213,17 @@ public sealed class ClusterEntityTests
             Stream = Id, SequenceNr = head.LastSequenceNr + 1, CommitId = new CommitId("new", 1, 1), Hlc = default,
             WallTime = time.GetUtcNow(), Manifest = "pod-cidr-borrowed/1", Correlation = CorrelationId.None, Crc32C = 0,
             Payload = "{}"u8.ToArray(),
-        }.Sealed();
+        }.WithChecksum();
         await _memory.AppendAsync(new Append(Id, head.LastSequenceNr, [unknown], Durability.Synced, []), default);
         var refused = Assert.IsType<AskResult.Unavailable>(await Assign(one, "a"));
         Assert.Contains("pod-cidr-borrowed/1", refused.Reason);
         Assert.False(refused.IsStoreFault);
         Assert.NotNull(one.PodCidr.StallReason);
-        var last = default(FoldStep<PodCidr.State>);
-        await foreach (var step in new ClusterFold<PodCidr.State>(new PodCidr(), Id, _memory, ClusterEvents.Catalog, time)
+        var last = default(ProjectionStep<PodCidr.State>);
+        await foreach (var step in new ClusterProjection<PodCidr.State>(new PodCidr(), Id, _memory, ClusterEvents.Catalog, time)
             .FollowAsync(default))
             last = step;
-        Assert.Contains("pod-cidr-borrowed/1", Assert.IsType<FoldStep<PodCidr.State>.Stalled>(last).Reason);
+        Assert.Contains("pod-cidr-borrowed/1", Assert.IsType<ProjectionStep<PodCidr.State>.Stalled>(last).Reason);
     });
 
     [Fact]
@@ -237,7 +237,7 @@ public sealed class ClusterEntityTests
             .Add("cluster-cidr-added/1", ClusterEventJson.Default.ClusterCidrAdded)
             .Add("pod-cidr-assigned/2", ClusterEventJson.Default.PodCidrAssigned, level: 2)
             .Build();
-        var one = ClusterActors.Start(_memory, time, "one", StreamRules.Default with { Catalog = catalog });
+        var one = ClusterActors.Start(_memory, time, "one", ClusterStreamSettings.Default with { Catalog = catalog });
         await Observe(one, Lease("m", 1, eventLevel: 2));
         await Configure(one);
         var before = one.PodCidr.SequenceNr;
@@ -252,7 +252,7 @@ public sealed class ClusterEntityTests
     public void A_finalized_upgrade_enables_the_new_format_and_excludes_the_previous_release() => SimulatedLoop.Run(async time =>
     {
         var next = ClusterEvents.Catalog.With("member-up/2", ClusterEventJson.Default.MemberUp, level: 2);
-        var one = ClusterActors.Start(_memory, time, "one", StreamRules.Default with { Catalog = next });
+        var one = ClusterActors.Start(_memory, time, "one", ClusterStreamSettings.Default with { Catalog = next });
         await Observe(one, Lease("new", 1, 2));
         await Observe(one, Lease("new", 2, 2));
         await Finalize(one);
@@ -268,7 +268,7 @@ public sealed class ClusterEntityTests
     [Fact]
     public void An_upgrade_is_finalized_in_the_form_of_its_own_level_which_all_members_read() => SimulatedLoop.Run(async time =>
     {
-        var one = ClusterActors.Start(_memory, time, "one", StreamRules.Default);
+        var one = ClusterActors.Start(_memory, time, "one", ClusterStreamSettings.Default);
         await Observe(one, Lease("new", 1, 3), Lease("late", 1, 2));
         await Finalize(one, 2);
         await Observe(one, Lease("new", 1, 3), Lease("late", 2, 3));
@@ -282,12 +282,12 @@ public sealed class ClusterEntityTests
     public void The_previous_release_refuses_a_snapshot_taken_after_the_upgrade() => SimulatedLoop.Run(async time =>
     {
         var id = Membership.Id("test");
-        var one = ClusterActors.Start(_memory, time, "one", StreamRules.Default with { SnapshotEvery = 1 });
+        var one = ClusterActors.Start(_memory, time, "one", ClusterStreamSettings.Default with { SnapshotEvery = 1 });
         await Observe(one, Lease("new", 1, 2));
         await StoredAs("membership-state/1");
         await Finalize(one);
         await StoredAs("membership-state/2");
-        var read = await new ClusterFold<Membership.State>(new Membership(), id, _memory, ClusterEvents.Catalog, time).ReadAsync(default);
+        var read = await new ClusterProjection<Membership.State>(new Membership(), id, _memory, ClusterEvents.Catalog, time).ReadAsync(default);
         Assert.Equal(2, read.State.EventLevel);
 
         async Task StoredAs(string manifest)

@@ -63,7 +63,7 @@ public sealed class ClusterTests(ITestOutputHelper output)
         await runs[stopped];
         await Until(time, () => nodes.Any(n => n.IsHolder));
         Assert.True(time.Elapsed - at < TimeSpan.FromSeconds(1), $"took {time.Elapsed - at}");
-        Assert.IsType<NodeLeaseEnd.Stopped>(nodes[stopped].LeaseEnd);
+        Assert.IsType<LeaseRenewalResult.Stopped>(nodes[stopped].LeaseEnd);
         await StopAsync(nodes.Where((_, i) => i != stopped), runs.Where((_, i) => i != stopped));
     });
 
@@ -123,24 +123,24 @@ public sealed class ClusterTests(ITestOutputHelper output)
         var runs = nodes.Select(n => n.RunAsync()).ToList();
         await Until(time, () => nodes.All(n => n.Mesh?.Joined.Count == 3));
         var blue = new NetworkName("blue");
-        var mesh = new ClusterFold<VtepMesh.State>(
+        var mesh = new ClusterProjection<VtepMesh.State>(
             new VtepMesh(), VtepMesh.Id(blue, new Vni(4096)), store, ClusterEvents.Catalog, time);
-        var networks = new ClusterFold<VirtualNetworks.State>(
+        var networks = new ClusterProjection<VirtualNetworks.State>(
             new VirtualNetworks(), VirtualNetworks.Id("test"), store, ClusterEvents.Catalog, time);
         var entities = ClusterActors.Start(store, time, "operator");
         var (first, second) = (new NodeRef(nodes[0].Name, "uid-0"), new NodeRef(nodes[1].Name, "uid-1"));
         await DoAsync(new VirtualNetworks.Command.Create(blue, null,
             [new NetworkSubnet(Cidr.Parse("10.9.0.0/24"), IpAddress.Parse("10.9.0.1"), [], 25)], new Vni(1), []));
-        await DoAsync(new VirtualNetworks.Command.TakeBlocks(blue, first));
+        await DoAsync(new VirtualNetworks.Command.AllocateBlocks(blue, first));
         await DoAsync(new VirtualNetworks.Command.ClaimAddress(
             blue, second, AttachmentId.Parse("c0ffee/eth0"), IpAddress.Parse("10.9.0.200")));
         await Until(time, async () => await MeshAsync() is ["node-0000 10.9.0.0/25", "node-0001 10.9.0.200/32"]);
 
-        await DoAsync(new VirtualNetworks.Command.ReturnBlocks(blue, first, "its last pod is gone"));
+        await DoAsync(new VirtualNetworks.Command.ReleaseNodeBlocks(blue, first, "its last pod is gone"));
         await Until(time, async () => await MeshAsync() is ["node-0001 10.9.0.200/32"]);
         // Nobody but who held it has the block before the holder says that it has rested.
         var returned = time.Elapsed;
-        Assert.IsType<AskResult.Rejected>(await AskAsync(new VirtualNetworks.Command.TakeBlocks(blue, second)));
+        Assert.IsType<AskResult.Rejected>(await AskAsync(new VirtualNetworks.Command.AllocateBlocks(blue, second)));
         await Until(time, async () => !(await networks.ReadAsync(default)).State.Quarantined().Any());
         Assert.InRange(time.Elapsed - returned, settings.Quarantine, settings.Quarantine + TimeSpan.FromSeconds(5));
 
@@ -152,7 +152,7 @@ public sealed class ClusterTests(ITestOutputHelper output)
         await Until(time, async () => (await networks.ReadAsync(default)).State.Deleted.IsEmpty);
         await StopAsync(nodes.Where(n => n != nodes[1]), runs);
 
-        Task<AskResult> AskAsync(VirtualNetworks.Command command) => entities.Of(VirtualNetworks.Stream).AskAsync(command, default);
+        Task<AskResult> AskAsync(VirtualNetworks.Command command) => entities.Get(VirtualNetworks.Stream).AskAsync(command, default);
 
         async Task DoAsync(VirtualNetworks.Command command) => Assert.IsType<AskResult.Replied>(await AskAsync(command));
 
@@ -234,7 +234,7 @@ public sealed class ClusterTests(ITestOutputHelper output)
         await StopAsync([node], [run]);
     });
 
-    private static ClusterFold<Membership.State> Members(IClusterStore store, TimeProvider time) =>
+    private static ClusterProjection<Membership.State> Members(IClusterStore store, TimeProvider time) =>
         new(new Membership(), Membership.Id("test"), store, ClusterEvents.Catalog, time);
 
     private static Task Until(SimulatedTime time, Func<bool> condition) =>
@@ -255,7 +255,7 @@ public sealed class ClusterTests(ITestOutputHelper output)
     }
 
     /// <summary>Drains and undrains the first member in turn, and asks for the next round.</summary>
-    private sealed class DrainLoop(SingletonTerm term) : ISingletonController
+    private sealed class DrainLoop(LeaderTerm term) : ISingletonController
     {
         public int Rounds { get; private set; }
 

@@ -59,10 +59,10 @@ public sealed class NetworkObjectRandomTests
                 await world.AskAsync(new VirtualNetworks.Command.Delete(name));
                 break;
             case 7:
-                await world.AskAsync(new VirtualNetworks.Command.TakeBlocks(name, world.NodeRef(draw.Next(world.Nodes.Count))));
+                await world.AskAsync(new VirtualNetworks.Command.AllocateBlocks(name, world.NodeRef(draw.Next(world.Nodes.Count))));
                 break;
             case 8:
-                await world.AskAsync(new VirtualNetworks.Command.ReturnBlocks(name, world.NodeRef(draw.Next(world.Nodes.Count)), "no pods"));
+                await world.AskAsync(new VirtualNetworks.Command.ReleaseNodeBlocks(name, world.NodeRef(draw.Next(world.Nodes.Count)), "no pods"));
                 break;
             case 9:
                 (world.Objects.IsReachable, world.Objects.TakesStatus) = (draw.Next(3) > 0, draw.Next(3) > 0);
@@ -82,7 +82,7 @@ public sealed class NetworkObjectRandomTests
         foreach (var network in (await world.StateAsync()).Networks.Values)
         {
             foreach (var held in network.Holdings.Values)
-                await world.DoAsync(new VirtualNetworks.Command.ReturnBlocks(network.Name, new NodeRef(held.Node, held.Uid), "no pods"));
+                await world.DoAsync(new VirtualNetworks.Command.ReleaseNodeBlocks(network.Name, new NodeRef(held.Node, held.Uid), "no pods"));
         }
     }
 

@@ -36,13 +36,13 @@ public sealed class NetworkObjectTests
     {
         world.Objects.Put(Blue, Wish("10.9.0.0/24"));
         await world.Until(() => world.Report(Blue) is { IsReady: true });
-        await world.DoAsync(new VirtualNetworks.Command.TakeBlocks(Blue, world.NodeRef(1)));
+        await world.DoAsync(new VirtualNetworks.Command.AllocateBlocks(Blue, world.NodeRef(1)));
         await world.Until(() => world.Report(Blue) is { Nodes: 1 });
         world.Objects.Delete(Blue);
         await world.Until(() => world.Report(Blue) is { Reason: "InUse" });
         Assert.StartsWith("False InUse 2: network blue is in use on node node-0001: delete its pods there first",
             world.Say(Blue), StringComparison.Ordinal);
-        await world.DoAsync(new VirtualNetworks.Command.ReturnBlocks(Blue, world.NodeRef(1), "its last pod is gone"));
+        await world.DoAsync(new VirtualNetworks.Command.ReleaseNodeBlocks(Blue, world.NodeRef(1), "its last pod is gone"));
         await world.Until(() => world.Objects[Blue] is null);
         Assert.Empty((await world.StateAsync()).Networks);
         Assert.Empty((await world.StateAsync()).Deleted);
@@ -171,10 +171,10 @@ public sealed class NetworkObjectTests
     {
         world.Objects.Put(Blue, Wish("10.9.0.0/24"));
         await world.Until(() => world.Report(Blue) is { IsReady: true });
-        await world.DoAsync(new VirtualNetworks.Command.TakeBlocks(Blue, world.NodeRef(1)));
+        await world.DoAsync(new VirtualNetworks.Command.AllocateBlocks(Blue, world.NodeRef(1)));
         world.Objects.Delete(Blue);
         await world.Until(() => world.Report(Blue) is { Reason: "InUse" });
-        await world.DoAsync(new VirtualNetworks.Command.ReturnBlocks(Blue, world.NodeRef(1), "its last pod is gone"));
+        await world.DoAsync(new VirtualNetworks.Command.ReleaseNodeBlocks(Blue, world.NodeRef(1), "its last pod is gone"));
         await world.MoveAsync();
         await world.Until(() => world.Objects[Blue] is null);
         Assert.Equal(1, (await world.EventsAsync()).Count(e => e.Manifest == "network-deleted/1"));

@@ -24,7 +24,7 @@ internal sealed class NetworkWorld(SimulatedTime time, Func<NetworkWorld, INetwo
     public NetworkObjects Objects { get; } = new();
 
     /// <summary>Makes what a holder follows address pools and Services with; null: nothing.</summary>
-    public Func<NetworkWorld, SingletonTerm, IAddressObjects>? FollowAddresses { get; init; }
+    public Func<NetworkWorld, LeaderTerm, IAddressObjects>? FollowAddresses { get; init; }
 
     /// <summary>Null: the cluster has no Node objects.</summary>
     public NodeObjects? NodeObjects { get; init; }
@@ -70,12 +70,12 @@ internal sealed class NetworkWorld(SimulatedTime time, Func<NetworkWorld, INetwo
         await Until(() => Nodes.Any(n => n.IsHolder && n != holder));
     }
 
-    public Task<AskResult> AskAsync(VirtualNetworks.Command command) => Operator.Of(VirtualNetworks.Stream).AskAsync(command, default);
+    public Task<AskResult> AskAsync(VirtualNetworks.Command command) => Operator.Get(VirtualNetworks.Stream).AskAsync(command, default);
 
     public async Task DoAsync(VirtualNetworks.Command command) => Assert.IsType<AskResult.Replied>(await AskAsync(command));
 
     public async Task<TState> ReadAsync<TState>(ClusterStream<TState> stream)
-        where TState : class => (await new ClusterFold<TState>(stream.Entity, stream.Id("test"), _store, ClusterEvents.Catalog, time).ReadAsync(default)).State;
+        where TState : class => (await new ClusterProjection<TState>(stream.Entity, stream.Id("test"), _store, ClusterEvents.Catalog, time).ReadAsync(default)).State;
 
     public Task<VirtualNetworks.State> StateAsync() => ReadAsync(VirtualNetworks.Stream);
 
@@ -91,7 +91,7 @@ internal sealed class NetworkWorld(SimulatedTime time, Func<NetworkWorld, INetwo
         Assert.IsType<AskResult.Replied>(await Operator.Membership.AskAsync(new Membership.Command.Drain(node, isDrained, "by a test"), default));
 
     public async Task TellAsync(AddressAssignments.Command command) =>
-        Assert.IsType<AskResult.Replied>(await Operator.Of(AddressAssignments.Stream).AskAsync(command, default));
+        Assert.IsType<AskResult.Replied>(await Operator.Get(AddressAssignments.Stream).AskAsync(command, default));
 
     public Task<List<EventEnvelope>> EventsAsync() => EventsAsync(VirtualNetworks.Id("test"));
 

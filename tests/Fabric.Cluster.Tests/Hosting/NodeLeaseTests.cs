@@ -23,7 +23,7 @@ public sealed class NodeLeaseTests
         Assert.Contains("uid two", refusal.Message);
         Assert.True(time.Elapsed < Duration);
         end.Cancel();
-        Assert.IsType<NodeLeaseEnd.Stopped>(await running);
+        Assert.IsType<LeaseRenewalResult.Stopped>(await running);
     });
 
     [Fact]
@@ -58,7 +58,7 @@ public sealed class NodeLeaseTests
             var record = await Lease("a", "one", time, lastIncarnation: 5).AcquireAsync(default);
             Assert.Equal(6, record.Incarnation);
             Assert.Equal(TimeSpan.Zero, time.Elapsed);
-            var end = Assert.IsType<NodeLeaseEnd.Displaced>(await running);
+            var end = Assert.IsType<LeaseRenewalResult.Displaced>(await running);
             Assert.Equal(6, end.By.Incarnation);
             Assert.True(time.Elapsed <= Duration / 3 + TimeSpan.FromMilliseconds(1));
         });

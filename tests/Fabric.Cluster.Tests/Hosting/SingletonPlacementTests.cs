@@ -74,7 +74,7 @@ public sealed class SingletonPlacementTests
         var before = time.Elapsed;
 
         foreach (var node in nodes)
-            node.Placement!.Propose(["elsewhere"]);
+            node.Placement!.SetCandidates(["elsewhere"]);
         await Until(time, () => !nodes.Any(n => n.IsHolder));
         await Until(time, () => nodes.Any(n => n.IsHolder));
 
@@ -90,12 +90,12 @@ public sealed class SingletonPlacementTests
         await store.PutLeaseAsync(SingletonLeaseRecord.LeaseName, leader.Encode(), Lease, 0, CancellationToken.None);
         var nodes = Start(time, out var runs, store);
         foreach (var node in nodes)
-            node.Placement!.Propose(["leader"], isClient: true);
+            node.Placement!.SetCandidates(["leader"], isClient: true);
 
         await Task.Delay(10 * Lease, time);
         Assert.DoesNotContain(nodes, n => n.IsHolder);
 
-        nodes[0].Placement!.Propose([]);
+        nodes[0].Placement!.SetCandidates([]);
         await Until(time, () => nodes[0].IsHolder);
         Assert.True(time.Elapsed < 12 * Lease, $"took {time.Elapsed}");
         await StopAsync(nodes, runs);
@@ -128,7 +128,7 @@ public sealed class SingletonPlacementTests
     private static void Propose(IEnumerable<TestNode> to, params TestNode[] candidates)
     {
         foreach (var node in to)
-            node.Placement!.Propose([.. candidates.Select(c => c.Name.Value)]);
+            node.Placement!.SetCandidates([.. candidates.Select(c => c.Name.Value)]);
     }
 
     private static TestNode[] Start(SimulatedTime time, out Task[] runs, MemoryClusterStore? store = null)

@@ -29,7 +29,7 @@ internal sealed class TestNode(IClusterStore store, TimeProvider time, int numbe
 
     public NodeLease? Lease { get; private set; }
 
-    public NodeLeaseEnd? LeaseEnd { get; private set; }
+    public LeaseRenewalResult? LeaseEnd { get; private set; }
 
     public bool IsHolder => _host?.Status.IsLeader == true;
 
@@ -45,7 +45,7 @@ internal sealed class TestNode(IClusterStore store, TimeProvider time, int numbe
     public Func<INetworkObjects>? Networks { get; init; }
 
     /// <summary>Null outside Kubernetes.</summary>
-    public Func<SingletonTerm, IAddressObjects>? Addresses { get; init; }
+    public Func<LeaderTerm, IAddressObjects>? Addresses { get; init; }
 
     public bool IgnoresExcludeLabel { get; init; }
 
@@ -108,11 +108,11 @@ internal sealed class TestNode(IClusterStore store, TimeProvider time, int numbe
     {
         try
         {
-            await foreach (var step in new ClusterFold<TState>(entity, id, store, ClusterEvents.Catalog, time).FollowAsync(_life.Token))
+            await foreach (var step in new ClusterProjection<TState>(entity, id, store, ClusterEvents.Catalog, time).FollowAsync(_life.Token))
             {
-                if (step is FoldStep<TState>.Folded folded)
+                if (step is ProjectionStep<TState>.EventApplied folded)
                     take(folded.State);
-                else if (step is FoldStep<TState>.SnapshotLoaded jumped)
+                else if (step is ProjectionStep<TState>.SnapshotLoaded jumped)
                     take(jumped.State);
             }
         }

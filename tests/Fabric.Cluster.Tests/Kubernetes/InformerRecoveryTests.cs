@@ -70,7 +70,7 @@ public sealed class InformerRecoveryTests
     /// <summary>Fails the kind's consistent reads. The cache still answers.</summary>
     private void Fail(ApiFault fault, bool isHeldBack = false) => _api.Before = (request, _) =>
         request is { Verb: "LIST", ResourceVersion: null, Kind.Plural: "nodenetworks" }
-            ? throw new KubernetesException($"{request}", fault, "failed on demand", hadNoEffect: true) { IsHeldBack = isHeldBack } : Task.CompletedTask;
+            ? throw new KubernetesException($"{request}", fault, "failed on demand", hadNoEffect: true) { IsSuppressed = isHeldBack } : Task.CompletedTask;
 
     private async Task CreateAsync(string name) => await _api.CreateAsync(NodeNetworkObject.Resource, new NodeNetworkObject(new ObjectMeta(name)), default);
 
@@ -83,7 +83,7 @@ public sealed class InformerRecoveryTests
         _informer = new(_api, NodeNetworkObject.Resource, ObjectQuery.All, o => o.Metadata.Name!, time, NullLogger.Instance, () => 1)
         {
             ListsFromCache = true,
-            MayBeAbsent = true,
+            IsOptional = true,
         };
         using var stop = new CancellationTokenSource();
         Task? running = null;

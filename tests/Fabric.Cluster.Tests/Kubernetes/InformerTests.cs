@@ -163,7 +163,7 @@ public sealed class InformerTests
         using var api = server.Open();
         var informer = new Informer<NetworkObject, bool>(api, NetworkObject.Resource, ObjectQuery.All, _ => true, TimeProvider.System, NullLogger.Instance)
         {
-            MayBeAbsent = true,
+            IsOptional = true,
         };
         using var stop = new CancellationTokenSource(TimeSpan.FromSeconds(45));
         var running = informer.RunAsync(stop.Token);

@@ -109,12 +109,12 @@ public sealed class KubernetesNetworkObjectTests
         var writes = api.Writes.Count;
         for (var i = 0; i < 10; i++)
         {
-            await world.DoAsync(new VirtualNetworks.Command.TakeBlocks(Blue, world.NodeRef(1)));
+            await world.DoAsync(new VirtualNetworks.Command.AllocateBlocks(Blue, world.NodeRef(1)));
             await Task.Delay(TimeSpan.FromSeconds(1), world.Time);
-            await world.DoAsync(new VirtualNetworks.Command.ReturnBlocks(Blue, world.NodeRef(1), "its last pod is gone"));
+            await world.DoAsync(new VirtualNetworks.Command.ReleaseNodeBlocks(Blue, world.NodeRef(1), "its last pod is gone"));
             await Task.Delay(TimeSpan.FromSeconds(1), world.Time);
         }
-        await world.DoAsync(new VirtualNetworks.Command.TakeBlocks(Blue, world.NodeRef(1)));
+        await world.DoAsync(new VirtualNetworks.Command.AllocateBlocks(Blue, world.NodeRef(1)));
         await world.Until(() => api.Object!["status"]!["nodes"]!.GetValue<int>() == 1);
         Assert.InRange(api.Writes.Count - writes, 1, 3);
     });
@@ -161,7 +161,7 @@ public sealed class KubernetesNetworkObjectTests
         var since = api.Condition()!["lastTransitionTime"]!.ToString();
         api.Change(o => o["status"]!["conditions"]!.AsArray().Add(new JsonObject { ["type"] = "Audited", ["status"] = "True" }), "status");
         await Task.Delay(TimeSpan.FromMinutes(1), world.Time);
-        await world.DoAsync(new VirtualNetworks.Command.TakeBlocks(Blue, world.NodeRef(1)));
+        await world.DoAsync(new VirtualNetworks.Command.AllocateBlocks(Blue, world.NodeRef(1)));
         await world.Until(() => api.Object!["status"]!["nodes"]!.GetValue<int>() == 1);
         Assert.Equal(since, api.Condition()!["lastTransitionTime"]!.ToString());
         Assert.NotNull(api.Condition("Audited"));
@@ -196,7 +196,7 @@ public sealed class KubernetesNetworkObjectTests
         var api = new ApiWorld(time);
         api.Install(ApiWorld.Definition);
         api.OnceBefore("WATCH", () => throw new InvalidOperationException("unexpected"));
-        var running = new AllNetworkObjects([new KubernetesNetworkObjects(api.Client, time, NullLogger.Instance)]).RunAsync(CancellationToken.None);
+        var running = new CompositeNetworkObjects([new KubernetesNetworkObjects(api.Client, time, NullLogger.Instance)]).RunAsync(CancellationToken.None);
         await Task.Delay(TimeSpan.FromMinutes(1), time);
         Assert.Equal("unexpected", running.Exception?.InnerException?.Message);
     });

@@ -149,7 +149,7 @@ public sealed class RenewedAccessTests : IAsyncLifetime
         {
             _server.Faults.DelayRequests(aborted =>
             {
-                _time.Advance(Fabric.Kubernetes.KubernetesApi.Deadline);
+                _time.Advance(Fabric.Kubernetes.KubernetesApi.RequestTimeout);
                 return Task.Delay(Timeout.InfiniteTimeSpan, _time, aborted);
             });
         }

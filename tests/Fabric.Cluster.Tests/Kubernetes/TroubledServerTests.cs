@@ -56,7 +56,7 @@ public sealed class TroubledServerTests : IAsyncLifetime
         await FailsAsync(ListAsync(_api));
 
         await CreateAsync("a");
-        Assert.True((await FailsAsync(ListAsync(_api))).IsHeldBack);
+        Assert.True((await FailsAsync(ListAsync(_api))).IsSuppressed);
         _time.Advance(TimeSpan.FromSeconds(30));
         await ListAsync(_api);
     }
@@ -69,7 +69,7 @@ public sealed class TroubledServerTests : IAsyncLifetime
             _server.Faults.FailNext(6, 503);
             for (var i = 0; i < 6; i++)
                 await FailsAsync(ListAsync(_api));
-            Assert.True((await FailsAsync(ListAsync(other))).IsHeldBack);
+            Assert.True((await FailsAsync(ListAsync(other))).IsSuppressed);
             await CreateAsync("a");
             await ListAsync(other);
         }

@@ -74,7 +74,7 @@ public sealed class WireFaultTests
         using var api = server.Open(time);
         var creating = CreateAsync(api);
         await asked.Task.WaitAsync(TimeSpan.FromSeconds(30));
-        time.Advance(Fabric.Kubernetes.KubernetesApi.Deadline);
+        time.Advance(Fabric.Kubernetes.KubernetesApi.RequestTimeout);
         var failure = await Assert.ThrowsAsync<KubernetesException>(() => creating);
         Assert.Equal((ApiFault.Timeout, false), (failure.Fault, failure.HadNoEffect));
     }
@@ -100,7 +100,7 @@ public sealed class WireFaultTests
         var seen = new List<WatchEvent<NodeObject>>();
         var failure = await Assert.ThrowsAsync<KubernetesException>(async () =>
         {
-            await foreach (var e in api.WatchAsync(NodeObject.Resource, ObjectQuery.All, "5", accepted: null, CancellationToken.None))
+            await foreach (var e in api.WatchAsync(NodeObject.Resource, ObjectQuery.All, "5", onAccepted: null, CancellationToken.None))
                 seen.Add(e);
         });
         Assert.Equal(ApiFault.Expired, failure.Fault);
@@ -116,7 +116,7 @@ public sealed class WireFaultTests
         using var api = server.Open();
         var failure = await Assert.ThrowsAsync<KubernetesException>(async () =>
         {
-            await foreach (var _ in api.WatchAsync(NodeObject.Resource, ObjectQuery.All, "5", accepted: null, CancellationToken.None))
+            await foreach (var _ in api.WatchAsync(NodeObject.Resource, ObjectQuery.All, "5", onAccepted: null, CancellationToken.None))
             {
             }
         });

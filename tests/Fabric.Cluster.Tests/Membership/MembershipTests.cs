@@ -166,21 +166,21 @@ public sealed class MembershipTests
     [Fact]
     public void The_leader_is_recorded_once_per_term()
     {
-        Assert.Equal(["SingletonMoved"], Do(new Membership.Command.Lead(Ref("a"), 1)));
-        Assert.Empty(Do(new Membership.Command.Lead(Ref("a"), 1)));
-        Assert.Equal(["SingletonMoved"], Do(new Membership.Command.Lead(Ref("b"), 1)));
+        Assert.Equal(["SingletonMoved"], Do(new Membership.Command.RecordLeader(Ref("a"), 1)));
+        Assert.Empty(Do(new Membership.Command.RecordLeader(Ref("a"), 1)));
+        Assert.Equal(["SingletonMoved"], Do(new Membership.Command.RecordLeader(Ref("b"), 1)));
     }
 
     [Fact]
     public void Only_the_newest_former_members_without_allocations_are_kept()
     {
         var at = At;
-        for (var i = 0; i < Membership.MaxFormer + 20; i++)
+        for (var i = 0; i < Membership.MaxFormerMembers + 20; i++)
         {
             _state = Entity.Evolve(_state, new MembershipEvent.MemberRemoved(
                 new NodeName($"n{i}"), $"u{i}", 1, FreesCidrs: i != 3, "test", at.AddSeconds(i)));
         }
-        Assert.Equal(Membership.MaxFormer + 1, _state.Former.Count);
+        Assert.Equal(Membership.MaxFormerMembers + 1, _state.Former.Count);
         Assert.Contains("u3", _state.Former.Keys);
         Assert.DoesNotContain("u19", _state.Former.Keys);
     }
@@ -280,8 +280,8 @@ public sealed class MembershipTests
     private static Membership.Command.Remove Remove(string node, string? uid = null, bool force = false) =>
         new(new NodeName(node), uid, force, "test");
 
-    private static Membership.Command.RemoveSilent Silent(NodeRef node, long incarnation) =>
-        new([new SilentMember(node, incarnation)], "silent");
+    private static Membership.Command.RemoveUnresponsive Silent(NodeRef node, long incarnation) =>
+        new([new UnresponsiveMember(node, incarnation)], "silent");
 
     private static NodeRef Ref(string node) => new(new NodeName(node), $"uid-{node}");
 

@@ -64,7 +64,7 @@ public sealed class UpgradeTests
         again = again with { Lease = again.Lease with { Uid = "another" } };
         Assert.Equal(["MemberUnreachable"], Observe(See("a", New), again));
         Assert.Empty(Observe(See("a", New), again));
-        Assert.Equal(("uid-b", ClusterUpgrade.Outdated("0.9.1")), (_state.Members[new NodeName("b")].Uid, _state.Members[new NodeName("b")].Reason));
+        Assert.Equal(("uid-b", ClusterUpgrade.OutdatedAgentMessage("0.9.1")), (_state.Members[new NodeName("b")].Uid, _state.Members[new NodeName("b")].Reason));
     }
 
     [Fact]
@@ -83,19 +83,19 @@ public sealed class UpgradeTests
     {
         Assert.Null(_state.ReadByAll);
         Observe(See("a", New), See("b", Last));
-        Assert.Equal(new LevelReached(Last, At), _state.ReadByAll);
+        Assert.Equal(new CommonFormatLevel(Last, At), _state.ReadByAll);
         _at += TimeSpan.FromHours(1);
         Observe(See("a", New), See("b", New, incarnation: 2));
-        var reached = new LevelReached(New, _at);
+        var reached = new CommonFormatLevel(New, _at);
         Assert.Equal(reached, _state.ReadByAll);
         _at += TimeSpan.FromHours(1);
         Observe(See("a", New, incarnation: 2), See("b", New, incarnation: 2), See("c", New));
         Assert.Equal(reached, _state.ReadByAll);
         Observe(See("a", New, incarnation: 2), See("b", New, incarnation: 2), See("c", Last, incarnation: 2));
-        Assert.Equal(new LevelReached(Last, _at), _state.ReadByAll);
+        Assert.Equal(new CommonFormatLevel(Last, _at), _state.ReadByAll);
         _at += TimeSpan.FromHours(1);
         Do(new Membership.Command.Remove(new NodeName("c"), null, IsForced: true, "gone"));
-        Assert.Equal(new LevelReached(New, _at), _state.ReadByAll);
+        Assert.Equal(new CommonFormatLevel(New, _at), _state.ReadByAll);
     }
 
     [Fact]

@@ -31,7 +31,7 @@ public sealed class StateMergeTests
             Assert.Single(merge.Conflicts));
 
         VirtualNetworks.State TakenBy(NodeName node) =>
-            networks.Evolve(backup, new VirtualNetworkEvent.BlocksTaken(Blue, node, $"uid-{node}", [Cidr.Parse("fd09::/120")]));
+            networks.Evolve(backup, new VirtualNetworkEvent.BlocksAllocated(Blue, node, $"uid-{node}", [Cidr.Parse("fd09::/120")]));
     }
 
     [Fact]

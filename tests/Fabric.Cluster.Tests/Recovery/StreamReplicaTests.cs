@@ -10,7 +10,7 @@ namespace Fabric.Cluster.Tests;
 public sealed class StreamReplicaTests
 {
     private static readonly PersistenceId Id = PodCidr.Id("test");
-    private static readonly StreamRules PruneAll = StreamRules.Default with { SnapshotEvery = 1, KeepEvents = 0 };
+    private static readonly ClusterStreamSettings PruneAll = ClusterStreamSettings.Default with { SnapshotEvery = 1, KeepEvents = 0 };
 
     private readonly MemoryClusterStore _store = new(), _backup = new();
     private readonly Dictionary<string, MemoryCheckpoints> _disks = [];
@@ -18,7 +18,7 @@ public sealed class StreamReplicaTests
     private long _incarnation;
     private string _location = "etcd://one";
     private string? _kubernetes;
-    private StreamRules _rules = StreamRules.Default;
+    private ClusterStreamSettings _rules = ClusterStreamSettings.Default;
 
     [Fact]
     public void A_store_that_only_has_newer_events_is_not_rebuilt() => Run(async () =>
@@ -232,13 +232,13 @@ public sealed class StreamReplicaTests
 
         async Task FollowAsync()
         {
-            await foreach (var step in Fold(replica).FollowAsync(default).TakeWhile(step => step is not FoldStep<PodCidr.State>.CaughtUp))
-                rebuilt ??= (step as FoldStep<PodCidr.State>.SnapshotLoaded)?.Rebuilt;
+            await foreach (var step in Fold(replica).FollowAsync(default).TakeWhile(step => step is not ProjectionStep<PodCidr.State>.CaughtUp))
+                rebuilt ??= (step as ProjectionStep<PodCidr.State>.SnapshotLoaded)?.Rebuilt;
             await Task.Delay(TimeSpan.FromSeconds(1), _time);
         }
     }
 
-    private ClusterFold<PodCidr.State> Fold(StreamReplica<PodCidr.State>? replica) =>
+    private ClusterProjection<PodCidr.State> Fold(StreamReplica<PodCidr.State>? replica) =>
         new(new PodCidr(), Id, _store, ClusterEvents.Catalog, _time) { Replica = replica };
 
     /// <summary>Each node with the third octet of its block.</summary>

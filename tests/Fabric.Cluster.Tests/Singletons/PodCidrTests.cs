@@ -98,7 +98,7 @@ public sealed class PodCidrTests
         var partial = Assert.IsType<Decision.Accepted>(Decide("a", "b", "c", "d", "e", "f"));
         var reply = Assert.IsType<PodCidr.Reply.Assigned>(partial.Reply);
         Assert.Equal(["e", "f"], reply.Waiting.Select(n => n.Value));
-        Assert.Contains("10.244.0.0/22 has 4 blocks of /24, 4 of them taken", reply.Shortage);
+        Assert.Contains("10.244.0.0/22 has 4 blocks of /24, 4 of them taken", reply.ExhaustionReason);
         Assign("a", "b", "c", "d", "e", "f");
         var rejected = Assert.IsType<Decision.Rejected>(Decide("a", "b", "c", "d", "e", "f"));
         Assert.Equal("pod-cidrs-exhausted", rejected.Reason.Code.ToText());

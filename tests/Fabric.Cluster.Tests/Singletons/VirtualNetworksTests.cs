@@ -90,7 +90,7 @@ public sealed class VirtualNetworksTests
         Assert.Equal("", Take("a"));
         Assert.Equal("node b took 10.9.0.64/26, fd09::100/120 of network blue", Take("b"));
         Assert.StartsWith("unknown-network: there is no network 'pink'; there are blue",
-            Do(new Command.TakeBlocks(Name("pink"), Node("a"))), StringComparison.Ordinal);
+            Do(new Command.AllocateBlocks(Name("pink"), Node("a"))), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -129,7 +129,7 @@ public sealed class VirtualNetworksTests
         Return("a");
         var first = new Command.EndQuarantine(_state.Quarantined().ToImmutableSortedDictionary());
         Take("a");
-        Do(new Command.ReturnBlocks(Name("blue"), Node("a"), "again"), At.AddSeconds(1));
+        Do(new Command.ReleaseNodeBlocks(Name("blue"), Node("a"), "again"), At.AddSeconds(1));
         Assert.Equal("", Do(first));
     }
 
@@ -223,10 +223,10 @@ public sealed class VirtualNetworksTests
         Create("blue");
         Take("a");
         var before = _state;
-        Assert.Equal("", Do(new Command.TakeBlocks(Name("blue"), Node("a"))));
+        Assert.Equal("", Do(new Command.AllocateBlocks(Name("blue"), Node("a"))));
 
         // The return was decided on the same state, so the store refuses it once this event is there.
-        Assert.NotEmpty(Do(new Command.TakeBlocks(Name("blue"), Node("a"), MayBeReleasing: true)));
+        Assert.NotEmpty(Do(new Command.AllocateBlocks(Name("blue"), Node("a"), MayBeReleasing: true)));
 
         Assert.Equal<Cidr>(before.Networks[Name("blue")].Holdings["uid-a"].Blocks, _state.Networks[Name("blue")].Holdings["uid-a"].Blocks);
     }
@@ -238,11 +238,11 @@ public sealed class VirtualNetworksTests
         Create("red");
         Take("a");
         Claim("a", "10.9.0.200");
-        Do(new Command.TakeBlocks(Name("red"), Node("a")));
+        Do(new Command.AllocateBlocks(Name("red"), Node("a")));
         var free = new Command.FreeNodes([Node("a")], "removed");
         Assert.Equal(3, Do(free).Split(" | ").Length);
         Assert.Equal("", Do(free));
-        Assert.False(_state.Holds("uid-a"));
+        Assert.False(_state.HasAllocations("uid-a"));
     }
 
     [Theory]
@@ -265,8 +265,8 @@ public sealed class VirtualNetworksTests
                 0 => new Command.Create(name, draw.Next(3) == 0 ? new Vni((uint)(4096 + draw.Next(40))) : null,
                     [Subnet("10.9.0.0/25", 27, "10.9.0.32/28")], DefaultVni, []),
                 1 => new Command.Delete(name),
-                2 or 3 => new Command.TakeBlocks(name, node),
-                4 => new Command.ReturnBlocks(name, node, "gone"),
+                2 or 3 => new Command.AllocateBlocks(name, node),
+                4 => new Command.ReleaseNodeBlocks(name, node, "gone"),
                 5 or 6 => new Command.ClaimAddress(name, node, attachment, address),
                 7 => new Command.ReleaseClaim(name, node, attachment, address, "gone"),
                 8 => new Command.FreeNodes([node], "removed"),
@@ -308,9 +308,9 @@ public sealed class VirtualNetworksTests
 
     private string Create(string name, int vni = 0) => Create(name, vni, Subnet("10.9.0.0/24", 26));
 
-    private string Take(string node) => Do(new Command.TakeBlocks(Name("blue"), Node(node)));
+    private string Take(string node) => Do(new Command.AllocateBlocks(Name("blue"), Node(node)));
 
-    private string Return(string node) => Do(new Command.ReturnBlocks(Name("blue"), Node(node), "its last pod is gone"));
+    private string Return(string node) => Do(new Command.ReleaseNodeBlocks(Name("blue"), Node(node), "its last pod is gone"));
 
     private string Claim(string node, string address, string attachment = "c0ffee/eth0") => Do(new Command.ClaimAddress(
         Name("blue"), Node(node), AttachmentId.Parse(attachment), IpAddress.Parse(address)));

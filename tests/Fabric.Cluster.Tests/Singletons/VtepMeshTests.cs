@@ -14,7 +14,7 @@ public sealed class VtepMeshTests
     [Fact]
     public void A_confirmed_overlay_replaces_the_settings_once_and_keeps_the_members()
     {
-        var geneve = Open with { Overlay = OverlayKind.Geneve, Replaces = true };
+        var geneve = Open with { Overlay = OverlayKind.Geneve, ReplacesSettings = true };
         Sync(1, Member("a", 1));
 
         _state = Entity.Evolve(_state, Assert.Single(Assert.IsType<Decision.Accepted>(Entity.Decide(_state, geneve, At)).Events));

@@ -41,7 +41,7 @@ public sealed class ClusterStoreUriTests
     public void A_Kubernetes_uri_selects_the_service_account_or_a_kubeconfig(string text, string ns, string? kubeconfig, string? context)
     {
         var uri = Assert.IsType<ClusterStoreUri.Kubernetes>(ClusterStoreUri.Parse(text));
-        Assert.Equal((ns, kubeconfig, context), (uri.Place.Namespace, uri.Place.Kubeconfig, uri.Place.Context));
+        Assert.Equal((ns, kubeconfig, context), (uri.Target.Namespace, uri.Target.Kubeconfig, uri.Target.Context));
         Assert.Equal(text, uri.ToString());
     }
 

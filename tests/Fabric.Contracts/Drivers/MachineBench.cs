@@ -16,7 +16,7 @@ public abstract class MachineBench : IDisposable
     /// <summary>An agent's floating addresses. Others are another agent's, after a restart.</summary>
     public abstract IVirtualIpDriver NewAddresses();
 
-    public abstract IMachineProbe Probe { get; }
+    public abstract IHostProbe Probe { get; }
 
     /// <summary>Takes the other machine's power.</summary>
     public abstract void EndOther();

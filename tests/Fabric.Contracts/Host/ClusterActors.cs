@@ -13,8 +13,8 @@ public static class ClusterActors
 
     /// <summary>The actors of an agent that is asked for something, as an operator's node is.</summary>
     /// <param name="node">The agent's name; two agents of one name must not write at a time.</param>
-    public static ClusterEntities Start(IClusterStore store, TimeProvider time, string node, StreamRules? rules = null, long incarnation = 1,
+    public static ClusterEntities Start(IClusterStore store, TimeProvider time, string node, ClusterStreamSettings? rules = null, long incarnation = 1,
         Func<bool>? mayRetry = null, string cluster = "test") =>
-        new(StartHost(time), ClusterEntities.Operations, store, cluster, rules ?? StreamRules.Default,
+        new(StartHost(time), ClusterEntities.Operations, store, cluster, rules ?? ClusterStreamSettings.Default,
             new NodeRef(new NodeName(node), $"uid-{node}"), incarnation, mayRetry);
 }

@@ -110,7 +110,7 @@ public sealed class HostBench(TimeProvider time, IJournal disk, Func<HostBench, 
             Stream = stream, SequenceNr = head.LastSequenceNr + 1, CommitId = new CommitId("node-b", 1, ++_foreignCommits),
             Hlc = new Hlc((time.GetUtcNow() + ahead).ToUnixTimeMilliseconds(), 0), WallTime = time.GetUtcNow(), Manifest = manifest,
             Correlation = CorrelationId.None, Crc32C = 0, Payload = payload,
-        }.Sealed();
+        }.WithChecksum();
         var outcome = await disk.AppendAsync(
             new Append(stream, head.LastSequenceNr, [e], Durability.Process, []), CancellationToken.None);
         Assert.IsType<AppendOutcome.Appended>(outcome);

@@ -34,10 +34,10 @@ public sealed class Notebook : IRecordEntity<NotebookState>
     };
 
     public IEnumerable<Effect> React(NotebookState state, IEvent e) =>
-        e is TallyEvent.Noted noted ? [new Effect.Drive(new TallyCall(noted.Text))] : [];
+        e is TallyEvent.Noted noted ? [new Effect.CallDriver(new TallyCall(noted.Text))] : [];
 
     public IEnumerable<Effect> Resume(NotebookState state) => [];
 
-    public IEvent Gap(NotebookState state, DateTimeOffset from, DateTimeOffset to, string reason) =>
+    public IEvent CreateGapEvent(NotebookState state, DateTimeOffset from, DateTimeOffset to, string reason) =>
         new TallyEvent.NothingKnown(from, to, reason, state.Notes);
 }

@@ -32,9 +32,9 @@ public sealed class RecordingObserver : IHostObserver, IDriver
 
     public void EntityFailed(PersistenceId id, Exception failure, bool restarts) => Failures.Add($"{id} {failure.Message} {restarts}");
 
-    public void MailboxDeep(PersistenceId id, int depth) => Depths.Add(depth);
+    public void MailboxBacklogged(PersistenceId id, int depth) => Depths.Add(depth);
 
-    public void AppendUnknown(PersistenceId id, string reason) => Unknowns.Add(reason);
+    public void AppendOutcomeUnknown(PersistenceId id, string reason) => Unknowns.Add(reason);
 
     public void SnapshotFailed(PersistenceId id, string reason) => SnapshotFailures.Add(reason);
 
@@ -45,7 +45,7 @@ public sealed class RecordingObserver : IHostObserver, IDriver
 
     public void GapClosed(PersistenceId id, DateTimeOffset from, DateTimeOffset to) => GapsClosed++;
 
-    public void ClockStepped(TimeSpan by) => ClockSteps.Add(by);
+    public void ClockStepped(TimeSpan offset) => ClockSteps.Add(offset);
 
-    public void ClockAhead(PersistenceId id, TimeSpan by) => ClocksAhead.Add(by);
+    public void ClockAhead(PersistenceId id, TimeSpan offset) => ClocksAhead.Add(offset);
 }

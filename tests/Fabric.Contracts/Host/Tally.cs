@@ -66,17 +66,17 @@ public sealed class Tally(Action<ICommand> decided) : IEntity<TallyState>
 
     public IEnumerable<Effect> React(TallyState state, IEvent e) => e switch
     {
-        TallyEvent.Opened => [new Effect.Answer(OpeningTopic, new TallyReply(state))],
-        TallyEvent.Closed => [new Effect.Refuse(OpeningTopic, new Rejection(RejectionCode.PoolClosed, "it is closed"))],
+        TallyEvent.Opened => [new Effect.ReplyToWaiters(OpeningTopic, new TallyReply(state))],
+        TallyEvent.Closed => [new Effect.RejectWaiters(OpeningTopic, new Rejection(RejectionCode.PoolClosed, "it is closed"))],
         TallyEvent.PeerAsked asked => [new Effect.Ask(asked.Peer, new TallyCommand.Add(asked.Key), asked.Attempt)],
         TallyEvent.TimerSet timer => [new Effect.StartTimer(timer.Key, timer.Due, new TallyCommand.Ring(timer.Key))],
         TallyEvent.TimerCancelled timer => [new Effect.CancelTimer(timer.Key)],
-        TallyEvent.Driven driven => [new Effect.Drive(new TallyCall(driven.What))],
+        TallyEvent.Driven driven => [new Effect.CallDriver(new TallyCall(driven.What))],
         TallyEvent.BrokeReacting => throw new InvariantBrokenException("broken while reacting"),
         _ => [],
     };
 
-    public IEnumerable<Effect> Resume(TallyState state) => [new Effect.Drive(new TallyCall($"resumed at {state.Total}"))];
+    public IEnumerable<Effect> Resume(TallyState state) => [new Effect.CallDriver(new TallyCall($"resumed at {state.Total}"))];
 
     private Decision Added(TallyState state, params ReadOnlySpan<IEvent> events)
     {

@@ -46,7 +46,7 @@ public abstract record TallyEvent : IEvent
     /// <summary>Folding it throws, each time.</summary>
     public sealed record Poisoned : TallyEvent;
 
-    public sealed record Noted(string Text, DateTimeOffset Began = default) : TallyEvent, IPastEvent;
+    public sealed record Noted(string Text, DateTimeOffset Began = default) : TallyEvent, IBackdatedEvent;
 
     public sealed record NothingKnown(DateTimeOffset From, DateTimeOffset To, string Reason, ImmutableArray<string> Notes) : TallyEvent;
 }

@@ -42,7 +42,7 @@ public sealed class MemoryClusterStore : IClusterStore
             if (stream.LastSequenceNr != append.ExpectedSequenceNr)
                 return ValueTask.FromResult<AppendOutcome>(new AppendOutcome.Conflict(stream.Head(append.Stream)));
             foreach (var e in append.Events)
-                stream.Events.Add(AppendChecks.Stored(e));
+                stream.Events.Add(AppendChecks.ToStored(e));
             stream.LastSequenceNr = append.LastSequenceNr;
             stream.LastCommitId = append.CommitId;
             _commits++;
@@ -66,7 +66,7 @@ public sealed class MemoryClusterStore : IClusterStore
         foreach (var e in EventsFrom(stream, fromSequenceNr))
         {
             cancellationToken.ThrowIfCancellationRequested();
-            yield return AppendChecks.Intact(e);
+            yield return AppendChecks.EnsureIntact(e);
         }
     }
 
@@ -94,7 +94,7 @@ public sealed class MemoryClusterStore : IClusterStore
             foreach (var e in events)
             {
                 cancellationToken.ThrowIfCancellationRequested();
-                yield return AppendChecks.Intact(e);
+                yield return AppendChecks.EnsureIntact(e);
                 next++;
             }
             if (events.Length == 0)

@@ -5,7 +5,7 @@ namespace Fabric.Contracts;
 
 public sealed partial class MemoryJournal
 {
-    public ValueTask<CompactionReport> CompactAsync(Retention retention, long foldedOrdering, IReadOnlySet<long>? liveTexts,
+    public ValueTask<CompactionReport> CompactAsync(Retention retention, long snapshotOrdering, IReadOnlySet<long>? liveTexts,
         DateTimeOffset now, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(retention);
@@ -13,7 +13,7 @@ public sealed partial class MemoryJournal
         lock (_gate)
         {
             var before = _sizeBytes;
-            var (dropped, held, heldBy) = DropEvents(retention, foldedOrdering, now);
+            var (dropped, held, heldBy) = DropEvents(retention, snapshotOrdering, now);
             DropFoldSnapshots();
             var texts = liveTexts is null ? 0 : DropTexts(liveTexts);
             return ValueTask.FromResult(new CompactionReport(dropped, texts, _all.Count > 0 ? _all[0].Ordering : 0, held, heldBy,

@@ -139,14 +139,14 @@ public sealed partial class MemoryJournal : INodeJournal
         return ValueTask.CompletedTask;
     }
 
-    public ValueTask<JournalHorizon> ReadHorizonAsync(CancellationToken cancellationToken)
+    public ValueTask<JournalExtent> ReadExtentAsync(CancellationToken cancellationToken)
     {
         cancellationToken.ThrowIfCancellationRequested();
         lock (_gate)
         {
             var horizon = _all.Count == 0
-                ? new JournalHorizon(0, null, _lastOrdering, null, _droppedThrough, _sizeBytes)
-                : new JournalHorizon(_all[0].Ordering, _all[0].WallTime, _lastOrdering, _all[^1].WallTime,
+                ? new JournalExtent(0, null, _lastOrdering, null, _droppedThrough, _sizeBytes)
+                : new JournalExtent(_all[0].Ordering, _all[0].WallTime, _lastOrdering, _all[^1].WallTime,
                     _droppedThrough, _sizeBytes);
             return ValueTask.FromResult(horizon);
         }
@@ -186,7 +186,7 @@ public sealed partial class MemoryJournal : INodeJournal
     {
         var stream = _streams.GetValueOrDefault(append.Stream);
         if (stream is { LastSequenceNr: 0, Snapshots.Count: > 0 })
-            throw AppendRules.FoldedStream(append.Stream);
+            throw AppendRules.AppendToProjection(append.Stream);
         if ((stream?.LastSequenceNr ?? 0) != append.ExpectedSequenceNr)
             return new AppendOutcome.Conflict(stream?.Head(append.Stream) ?? StreamHead.Empty(append.Stream));
         var texts = AppendRules.TextsOf(append);
@@ -200,7 +200,7 @@ public sealed partial class MemoryJournal : INodeJournal
         var batch = ImmutableArray.CreateBuilder<EventEnvelope>(append.Events.Length);
         foreach (var e in append.Events)
         {
-            var stored = AppendRules.Stored(e, ++_lastOrdering);
+            var stored = AppendRules.AsStored(e, ++_lastOrdering);
             batch.Add(stored);
             stream.Events.Add(stored);
             _all.Add(stored);

@@ -24,13 +24,13 @@ public sealed class ContainerdLab() : EndToEndLab(2)
         var wanted = new CniInstallation(Shipped.Plugin, BinDirOf(node), ConfDirOf(node), "10-fabric.conflist", HasCompatibilityNames: false);
         var installer = new CniInstaller(wanted, new InstalledFiles(node.Ovs.Folder), node.CniSocket, () => Readiness.Ready, TimeProvider.System,
             NullLogger<CniInstaller>.Instance);
-        await installer.StepAsync(isReady: true);
+        await installer.ReconcileAsync(isReady: true);
         Assert.Null(installer.Fault);
     }
 
     /// <summary>Leaves out the plugins that don't know STATUS yet.</summary>
     public static void InstallConfListWithoutOthers(EndToEndNode node) =>
-        File.WriteAllBytes(ConfListOf(node), Conflist.Encode(Conflist.Of(node.CniSocket, [], null, [])));
+        File.WriteAllBytes(ConfListOf(node), Conflist.Encode(Conflist.Build(node.CniSocket, [], null, [])));
 
     protected override async Task PrepareAsync()
     {

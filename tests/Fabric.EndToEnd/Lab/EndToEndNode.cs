@@ -154,7 +154,7 @@ public sealed class EndToEndNode : IDisposable
     public async Task<NodeState> StateAsync()
     {
         await using var journal = SqliteNodeJournal.OpenReadOnly(JournalPath);
-        var fold = new NodeFold(journal, NodeEvents.Catalog, new HlcClock(TimeProvider.System, default));
+        var fold = new NodeProjection(journal, NodeEvents.Catalog, new HlcClock(TimeProvider.System, default));
         await fold.LoadAsync(CancellationToken.None);
         return fold.State;
     }

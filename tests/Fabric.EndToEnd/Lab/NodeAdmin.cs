@@ -9,34 +9,34 @@ namespace Fabric.EndToEnd;
 /// <summary>The cluster as an agent's admin socket tells it, and what operators ask it for.</summary>
 internal static class NodeAdmin
 {
-    public static async Task<MembersAnswer> MembersAsync(EndToEndNode asked)
+    public static async Task<MembersResult> MembersAsync(EndToEndNode asked)
     {
         using var client = AdminClient.Connect(asked.Options["admin-socket"]);
-        return JsonSerializer.Deserialize(await client.GetStringAsync(AdminPaths.Members), AdminJson.Default.MembersAnswer)!;
+        return JsonSerializer.Deserialize(await client.GetStringAsync(AdminPaths.Members), AdminJson.Default.MembersResult)!;
     }
 
-    public static async Task<StatusAnswer> StatusAsync(EndToEndNode asked)
+    public static async Task<StatusResult> StatusAsync(EndToEndNode asked)
     {
         using var client = AdminClient.Connect(asked.Options["admin-socket"]);
-        return JsonSerializer.Deserialize(await client.GetStringAsync(AdminPaths.Status), AdminJson.Default.StatusAnswer)!;
+        return JsonSerializer.Deserialize(await client.GetStringAsync(AdminPaths.Status), AdminJson.Default.StatusResult)!;
     }
 
-    public static async Task<PoliciesAnswer> PoliciesAsync(EndToEndNode asked)
+    public static async Task<PoliciesResult> PoliciesAsync(EndToEndNode asked)
     {
         using var client = AdminClient.Connect(asked.Options["admin-socket"]);
-        return JsonSerializer.Deserialize(await client.GetStringAsync(PolicyPaths.Policies), PolicyAnswerJson.Default.PoliciesAnswer)!;
+        return JsonSerializer.Deserialize(await client.GetStringAsync(PolicyPaths.Policies), PolicyResultJson.Default.PoliciesResult)!;
     }
 
-    public static async Task<NetworksAnswer> NetworksAsync(EndToEndNode asked)
+    public static async Task<NetworksResult> NetworksAsync(EndToEndNode asked)
     {
         using var client = AdminClient.Connect(asked.Options["admin-socket"]);
-        return JsonSerializer.Deserialize(await client.GetStringAsync(AdminPaths.Networks), AdminJson.Default.NetworksAnswer)!;
+        return JsonSerializer.Deserialize(await client.GetStringAsync(AdminPaths.Networks), AdminJson.Default.NetworksResult)!;
     }
 
-    public static async Task<MeshAnswer> MeshAsync(EndToEndNode asked)
+    public static async Task<MeshResult> MeshAsync(EndToEndNode asked)
     {
         using var client = AdminClient.Connect(asked.Options["admin-socket"]);
-        return JsonSerializer.Deserialize(await client.GetStringAsync(AdminPaths.Mesh), AdminJson.Default.MeshAnswer)!;
+        return JsonSerializer.Deserialize(await client.GetStringAsync(AdminPaths.Mesh), AdminJson.Default.MeshResult)!;
     }
 
     public static async Task<MemberEntry?> MemberAsync(EndToEndNode asked, EndToEndNode member) =>

@@ -22,12 +22,12 @@ internal sealed class TrafficMix(IReadOnlyList<EndToEndNode> nodes, Pod client, 
 
     /// <summary>The merged records of these nodes, as <c>fabric observe</c> has them.</summary>
     public static async Task<ImmutableArray<TrafficRecord>> RecordsAsync(IEnumerable<EndToEndNode> nodes) =>
-        TrafficMerge.Of((await Task.WhenAll(nodes.Select(AnswerAsync))).SelectMany(answer => answer.Records));
+        TrafficMerge.Merge((await Task.WhenAll(nodes.Select(AnswerAsync))).SelectMany(answer => answer.Records));
 
-    public static async Task<TrafficAnswer> AnswerAsync(EndToEndNode node)
+    public static async Task<TrafficResult> AnswerAsync(EndToEndNode node)
     {
         using var admin = AdminClient.Connect(node.Options["admin-socket"]);
-        return JsonSerializer.Deserialize(await admin.GetStringAsync($"{TrafficAnswer.Path}?since=1d"), TrafficJson.Default.TrafficAnswer)!;
+        return JsonSerializer.Deserialize(await admin.GetStringAsync($"{TrafficResult.Path}?since=1d"), TrafficJson.Default.TrafficResult)!;
     }
 
     /// <param name="service">Forwards to the server's <paramref name="targetPort"/>.</param>

@@ -226,7 +226,7 @@ public sealed class MonitoringTests(MonitoringLab lab) : IClassFixture<Monitorin
             Stream = stream, SequenceNr = last + 1, CommitId = new CommitId("newer", 1, 1), Hlc = default, WallTime = TimeProvider.System.GetUtcNow(),
             Manifest = "pod-cidr-borrowed/1", Correlation = CorrelationId.None, Crc32C = 0, Payload = "{}"u8.ToArray(),
         };
-        await store.AppendAsync(new Append(stream, last, [unknown.Sealed()], Durability.Synced, []), default);
+        await store.AppendAsync(new Append(stream, last, [unknown.WithChecksum()], Durability.Synced, []), default);
     }
 
     private void MustFire(string alert, Action? meanwhile = null)

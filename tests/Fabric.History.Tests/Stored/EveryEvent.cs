@@ -49,7 +49,7 @@ internal static class EveryEvent
         NetworkEvent => NodeNetworks.Id(new NodeName("node-a")),
         FlowEvent => FlowRecorder.Id("br-fabric"),
         IObservedEvent seen => ClusterObserver.Id(seen.Source),
-        NodeEvent => NodeLife.Id(new NodeName("node-a")),
+        NodeEvent => AgentLifecycle.Id(new NodeName("node-a")),
         _ => throw new ArgumentException($"{e.GetType().Name} has no stream: add a case to {nameof(StreamOf)}"),
     };
 }

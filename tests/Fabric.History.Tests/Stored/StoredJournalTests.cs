@@ -25,7 +25,7 @@ public sealed class StoredJournalTests
     {
         await using var stored = await StoredJournal.OpenAsync(Path.Combine(Folder(), $"{version}.db"));
         var state = NodeState.Initial;
-        await foreach (var e in stored.History.EventsAsync(1, stored.History.Horizon.LastOrdering, s_none))
+        await foreach (var e in stored.History.ReadEventsAsync(1, stored.History.Extent.LastOrdering, s_none))
         {
             if (e.Ordering != state.Ordering + 1)
             {
@@ -34,13 +34,13 @@ public sealed class StoredJournalTests
             }
             state = state.Apply(e.Envelope, e.Event);
         }
-        Assert.Equal(stored.History.Horizon.LastOrdering, state.Ordering);
+        Assert.Equal(stored.History.Extent.LastOrdering, state.Ordering);
 
         var expected = JsonNode.Parse(await File.ReadAllTextAsync(Path.Combine(Folder(), $"{version}.json")))!;
         Assert.Empty(Missing(expected, JsonOf(state), "state"));
-        var past = await stored.History.StateAsync((EventBound?)null, s_none);
+        var past = await stored.History.StateAtAsync((EventBound?)null, s_none);
         Assert.Empty(Missing(expected, JsonOf(past.State), "state from its snapshot"));
-        var flows = await (await PastAnswers.AtAsync(stored.History, null, s_none)).FlowsAsync(s_none);
+        var flows = await (await HistoricalResults.CreateAsync(stored.History, null, s_none)).FlowsAsync(s_none);
         Assert.Contains(flows.Flows, f => f.Match == "ip,in_port=64" && f.Actions == "resubmit(,20)");
         Assert.InRange(new FileInfo(Path.Combine(Folder(), $"{version}.db")).Length, 1, MaxBytes);
     }
@@ -58,7 +58,7 @@ public sealed class StoredJournalTests
         Assert.Equal(await StepsAsync(stored.History), await StepsAsync(redacted));
 
         static ValueTask<List<(Type Event, int Changes)>> StepsAsync(NodeHistory history) =>
-            Replay.RunAsync(history, NodeState.Initial, history.Horizon.LastOrdering, s_none)
+            Replay.RunAsync(history, NodeState.Initial, history.Extent.LastOrdering, s_none)
                 .Select(step => (step.Event.Event.GetType(), step.Changes.Length)).ToListAsync(s_none);
     }
 
@@ -75,7 +75,7 @@ public sealed class StoredJournalTests
         foreach (var file in Directory.GetFiles(Folder(), "*.db"))
         {
             await using var stored = await StoredJournal.OpenAsync(file);
-            await foreach (var e in stored.History.EventsAsync(1, stored.History.Horizon.LastOrdering, s_none))
+            await foreach (var e in stored.History.ReadEventsAsync(1, stored.History.Extent.LastOrdering, s_none))
                 known.Add(e.Envelope.Manifest);
         }
         var missing = NodeEvents.Catalog.Manifests.Except(known, StringComparer.Ordinal).ToArray();
@@ -86,8 +86,8 @@ public sealed class StoredJournalTests
     /// <summary>An unknown event is acceptable only in a tree without its feature, whose folder has the event's fixture too.</summary>
     private static async Task MustNameEventOfRemovedFeatureAsync(NodeHistory history, long ordering)
     {
-        var past = await history.StateAsync(new Moment(ordering, default, null), s_none);
-        var manifest = Assert.Single(Regex.Matches(past.StoppedAt ?? "", $@"^event #{ordering} is (\S+), which this version does not know$")).Groups[1].Value;
+        var past = await history.StateAtAsync(new Moment(ordering, default, null), s_none);
+        var manifest = Assert.Single(Regex.Matches(past.StopReason ?? "", $@"^event #{ordering} is (\S+), which this version does not know$")).Groups[1].Value;
         Assert.DoesNotContain(manifest.Replace('/', '-'), EventFixtures.OfNode.Keys);
     }
 

@@ -54,8 +54,8 @@ public sealed class ExchangeTests : IAsyncLifetime
         var exchange = await AskAsync("default/web", "10.244.2.11", PacketProtocol.Udp, false, _a);
 
         Assert.True(exchange.IsAnswered, exchange.ToString());
-        Assert.Equal(new NodeName("node-b"), Assert.IsType<PacketOutcome.SentToPeer>(exchange.Packet!.End).Peer);
-        Assert.Equal("the tunnel to node-b", Assert.Single(exchange.Answer!.Hops).In);
+        Assert.Equal(new NodeName("node-b"), Assert.IsType<PacketOutcome.SentToPeer>(exchange.Packet!.Outcome).Peer);
+        Assert.Equal("the tunnel to node-b", Assert.Single(exchange.Reply!.Hops).InPort);
     }
 
     [Fact]
@@ -99,15 +99,15 @@ public sealed class ExchangeTests : IAsyncLifetime
     private static async Task<Exchange> AskAsync(
         string source, string target, PacketProtocol protocol, bool established, ConntrackLoad? tracker, params WrittenNode[] nodes)
     {
-        Assert.True(PacketEnd.TryParse(source, out var from));
-        Assert.True(PacketEnd.TryParse(target, out var to));
+        Assert.True(PacketEndpoint.TryParse(source, out var from));
+        Assert.True(PacketEndpoint.TryParse(target, out var to));
         var past = new List<PastNode>();
         foreach (var node in nodes)
         {
             await using var history = await NodeHistory.OpenAsync(node.Path, default);
-            past.Add(await PastNode.ReadAsync(history, await history.MomentAsync(null, default), new FlowTexts(history), default) with { Conntrack = tracker });
+            past.Add(await PastNode.ReadAsync(history, await history.FindMomentAsync(null, default), new FlowTexts(history), default) with { Conntrack = tracker });
         }
         var question = new PacketQuery(from, to, protocol, protocol == PacketProtocol.Icmp ? null : (ushort)80, established);
-        return await new ExchangeSimulator(new RecordedTracer()).SendAsync([.. past], question, default);
+        return await new ExchangeSimulator(new RecordedTracer()).SimulateAsync([.. past], question, default);
     }
 }

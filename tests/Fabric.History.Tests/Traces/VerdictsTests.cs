@@ -45,7 +45,7 @@ public sealed class VerdictsTests
             Assert.True(verdicts.First.IsAnswered, $"seed {seed}: {verdicts.First}");
             Assert.False(verdicts.Last.IsAnswered, $"seed {seed}: {verdicts.Last}");
             Assert.Equal(expected, verdicts.Flips.Select(CauseOf));
-            Assert.Same(verdicts.Flips[^1], verdicts.Decisive);
+            Assert.Same(verdicts.Flips[^1], verdicts.DecisiveFlip);
         }
     }
 
@@ -73,8 +73,8 @@ public sealed class VerdictsTests
         var verdicts = await cluster.ReplayAsync();
 
         var flip = Assert.Single(verdicts.Flips);
-        Assert.Equal((found, true, false), (CauseOf(flip), flip.WasBrief, flip.IsForBetter));
-        Assert.Null(verdicts.Decisive);
+        Assert.Equal((found, true, false), (CauseOf(flip), flip.WasTransient, flip.IsRecovery));
+        Assert.Null(verdicts.DecisiveFlip);
         Assert.True(verdicts.Last.IsAnswered, verdicts.Last.ToString());
     }
 
@@ -169,8 +169,8 @@ public sealed class VerdictsTests
                 histories.Add(await NodeHistory.OpenAsync(node.Path, default));
             try
             {
-                var query = new PacketQuery(new PacketEnd(Client, null), new PacketEnd(Server, null), PacketProtocol.Tcp, 80, false);
-                return await Verdicts.SinceAsync(histories, query, new EventBound(null, _began), default);
+                var query = new PacketQuery(new PacketEndpoint(Client, null), new PacketEndpoint(Server, null), PacketProtocol.Tcp, 80, false);
+                return await Verdicts.BuildHistoryAsync(histories, query, new EventBound(null, _began), default);
             }
             finally
             {

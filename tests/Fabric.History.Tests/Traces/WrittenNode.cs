@@ -41,11 +41,11 @@ internal sealed class WrittenNode : IAsyncDisposable
     public static async Task<WrittenNode> MakeAsync(int number, WrittenClock clock)
     {
         var node = new WrittenNode(number, clock);
-        await node.HappenAsync(NodeLife.Id(node.Name), new NodeEvent.AgentStarted(node.Name, $"uid-{number}", 1, "0.1.0", "boot", true));
+        await node.HappenAsync(AgentLifecycle.Id(node.Name), new NodeEvent.AgentStarted(node.Name, $"uid-{number}", 1, "0.1.0", "boot", true));
         var bridge = await node.HappenAsync(Bridge.Id("br-fabric"), new BridgeEvent.BridgeConfigured("br-fabric", "netdev", 1,
             new InterfaceName("fabric-gw"), MacAddress.Parse($"0a:fa:b0:00:01:0{number}"), new OfPort(2), new InterfaceName("fabric-tunnel"),
             new OfPort(1), OverlayKind.Vxlan, 4789, new Vni(1), 1450, NodeNetworks.DefaultZone, [Cidr.Parse("10.244.0.0/16")], [node.PodCidr], [node.Vtep]));
-        await node.HappenAsync(NodeLife.Id(node.Name), new NodeEvent.PodCidrsAdopted([node.PodCidr]));
+        await node.HappenAsync(AgentLifecycle.Id(node.Name), new NodeEvent.PodCidrsAdopted([node.PodCidr]));
         await node.ProgramAsync(bridge);
         return node;
     }
@@ -128,7 +128,7 @@ internal sealed class WrittenNode : IAsyncDisposable
             Stream = ServiceEvents.Stream(Name), SequenceNr = 1, CommitId = new CommitId(Name.Value, 7, 1), Hlc = new Hlc(at.ToUnixTimeMilliseconds(), 0),
             WallTime = at, Manifest = ServiceEvents.Catalog.ManifestOf(change), Correlation = CorrelationId.None, Crc32C = 0,
             Payload = ServiceEvents.Catalog.Encode(change),
-        }.Sealed();
+        }.WithChecksum();
         await using var journal = SqliteNodeJournal.Open(System.IO.Path.Combine(System.IO.Path.GetDirectoryName(Path)!, ServiceHistory.Name));
         Assert.IsType<AppendOutcome.Appended>(await journal.AppendAsync(new Append(envelope.Stream, 0, [envelope], Durability.Process, []), default));
     }

@@ -27,7 +27,7 @@ internal static class NodeEventSamples
         {
             Pools = [], RequestedAddresses = [], IpamPlugin = "host-local",
             DelegatedAddresses = [AddressPrefix.Parse("192.0.2.7/24"), AddressPrefix.Parse("2001:db8::7/64")],
-            Delegated = new DelegatedAnswer(
+            Delegated = new DelegatedIpamResult(
                 [IpAddress.Parse("192.0.2.1"), null], new CniDns(["192.0.2.53"], "example.net", ["svc.example.net"], ["ndots:2"])),
         },
         ["attachment-requested-1.virtual"] = Requested() with
@@ -37,13 +37,13 @@ internal static class NodeEventSamples
         ["attachment-requested-1.further"] = Requested() with { MadeWith = new InterfaceName("eth0") },
         ["attachment-requested-1.bridge"] = Requested() with
         {
-            Pools = [], RequestedAddresses = [], Virtual = UserBridgePort.Elsewhere,
+            Pools = [], RequestedAddresses = [], Virtual = UserBridgePort.PlaceholderNetwork,
             UserBridge = new UserBridgePort(
                 "", "br1", IsUserspace: false, "native-untagged", 7, [42, 1000, 1001], 17, "system", "net1.web-0", "5d1e", 3000),
         },
         ["attachment-requested-1.function"] = Requested() with
         {
-            Pools = [], RequestedAddresses = [], Virtual = UserBridgePort.Elsewhere, HostInterface = new InterfaceName("pf0vf3"),
+            Pools = [], RequestedAddresses = [], Virtual = UserBridgePort.PlaceholderNetwork, HostInterface = new InterfaceName("pf0vf3"),
             UserBridge = new UserBridgePort("", "br1", IsUserspace: false, "access", 100, [], null, "", null, "", 3000,
                 Function: new VirtualFunction("0000:03:00.5", "enp3s0v3", MacAddress.Parse("0a:58:0a:f4:03:08"), 1500)),
         },
@@ -81,7 +81,7 @@ internal static class NodeEventSamples
         ["port-unplumbed-1"] = new PortEvent.PortUnplumbed(5),
         ["detach-delayed-1"] = new PortEvent.DetachDelayed(6, "removal", "ovsdb: connection refused"),
         ["detach-retried-1"] = new PortEvent.DetachRetried(7, "the agent was restarted meanwhile"),
-        ["holding-released-1"] = new PortEvent.HoldingReleased(s_pool),
+        ["holding-released-1"] = new PortEvent.AllocationReleased(s_pool),
         ["detached-1"] = new PortEvent.Detached(7),
         ["pool-block-added-1"] = new PoolEvent.BlockAdded(
             new PoolBlock(Cidr.Parse("10.60.0.2/32"), new NetworkSubnet(Cidr.Parse("10.60.0.0/24"), IpAddress.Parse("10.60.0.1"), [], 28), "default/db-0")),
@@ -148,7 +148,7 @@ internal static class NodeEventSamples
         ["network-joined-1.transits"] = new NetworkEvent.NetworkJoined(
             new NetworkName("blue"), new Vni(4096), 2, [Subnet()], [Cidr.Parse("10.9.0.0/26")], Transits:
             [
-                new NetworkTransit("default/sfc", "default/slb", new NodeName("node-b"), MacAddress.Parse("0a:58:0a:09:00:46"), IpAddress.Parse("10.9.0.70"),
+                new TransitPod("default/sfc", "default/slb", new NodeName("node-b"), MacAddress.Parse("0a:58:0a:09:00:46"), IpAddress.Parse("10.9.0.70"),
                     [Cidr.Parse("10.8.0.0/24")]),
             ]),
         ["network-left-1"] = new NetworkEvent.NetworkLeft(new NetworkName("blue"), "its last pod is gone"),
@@ -199,15 +199,15 @@ internal static class NodeEventSamples
     private static PortEvent.AttachmentReady Ready() => new(3, 17, MacAddress.Parse("0a:58:0a:f4:03:f7"), 2,
         MacAddress.Parse("0a:58:0a:f4:03:07"), new OfPort(64), "0f6c4b1e-52a1-4f6e-9d06-1b7f5a4c9a10");
 
-    private static PortEvent.AddressesLeased Leased() => new(new LateLease(
+    private static PortEvent.AddressesLeased Leased() => new(new DeferredIpamLease(
         [AddressPrefix.Parse("192.0.2.50/24")], [new PodRoute(Cidr.Parse("0.0.0.0/0"), IpAddress.Parse("192.0.2.1"))],
-        new DelegatedAnswer([IpAddress.Parse("192.0.2.1")], CniDns.Empty)));
+        new DelegatedIpamResult([IpAddress.Parse("192.0.2.1")], CniDns.Empty)));
 
-    private static PortEvent.PlaceChanged Placed() => new(new UserBridgePort("", "br1", IsUserspace: false, "access", 100, [], null, "", null, "", 3000,
-        [new MirrorUse("mirror-1", true, false, false), new MirrorUse("mirror-2", false, false, true)]));
+    private static PortEvent.UserBridgePortChanged Placed() => new(new UserBridgePort("", "br1", IsUserspace: false, "access", 100, [], null, "", null, "", 3000,
+        [new PortMirrorRole("mirror-1", true, false, false), new PortMirrorRole("mirror-2", false, false, true)]));
 
     private static PortEvent.ChainsChanged Chained() =>
-        new(new ChainUse([new PodRoute(Cidr.Parse("10.8.0.0/24"), IpAddress.Parse("10.9.0.70"))], Forwards: true));
+        new(new ServiceChainConfig([new PodRoute(Cidr.Parse("10.8.0.0/24"), IpAddress.Parse("10.9.0.70"))], Forwards: true));
 
     private static PortEvent.MtuChanged NewMtu() => new(1500);
 

@@ -15,9 +15,9 @@ public sealed class StateDirectoryTests : IDisposable
     public void A_pod_CIDR_stays_confirmed_while_a_certificate_authority_remains(string before, string after, bool isConfirmed)
     {
         using var directory = StateDirectory.Open(_folder.FullName);
-        directory.RememberKubernetesAuthorities([.. before.Split(' ', StringSplitOptions.RemoveEmptyEntries)]);
+        directory.SaveKubernetesAuthorities([.. before.Split(' ', StringSplitOptions.RemoveEmptyEntries)]);
         directory.ConfirmBoot("boot");
-        directory.RememberKubernetesAuthorities([.. after.Split(' ')]);
+        directory.SaveKubernetesAuthorities([.. after.Split(' ')]);
         Assert.Equal(isConfirmed, directory.IsBootConfirmed("boot"));
     }
 

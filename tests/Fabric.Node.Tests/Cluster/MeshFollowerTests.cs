@@ -81,7 +81,7 @@ public sealed class MeshFollowerTests
         var (store, journal) = (new MemoryClusterStore(), new MemoryJournal());
         var node = SampleOptions.Parameters("node-0");
         var loggers = NullLoggerFactory.Instance;
-        var fold = new NodeFold(journal, NodeEvents.Catalog, new HlcClock(time, default));
+        var fold = new NodeProjection(journal, NodeEvents.Catalog, new HlcClock(time, default));
         var host = new Tunnels(journal, fold, time);
         fold.Changed += host.Published;
         var mesh = ClusterActors.Start(store, time, "node-1").Mesh(s_mesh);
@@ -92,7 +92,7 @@ public sealed class MeshFollowerTests
             new ReplicaSettings(new NodeRef(node.Options.NodeName, node.NodeUid), 1, "memory", node.Streams.Catalog, NullLogger.Instance), time, default);
         var context = new FollowContext(
             store, replicas, node.Streams.Catalog, fold, new ClusterEventCopies(host, fold, loggers.CreateLogger<ClusterEventCopies>()),
-            new StoreContact(time, loggers.CreateLogger<StoreContact>()), time, loggers.CreateLogger<StreamFollower>());
+            new StoreConnectivity(time, loggers.CreateLogger<StoreConnectivity>()), time, loggers.CreateLogger<StreamFollower>());
         using var ending = new CancellationTokenSource();
         Task[] work = [fold.RunAsync(ending.Token), follower.RunAsync(context, ending.Token)];
         await act(host, mesh, time);
@@ -101,7 +101,7 @@ public sealed class MeshFollowerTests
     });
 
     /// <summary>Tunnels that write to the journal what they are told, and note who was told.</summary>
-    private sealed class Tunnels(MemoryJournal journal, NodeFold fold, TimeProvider time) : IEntityHost
+    private sealed class Tunnels(MemoryJournal journal, NodeProjection fold, TimeProvider time) : IEntityHost
     {
         private readonly Dictionary<PersistenceId, long> _heads = [];
         private readonly HashSet<object> _published = [];
@@ -141,7 +141,7 @@ public sealed class MeshFollowerTests
             if (to == Deaf)
                 return;
             IEvent e = command is Tunnel.Command.Open open
-                ? open.Wanted
+                ? open.Desired
                 : new TunnelEvent.TunnelClosed(((Tunnel.Command.Close)command).Peer, ((Tunnel.Command.Close)command).Reason, null);
             var head = _heads.GetValueOrDefault(to);
             _heads[to] = head + 1;
@@ -151,7 +151,7 @@ public sealed class MeshFollowerTests
                 WallTime = time.GetUtcNow(), Manifest = NodeEvents.Catalog.ManifestOf(e), Correlation = correlation, Crc32C = 0,
                 Payload = NodeEvents.Catalog.Encode(e), Event = e,
             };
-            Assert.True(journal.AppendAsync(new Append(to, head, [envelope.Sealed()], Durability.Process, []), default).IsCompletedSuccessfully);
+            Assert.True(journal.AppendAsync(new Append(to, head, [envelope.WithChecksum()], Durability.Process, []), default).IsCompletedSuccessfully);
         }
 
         public void Activate(PersistenceId id) => throw new NotSupportedException();

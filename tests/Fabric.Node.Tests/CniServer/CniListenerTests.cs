@@ -56,7 +56,7 @@ public sealed class CniListenerTests
 
         public void PeerRefused(string reason) => _answer.TrySetException(new InvalidOperationException(reason));
 
-        public void PeerBroke(string reason) => _answer.TrySetException(new InvalidOperationException(reason));
+        public void ConnectionFailed(string reason) => _answer.TrySetException(new InvalidOperationException(reason));
 
         public void Failed(CorrelationId correlation, Exception failure) => _answer.TrySetException(failure);
     }

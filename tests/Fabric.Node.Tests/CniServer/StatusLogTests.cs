@@ -11,7 +11,7 @@ public sealed class StatusLogTests
     public void A_refused_STATUS_is_logged_as_an_error_only_after_the_agent_has_been_ready()
     {
         var said = new List<string>();
-        var reports = new AgentReports(new CallbackLogger(said.Add), null!, null);
+        var reports = new AgentTelemetry(new CallbackLogger(said.Add), null!, null);
         foreach (var code in (int[])[50, 50, 0, 50])
             reports.Answered("STATUS", null, CorrelationId.None, code, "no pod CIDR", TimeSpan.Zero);
 

@@ -16,12 +16,12 @@ public sealed class AnnotatedConfigurationTests
         var stdin = $$"""{"cniVersion":"1.1.0","name":"pods","type":"fabric-cni"{{more}}}""";
         var frame = new CniRequestFrame(
             "ADD", "c0ffee", "/run/netns/x", "eth0", args, "/opt/cni/bin", CniNetNs.Attached, Encoding.UTF8.GetBytes(stdin));
-        return Assert.IsType<CniParse.Parsed>(CniRequest.Parse(frame, new CorrelationId("c1"))).Request.Configuration;
+        return Assert.IsType<CniParseResult.Parsed>(CniRequest.Parse(frame, new CorrelationId("c1"))).Request.Configuration;
     }
 
     private static CniConfiguration Annotated(CniConfiguration plain, string? addresses = null, string? mac = null, string? network = null)
     {
-        var (configuration, error) = AnnotatedConfiguration.Of(
+        var (configuration, error) = AnnotatedConfiguration.Apply(
             plain, new PodAnnotations(addresses, mac, network), s_pod, new CorrelationId("c1"));
         Assert.Null(error);
         return configuration!;
@@ -29,7 +29,7 @@ public sealed class AnnotatedConfigurationTests
 
     private static CniError Refused(CniConfiguration plain, string? addresses = null, string? mac = null, string? network = null)
     {
-        var (configuration, error) = AnnotatedConfiguration.Of(
+        var (configuration, error) = AnnotatedConfiguration.Apply(
             plain, new PodAnnotations(addresses, mac, network), s_pod, new CorrelationId("c1"));
         Assert.Null(configuration);
         Assert.Equal(CniErrorCode.InvalidConfiguration, error!.Code);
@@ -44,7 +44,7 @@ public sealed class AnnotatedConfigurationTests
         Assert.Equal((IpAddress[])[IpAddress.Parse("10.244.1.77"), IpAddress.Parse("fd00:244:1::4d")], configuration.Ips);
         Assert.Equal("02:00:00:00:00:07", $"{configuration.Mac}");
         Assert.Equal("blue", $"{configuration.VirtualNetwork}");
-        Assert.Equal(AnnotationUse.Addresses | AnnotationUse.Mac | AnnotationUse.Network, configuration.Annotations);
+        Assert.Equal(AppliedAnnotations.Addresses | AppliedAnnotations.Mac | AppliedAnnotations.Network, configuration.Annotations);
         Assert.Equal(
             plain.Digest + ";addresses=10.244.1.77,fd00:244:1::4d;mac=02:00:00:00:00:07;network=blue", configuration.Digest);
     }
@@ -65,7 +65,7 @@ public sealed class AnnotatedConfigurationTests
     public void A_pod_without_annotations_keeps_the_configuration_itself()
     {
         var plain = Plain();
-        Assert.Same(plain, AnnotatedConfiguration.Of(plain, PodAnnotations.None, s_pod, default).Configuration);
+        Assert.Same(plain, AnnotatedConfiguration.Apply(plain, PodAnnotations.None, s_pod, default).Configuration);
         Assert.Same(plain, Annotated(plain, network: "default"));
     }
 
@@ -96,7 +96,7 @@ public sealed class AnnotatedConfigurationTests
         var plain = Plain(""","ipam":{"type":"host-local"}""");
         Assert.Contains("IPAM plugin host-local assigns the addresses", Refused(plain, "10.244.1.77").Message);
         Assert.Contains("IPAM plugin host-local assigns the addresses", Refused(plain, network: "blue").Message);
-        Assert.Equal(AnnotationUse.Mac, Annotated(plain, mac: "02:00:00:00:00:07").Annotations);
+        Assert.Equal(AppliedAnnotations.Mac, Annotated(plain, mac: "02:00:00:00:00:07").Annotations);
     }
 
     [Fact]

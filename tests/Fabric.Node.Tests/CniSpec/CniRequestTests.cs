@@ -20,9 +20,9 @@ public sealed class CniRequestTests
     private static string With(string members, string version = "1.0.0") =>
         $"{{\"cniVersion\":\"{version}\",\"name\":\"pods\",\"type\":\"fabric-cni\",{members}}}";
 
-    private static CniRequest Ok(CniRequestFrame frame) => Assert.IsType<CniParse.Parsed>(CniRequest.Parse(frame, Id)).Request;
+    private static CniRequest Ok(CniRequestFrame frame) => Assert.IsType<CniParseResult.Parsed>(CniRequest.Parse(frame, Id)).Request;
 
-    private static CniParse.Failed Bad(CniRequestFrame frame) => Assert.IsType<CniParse.Failed>(CniRequest.Parse(frame, Id));
+    private static CniParseResult.Failed Bad(CniRequestFrame frame) => Assert.IsType<CniParseResult.Failed>(CniRequest.Parse(frame, Id));
 
     [Fact]
     public void A_minimal_add_is_read()

@@ -51,20 +51,20 @@ public sealed class CniResultTests
             Routes = [Full.Routes[1]],
         };
 
-        var merged = own.After(previous);
+        var merged = own.MergeInto(previous);
 
         Assert.Equal(previous.Interfaces.Concat(own.Interfaces), merged.Interfaces);
         Assert.Equal([1, 3, 3], merged.Ips.Select(ip => ip.Interface!.Value));
         Assert.Equal(previous.Routes.Concat(own.Routes), merged.Routes);
         Assert.Equal(
             new CniDns(["192.0.2.53", "10.96.0.10"], "cluster.local", ["example.net", "svc.cluster.local"], ["ndots:5"]), merged.Dns);
-        Assert.Equal(merged, own.After(merged));
+        Assert.Equal(merged, own.MergeInto(merged));
     }
 
     [Fact]
     public void An_earlier_address_without_an_interface_gets_none() => Assert.Equal(
         [null, 1, 1],
-        Full.After(new CniResult([], [new CniIp(AddressPrefix.Parse("192.0.2.2/24"), null, 0)], [], CniDns.Empty))
+        Full.MergeInto(new CniResult([], [new CniIp(AddressPrefix.Parse("192.0.2.2/24"), null, 0)], [], CniDns.Empty))
             .Ips.Select(ip => ip.Interface));
 
     [Theory]

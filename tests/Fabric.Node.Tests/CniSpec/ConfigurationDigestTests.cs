@@ -15,7 +15,7 @@ public sealed class ConfigurationDigestTests
     {
         var frame = new CniRequestFrame(
             "ADD", "c0ffee", "/run/netns/x", "eth0", args, "/opt/cni/bin", CniNetNs.Attached, Encoding.UTF8.GetBytes(stdin));
-        return Assert.IsType<CniParse.Parsed>(CniRequest.Parse(frame, new CorrelationId("x"))).Request.Configuration.Digest;
+        return Assert.IsType<CniParseResult.Parsed>(CniRequest.Parse(frame, new CorrelationId("x"))).Request.Configuration.Digest;
     }
 
     [Fact]

@@ -17,7 +17,7 @@ public sealed class DelegatedIpamTests
             """;
         var frame = new CniRequestFrame(
             command, "c0ffee", "/run/netns/x", "eth0", "", "/opt/cni/bin", CniNetNs.Attached, Encoding.UTF8.GetBytes(stdin));
-        return Assert.IsType<CniParse.Parsed>(CniRequest.Parse(frame, new CorrelationId("c1"))).Request;
+        return Assert.IsType<CniParseResult.Parsed>(CniRequest.Parse(frame, new CorrelationId("c1"))).Request;
     }
 
     private static CniExecResultFrame Ended(int status, string stdout = "", string stderr = "", CniExecOutcome outcome = CniExecOutcome.Exited) =>
@@ -37,7 +37,7 @@ public sealed class DelegatedIpamTests
     public void A_call_is_forwarded_as_it_came_where_its_version_knows_the_command(string command, string version, bool runs)
     {
         var request = Request(command, version);
-        var exec = DelegatedIpam.Run(request, 5);
+        var exec = DelegatedIpam.ForwardFrame(request, 5);
         Assert.Equal(runs, exec is not null);
         if (exec is null)
             return;
@@ -48,13 +48,13 @@ public sealed class DelegatedIpamTests
     [Fact]
     public void Without_ipam_nothing_runs()
     {
-        Assert.Null(DelegatedIpam.Run(Request("ADD", ipam: "{}"), 1));
-        Assert.Null(DelegatedIpam.Undo(Request("ADD", ipam: "{}"), 1));
+        Assert.Null(DelegatedIpam.ForwardFrame(Request("ADD", ipam: "{}"), 1));
+        Assert.Null(DelegatedIpam.UndoFrame(Request("ADD", ipam: "{}"), 1));
     }
 
     [Fact]
     public void An_add_is_undone_by_the_plugins_del() =>
-        Assert.Equal([new CniOverride("CNI_COMMAND", "DEL")], DelegatedIpam.Undo(Request("ADD"), 2)!.Environment);
+        Assert.Equal([new CniEnvOverride("CNI_COMMAND", "DEL")], DelegatedIpam.UndoFrame(Request("ADD"), 2)!.Environment);
 
     [Fact]
     public void An_add_gives_addresses_and_other_commands_nothing()

@@ -25,7 +25,7 @@ public sealed class RuntimeConfigReaderTests
     {
         var parsed = Parse("ADD", """{"ingressRate":1000000,"egressRate":1000000}""", "\"shapeIngress\":false,");
 
-        Assert.Equal(new Bandwidth(null, new RateLimit(1_000_000, 524_288)), Assert.IsType<CniParse.Parsed>(parsed).Request.Configuration.Runtime.Bandwidth);
+        Assert.Equal(new Bandwidth(null, new RateLimit(1_000_000, 524_288)), Assert.IsType<CniParseResult.Parsed>(parsed).Request.Configuration.Runtime.Bandwidth);
     }
 
     [Theory]
@@ -38,7 +38,7 @@ public sealed class RuntimeConfigReaderTests
     [InlineData("""[]""", "runtimeConfig.bandwidth = []")]
     public void A_wrong_limit_is_refused_by_its_key(string bandwidth, string part)
     {
-        var failed = Assert.IsType<CniParse.Failed>(Parse("ADD", bandwidth));
+        var failed = Assert.IsType<CniParseResult.Failed>(Parse("ADD", bandwidth));
 
         Assert.Equal(CniErrorCode.InvalidConfiguration, failed.Error.Code);
         Assert.StartsWith(part, failed.Error.Message, StringComparison.Ordinal);
@@ -47,9 +47,9 @@ public sealed class RuntimeConfigReaderTests
     private static RuntimeConfig Read(string bandwidth) => Request("ADD", bandwidth).Runtime;
 
     private static CniConfiguration Request(string command, string bandwidth) =>
-        Assert.IsType<CniParse.Parsed>(Parse(command, bandwidth)).Request.Configuration;
+        Assert.IsType<CniParseResult.Parsed>(Parse(command, bandwidth)).Request.Configuration;
 
-    private static CniParse Parse(string command, string bandwidth, string members = "") => CniRequest.Parse(
+    private static CniParseResult Parse(string command, string bandwidth, string members = "") => CniRequest.Parse(
         new CniRequestFrame(command, "c0ffee", "/run/netns/a", "eth0", "", "/opt/cni/bin", CniNetNs.Attached, Encoding.UTF8.GetBytes(
             $$$"""{"cniVersion":"1.0.0","name":"pods","type":"fabric-cni",{{{members}}}"runtimeConfig":{"bandwidth":{{{bandwidth}}}}}""")),
         new CorrelationId("cni-7"));

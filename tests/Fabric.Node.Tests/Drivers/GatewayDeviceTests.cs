@@ -34,7 +34,7 @@ public sealed class GatewayDeviceTests : IDisposable
         // What is opened inside stays bound to that namespace.
         _netlink = _entered.Run(RouteNetlink.Open);
         _connections = _entered.Run(HostConnections.Open);
-        _device = _entered.Run(() => new GatewayDevice(_netlink, Sysctl.Proc, _connections, isUserspace: false, changing: null));
+        _device = _entered.Run(() => new GatewayDevice(_netlink, Sysctl.Proc, _connections, isUserspace: false, beforeSysctlChange: null));
         _host.Ip("link", "add", Gateway, "type", "veth", "peer", "name", $"{Gateway}2");
         _host.Ip("link", "add", Nic, "type", "veth", "peer", "name", "eth0", "netns", _outside.Name);
         SetUp(_host, Nic, "198.51.100.1/24");
@@ -156,7 +156,7 @@ public sealed class GatewayDeviceTests : IDisposable
         Assert.Equal([$"{Gateway}: route to 10.96.0.0/12 added", "nft table inet fabric replaced"], Configure(services).Changes.AsEnumerable());
 
         // As an agent does that does not know what an earlier one has done.
-        using (var next = _entered.Run(() => new GatewayDevice(_netlink, Sysctl.Proc, _connections, isUserspace: false, changing: null)))
+        using (var next = _entered.Run(() => new GatewayDevice(_netlink, Sysctl.Proc, _connections, isUserspace: false, beforeSysctlChange: null)))
             _entered.Run(() => next.Configure(services with { Features = [setup with { Mappings = null }] }));
         Assert.DoesNotContain("10.96.0.0/12", _host.Ip("route", "show"), StringComparison.Ordinal);
         Assert.DoesNotContain("169.254.1.0/24", _host.Ip("route", "show"), StringComparison.Ordinal);
@@ -206,7 +206,7 @@ public sealed class GatewayDeviceTests : IDisposable
             File.WriteAllText(Path.Combine(settings, "nf_conntrack_buckets"), "16384");
             var changes = System.Collections.Immutable.ImmutableArray.CreateBuilder<string>();
 
-            new GatewaySettings(_netlink, new Sysctl(folder.FullName), changing: null).SizeConntrack(262_144, changes);
+            new GatewaySysctls(_netlink, new Sysctl(folder.FullName), beforeChange: null).SizeConntrack(262_144, changes);
 
             Assert.Equal(["net.netfilter.nf_conntrack_max: 65536 → 262144", "net.netfilter.nf_conntrack_buckets: 16384 → 65536"], changes);
         }

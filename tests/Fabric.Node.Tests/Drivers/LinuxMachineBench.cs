@@ -39,7 +39,7 @@ internal sealed class LinuxMachineBench : MachineBench
 
     public override IReadOnlyList<IpAddress> Other { get; } = [IpAddress.Parse("192.0.2.2"), IpAddress.Parse("2001:db8:2::2")];
 
-    public override IMachineProbe Probe => _probe;
+    public override IHostProbe Probe => _probe;
 
     public override IVirtualIpDriver NewAddresses() => NewAddresses(TimeProvider.System);
 

@@ -46,8 +46,8 @@ public sealed class LinuxMachineTests : MachineContract
     {
         var time = new FakeTimeProvider();
         var agent = bench.NewAddresses(time);
-        await agent.HoldAsync(Parse(First, Second), s_long, default);
-        await agent.HoldAsync(Parse(Second), s_long, default);
+        await agent.ConfigureAsync(Parse(First, Second), s_long, default);
+        await agent.ConfigureAsync(Parse(Second), s_long, default);
         Mislead(bench, First);
         Mislead(bench, Second);
 
@@ -66,7 +66,7 @@ public sealed class LinuxMachineTests : MachineContract
     {
         var time = new FakeTimeProvider();
         var agent = bench.NewAddresses(time);
-        await agent.HoldAsync(Parse(address), s_long, default);
+        await agent.ConfigureAsync(Parse(address), s_long, default);
         // A new link drops IPv6 multicast at first, and this test sends one announcement.
         await bench.EventuallyAsync(() => Task.FromResult(bench.Beside.Ip("-6", "route", "show", "table", "local", "dev", "eth0")
             .Contains("ff00::/8", StringComparison.Ordinal)), "the neighbor receives multicast");
@@ -74,7 +74,7 @@ public sealed class LinuxMachineTests : MachineContract
             time.Advance(TimeSpan.FromSeconds(5));
         Mislead(bench, address);
 
-        await agent.HoldAsync(Parse(address), s_long, default);
+        await agent.ConfigureAsync(Parse(address), s_long, default);
 
         await LearnsAsync(bench, address);
     });
@@ -146,7 +146,7 @@ public sealed class LinuxMachineTests : MachineContract
         await HoldAsync(bench, First, FirstV6, "203.0.113.9");
 
         Assert.Equal(own.AsEnumerable(), bench.Run(LocalAddresses.Read));
-        Assert.False(bench.Run(() => Underlay.IsOwn(IpAddress.Parse(First))));
+        Assert.False(bench.Run(() => Underlay.IsLocalAddress(IpAddress.Parse(First))));
         bench.Machine.Ip("address", "flush", "dev", LinuxMachineBench.Nic, "to", "192.0.2.1");
         bench.Machine.Ip("address", "flush", "dev", LinuxMachineBench.Nic, "to", "2001:db8:2::1");
         Assert.Null(bench.Run(() => UplinkPorts.AddressOf(new InterfaceName(LinuxMachineBench.Nic))));
@@ -182,10 +182,10 @@ public sealed class LinuxMachineTests : MachineContract
     public Task Adding_one_virtual_IP_to_a_thousand_replaces_no_rule() => RunAsync(async bench =>
     {
         var agent = bench.NewAddresses();
-        await agent.HoldAsync(Parse(s_thousand), s_long, default);
+        await agent.ConfigureAsync(Parse(s_thousand), s_long, default);
         var before = RulesOf(bench);
 
-        await agent.HoldAsync(Parse([.. s_thousand.Skip(1), "192.0.2.254"]), s_long, default);
+        await agent.ConfigureAsync(Parse([.. s_thousand.Skip(1), "192.0.2.254"]), s_long, default);
 
         Assert.Equal(before, RulesOf(bench));
         Assert.Equal(1_000, (await agent.ReadAsync(default)).Length);
@@ -198,11 +198,11 @@ public sealed class LinuxMachineTests : MachineContract
     public Task A_flushed_table_is_restored_by_the_next_call() => RunAsync(async bench =>
     {
         var agent = bench.NewAddresses();
-        await agent.HoldAsync(Parse(First), s_long, default);
+        await agent.ConfigureAsync(Parse(First), s_long, default);
         var before = bench.Machine.Run("nft", "list", "ruleset");
         bench.Machine.Run("nft", "flush", "ruleset");
 
-        await agent.HoldAsync(Parse(First), s_long, default);
+        await agent.ConfigureAsync(Parse(First), s_long, default);
 
         Assert.Equal(before, bench.Machine.Run("nft", "list", "ruleset"));
     });
@@ -246,7 +246,7 @@ public sealed class LinuxMachineTests : MachineContract
 
         bench.Run(() =>
         {
-            using var remains = new KernelRemains([.. AgentFeature.All.Select(feature => feature.CleanupOf(AgentTestOptions.Raw()))]);
+            using var remains = new KernelCleanup([.. AgentFeature.All.Select(feature => feature.CleanupOf(AgentTestOptions.Raw()))]);
             remains.Remove(said.Add);
             return true;
         });
@@ -265,7 +265,7 @@ public sealed class LinuxMachineTests : MachineContract
     }
 
     private static Task HoldAsync(LinuxMachineBench bench, params string[] addresses) =>
-        bench.NewAddresses().HoldAsync(Parse(addresses), s_long, default);
+        bench.NewAddresses().ConfigureAsync(Parse(addresses), s_long, default);
 
     private static ImmutableArray<VirtualIp> Parse(params string[] addresses) => [.. addresses.Select(a => new VirtualIp(IpAddress.Parse(a)))];
 

@@ -15,7 +15,7 @@ public sealed class SeveralInterfacesTests
     [SkippableFact]
     public Task The_interfaces_are_read_with_their_subnets_and_links_and_without_virtual_IPs() => RunAsync(async (bench, dmz) =>
     {
-        await bench.NewAddresses().HoldAsync([new(IpAddress.Parse("198.51.100.50"))], s_long, default);
+        await bench.NewAddresses().ConfigureAsync([new(IpAddress.Parse("198.51.100.50"))], s_long, default);
         Assert.Equal(new NodeInterface(Second, true, [IpAddress.Parse("198.51.100.1"), IpAddress.Parse("2001:db8:5::1")],
             [Cidr.Parse("198.51.100.0/24"), Cidr.Parse("2001:db8:5::/64")]), Read());
 
@@ -31,7 +31,7 @@ public sealed class SeveralInterfacesTests
     {
         bench.Machine.Ip("link", "add", "fabt-dead", "type", "bridge");
 
-        await bench.NewAddresses().HoldAsync(
+        await bench.NewAddresses().ConfigureAsync(
             [new(IpAddress.Parse("192.0.2.50"), new(["absent", "fabt-dead", Second, LinuxMachineBench.Nic], ["TCP/80"]))], s_long, default);
         await bench.NewAddresses().RenewAsync(s_long, default);
 
@@ -56,7 +56,7 @@ public sealed class SeveralInterfacesTests
         using var serving = LabTraffic.Serve(dmz, 8080, "pod");
         var agent = bench.NewAddresses();
 
-        await agent.HoldAsync([new(IpAddress.Parse(address), new(Ports: ["TCP/80", "UDP/30080", "SCTP/9"]))], s_long, default);
+        await agent.ConfigureAsync([new(IpAddress.Parse(address), new(Ports: ["TCP/80", "UDP/30080", "SCTP/9"]))], s_long, default);
 
         foreach (var client in new[] { bench.Beside, bench.Machine })
         {
@@ -65,7 +65,7 @@ public sealed class SeveralInterfacesTests
             Assert.Null(await LabTraffic.AskAsync(client, address, 30080));
         }
         bench.Beside.Run("ping", "-c1", "-W5", address);
-        await agent.HoldAsync([new(IpAddress.Parse(address), new(Ports: ["TCP/30080"]))], s_long, default);
+        await agent.ConfigureAsync([new(IpAddress.Parse(address), new(Ports: ["TCP/30080"]))], s_long, default);
         Assert.NotNull(await LabTraffic.AskAsync(bench.Beside, address, 30080));
         Assert.Null(await LabTraffic.AskAsync(bench.Beside, address, 80));
     });

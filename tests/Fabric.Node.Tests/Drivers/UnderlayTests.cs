@@ -27,9 +27,9 @@ public sealed class UnderlayTests
         machine.Ip("address", "add", "10.1.0.1/24", "dev", "fabt-wire");
         machine.Ip("route", "add", "default", "via", "10.1.0.254");
 
-        Assert.Equal(new UnderlayPath(1400, "fabt-wire (MTU 1400)"), Mtu(machine, "10.9.0.1").Narrowest);
+        Assert.Equal(new UnderlayPath(1400, "fabt-wire (MTU 1400)"), Mtu(machine, "10.9.0.1").Smallest);
         var toPeer = new UnderlayPath(1400, "fabt-wire (MTU 1400)");
-        Assert.Equal(new UnderlayMtu(toPeer, toPeer, IsToPeers: true), Mtu(machine, "10.9.0.1", "10.20.0.1"));
+        Assert.Equal(new UnderlayMtu(toPeer, toPeer, HasKnownPeers: true), Mtu(machine, "10.9.0.1", "10.20.0.1"));
     }
 
     [SkippableFact]
@@ -43,11 +43,11 @@ public sealed class UnderlayTests
 
         // Nobody knows yet where the peers will be: 1300 bytes arrive in any case, and more than 9000 in none.
         var unknown = Mtu(machine, "10.1.0.1");
-        Assert.Equal((1300, 9000), (unknown.Narrowest.MtuBytes, unknown.Widest.MtuBytes));
-        Assert.Equal(9000, Mtu(machine, "10.1.0.1", "10.1.0.2").Narrowest.MtuBytes);
+        Assert.Equal((1300, 9000), (unknown.Smallest.MtuBytes, unknown.Largest.MtuBytes));
+        Assert.Equal(9000, Mtu(machine, "10.1.0.1", "10.1.0.2").Smallest.MtuBytes);
         var far = Mtu(machine, "10.1.0.1", "10.1.0.2", "10.3.0.2");
-        Assert.Equal(new UnderlayPath(1450, "the route to 10.3.0.2/32 via 10.1.0.254 dev fabt-wire (MTU 1450)"), far.Narrowest);
-        Assert.Equal(far.Narrowest, far.Widest);
+        Assert.Equal(new UnderlayPath(1450, "the route to 10.3.0.2/32 via 10.1.0.254 dev fabt-wire (MTU 1450)"), far.Smallest);
+        Assert.Equal(far.Smallest, far.Largest);
     }
 
     [SkippableFact]
@@ -60,8 +60,8 @@ public sealed class UnderlayTests
         machine.Ip("route", "add", "default", "via", "10.1.0.254", "table", "100");
         machine.Ip("rule", "add", "from", "10.1.0.1", "lookup", "100");
 
-        Assert.Equal(1400, Mtu(machine, "10.1.0.1", "10.3.0.2").Narrowest.MtuBytes);
-        Assert.Equal(1500, Mtu(machine, "10.2.0.1", "10.3.0.2").Narrowest.MtuBytes);
+        Assert.Equal(1400, Mtu(machine, "10.1.0.1", "10.3.0.2").Smallest.MtuBytes);
+        Assert.Equal(1500, Mtu(machine, "10.2.0.1", "10.3.0.2").Smallest.MtuBytes);
     }
 
     [SkippableFact]
@@ -69,13 +69,13 @@ public sealed class UnderlayTests
     {
         using var machine = Machine(("fabt-spine1", 9000), ("fabt-spine2", 8000));
         machine.Ip("address", "add", "10.9.0.1/32", "dev", "lo");
-        Assert.Equal(1500, Mtu(machine, "10.9.0.1").Widest.MtuBytes);
+        Assert.Equal(1500, Mtu(machine, "10.9.0.1").Largest.MtuBytes);
 
         machine.Ip("address", "add", "10.1.0.1/31", "dev", "fabt-spine1");
         machine.Ip("address", "add", "10.1.1.1/31", "dev", "fabt-spine2");
 
         var mtu = Mtu(machine, "10.9.0.1");
-        Assert.Equal((8000, 9000), (mtu.Narrowest.MtuBytes, mtu.Widest.MtuBytes));
+        Assert.Equal((8000, 9000), (mtu.Smallest.MtuBytes, mtu.Largest.MtuBytes));
     }
 
     [SkippableFact]
@@ -147,7 +147,7 @@ public sealed class UnderlayTests
             await using var loop = new EventLoop("fab-t loop", _ => { });
             var watch = await loop.RunAsync(() => Task.FromResult(
                 new UnderlayWatch(options, node, TimeProvider.System, NullLogger<UnderlayWatch>.Instance)));
-            return In(machine, () => watch.Look([], addresses));
+            return In(machine, () => watch.Check([], addresses));
         }
     }
 
@@ -165,11 +165,11 @@ public sealed class UnderlayTests
             machine.Ip("address", "add", address, "dev", "fabt-wire");
         machine.Ip("route", "add", "default", "via", "10.1.0.254");
         Assert.Equal(isNeeded, In(machine, () =>
-            Underlay.NeedsSource([Address(end)], [.. peers.Split(' ', StringSplitOptions.RemoveEmptyEntries).Select(Address)])));
+            Underlay.NeedsExplicitSource([Address(end)], [.. peers.Split(' ', StringSplitOptions.RemoveEmptyEntries).Select(Address)])));
     }
 
     private static UnderlayMtu Mtu(LabNamespace machine, string own, params string[] peers) =>
-        In(machine, () => Underlay.Mtu([Address(own)], [.. peers.Select(Address)]));
+        In(machine, () => Underlay.FindMtu([Address(own)], [.. peers.Select(Address)]));
 
     private static T In<T>(LabNamespace machine, Func<T> ask)
     {

@@ -36,7 +36,7 @@ public sealed class AdminServerTests
         using var client = AdminClient.Connect(admin.SocketPath);
 
         var text = await client.GetStringAsync(AdminPaths.Status);
-        var status = JsonSerializer.Deserialize(text, AdminJson.Default.StatusAnswer)!;
+        var status = JsonSerializer.Deserialize(text, AdminJson.Default.StatusResult)!;
 
         Assert.Equal(("node-a", 75.0, 50), (status.Node.Value, status.UptimeSeconds, status.Readiness.Code));
         Assert.Equal("the pool is empty", Assert.Single(status.Readiness.Reasons));
@@ -53,8 +53,8 @@ public sealed class AdminServerTests
         await using var admin = await RunningAdmin.StartAsync();
         using var client = AdminClient.Connect(admin.SocketPath);
 
-        var ports = await GetAsync(client, AdminPaths.Ports, AdminJson.Default.PortsAnswer);
-        var ips = await GetAsync(client, AdminPaths.Ips, AdminJson.Default.IpsAnswer);
+        var ports = await GetAsync(client, AdminPaths.Ports, AdminJson.Default.PortsResult);
+        var ips = await GetAsync(client, AdminPaths.Ips, AdminJson.Default.IpsResult);
 
         var web = Assert.Single(ports.Ports, p => p.Container == SampleNode.Web.Container);
         Assert.Equal((SampleNode.Start.AddMilliseconds(1009), "ready"), (web.Since!.Value, web.Stage));
@@ -72,9 +72,9 @@ public sealed class AdminServerTests
         await using var admin = await RunningAdmin.StartAsync();
         using var client = AdminClient.Connect(admin.SocketPath);
 
-        var flows = await GetAsync(client, AdminPaths.Flows, AdminJson.Default.FlowsAnswer);
-        var members = await GetAsync(client, AdminPaths.Members, AdminJson.Default.MembersAnswer);
-        var mesh = await GetAsync(client, AdminPaths.Mesh, AdminJson.Default.MeshAnswer);
+        var flows = await GetAsync(client, AdminPaths.Flows, AdminJson.Default.FlowsResult);
+        var members = await GetAsync(client, AdminPaths.Members, AdminJson.Default.MembersResult);
+        var mesh = await GetAsync(client, AdminPaths.Mesh, AdminJson.Default.MeshResult);
 
         var flow = flows.Flows[1];
         Assert.Equal((10, 200, "ip,in_port=64", "resubmit(,20)", Port.Id(SampleNode.Web), "pod default/web-0"),
@@ -123,7 +123,7 @@ public sealed class AdminServerTests
         await admin.Node.HappenAsync(Tunnel.Id(peer, blue), "-", 70_001, new TunnelEvent.TunnelOpened(
             peer, "77aa", [IpAddress.Parse("192.0.2.11")], [Cidr.Parse("10.9.0.64/26")], blue));
 
-        var mesh = await GetAsync(client, AdminPaths.Mesh + "?network=blue", AdminJson.Default.MeshAnswer);
+        var mesh = await GetAsync(client, AdminPaths.Mesh + "?network=blue", AdminJson.Default.MeshResult);
         using var absent = await client.GetAsync(AdminPaths.Mesh + "?network=pink");
 
         Assert.Equal((4096u, "10.9.0.0/26"), (mesh.Vni!.Value.Value, mesh.PodCidrs.Single().ToString()));
@@ -131,7 +131,7 @@ public sealed class AdminServerTests
         Assert.NotNull(mesh.Peers[0].Since);
         Assert.Equal(HttpStatusCode.NotFound, absent.StatusCode);
         Assert.Contains("its networks: blue", await absent.Content.ReadAsStringAsync(), StringComparison.Ordinal);
-        Assert.Single((await GetAsync(client, AdminPaths.Mesh, AdminJson.Default.MeshAnswer)).Peers, p => p.PodCidrs.Contains(Cidr.Parse("10.244.2.0/24")));
+        Assert.Single((await GetAsync(client, AdminPaths.Mesh, AdminJson.Default.MeshResult)).Peers, p => p.PodCidrs.Contains(Cidr.Parse("10.244.2.0/24")));
     }
 
     [Fact]
@@ -190,7 +190,7 @@ public sealed class AdminServerTests
         using var response = await client.PostAsync(path, null);
 
         Assert.Equal((HttpStatusCode.MethodNotAllowed, HttpStatusCode.OK), (looked.StatusCode, response.StatusCode));
-        var answer = JsonSerializer.Deserialize(await response.Content.ReadAsStringAsync(), AdminJson.Default.OperationAnswer)!;
+        var answer = JsonSerializer.Deserialize(await response.Content.ReadAsStringAsync(), AdminJson.Default.AdminOperationResult)!;
         Assert.Equal(("node-a", "it is done"), (answer.Node.Value, answer.Done));
         Assert.Equal([operation], admin.Node.Operations);
     }
@@ -259,7 +259,7 @@ public sealed class AdminServerTests
         var second = await lines.ReadLineAsync(deadline.Token);
 
         Assert.Contains("\"node-b\"", first, StringComparison.Ordinal);
-        Assert.Equal(2, JsonSerializer.Deserialize(second!, AdminJson.Default.MembersAnswer)!.Members.Length);
+        Assert.Equal(2, JsonSerializer.Deserialize(second!, AdminJson.Default.MembersResult)!.Members.Length);
     }
 
     [Theory]
@@ -320,7 +320,7 @@ public sealed class AdminServerTests
         using var lines = new StreamReader(await response.Content.ReadAsStreamAsync(deadline.Token));
 
         var first = JsonSerializer.Deserialize((await lines.ReadLineAsync(deadline.Token))!, AdminJson.Default.EventEntry)!;
-        await admin.Node.HappenAsync(NodeLife.Id(new NodeName("node-a")), "-", 70_000, new NodeEvent.AgentStopped("shutdown was requested"));
+        await admin.Node.HappenAsync(AgentLifecycle.Id(new NodeName("node-a")), "-", 70_000, new NodeEvent.AgentStopped("shutdown was requested"));
         var second = JsonSerializer.Deserialize((await lines.ReadLineAsync(deadline.Token))!, AdminJson.Default.EventEntry)!;
 
         Assert.Equal(first.Ordering + 1, second.Ordering);

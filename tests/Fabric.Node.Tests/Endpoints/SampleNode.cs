@@ -89,7 +89,7 @@ public sealed class SampleNode(INodeJournal journal) : INodeView, IClusterOperat
         [
             Member("node-a", 1, MemberState.Up, "its lease is renewed", 1),
             Member("node-b", 2, SecondState, "its lease ran out", 60),
-        ], [new ClusterCidrUse(new ClusterCidr(Cidr.Parse("10.244.0.0/16"), 24), 256, 2, 1)], [], [])
+        ], [new ClusterCidrUsage(new ClusterCidr(Cidr.Parse("10.244.0.0/16"), 24), 256, 2, 1)], [], [])
         {
             Networks = [Blue], Upgrade = Upgrade,
         });
@@ -107,10 +107,10 @@ public sealed class SampleNode(INodeJournal journal) : INodeView, IClusterOperat
     internal static ClusterAddresses.State Addresses { get; } = new ClusterAddressEvent[]
     {
         new ClusterAddressEvent.AddressPoolSet("public", [AddressRange.Parse("192.0.2.65-192.0.2.94")]),
-        new ClusterAddressEvent.AddressGiven(IpAddress.Parse("192.0.2.65"), "public", Service("shop", "web"), Start.AddSeconds(1)),
-        new ClusterAddressEvent.AddressGiven(IpAddress.Parse("192.0.2.66"), "public", Service("shop", "old"), Start.AddSeconds(1)),
-        new ClusterAddressEvent.AddressGiven(IpAddress.Parse("192.0.2.67"), "public", Service("mail", "smtp"), Start.AddSeconds(2)),
-        new ClusterAddressEvent.AddressReturned(IpAddress.Parse("192.0.2.66"), Service("shop", "old"), "it is gone", Start.AddSeconds(57)),
+        new ClusterAddressEvent.VirtualIpAllocated(IpAddress.Parse("192.0.2.65"), "public", Service("shop", "web"), Start.AddSeconds(1)),
+        new ClusterAddressEvent.VirtualIpAllocated(IpAddress.Parse("192.0.2.66"), "public", Service("shop", "old"), Start.AddSeconds(1)),
+        new ClusterAddressEvent.VirtualIpAllocated(IpAddress.Parse("192.0.2.67"), "public", Service("mail", "smtp"), Start.AddSeconds(2)),
+        new ClusterAddressEvent.VirtualIpReleased(IpAddress.Parse("192.0.2.66"), Service("shop", "old"), "it is gone", Start.AddSeconds(57)),
     }.Aggregate(new ClusterAddresses().Initial, new ClusterAddresses().Evolve);
 
     /// <summary>One address has moved, because its node failed. Another one is at no node: its Service has no endpoint.</summary>
@@ -133,7 +133,7 @@ public sealed class SampleNode(INodeJournal journal) : INodeView, IClusterOperat
             new NetworkSubnet(Cidr.Parse("10.9.0.0/24"), IpAddress.Parse("10.9.0.1"), [Cidr.Parse("10.9.0.250/32")], 26),
             new NetworkSubnet(Cidr.Parse("fd09::/64"), IpAddress.Parse("fd09::1"), [], 120),
         ],
-        ImmutableSortedDictionary<string, VirtualNetworks.Holding>.Empty.Add("uid-node-b", new VirtualNetworks.Holding(
+        ImmutableSortedDictionary<string, VirtualNetworks.NodeAllocation>.Empty.Add("uid-node-b", new VirtualNetworks.NodeAllocation(
             new NodeName("node-b"), "uid-node-b", [Cidr.Parse("10.9.0.0/26"), Cidr.Parse("fd09::/120")])),
         ImmutableSortedDictionary<Cidr, BlockRelease>.Empty,
         ImmutableSortedDictionary<IpAddress, VirtualNetworks.Claim>.Empty.Add(IpAddress.Parse("10.9.0.200"), new VirtualNetworks.Claim(
@@ -142,11 +142,11 @@ public sealed class SampleNode(INodeJournal journal) : INodeView, IClusterOperat
     public async Task LiveAsync()
     {
         var cidr = Cidr.Parse("10.244.1.0/24");
-        await HappenAsync(NodeLife.Id(Name), "-", 0, new NodeEvent.AgentStarted(Name, "5ad1ca3e", 7, "0.1.0", "boot-1", true));
+        await HappenAsync(AgentLifecycle.Id(Name), "-", 0, new NodeEvent.AgentStarted(Name, "5ad1ca3e", 7, "0.1.0", "boot-1", true));
         await HappenAsync(BridgeId, "-", 3, new BridgeEvent.BridgeConfigured("fab0", "system", 1, new InterfaceName("fabgw0"),
             MacAddress.Parse("0a:fa:b0:00:00:02"), new OfPort(2), new InterfaceName("fabtun0"), new OfPort(1), OverlayKind.Geneve, 6081,
             new Vni(7), 1450, 64000, [Cidr.Parse("10.244.0.0/16")], [cidr], [IpAddress.Parse("192.0.2.10")]));
-        await HappenAsync(NodeLife.Id(Name), "-", 5, new NodeEvent.PodCidrsAdopted([cidr]));
+        await HappenAsync(AgentLifecycle.Id(Name), "-", 5, new NodeEvent.PodCidrsAdopted([cidr]));
         await HappenAsync(Pool, "-", 6, new PoolEvent.PoolOpened(cidr, PoolBlock.ReservedInPodCidr));
         await AttachAsync(Web, new PodRef("default", "web-0", "0b9a"), "10.244.1.3", 64, "r1", 1000);
         await AttachAsync(Nameless, null, "10.244.1.4", 65, "r2", 2000);
@@ -178,7 +178,7 @@ public sealed class SampleNode(INodeJournal journal) : INodeView, IClusterOperat
             Correlation = new CorrelationId(correlation),
             Crc32C = 0,
             Payload = NodeEvents.Catalog.Encode(e),
-        }.Sealed();
+        }.WithChecksum();
         var outcome = await Journal.AppendAsync(
             new Append(stream, head, [envelope], Durability.Process,
             [.. e is IInterningEvent interning ? interning.Texts.Select(t => new InternedText(t.Id, t.Text)) : []]), CancellationToken.None);
@@ -197,7 +197,7 @@ public sealed class SampleNode(INodeJournal journal) : INodeView, IClusterOperat
     private static PlannedFlow Planned(
         PersistenceId owner, FlowKind kind, byte table, ushort priority, Match match, ActionList actions) => PlannedFlow.Of(new Flow
     {
-        Table = table, Priority = priority, Cookie = new Cookie(kind, (ulong)CauseSet.Of(owner).Id).Value, Match = match, Actions = actions,
+        Table = table, Priority = priority, Cookie = new Cookie(kind, (ulong)CookieCause.Of(owner).Id).Value, Match = match, Actions = actions,
     });
 
     private static MemberView Member(string name, int number, MemberState state, string reason, int afterSeconds) => new(

@@ -8,14 +8,14 @@ namespace Fabric.Node.Tests;
 /// <summary>Finds of any policy that it would cut one connection, and free a pod.</summary>
 public sealed class SampleTrials : IPolicyDryRun
 {
-    public Task<PolicyTestAnswer> TestAsync(
+    public Task<PolicyTestResult> TestAsync(
         ImmutableArray<PolicyDefinition> changed, ImmutableArray<string> deleted, string ns, DryRunTeam? team, CancellationToken cancellationToken)
     {
         var (now, first) = (SampleNode.Start, changed[0].Ref);
         TestedConnection Connection(string source, int host, DateTimeOffset last, bool isOpen, string reason, string? remedy) => new(
             source, IpAddress.Parse($"10.244.1.{host}"), $"{ns}/db", IpAddress.Parse("10.244.2.7"), null, "tcp/5432", now.AddHours(-2), last, isOpen, reason,
             [first], null, remedy);
-        return Task.FromResult(new PolicyTestAnswer(now, new NodeName("node-a"),
+        return Task.FromResult(new PolicyTestResult(now, new NodeName("node-a"),
             [.. changed.Select((p, i) => new TestedPolicy(p.Ref, false, i))], [new NodeName("node-a"), new NodeName("node-b")], [new(new NodeName("node-c"), "it sleeps")],
             212, 3, now.AddHours(-1),
             [

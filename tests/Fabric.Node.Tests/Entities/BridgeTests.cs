@@ -49,9 +49,9 @@ public sealed class BridgeTests
     public void A_repeated_take_or_free_changes_nothing()
     {
         Take("a");
-        Assert.Empty(_bridge.Events(new Command.TakeOfPort(Attachment("a"))));
+        Assert.Empty(_bridge.Events(new Command.AllocateOfPort(Attachment("a"))));
         Free("a");
-        Assert.Empty(_bridge.Events(new Command.FreeOfPort(Attachment("a"))));
+        Assert.Empty(_bridge.Events(new Command.ReleaseOfPort(Attachment("a"))));
     }
 
     [Fact]
@@ -75,12 +75,12 @@ public sealed class BridgeTests
     {
         for (var i = 0; i < Usable; i++)
             _bridge.Given(new BridgeEvent.OfPortTaken(Attachment($"p{i}"), new OfPort((ushort)(FirstPodOfPort + i)), false));
-        Assert.Equal("ofports-exhausted", _bridge.Refusal(new Command.TakeOfPort(Attachment("one-more"))));
+        Assert.Equal("ofports-exhausted", _bridge.Refusal(new Command.AllocateOfPort(Attachment("one-more"))));
         Free("p5");
         _bridge.After(TimeSpan.FromSeconds(1));
         Free("p3");
         Assert.Equal([new BridgeEvent.OfPortTaken(Attachment("one-more"), new OfPort(FirstPodOfPort + 5), EndedRest: true)],
-            _bridge.Events(new Command.TakeOfPort(Attachment("one-more"))));
+            _bridge.Events(new Command.AllocateOfPort(Attachment("one-more"))));
     }
 
     [Fact]
@@ -92,7 +92,7 @@ public sealed class BridgeTests
             {
                 bridge.After(TimeSpan.FromSeconds(wait % 40));
                 var attachment = Attachment($"h{holder % 8}");
-                Command command = takes ? new Command.TakeOfPort(attachment) : new Command.FreeOfPort(attachment);
+                Command command = takes ? new Command.AllocateOfPort(attachment) : new Command.ReleaseOfPort(attachment);
                 var reply = Assert.IsType<Decision.Accepted>(bridge.When(command)).Reply;
                 var repeated = Assert.IsType<Decision.Accepted>(bridge.When(command));
                 Assert.Empty(repeated.Events);
@@ -108,9 +108,9 @@ public sealed class BridgeTests
         new InterfaceName("fabric-gw0"), default, new OfPort(2), new InterfaceName("fabric-tun0"), new OfPort(1), OverlayKind.Vxlan, 4789,
         new Vni(1), mtuBytes, 65000, [Cidr.Parse("10.244.0.0/16")], [Cidr.Parse("10.244.3.0/24")], [IpAddress.Parse("192.0.2.10")]);
 
-    private int Take(string holder) => _bridge.Reply<Reply.Taken>(new Command.TakeOfPort(Attachment(holder))).OfPort.Value;
+    private int Take(string holder) => _bridge.Reply<Reply.OfPortGranted>(new Command.AllocateOfPort(Attachment(holder))).OfPort.Value;
 
-    private void Free(string holder) => Assert.Single(_bridge.Events(new Command.FreeOfPort(Attachment(holder))));
+    private void Free(string holder) => Assert.Single(_bridge.Events(new Command.ReleaseOfPort(Attachment(holder))));
 
     private static AttachmentId Attachment(string container) => new(new ContainerId(container), new InterfaceName("eth0"));
 }

@@ -34,7 +34,7 @@ public sealed class NodeNetworksTests
     [Fact]
     public void Pods_that_pass_packets_on_are_told_once_and_stay_when_the_block_changes()
     {
-        var transit = new NetworkTransit("default/sfc", "default/slb", new NodeName("node-b"), new MacAddress(1), IpAddress.Parse("10.9.0.70"), []);
+        var transit = new TransitPod("default/sfc", "default/slb", new NodeName("node-b"), new MacAddress(1), IpAddress.Parse("10.9.0.70"), []);
         Joined("blue");
         Assert.Single(_networks.Events(new Command.SetTransits(new NetworkName("blue"), [transit])));
         Assert.Empty(_networks.Events(new Command.SetTransits(new NetworkName("blue"), [transit with { Sources = [] }])));
@@ -84,7 +84,7 @@ public sealed class NodeNetworksTests
         _networks.Given(new NetworkEvent.NetworkJoined(new NetworkName("x"), new Vni(9), NodeNetworks.DefaultZone - 1, [s_subnet], []));
         Assert.Equal(NodeNetworks.MasqueradeZone + 1, Joined("blue").ConntrackZone);
         Assert.Equal(NodeNetworks.MasqueradeZone + 2, Assert.IsType<NetworkEvent.NetworkJoined>(Assert.Single(
-            _networks.Events(Join("red") with { Zone = NodeNetworks.DefaultZone }))).ConntrackZone);
+            _networks.Events(Join("red") with { AllocateZone = NodeNetworks.DefaultZone }))).ConntrackZone);
     }
 
     [Fact]

@@ -23,9 +23,9 @@ public sealed class PortTests
         var waiting = Assert.IsType<Decision.Waiting>(_port.When(new Command.Attach(s_wanted)));
         Assert.Equal([s_wanted with { Attempt = 1 }], waiting.Events.AsEnumerable());
         Assert.Contains(new Effect.Ask(s_pool, new AddressPool.Command.Allocate(s_attachment, null), 1), _port.Effects);
-        Assert.Contains(new Effect.Ask(s_bridge, new Bridge.Command.TakeOfPort(s_attachment), 1), _port.Effects);
+        Assert.Contains(new Effect.Ask(s_bridge, new Bridge.Command.AllocateOfPort(s_attachment), 1), _port.Effects);
         Assert.Contains(_port.Effects, e => e is Effect.StartTimer { Command: Command.Expire { Attempt: 1 } });
-        Assert.DoesNotContain(_port.Effects, e => e is Effect.Drive);
+        Assert.DoesNotContain(_port.Effects, e => e is Effect.CallDriver);
     }
 
     [Fact]
@@ -64,7 +64,7 @@ public sealed class PortTests
         Assert.Single(_port.Events(answers[0]));
         Assert.Empty(_port.Effects);
         Assert.Single(_port.Events(answers[1]));
-        Assert.Equal([new Effect.Drive(new DriverCall.Plumb(s_attachment, 1))], _port.Effects);
+        Assert.Equal([new Effect.CallDriver(new DriverCall.Plumb(s_attachment, 1))], _port.Effects);
         Assert.Equal(PortStage.Plumbing, _port.State.Stage);
     }
 
@@ -82,7 +82,7 @@ public sealed class PortTests
     {
         Attached();
         Assert.Equal(PortStage.Ready, _port.State.Stage);
-        Assert.Contains(new Effect.Answer("attach", new Reply.Attached(_port.State)), _port.Effects);
+        Assert.Contains(new Effect.ReplyToWaiters("attach", new Reply.Attached(_port.State)), _port.Effects);
         Assert.Contains(new Effect.CancelTimer("attach-deadline"), _port.Effects);
     }
 
@@ -115,8 +115,8 @@ public sealed class PortTests
         var rejected = new AskOutcome(s_pool, 1, new AskResult.Rejected(new Rejection(RejectionCode.PoolExhausted, "all are held")));
         var failed = Assert.IsType<PortEvent.AttachmentFailed>(Assert.Single(_port.Events(rejected)));
         Assert.Equal((2, "pool-exhausted"), (failed.Attempt, failed.Code));
-        Assert.Contains(_port.Effects, e => e is Effect.Refuse { Topic: "attach", Reason.Code: RejectionCode.PoolExhausted });
-        Assert.Contains(new Effect.Drive(new DriverCall.Unplumb(s_attachment, 2)), _port.Effects);
+        Assert.Contains(_port.Effects, e => e is Effect.RejectWaiters { Topic: "attach", Reason.Code: RejectionCode.PoolExhausted });
+        Assert.Contains(new Effect.CallDriver(new DriverCall.Unplumb(s_attachment, 2)), _port.Effects);
     }
 
     [Fact]
@@ -132,15 +132,15 @@ public sealed class PortTests
     {
         Attached();
         Assert.Single(_port.Events(Detach()));
-        Assert.Contains(new Effect.Drive(new DriverCall.Unplumb(s_attachment, 2)), _port.Effects);
+        Assert.Contains(new Effect.CallDriver(new DriverCall.Unplumb(s_attachment, 2)), _port.Effects);
         Assert.DoesNotContain(_port.Effects, e => e is Effect.Ask);
         Assert.Equal([new PortEvent.PortUnplumbed(2)], _port.Events(new Command.Unplumbed(2)));
         Assert.Contains(new Effect.Ask(s_pool, new AddressPool.Command.Release(s_attachment), 2), _port.Effects);
-        Assert.Contains(new Effect.Ask(s_bridge, new Bridge.Command.FreeOfPort(s_attachment), 2), _port.Effects);
-        Assert.Equal([new PortEvent.HoldingReleased(s_pool)], _port.Events(Replied(s_pool, 2, new AddressPool.Reply.Released())));
-        Assert.Equal([new PortEvent.HoldingReleased(s_bridge), new PortEvent.Detached(2)],
-            _port.Events(Replied(s_bridge, 2, new Bridge.Reply.Freed())));
-        Assert.Contains(new Effect.Answer("detach", new Reply.Detached()), _port.Effects);
+        Assert.Contains(new Effect.Ask(s_bridge, new Bridge.Command.ReleaseOfPort(s_attachment), 2), _port.Effects);
+        Assert.Equal([new PortEvent.AllocationReleased(s_pool)], _port.Events(Replied(s_pool, 2, new AddressPool.Reply.Released())));
+        Assert.Equal([new PortEvent.AllocationReleased(s_bridge), new PortEvent.Detached(2)],
+            _port.Events(Replied(s_bridge, 2, new Bridge.Reply.OfPortReturned())));
+        Assert.Contains(new Effect.ReplyToWaiters("detach", new Reply.Detached()), _port.Effects);
         Assert.Equal((PortStage.Absent, 2), (_port.State.Stage, _port.State.Attempt));
     }
 
@@ -156,7 +156,7 @@ public sealed class PortTests
     {
         _port.When(new Command.Attach(s_wanted));
         _port.When(Detach());
-        Assert.Contains(_port.Effects, e => e is Effect.Refuse { Topic: "attach", Reason.Code: RejectionCode.DetachedMeanwhile });
+        Assert.Contains(_port.Effects, e => e is Effect.RejectWaiters { Topic: "attach", Reason.Code: RejectionCode.DetachedConcurrently });
         // The pool may still have given something: its holding is released with the others.
         _port.When(new Command.Unplumbed(2));
         Assert.Equal(2, _port.Effects.OfType<Effect.Ask>().Count());
@@ -183,7 +183,7 @@ public sealed class PortTests
             _port.When(new Command.UnplumbFailed(attempt, "ovsdb: connection refused"));
             waits.Add(_port.Effects.OfType<Effect.StartTimer>().Single().Due.TotalSeconds);
             Assert.IsType<PortEvent.DetachRetried>(Assert.Single(_port.Events(new Command.Retry(attempt + 1))));
-            Assert.Contains(new Effect.Drive(new DriverCall.Unplumb(s_attachment, attempt + 2)), _port.Effects);
+            Assert.Contains(new Effect.CallDriver(new DriverCall.Unplumb(s_attachment, attempt + 2)), _port.Effects);
         }
         Assert.Equal([1, 2, 4, 8, 16, 30, 30], waits);
     }
@@ -197,7 +197,7 @@ public sealed class PortTests
         _port.When(new Command.Unplumbed(2));
         Assert.Equal("detaching", _port.Refusal(new Command.Attach(s_wanted)));
         _port.When(Replied(s_pool, 2, new AddressPool.Reply.Released()));
-        _port.When(Replied(s_bridge, 2, new Bridge.Reply.Freed()));
+        _port.When(Replied(s_bridge, 2, new Bridge.Reply.OfPortReturned()));
         Assert.Equal([s_wanted with { Attempt = 3 }], _port.Events(new Command.Attach(s_wanted)));
     }
 
@@ -213,7 +213,7 @@ public sealed class PortTests
         var attempt = _port.State.Attempt;
         Assert.Single(_port.Events(new Command.Recover()));
         Assert.Equal((after, attempt + 1), (_port.State.Stage, _port.State.Attempt));
-        Assert.Contains(_port.Effects, e => e is Effect.Drive or Effect.Ask);
+        Assert.Contains(_port.Effects, e => e is Effect.CallDriver or Effect.Ask);
     }
 
     [Fact]
@@ -251,7 +251,7 @@ public sealed class PortTests
         _port.Given(s_address, new PortEvent.OfPortAssigned(new OfPort(64)));
         if (stage == PortStage.Plumbing)
             return;
-        _port.Given(Plumbed(1).Facts);
+        _port.Given(Plumbed(1).Ready);
         if (stage == PortStage.Ready)
             return;
         _port.Given(new PortEvent.DetachRequested(2, "DEL"));
@@ -275,7 +275,7 @@ public sealed class PortTests
     private static AskOutcome Allocated(int attempt) =>
         Replied(s_pool, attempt, new AddressPool.Reply.Allocated(s_address.Address, s_address.Gateway));
 
-    private static AskOutcome Taken(int attempt) => Replied(s_bridge, attempt, new Bridge.Reply.Taken(new OfPort(64)));
+    private static AskOutcome Taken(int attempt) => Replied(s_bridge, attempt, new Bridge.Reply.OfPortGranted(new OfPort(64)));
 
     private static AskOutcome Replied(PersistenceId from, int attempt, IReply reply) => new(from, attempt, new AskResult.Replied(reply));
 }

@@ -71,7 +71,7 @@ public sealed class RecorderTests
     {
         var recorder = new FlowRecorder();
         var flow = new EntitySpec<FlowRecorder.State>(recorder).Given(Changed([], [3, 1]));
-        var gap = Assert.IsType<FlowEvent.HistoryGap>(recorder.Gap(flow.State, s_at, s_at.AddMinutes(1), "disk full"));
+        var gap = Assert.IsType<FlowEvent.HistoryGap>(recorder.CreateGapEvent(flow.State, s_at, s_at.AddMinutes(1), "disk full"));
         Assert.Equal([1L, 3L], gap.Programmed.AsEnumerable());
         Assert.Equal([1L, 3L], new EntitySpec<FlowRecorder.State>(recorder).Given(Changed([], [9]), gap).State.Programmed);
     }
@@ -93,12 +93,12 @@ public sealed class RecorderTests
     [Fact]
     public void The_agents_life_remembers_its_last_start()
     {
-        var entity = new NodeLife();
-        var life = new EntitySpec<NodeLife.State>(entity);
-        life.When(new NodeLife.Record(new NodeEvent.AgentStarted(s_peer, "uid", 7, "0.1.0", "boot-2", NewBoot: true)));
-        life.When(new NodeLife.Record(new NodeEvent.ClockStepped(TimeSpan.FromSeconds(5))));
-        Assert.Equal(new NodeLife.State("boot-2", 7), life.State);
-        Assert.Equal(new NodeEvent.HistoryMissing(s_at, s_at, "disk full"), entity.Gap(life.State, s_at, s_at, "disk full"));
+        var entity = new AgentLifecycle();
+        var life = new EntitySpec<AgentLifecycle.State>(entity);
+        life.When(new AgentLifecycle.Record(new NodeEvent.AgentStarted(s_peer, "uid", 7, "0.1.0", "boot-2", NewBoot: true)));
+        life.When(new AgentLifecycle.Record(new NodeEvent.ClockStepped(TimeSpan.FromSeconds(5))));
+        Assert.Equal(new AgentLifecycle.State("boot-2", 7), life.State);
+        Assert.Equal(new NodeEvent.HistoryMissing(s_at, s_at, "disk full"), entity.CreateGapEvent(life.State, s_at, s_at, "disk full"));
         life.StateSurvivesItsSnapshot();
     }
 

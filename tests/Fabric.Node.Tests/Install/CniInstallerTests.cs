@@ -27,12 +27,12 @@ public sealed class CniInstallerTests : IDisposable
     public async Task The_binary_comes_at_once_and_the_configuration_when_ADD_can_be_served()
     {
         var installer = Installer();
-        Assert.Equal(TimeSpan.FromSeconds(1), await installer.StepAsync(_readiness.IsReady));
+        Assert.Equal(TimeSpan.FromSeconds(1), await installer.ReconcileAsync(_readiness.IsReady));
         Assert.Equal("version 1", File.ReadAllText(At("bin", "fabric-cni")));
         Assert.Equal("-rwxr-xr-x", ModeOf(At("bin", "fabric-cni")));
         Assert.Empty(Directory.GetFiles(At("conf")));
         _readiness = Readiness.Ready;
-        await installer.StepAsync(_readiness.IsReady);
+        await installer.ReconcileAsync(_readiness.IsReady);
         var list = Written();
         Assert.Equal(("1.0.0", "fabric-cni", "/run/x.sock"), (list["cniVersion"]!.ToString(), list["plugins"]![0]!["type"]!.ToString(),
             list["plugins"]![0]!["agentSocket"]!.ToString()));
@@ -46,19 +46,19 @@ public sealed class CniInstallerTests : IDisposable
     {
         _readiness = Readiness.Ready;
         var installer = Installer();
-        await installer.StepAsync(_readiness.IsReady);
+        await installer.ReconcileAsync(_readiness.IsReady);
         _readiness = new Readiness(50, "Open vSwitch is away");
         File.Delete(At("conf", "10-fabric.conflist"));
-        await installer.StepAsync(_readiness.IsReady);
+        await installer.ReconcileAsync(_readiness.IsReady);
         Assert.True(File.Exists(At("conf", "10-fabric.conflist")));
     }
 
     [Fact]
     public async Task A_newer_binary_takes_the_place_of_the_older_one_also_under_the_names_of_others()
     {
-        await Installer().StepAsync(_readiness.IsReady);
+        await Installer().ReconcileAsync(_readiness.IsReady);
         File.WriteAllText(At("fabric-cni"), "version 2");
-        await Installer(names: true).StepAsync(_readiness.IsReady);
+        await Installer(names: true).ReconcileAsync(_readiness.IsReady);
         string[] names = ["fabric-cni", "ovs", "ovs-mirror-producer", "ovs-mirror-consumer", "linen", "ovn4nfvk8s-cni", "k-vswitch-cni"];
         Assert.All(names, n => Assert.Equal("version 2", File.ReadAllText(At("bin", n))));
     }
@@ -69,11 +69,11 @@ public sealed class CniInstallerTests : IDisposable
         Directory.Delete(At("bin"));
         _readiness = Readiness.Ready;
         var installer = Installer();
-        Assert.Equal(TimeSpan.FromSeconds(10), await installer.StepAsync(_readiness.IsReady));
+        Assert.Equal(TimeSpan.FromSeconds(10), await installer.ReconcileAsync(_readiness.IsReady));
         Assert.Contains(At("bin"), installer.Fault, StringComparison.Ordinal);
         Assert.Empty(Directory.GetFiles(At("conf")));
         Directory.CreateDirectory(At("bin"));
-        await installer.StepAsync(_readiness.IsReady);
+        await installer.ReconcileAsync(_readiness.IsReady);
         Assert.Null(installer.Fault);
         Assert.True(File.Exists(At("bin", "fabric-cni")) && File.Exists(At("conf", "10-fabric.conflist")));
     }
@@ -83,7 +83,7 @@ public sealed class CniInstallerTests : IDisposable
     {
         _readiness = Readiness.Ready;
         File.WriteAllText(At("bin", "bridge"), "another plugin");
-        await Installer(names: true).StepAsync(_readiness.IsReady);
+        await Installer(names: true).ReconcileAsync(_readiness.IsReady);
         File.WriteAllText(At("bin", "ovs"), "the real ovs-cni");
         var said = new List<string>();
         Assert.False(new InstalledFiles(At("state")).Remove(said.Add));
@@ -99,11 +99,11 @@ public sealed class CniInstallerTests : IDisposable
     [Fact]
     public async Task A_missing_loopback_plugin_is_installed_and_one_of_a_package_is_neither_replaced_nor_removed()
     {
-        await Installer().StepAsync(isReady: true);
+        await Installer().ReconcileAsync(isReady: true);
         Assert.Equal("version 1", File.ReadAllText(At("bin", "loopback")));
 
         File.WriteAllText(At("bin", "loopback"), "the reference plugin");
-        await Installer().StepAsync(isReady: true);
+        await Installer().ReconcileAsync(isReady: true);
 
         Assert.True(new InstalledFiles(At("state")).Remove(_ => { }));
         Assert.Equal("the reference plugin", File.ReadAllText(Assert.Single(Directory.GetFiles(At("bin")))));
@@ -117,14 +117,14 @@ public sealed class CniInstallerTests : IDisposable
         var warnings = new List<string>();
         var installer = Installer(log: new ListLogger<CniInstaller>(warnings));
         for (var i = 0; i < 5; i++)
-            await installer.StepAsync(isReady: true);
+            await installer.ReconcileAsync(isReady: true);
         Assert.Single(warnings, w => w.Contains("not installed", StringComparison.Ordinal));
     }
 
     [Fact]
     public async Task A_note_whose_directory_is_not_there_is_kept_and_told()
     {
-        await Installer().StepAsync(isReady: false);
+        await Installer().ReconcileAsync(isReady: false);
         Directory.Delete(At("bin"), recursive: true);
         var said = new List<string>();
         Assert.False(new InstalledFiles(At("state")).Remove(said.Add));
@@ -148,7 +148,7 @@ public sealed class CniInstallerTests : IDisposable
     public async Task The_list_has_the_versions_that_portmap_speaks_too(string spoken, string version, string versions)
     {
         Plugin("portmap", $$"""echo '{"cniVersion":"1.0.0","supportedVersions":["{{spoken.Replace(" ", "\",\"")}}"]}'""");
-        await Installer().StepAsync(isReady: true);
+        await Installer().ReconcileAsync(isReady: true);
         var list = Written();
         Assert.Equal((version, versions), (list["cniVersion"]!.ToString(), string.Join(' ', list["cniVersions"]!.AsArray())));
         Assert.Equal(["fabric-cni", "portmap"], list["plugins"]!.AsArray().Select(p => p!["type"]!.ToString()));
@@ -164,8 +164,8 @@ public sealed class CniInstallerTests : IDisposable
         Plugin("portmap", script);
         var warnings = new List<string>();
         var installer = Installer(log: new ListLogger<CniInstaller>(warnings));
-        await installer.StepAsync(isReady: true);
-        await installer.StepAsync(isReady: true);
+        await installer.ReconcileAsync(isReady: true);
+        await installer.ReconcileAsync(isReady: true);
         Assert.Equal("fabric-cni", Assert.Single(Written()["plugins"]!.AsArray())!["type"]!.ToString());
         Assert.Contains(cause, Assert.Single(warnings, w => w.Contains("portmap is omitted", StringComparison.Ordinal)), StringComparison.Ordinal);
     }
@@ -175,7 +175,7 @@ public sealed class CniInstallerTests : IDisposable
     {
         Plugin("portmap", $"echo $$ >{At("pid")}; exec sleep 1000");
         var patience = new FakeTimeProvider();
-        var asked = new PluginVersions(At("bin", "portmap"), TimeSpan.FromSeconds(10), patience).AskAsync();
+        var asked = new PluginVersions(At("bin", "portmap"), TimeSpan.FromSeconds(10), patience).GetSupportedAsync();
         await LabWait.UntilAsync(() => Task.FromResult(File.Exists(At("pid")) && File.ReadAllText(At("pid")).EndsWith('\n')), "it runs");
         patience.Advance(TimeSpan.FromSeconds(10));
         Assert.Contains("within 10 s", (await Assert.ThrowsAsync<IOException>(() => asked)).Message, StringComparison.Ordinal);
@@ -187,7 +187,7 @@ public sealed class CniInstallerTests : IDisposable
     {
         File.WriteAllText(At("bin", "portmap"), "no program");
         var versions = new PluginVersions(At("bin", "portmap"), TimeSpan.FromSeconds(10), TimeProvider.System);
-        Assert.Contains("Permission denied", (await Assert.ThrowsAsync<IOException>(versions.AskAsync)).Message, StringComparison.Ordinal);
+        Assert.Contains("Permission denied", (await Assert.ThrowsAsync<IOException>(versions.GetSupportedAsync)).Message, StringComparison.Ordinal);
     }
 
     [SkippableFact]
@@ -196,7 +196,7 @@ public sealed class CniInstallerTests : IDisposable
         const string Debians = "/usr/lib/cni/portmap";
         Skip.IfNot(File.Exists(Debians), $"{Debians} is not there (containernetworking-plugins)");
         File.CreateSymbolicLink(At("bin", "portmap"), Debians);
-        await Installer().StepAsync(isReady: true);
+        await Installer().ReconcileAsync(isReady: true);
         Assert.Equal(("1.0.0", 2), (Written()["cniVersion"]!.ToString(), Written()["plugins"]!.AsArray().Count));
     }
 
@@ -204,32 +204,32 @@ public sealed class CniInstallerTests : IDisposable
     [Fact]
     public async Task What_a_service_mesh_appends_stays_while_the_agent_runs_is_upgraded_and_changes_its_own_part()
     {
-        await Installer().StepAsync(isReady: true);
+        await Installer().ReconcileAsync(isReady: true);
         Append("istio-cni");
         var written = File.ReadAllText(At("conf", "10-fabric.conflist"));
         var running = Installer();
         for (var i = 0; i < 3; i++)
-            Assert.Equal(TimeSpan.FromMinutes(1), await running.StepAsync(isReady: true));
+            Assert.Equal(TimeSpan.FromMinutes(1), await running.ReconcileAsync(isReady: true));
         Assert.Equal(written, File.ReadAllText(At("conf", "10-fabric.conflist")));
 
         Plugin("portmap", """echo '{"cniVersion":"1.0.0","supportedVersions":["0.4.0","1.0.0"]}'""");
-        await Installer(socket: "/run/moved.sock").StepAsync(isReady: true);
+        await Installer(socket: "/run/moved.sock").ReconcileAsync(isReady: true);
         Assert.Equal(["fabric-cni", "portmap", "istio-cni"], Types());
         Assert.Equal("/run/moved.sock", Written()["plugins"]![0]!["agentSocket"]!.ToString());
         Assert.Equal("""{"type":"istio-cni","ambient_enabled":false}""", Written()["plugins"]![2]!.ToJsonString());
 
         File.Delete(At("bin", "portmap"));
-        await running.StepAsync(isReady: true);
+        await running.ReconcileAsync(isReady: true);
         Assert.Equal(["fabric-cni", "istio-cni"], Types());
     }
 
     [Fact]
     public async Task The_list_has_only_versions_that_the_others_plugins_speak_too()
     {
-        await Installer().StepAsync(isReady: true);
+        await Installer().ReconcileAsync(isReady: true);
         Append("linkerd-cni");
         Plugin("linkerd-cni", """echo '{"cniVersion":"1.0.0","supportedVersions":["0.1.0","0.3.1","0.4.0","1.0.0"]}'""");
-        await Installer().StepAsync(isReady: true);
+        await Installer().ReconcileAsync(isReady: true);
         Assert.Equal("0.3.1 0.4.0 1.0.0", string.Join(' ', Written()["cniVersions"]!.AsArray()));
         Assert.Equal(["fabric-cni", "linkerd-cni"], Types());
     }
@@ -237,11 +237,11 @@ public sealed class CniInstallerTests : IDisposable
     [Fact]
     public async Task A_plugin_of_others_that_speaks_no_common_version_stays_and_is_named()
     {
-        await Installer().StepAsync(isReady: true);
+        await Installer().ReconcileAsync(isReady: true);
         Append("old-cni");
         Plugin("old-cni", """echo '{"cniVersion":"0.2.0","supportedVersions":["0.1.0","0.2.0"]}'""");
         var warnings = new List<string>();
-        await Installer(log: new ListLogger<CniInstaller>(warnings)).StepAsync(isReady: true);
+        await Installer(log: new ListLogger<CniInstaller>(warnings)).ReconcileAsync(isReady: true);
         Assert.Contains("old-cni, which is not Fabric's", Assert.Single(warnings, w => w.Contains("it speaks CNI 0.1.0", StringComparison.Ordinal)), StringComparison.Ordinal);
         Assert.Equal(["fabric-cni", "old-cni"], Types());
     }
@@ -250,12 +250,12 @@ public sealed class CniInstallerTests : IDisposable
     public async Task A_portmap_with_settings_of_its_own_is_not_Fabrics_and_stays()
     {
         Plugin("portmap", """echo '{"cniVersion":"1.0.0","supportedVersions":["1.0.0"]}'""");
-        await Installer().StepAsync(isReady: true);
+        await Installer().ReconcileAsync(isReady: true);
         var list = Written();
         list["plugins"]![1]!["backend"] = "nftables";
         list["disableCheck"] = true;
         File.WriteAllText(At("conf", "10-fabric.conflist"), list.ToJsonString());
-        await Installer(socket: "/run/moved.sock").StepAsync(isReady: true);
+        await Installer(socket: "/run/moved.sock").ReconcileAsync(isReady: true);
         Assert.Equal(["fabric-cni", "portmap"], Types());
         Assert.Equal("nftables", Written()["plugins"]![1]!["backend"]!.ToString());
         Assert.Null(Written()["plugins"]![0]!["capabilities"]!["portMappings"]);
@@ -269,30 +269,30 @@ public sealed class CniInstallerTests : IDisposable
     [InlineData("""{"name":"pods","name":"twice","plugins":[]}""")]
     public async Task A_list_that_is_none_is_replaced_unless_somebody_is_just_writing_it(string half)
     {
-        await Installer().StepAsync(isReady: true);
+        await Installer().ReconcileAsync(isReady: true);
         var whole = File.ReadAllText(At("conf", "10-fabric.conflist"));
         var installer = Installer();
         File.WriteAllText(At("conf", "10-fabric.conflist"), half);
-        Assert.Equal(TimeSpan.FromSeconds(10), await installer.StepAsync(isReady: true));
+        Assert.Equal(TimeSpan.FromSeconds(10), await installer.ReconcileAsync(isReady: true));
         Assert.Contains("is not a network configuration list", installer.Fault, StringComparison.Ordinal);
         Assert.Equal(half, File.ReadAllText(At("conf", "10-fabric.conflist")));
-        await installer.StepAsync(isReady: true);
+        await installer.ReconcileAsync(isReady: true);
         Assert.Equal((whole, null), (File.ReadAllText(At("conf", "10-fabric.conflist")), installer.Fault));
     }
 
     [Fact]
     public async Task A_mode_that_somebody_has_given_the_list_stays()
     {
-        await Installer().StepAsync(isReady: true);
+        await Installer().ReconcileAsync(isReady: true);
         File.SetUnixFileMode(At("conf", "10-fabric.conflist"), AtomicFile.Private);
-        await Installer(socket: "/run/moved.sock").StepAsync(isReady: true);
+        await Installer(socket: "/run/moved.sock").ReconcileAsync(isReady: true);
         Assert.Equal("-rw-------", ModeOf(At("conf", "10-fabric.conflist")));
     }
 
     [Fact]
     public async Task Uninstalling_takes_the_list_away_also_if_a_service_mesh_is_in_it()
     {
-        await Installer().StepAsync(isReady: true);
+        await Installer().ReconcileAsync(isReady: true);
         Append("istio-cni");
         var said = new List<string>();
         Assert.True(new InstalledFiles(At("state")).Remove(said.Add));
@@ -303,7 +303,7 @@ public sealed class CniInstallerTests : IDisposable
     [Fact]
     public async Task Uninstalling_leaves_a_list_in_which_Fabric_is_no_more()
     {
-        await Installer().StepAsync(isReady: true);
+        await Installer().ReconcileAsync(isReady: true);
         File.WriteAllText(At("conf", "10-fabric.conflist"), """{"cniVersion":"1.0.0","name":"other","plugins":[{"type":"bridge"}]}""");
         var said = new List<string>();
         Assert.False(new InstalledFiles(At("state")).Remove(said.Add));
@@ -315,18 +315,18 @@ public sealed class CniInstallerTests : IDisposable
     {
         var said = new List<string>();
         var installer = Installer(log: new ListLogger<CniInstaller>(said));
-        await installer.StepAsync(isReady: true);
+        await installer.ReconcileAsync(isReady: true);
         Assert.Null(installer.Fault);
         File.WriteAllText(At("conf", "05-cilium.conflist"), """{"cniVersion":"0.3.1","name":"cilium","plugins":[{"type":"cilium-cni"}]}""");
         for (var i = 0; i < 3; i++)
-            await installer.StepAsync(isReady: true);
+            await installer.ReconcileAsync(isReady: true);
         Assert.Contains("05-cilium.conflist, which comes before 10-fabric.conflist and calls cilium-cni", installer.Fault, StringComparison.Ordinal);
         Assert.Single(said, s => s.Contains("05-cilium.conflist", StringComparison.Ordinal));
         Assert.NotNull(installer.Installed);
         var facts = installer.AddTo(NodeNetworkReportTests.Facts());
         Assert.Equal((installer.Fault, false), (Assert.Single(facts.Conditions), Assert.Single(facts.ObjectConditions).IsTrue));
         File.Delete(At("conf", "05-cilium.conflist"));
-        await installer.StepAsync(isReady: true);
+        await installer.ReconcileAsync(isReady: true);
         Assert.Null(installer.Fault);
         facts = installer.AddTo(NodeNetworkReportTests.Facts());
         Assert.Empty(facts.Conditions);

@@ -84,7 +84,7 @@ public sealed class ConflistEditTests : IDisposable
     {
         var installer = new CniInstaller(new CniInstallation("/unused", null, _folder.FullName, "10-fabric.conflist", false),
             new InstalledFiles(_folder.FullName), socket, () => Readiness.Ready, TimeProvider.System, new ListLogger<CniInstaller>(_said));
-        await installer.StepAsync(isReady: true);
-        await installer.StepAsync(isReady: true);
+        await installer.ReconcileAsync(isReady: true);
+        await installer.ReconcileAsync(isReady: true);
     }
 }

@@ -108,7 +108,7 @@ public sealed class RuntimeDirectoriesTests : IDisposable
         File.CreateSymbolicLink($"{_root}/nix/containerd/config.toml", "real.toml");
         Assert.Equal("/opt/linked", Found().Bin);
         File.CreateSymbolicLink($"{_root}/loop", "/loop");
-        Assert.Null(new HostTree(_root.FullName).Find("/loop"));
+        Assert.Null(new HostFileSystem(_root.FullName).Resolve("/loop"));
     }
 
     [Fact]
@@ -131,9 +131,9 @@ public sealed class RuntimeDirectoriesTests : IDisposable
         Write("/state/runtime/bin/fabric-cni", "");
         var said = new List<string>();
         for (var i = 0; i < 2; i++)
-            links.Write(new RuntimeDirectories("k3s", "/opt/cni/bin", "/etc/cni/net.d"), new HostTree(_root.FullName), "", said.Add);
-        Assert.Equal(("/opt/cni/bin", "/etc/cni/net.d"), (new FileInfo(links.Bin).LinkTarget, new FileInfo(links.Conf).LinkTarget));
-        Assert.Equal("all in one", File.ReadAllText(Assert.Single(Directory.GetFiles(links.Plugins))));
+            links.Write(new RuntimeDirectories("k3s", "/opt/cni/bin", "/etc/cni/net.d"), new HostFileSystem(_root.FullName), "", said.Add);
+        Assert.Equal(("/opt/cni/bin", "/etc/cni/net.d"), (new FileInfo(links.BinLink).LinkTarget, new FileInfo(links.ConfLink).LinkTarget));
+        Assert.Equal("all in one", File.ReadAllText(Assert.Single(Directory.GetFiles(links.PluginCopiesDir))));
         Assert.Contains("portmap is missing in /opt/cni/bin; the agent installs a copy from /var/lib/rancher/k3s/data/current/bin", said);
     }
 
@@ -144,12 +144,12 @@ public sealed class RuntimeDirectoriesTests : IDisposable
         Write("/etc/cni/net.d/some", "");
         Write("/etc/crio/crio.conf", "[crio.network]\ncni_default_network = \"crio\"");
         var links = new RuntimeLinks($"{_root}/state");
-        var host = new HostTree(_root.FullName);
+        var host = new HostFileSystem(_root.FullName);
         links.Write(RuntimeDirectories.Find(host, InCrio), host, "", _ => { });
-        Assert.Equal("crio", links.ChosenNetwork());
+        Assert.Equal("crio", links.ReadDefaultNetwork());
         Write("/etc/crio/crio.conf.d/10-fabric.conf", "[crio.network]\ncni_default_network = \"\"");
         links.Write(RuntimeDirectories.Find(host, InCrio), host, "", _ => { });
-        Assert.Equal("", links.ChosenNetwork());
+        Assert.Equal("", links.ReadDefaultNetwork());
     }
 
     [Fact]
@@ -158,7 +158,7 @@ public sealed class RuntimeDirectoriesTests : IDisposable
         Write("/opt/cni/bin/loopback", "");
         Write("/etc/cni/net.d/some", "");
         var links = new RuntimeLinks($"{_root}/state");
-        var host = new HostTree(_root.FullName);
+        var host = new HostFileSystem(_root.FullName);
         var found = new RuntimeDirectories("containerd", "/opt/cni/bin", "/etc/cni/net.d");
         links.Write(found, host, "", _ => { });
         var before = Written();
@@ -173,7 +173,7 @@ public sealed class RuntimeDirectoriesTests : IDisposable
     {
         Write("/etc/cni/net.d/some", "");
         var found = new RuntimeDirectories("containerd", "/usr/lib/cni", "/etc/cni/net.d");
-        var failure = Assert.Throws<IOException>(() => new RuntimeLinks($"{_root}/state").Write(found, new HostTree(_root.FullName), "", _ => { }));
+        var failure = Assert.Throws<IOException>(() => new RuntimeLinks($"{_root}/state").Write(found, new HostFileSystem(_root.FullName), "", _ => { }));
         Assert.StartsWith("/usr/lib/cni does not exist", failure.Message, StringComparison.Ordinal);
     }
 
@@ -193,16 +193,16 @@ public sealed class RuntimeDirectoriesTests : IDisposable
         Write("/etc/cni/net.d/some", "");
         var links = new RuntimeLinks($"{_root}/state");
         var mounts = onHost.Select(m => m.Split(' ')).Select(m => $"7 1 {m[0]} {m[1]} {_root}{m[2]} rw - ext4 /dev/sda1 rw\n");
-        links.Write(new RuntimeDirectories("containerd", "/usr/lib/cni", "/etc/cni/net.d"), new HostTree(_root.FullName), string.Concat(mounts), _ => { });
+        links.Write(new RuntimeDirectories("containerd", "/usr/lib/cni", "/etc/cni/net.d"), new HostFileSystem(_root.FullName), string.Concat(mounts), _ => { });
         var paths = HostPaths.Read(links, $"1 0 0:9 / / rw - overlay overlay rw\n7 1 {mounted} /opt/cni/bin rw - ext4 /dev/sda1 rw\n");
-        Assert.Equal(file, paths.Of("/opt/cni/bin/fabric-cni"));
+        Assert.Equal(file, paths.ToHostPath("/opt/cni/bin/fabric-cni"));
     }
 
     public void Dispose() => _root.Delete(recursive: true);
 
     private (string Bin, string Conf) Found(string mounts = "")
     {
-        var found = RuntimeDirectories.Find(new HostTree(_root.FullName), mounts);
+        var found = RuntimeDirectories.Find(new HostFileSystem(_root.FullName), mounts);
         return (found.BinDir, found.ConfDir);
     }
 

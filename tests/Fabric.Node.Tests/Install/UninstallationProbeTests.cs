@@ -13,9 +13,9 @@ public sealed class UninstallationProbeTests
         using var port = new ReservedPort();
         var address = port.EndPoint;
         await using var probe = new UninstallationProbe(address);
-        await probe.SayAsync(isClean: false, default);
+        await probe.PublishAsync(isClean: false, default);
         Assert.Equal(HttpStatusCode.ServiceUnavailable, await GetAsync(address, "/uninstalled"));
-        await probe.SayAsync(isClean: true, default);
+        await probe.PublishAsync(isClean: true, default);
         Assert.Equal(HttpStatusCode.OK, await GetAsync(address, "/uninstalled"));
         // The path that an agent answers, whose place this takes.
         Assert.Equal(HttpStatusCode.NotFound, await GetAsync(address, "/readyz"));
@@ -29,10 +29,10 @@ public sealed class UninstallationProbeTests
         await using var probe = new UninstallationProbe(address);
         using (port.Occupy())
         {
-            var failure = await Assert.ThrowsAsync<IOException>(() => probe.SayAsync(isClean: false, default));
+            var failure = await Assert.ThrowsAsync<IOException>(() => probe.PublishAsync(isClean: false, default));
             Assert.StartsWith($"--health-address {address}: ", failure.Message, StringComparison.Ordinal);
         }
-        await probe.SayAsync(isClean: true, default);
+        await probe.PublishAsync(isClean: true, default);
         Assert.Equal(HttpStatusCode.OK, await GetAsync(address, "/uninstalled"));
     }
 

@@ -50,6 +50,6 @@ public sealed class KnownPodsTests
             new ObjectMeta("p", "shop", DeletionTimestamp: graceSeconds is null ? null : DateTimeOffset.UnixEpoch, DeletionGracePeriodSeconds: graceSeconds),
             new PodSpec("node-a"), new PodStatus(phase, "10.244.1.5")));
         Assert.Equal(hasAddress, !pod.Addresses.IsEmpty);
-        Assert.Equal(graceSeconds is not null, pod.Claim.IsLeaving);
+        Assert.Equal(graceSeconds is not null, pod.Precedence.IsTerminating);
     }
 }

@@ -53,9 +53,9 @@ public sealed class NodeNetworkReportTests
         var first = Report(Facts());
         var later = Facts() with { At = Start.AddMinutes(5) };
         var second = NodeNetworkReport.Of(later, _node, first);
-        Assert.True(NodeNetworkReport.SaysTheSame(first, second));
+        Assert.True(NodeNetworkReport.AreEquivalent(first, second));
         var third = NodeNetworkReport.Of(later with { Readiness = new Readiness(50, "the gateway device: gone") }, _node, second);
-        Assert.False(NodeNetworkReport.SaysTheSame(second, third));
+        Assert.False(NodeNetworkReport.AreEquivalent(second, third));
         var ready = third.Conditions.Single(c => c.Type == "Ready");
         Assert.Equal(("False", "the gateway device: gone", Start.AddMinutes(5).AddMilliseconds(-890)),
             (ready.Status, ready.Message, ready.LastTransitionTime!.Value));
@@ -114,8 +114,8 @@ public sealed class NodeNetworkReportTests
         Assert.Equal(("False", "Unreachable", "no answer from node-b"), Agents(here with { Unreachable = ["node-b"] }));
         Assert.Equal(("False", "Unreachable", "port 9442 is closed"), Agents(here with { Fault = "port 9442 is closed", Unreachable = ["node-b"] }));
         Assert.Equal(("False", "NotJoined", "port 9442 is closed"), Agents(here with { IsUp = false, Fault = "port 9442 is closed" }));
-        Assert.Equal("Joining", Agents(here with { IsUp = false, Seat = null, Members = [] })!.Value.Item2);
-        Assert.Equal("Connected", Agents(here with { IsUp = false, Seat = null, Members = [], IsHeard = true })!.Value.Item2);
+        Assert.Equal("Joining", Agents(here with { IsUp = false, MemberSlot = null, Members = [] })!.Value.Item2);
+        Assert.Equal("Connected", Agents(here with { IsUp = false, MemberSlot = null, Members = [], IsReachable = true })!.Value.Item2);
     }
 
     private NodeNetworkStatus Report(AgentStatus facts) => NodeNetworkReport.Of(facts, _node, null);

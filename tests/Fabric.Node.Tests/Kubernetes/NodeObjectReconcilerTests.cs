@@ -70,7 +70,7 @@ public sealed class NodeObjectReconcilerTests
 
         _readiness = new Readiness(51, _outage);
         await UntilAsync(api, time, "True, 2 taints");
-        Assert.True(await NodeObjectReconciler.RemoveAsync(api.Api, new NodeName(Name), default));
+        Assert.True(await NodeObjectReconciler.RemoveConditionAsync(api.Api, new NodeName(Name), default));
     });
 
     [Fact]
@@ -81,12 +81,12 @@ public sealed class NodeObjectReconcilerTests
         await MakeAsync(api);
         await UntilAsync(api, time, "False, 1 taints");
         _readiness = new Readiness(50, "the agent has ended");
-        Assert.True(await NodeObjectReconciler.RemoveAsync(api.Api, name, default));
+        Assert.True(await NodeObjectReconciler.RemoveConditionAsync(api.Api, name, default));
         var node = await api.Api.GetAsync(NodeObject.Resource, null, Name, default);
         Assert.DoesNotContain(node.Status!.Conditions ?? [], c => c.Type == "NetworkUnavailable");
-        Assert.False(await NodeObjectReconciler.RemoveAsync(api.Api, name, default));
+        Assert.False(await NodeObjectReconciler.RemoveConditionAsync(api.Api, name, default));
         await ConditionAsync(api, "False");
-        Assert.False(await NodeObjectReconciler.RemoveAsync(api.Api, name, default));
+        Assert.False(await NodeObjectReconciler.RemoveConditionAsync(api.Api, name, default));
     });
 
     private void Play(Func<ObservedApi, SimulatedTime, Task> act) => SimulatedLoop.Run(async time =>
@@ -109,7 +109,7 @@ public sealed class NodeObjectReconcilerTests
     }
 
     private static Task ConditionAsync(ObservedApi api, string status) => api.Api.PatchAsync(NodeObject.Resource, null, Name,
-        new ApiPatch.Strategic(Encoding.UTF8.GetBytes($$$"""
+        new ApiPatch.StrategicMergePatch(Encoding.UTF8.GetBytes($$$"""
             {"status": {"conditions": [{"type": "NetworkUnavailable", "status": "{{{status}}}", "reason": "Somebody", "message": "says so"}]}}
             """)), "status", default);
 

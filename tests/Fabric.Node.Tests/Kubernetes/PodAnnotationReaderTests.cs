@@ -54,7 +54,7 @@ public sealed class PodAnnotationReaderTests
     {
         bench.Api.Api.Before = (_, cancellationToken) => Task.Delay(Timeout.InfiniteTimeSpan, bench.Time, cancellationToken);
         Assert.True((await bench.Reader.ReadAsync(new PodRef("default", "a-1", "uid-1"), default)).IsUnread);
-        Assert.Equal(PodAnnotationReader.AskWithin, bench.Time.Elapsed);
+        Assert.Equal(PodAnnotationReader.FetchTimeout, bench.Time.Elapsed);
         Assert.True((await bench.Reader.ReadAsync(new PodRef("default", "a-2", "uid-2"), default)).IsUnread);
         Assert.Single(bench.Api.Lines);
     });
@@ -63,9 +63,9 @@ public sealed class PodAnnotationReaderTests
     public void A_pod_whose_annotations_had_no_effect_is_told_so_when_they_are_known() => Run(async bench =>
     {
         var (pod, plain) = (new PodRef("default", "a-1", "uid-1"), Plain(""));
-        bench.Reader.AttachedUnread(pod, plain with { Annotations = AnnotationUse.Unread });
-        bench.Reader.AttachedUnread(pod with { Name = "a-2" }, plain);
-        bench.Reader.AttachedUnread(pod with { Name = "a-3" }, Plain($"MAC={Mac}"));
+        bench.Reader.OnAttachedWithoutAnnotations(pod, plain with { Annotations = AppliedAnnotations.Unread });
+        bench.Reader.OnAttachedWithoutAnnotations(pod with { Name = "a-2" }, plain);
+        bench.Reader.OnAttachedWithoutAnnotations(pod with { Name = "a-3" }, Plain($"MAC={Mac}"));
         bench.Pods.Add(new PodSummary("default", "a-2", "uid-1", null, PodAnnotations.None));
         bench.Pods.Add(new PodSummary("default", "a-3", "uid-1", null, new PodAnnotations(null, "overruled", null)));
         bench.Pods.Add(new PodSummary("default", "a-4", "uid-1", null, new PodAnnotations(null, Mac, null)));
@@ -81,7 +81,7 @@ public sealed class PodAnnotationReaderTests
     {
         var frame = new CniRequestFrame("ADD", "c0ffee", "/run/netns/x", "eth0", args, "/opt/cni/bin", CniNetNs.Attached,
             Encoding.UTF8.GetBytes("""{"cniVersion":"1.1.0","name":"pods","type":"fabric-cni"}"""));
-        return Assert.IsType<CniParse.Parsed>(CniRequest.Parse(frame, new CorrelationId("c1"))).Request.Configuration;
+        return Assert.IsType<CniParseResult.Parsed>(CniRequest.Parse(frame, new CorrelationId("c1"))).Request.Configuration;
     }
 
     private static void Run(Func<Bench, Task> test) => SimulatedLoop.Run(time => test(new Bench(time)));

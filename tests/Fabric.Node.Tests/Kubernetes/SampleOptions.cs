@@ -11,7 +11,7 @@ internal static class SampleOptions
         var errors = new List<string>();
         var given = new Dictionary<string, string> { ["node-name"] = node };
         var raw = RawOptions.Merge(given, new Dictionary<string, string>(), new Dictionary<string, string>(), "", errors);
-        var options = new NodeOptionsCheck(raw, errors).Run("host");
+        var options = new NodeOptionsParser(raw, errors).Parse("host");
         Assert.Empty(errors);
         return new NodeParameters(options!, "uid", [IpAddress.Parse("192.0.2.1")], 1450, "boot", "1.0");
     }

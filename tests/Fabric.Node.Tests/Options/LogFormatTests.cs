@@ -38,14 +38,14 @@ public sealed class LogFormatTests
 
     private static string LogOutage(params (string Name, string Value)[] flags)
     {
-        var options = new NodeOptionsCheck(AgentTestOptions.Raw(flags), []).Run("node")!;
+        var options = new NodeOptionsParser(AgentTestOptions.Raw(flags), []).Parse("node")!;
         using var output = new StringWriter();
         using var services = new ServiceCollection().AddLogging(logging => logging.AddAgentConsole(options).ClearProviders()).BuildServiceProvider();
         var format = services.GetRequiredService<IOptions<ConsoleLoggerOptions>>().Value.FormatterName;
         var loggers = services.GetRequiredService<ILoggerFactory>();
         loggers.AddProvider(new CapturedConsole(services.GetServices<ConsoleFormatter>().Single(formatter => formatter.Name == format), output));
 
-        new AgentReports(loggers, new JournalHealth()).SwitchLost(Reason);
+        new AgentTelemetry(loggers, new JournalHealth()).SwitchLost(Reason);
 
         return output.ToString();
     }

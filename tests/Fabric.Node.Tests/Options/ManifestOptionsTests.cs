@@ -25,7 +25,7 @@ public sealed class ManifestOptionsTests
             var yaml = YamlOptions.Read(file, errors);
             var environment = EnvironmentOf(objects.Single(o => o["kind"].ToString() == "DaemonSet" && o["metadata"]["name"].ToString() == "fabric-node"));
             environment["FABRIC_NODE_NAME"] = "node-a";
-            var options = new NodeOptionsCheck(RawOptions.Merge(new Dictionary<string, string>(), environment, yaml, file, errors), errors).Run("host");
+            var options = new NodeOptionsParser(RawOptions.Merge(new Dictionary<string, string>(), environment, yaml, file, errors), errors).Parse("host");
             Assert.Empty(errors);
             Assert.Equal((datapath, "kubernetes", services), (options!.DatapathType, options.PodCidrSource, options.Services));
             Assert.NotNull(options.Kubernetes);

@@ -60,7 +60,7 @@ public sealed class NodeOptionsTests
             new Dictionary<string, string> { ["vni"] = "7" },
             new Dictionary<string, string> { ["FABRIC_VNI"] = "8", ["FABRIC_BRIDGE"] = "br-env", ["PATH"] = "/bin" },
             new Dictionary<string, string> { ["vni"] = "9", ["bridge"] = "br-file", ["overlay"] = "geneve" }, "/etc/fabric.yaml", errors);
-        var options = new NodeOptionsCheck(raw, errors).Run("host-a");
+        var options = new NodeOptionsParser(raw, errors).Parse("host-a");
 
         Assert.Empty(errors);
         Assert.Equal((7u, "br-env", OverlayKind.Geneve, 6081),
@@ -149,7 +149,7 @@ public sealed class NodeOptionsTests
         var raw = RawOptions.Merge(None, new Dictionary<string, string> { ["FABRIC_MTU"] = "x" },
             new Dictionary<string, string> { ["vni"] = "x" }, "/etc/fabric.yaml", errors);
 
-        Assert.Null(new NodeOptionsCheck(raw, errors).Run("host-a"));
+        Assert.Null(new NodeOptionsParser(raw, errors).Parse("host-a"));
         Assert.Equal(["vni in /etc/fabric.yaml", "FABRIC_MTU"], errors.Select(e => e.Split(':')[0]));
     }
 
@@ -171,6 +171,6 @@ public sealed class NodeOptionsTests
     {
         var errors = new List<string>();
         var raw = RawOptions.Merge(flags.ToDictionary(f => f.Name, f => f.Value), None, None, "", errors);
-        return (new NodeOptionsCheck(raw, errors).Run("host-a"), [.. errors]);
+        return (new NodeOptionsParser(raw, errors).Parse("host-a"), [.. errors]);
     }
 }

@@ -9,7 +9,7 @@ public sealed class OptionReviewTests
 {
     private const string Services = "10.96.0.0/12,fd00:96::/112";
 
-    private static readonly ClusterFacts s_cluster = new(ServiceRanges: [Cidr.Parse("10.96.0.0/16"), Cidr.Parse("fd00:96::/112"), Cidr.Parse("10.7.0.0/24")]);
+    private static readonly ObservedClusterSettings s_cluster = new(ServiceRanges: [Cidr.Parse("10.96.0.0/16"), Cidr.Parse("fd00:96::/112"), Cidr.Parse("10.7.0.0/24")]);
 
     [Theory]
     [InlineData("overlay=geneve")]
@@ -57,8 +57,8 @@ public sealed class OptionReviewTests
     [Fact]
     public void Without_the_api_server_a_service_cidr_may_only_grow()
     {
-        Assert.Single(OptionReview.Of(Parse("service-cidr=10.96.0.0/16,fd00:96::/112"), Running(), new ClusterFacts()).Refusals);
-        Assert.Empty(OptionReview.Of(Parse("service-cidr=10.96.0.0/11,fd00:96::/112"), Running(), new ClusterFacts()).Refusals);
+        Assert.Single(OptionReview.Of(Parse("service-cidr=10.96.0.0/16,fd00:96::/112"), Running(), new ObservedClusterSettings()).Refusals);
+        Assert.Empty(OptionReview.Of(Parse("service-cidr=10.96.0.0/11,fd00:96::/112"), Running(), new ObservedClusterSettings()).Refusals);
     }
 
     [Theory]
@@ -86,7 +86,7 @@ public sealed class OptionReviewTests
         var given = changes.Split(' ', StringSplitOptions.RemoveEmptyEntries).Select(c => c.Split('=', 2)).ToDictionary(c => c[0], c => c[1]);
         given.TryAdd("service-cidr", Services);
         errors ??= [];
-        return new NodeOptionsCheck(RawOptions.Merge(given, new Dictionary<string, string>(), new Dictionary<string, string>(), "", errors), errors).Run("a")!;
+        return new NodeOptionsParser(RawOptions.Merge(given, new Dictionary<string, string>(), new Dictionary<string, string>(), "", errors), errors).Parse("a")!;
     }
 
     private static BridgeEvent.BridgeConfigured BridgeOf(NodeOptions options) =>

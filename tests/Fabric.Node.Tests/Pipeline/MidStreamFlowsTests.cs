@@ -58,7 +58,7 @@ public sealed class MidStreamFlowsTests
     [Fact]
     public void If_listening_ports_cannot_be_scanned_the_ephemeral_port_identifies_the_client()
     {
-        var tables = Tables(ingress: true, egress: true, new PodServers(null));
+        var tables = Tables(ingress: true, egress: true, new PodListeningPorts(null));
         Assert.True(Passes(tables, Pod, 40000, Other, 80));
         Assert.True(Passes(tables, Other, 40000, Pod, 80));
         Assert.False(Passes(tables, Pod, 80, Other, 40000));
@@ -66,18 +66,18 @@ public sealed class MidStreamFlowsTests
     }
 
     private static FlowTables Tables(bool ingress, bool egress, int port) =>
-        Tables(ingress, egress, new PodServers([(ushort)port]));
+        Tables(ingress, egress, new PodListeningPorts([(ushort)port]));
 
     /// <summary>The tables up to the one where rules begin, for one pod whose policies judge these directions.</summary>
-    private static FlowTables Tables(bool ingress, bool egress, PodServers? servers)
+    private static FlowTables Tables(bool ingress, bool egress, PodListeningPorts? servers)
     {
         var state = PolicyStates.Of(PolicyStates.BridgeOf(PipelineExample.Network)).WithPod("db", 20, [Pod])
             .With(new PoliciesChanged("a policy", [], [], [], [], [new PodPolicies("default", "db", null, false, ingress, egress, [])], []));
         var plan = AgentTestOptions.NewFlowPlan();
         if (servers is not null)
-            plan.Sources.OfType<PolicyFlowSource>().Single().Servers =
-                ImmutableDictionary<AttachmentId, PodServers>.Empty.Add(state.Ports.Keys.Single(), servers);
-        var flows = plan.For(state).Values.SelectMany(f => f).Select(f => f.Flow)
+            plan.Sources.OfType<PolicyFlowSource>().Single().ListeningPorts =
+                ImmutableDictionary<AttachmentId, PodListeningPorts>.Empty.Add(state.Ports.Keys.Single(), servers);
+        var flows = plan.Compute(state).Values.SelectMany(f => f).Select(f => f.Flow)
             .Where(f => (PipelineTable)f.Table is PipelineTable.ConntrackState or PipelineTable.MidStream);
         return FlowTables.Of([.. flows, Flow.Parse("ip actions=set_field:0xfab->reg3,ct(table=50,zone=4011)"), Flow.Parse("table=85 actions=output:9")]);
     }

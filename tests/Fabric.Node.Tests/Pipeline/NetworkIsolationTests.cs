@@ -12,14 +12,14 @@ public sealed class NetworkIsolationTests
 {
     private static readonly NetworkParameters Blue = PipelineExample.Network with
     {
-        Vni = new Vni(4096), ConntrackZone = 2, Gateway = null, CauseSet = 21,
+        Vni = new Vni(4096), ConntrackZone = 2, Gateway = null, OwnerId = 21,
     };
 
-    private static readonly Peer BluePeer = PipelineExample.Peer with { CauseSet = 22 };
+    private static readonly Peer BluePeer = PipelineExample.Peer with { OwnerId = 22 };
 
     private static readonly PodEndpoint BluePod = PipelineExample.Pod with
     {
-        Port = new(12), Mac = MacAddress.Parse("0a:58:0a:f4:01:0c"), CauseSet = 23,
+        Port = new(12), Mac = MacAddress.Parse("0a:58:0a:f4:01:0c"), OwnerId = 23,
     };
 
     private static ImmutableArray<Flow> Flows =>

@@ -27,7 +27,7 @@ public sealed class OlderNftTests
     }));
 
     [Fact]
-    public void The_table_of_virtual_IPs_can_be_listed_by_an_older_nft() => AssertCompatible(VirtualIpFirewall.TextOf([("held4", "192.0.2.7")]));
+    public void The_table_of_virtual_IPs_can_be_listed_by_an_older_nft() => AssertCompatible(VirtualIpFirewall.Render([("held4", "192.0.2.7")]));
 
     [Fact]
     public void The_table_of_a_pod_can_be_listed_by_an_older_nft()

@@ -25,14 +25,14 @@ internal static class PipelineExample
             Mac = MacAddress.Parse("0a:fa:b0:00:01:01"),
             PodCidrs = [Cidr.Parse("10.244.1.0/24"), Cidr.Parse("fd00:10:244:1::/64")],
         },
-        CauseSet = 1,
+        OwnerId = 1,
     };
 
     internal static readonly Peer Peer = new()
     {
         Vteps = [IpAddress.Parse("172.30.0.2")],
         PodCidrs = [Cidr.Parse("10.244.2.0/24"), Cidr.Parse("fd00:10:244:2::/64")],
-        CauseSet = 2,
+        OwnerId = 2,
     };
 
     internal static readonly PodEndpoint Pod = new()
@@ -40,7 +40,7 @@ internal static class PipelineExample
         Port = new(11),
         Mac = MacAddress.Parse("0a:58:0a:f4:01:0b"),
         Addresses = [IpAddress.Parse("10.244.1.11"), IpAddress.Parse("fd00:10:244:1::b")],
-        CauseSet = 3,
+        OwnerId = 3,
     };
 
     private static readonly PolicyPeer ApiServer = PolicyPeer.Parse("10.96.0.1/32 tcp/443");
@@ -54,7 +54,7 @@ internal static class PipelineExample
                     [PolicyStates.Rule(1, PolicyDirection.Ingress, ["pods app=web in namespace default"], new PortRange(PortRange.Tcp, 5432))], [],
                     [new PeerSetChanged("pods app=web in namespace default",
                         [PolicyPeer.Parse("10.244.2.5/32"), PolicyPeer.Parse("fd00:10:244:2::5/128")], []),
-                    new PeerSetChanged(ServiceSets.Outside, [ApiServer], []),
+                    new PeerSetChanged(ServiceSets.NonPodServices, [ApiServer], []),
                     new PeerSetChanged(ServiceSets.EndpointsOf(ApiServer), [PolicyPeer.Parse("172.30.0.9/32 tcp/6443")], [])], [],
                     [new PodPolicies("default", "db", null, false, true, true, [new AppliedRule(1)])], [])))
             .Select(flow => flow with { Cookie = new Cookie(PolicyFeature.FlowKind, 4).Value }),

@@ -97,7 +97,7 @@ internal sealed class PipelineNode : IDisposable
         })));
 
     internal IpAddress Identity(bool v6) =>
-        GatewayEndpoint.IdentityOf(Parameters.Gateway!.PodCidrs.Single(c => c.IsV6 == v6));
+        GatewayEndpoint.HostSourceOf(Parameters.Gateway!.PodCidrs.Single(c => c.IsV6 == v6));
 
     public void Dispose() => _node.Dispose();
 

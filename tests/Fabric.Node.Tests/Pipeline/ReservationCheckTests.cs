@@ -34,14 +34,14 @@ public sealed class ReservationCheckTests
     public void An_owner_may_repeat_a_priority() => AssertAccepted(_new.Table(FreeTable).Priorities(FreeTable, 100, 100));
 
     [Fact]
-    public void A_priority_may_be_shared_explicitly() => AssertAccepted(_new.SharedPriority(PipelineTable.Forward, 155, with: "Routing"));
+    public void A_priority_may_be_shared_explicitly() => AssertAccepted(_new.SharedPriority(PipelineTable.Forward, 155, otherOwner: "Routing"));
 
     [Fact]
-    public void Sharing_covers_only_the_named_owner() => AssertRefused(_new.SharedPriority(PipelineTable.Output, 310, with: "core"),
+    public void Sharing_covers_only_the_named_owner() => AssertRefused(_new.SharedPriority(PipelineTable.Output, 310, otherOwner: "core"),
         "priority 310 in table 150 (New) collides with priority 310 in table 150 (Egress)");
 
     [Fact]
-    public void Sharing_an_unused_priority_is_refused() => AssertRefused(_new.SharedPriority(PipelineTable.Forward, 999, with: "core"),
+    public void Sharing_an_unused_priority_is_refused() => AssertRefused(_new.SharedPriority(PipelineTable.Forward, 999, otherOwner: "core"),
         "priority 999 in table 110 (New) is shared with core, which does not reserve it");
 
     [Fact]

@@ -44,7 +44,7 @@ public sealed class RouterFlowsTests
         { "in_port=12,icmp,dl_src=0a:58:00:00:00:0c,dl_dst=0a:fa:b0:00:00:01,nw_src=10.1.0.5,nw_dst=10.1.0.9,nw_ttl=9,icmp_type=8", "Forward" },
     };
 
-    private static ImmutableArray<Flow> Flows { get; } = [.. AgentTestOptions.NewFlowPlan().For(State).Values.SelectMany(f => f).Select(f => f.Flow)];
+    private static ImmutableArray<Flow> Flows { get; } = [.. AgentTestOptions.NewFlowPlan().Compute(State).Values.SelectMany(f => f).Select(f => f.Flow)];
 
     private static NodeState State
     {
@@ -81,14 +81,14 @@ public sealed class RouterFlowsTests
             .SkipWhile(l => l != "```router").Skip(1).TakeWhile(l => l != "```").Where(l => !l.StartsWith('#'));
         var network = PipelineExample.Network with
         {
-            Vni = new Vni(4096), ConntrackZone = 2, Gateway = null, CauseSet = 31, ClusterCidrs = [Cidr.Parse("10.1.0.0/24")],
+            Vni = new Vni(4096), ConntrackZone = 2, Gateway = null, OwnerId = 31, ClusterCidrs = [Cidr.Parse("10.1.0.0/24")],
             IsRouted = true, RouterAddresses = [IpAddress.Parse("10.1.0.1")],
         };
         var pod = PipelineExample.Pod with
         {
-            Port = new(12), Mac = MacAddress.Parse("0a:58:0a:f4:01:0c"), CauseSet = 33, Addresses = [IpAddress.Parse("10.1.0.5")],
+            Port = new(12), Mac = MacAddress.Parse("0a:58:0a:f4:01:0c"), OwnerId = 33, Addresses = [IpAddress.Parse("10.1.0.5")],
         };
-        var peer = PipelineExample.Peer with { CauseSet = 32, PodCidrs = [Cidr.Parse("10.1.0.64/26")] };
+        var peer = PipelineExample.Peer with { OwnerId = 32, PodCidrs = [Cidr.Parse("10.1.0.64/26")] };
         ImmutableArray<Flow> flows =
         [
             .. RouterFlows.For(network), .. PodFlows.For(network, pod).Where(f => f.Table == (byte)PipelineTable.Forward),
@@ -125,12 +125,12 @@ public sealed class RouterFlowsTests
     public void Flows_of_a_remote_routed_network_are_removed_when_the_node_leaves_its_last_routed_network()
     {
         var (plan, far) = (AgentTestOptions.NewFlowPlan(), Tunnel.Id(new NodeName("node-2"), new NetworkName("far")));
-        Assert.Contains(far, plan.For(State).Keys);
+        Assert.Contains(far, plan.Compute(State).Keys);
 
-        var without = plan.For(State with { Networks = State.Networks.Remove(new NetworkName("left")).Remove(new NetworkName("right")) });
+        var without = plan.Compute(State with { Networks = State.Networks.Remove(new NetworkName("left")).Remove(new NetworkName("right")) });
 
         Assert.DoesNotContain(far, without.Keys);
-        Assert.Contains(far, plan.For(State).Keys);
+        Assert.Contains(far, plan.Compute(State).Keys);
     }
 
     private static string EndOf(PacketTrace trace) => trace.Verdict switch

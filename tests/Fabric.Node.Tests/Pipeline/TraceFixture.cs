@@ -18,7 +18,7 @@ public sealed class TraceFixture : IAsyncLifetime, IDisposable
         Port = new(12),
         Mac = MacAddress.Parse("0a:58:0a:f4:01:0c"),
         Addresses = [IpAddress.Parse("10.244.1.12"), IpAddress.Parse("fd00:10:244:1::c")],
-        CauseSet = 4,
+        OwnerId = 4,
     };
 
     private ScratchOvs? _ovs;

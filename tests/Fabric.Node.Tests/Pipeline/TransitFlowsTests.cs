@@ -43,7 +43,7 @@ public sealed class TransitFlowsTests
     };
 
     private static ImmutableArray<Flow> Flows { get; } =
-        [.. AgentTestOptions.NewFlowPlan().For(State(outside: false)).Values.SelectMany(f => f).Select(f => f.Flow)];
+        [.. AgentTestOptions.NewFlowPlan().Compute(State(outside: false)).Values.SelectMany(f => f).Select(f => f.Flow)];
 
     [Theory]
     [MemberData(nameof(Packets))]
@@ -67,7 +67,7 @@ public sealed class TransitFlowsTests
             Assert.True((string)row[1] == EndOf(trace), $"{row[0]} should end at {row[1]}, not at {EndOf(trace)}:\n{trace}");
         }
         // A chain that leads outside passes on packets from everywhere. Open vSwitch prints those flows just as they were sent.
-        ImmutableArray<Flow> outside = [.. AgentTestOptions.NewFlowPlan().For(State(outside: true)).Values.SelectMany(f => f).Select(f => f.Flow)];
+        ImmutableArray<Flow> outside = [.. AgentTestOptions.NewFlowPlan().Compute(State(outside: true)).Values.SelectMany(f => f).Select(f => f.Flow)];
         await scratch.AddBridgeAsync("br-outside", [], outside, deadline.Token);
         await using var connection = await OpenFlowConnection.ConnectAsync($"unix:{scratch.Folder}/br-outside.mgmt", TimeProvider.System);
         Assert.Equal(outside.Select(f => f.ToString()).Order(StringComparer.Ordinal),
@@ -84,8 +84,8 @@ public sealed class TransitFlowsTests
             Networks = start.Networks.Add(middle, new NetworkEvent.NetworkJoined(middle, new Vni(4096), 2,
                 [new NetworkSubnet(Cidr.Parse("10.1.0.0/24"), IpAddress.Parse("10.1.0.1"), [], 26)], [Cidr.Parse("10.1.0.0/26")], Transits:
                 [
-                    new NetworkTransit("default/sfc", "default/slb", new NodeName("node-1"), new MacAddress(0x0a_58_00_00_00_0c), IpAddress.Parse("10.1.0.5"), sources),
-                    new NetworkTransit("default/sfc", "default/ngfw", peer, new MacAddress(0x0a_58_00_00_00_46), IpAddress.Parse("10.1.0.70"), sources),
+                    new TransitPod("default/sfc", "default/slb", new NodeName("node-1"), new MacAddress(0x0a_58_00_00_00_0c), IpAddress.Parse("10.1.0.5"), sources),
+                    new TransitPod("default/sfc", "default/ngfw", peer, new MacAddress(0x0a_58_00_00_00_46), IpAddress.Parse("10.1.0.70"), sources),
                 ])),
             NetworkTunnels = start.NetworkTunnels.Add(Tunnel.Id(peer, middle),
                 new TunnelEvent.TunnelOpened(peer, "uid", [IpAddress.Parse("172.30.0.2")], [Cidr.Parse("10.1.0.64/26")], middle)),

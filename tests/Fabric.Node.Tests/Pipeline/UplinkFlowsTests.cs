@@ -20,7 +20,7 @@ public sealed class UplinkFlowsTests
         Vni = new Vni(4096),
         ConntrackZone = 2,
         Gateway = null,
-        CauseSet = 21,
+        OwnerId = 21,
         ClusterCidrs = [Cidr.Parse("172.16.33.0/24")],
     };
 
@@ -28,15 +28,15 @@ public sealed class UplinkFlowsTests
     {
         Uplink = new Uplink
         {
-            Port = new(3), VlanId = 100, Outside = [Cidr.Parse("172.16.33.2/32")], Blocks = [Cidr.Parse("172.16.33.16/28")],
+            Port = new(3), VlanId = 100, ExternalCidrs = [Cidr.Parse("172.16.33.2/32")], Blocks = [Cidr.Parse("172.16.33.16/28")],
         },
     };
 
-    private static readonly Peer Neighbour = PipelineExample.Peer with { CauseSet = 22, PodCidrs = [Cidr.Parse("172.16.33.32/28")] };
+    private static readonly Peer Neighbour = PipelineExample.Peer with { OwnerId = 22, PodCidrs = [Cidr.Parse("172.16.33.32/28")] };
 
     private static readonly PodEndpoint Pod = PipelineExample.Pod with
     {
-        Port = new(12), Mac = MacAddress.Parse("0a:58:0a:f4:01:0c"), CauseSet = 23, Addresses = [IpAddress.Parse("172.16.33.17")],
+        Port = new(12), Mac = MacAddress.Parse("0a:58:0a:f4:01:0c"), OwnerId = 23, Addresses = [IpAddress.Parse("172.16.33.17")],
     };
 
     private static ImmutableArray<Flow> Of(NetworkParameters network) =>
@@ -59,7 +59,7 @@ public sealed class UplinkFlowsTests
             ClusterCidrs = [.. Network.ClusterCidrs, Cidr.Parse("fd09::/64")],
             Uplink = Network.Uplink! with
             {
-                Outside = [.. Network.Uplink.Outside, Cidr.Parse("fd09::2/128")], Blocks = [.. Network.Uplink.Blocks, Cidr.Parse("fd09::100/120")],
+                ExternalCidrs = [.. Network.Uplink.ExternalCidrs, Cidr.Parse("fd09::2/128")], Blocks = [.. Network.Uplink.Blocks, Cidr.Parse("fd09::100/120")],
             },
         };
         var pod = Pod with { Addresses = [.. Pod.Addresses, IpAddress.Parse("fd09::101")] };
@@ -158,6 +158,6 @@ public sealed class UplinkFlowsTests
                 [PolicyStates.Rule(1, PolicyDirection.Ingress, ["known"], new PortRange(PortRange.Tcp, 80))], [],
                 [new PeerSetChanged("known", [PolicyPeer.Parse("172.16.33.2/32"), PolicyPeer.Parse("172.16.33.33/32")], [])], [],
                 [new PodPolicies("default", "db", lan, false, true, true, [new AppliedRule(1)])], []));
-        return [.. AgentTestOptions.NewFlowPlan().For(state).Values.SelectMany(f => f).Select(f => f.Flow)];
+        return [.. AgentTestOptions.NewFlowPlan().Compute(state).Values.SelectMany(f => f).Select(f => f.Flow)];
     }
 }

@@ -21,12 +21,12 @@ public sealed class FlowOriginsTests
         var peer = PolicyPeer.Parse("10.244.2.7/32");
         Apply(1, new PoliciesChanged("Pod shop/web changed", [], [], [new PeerSetChanged("pods", [peer], [])], [], [], []));
         Apply(2, new PoliciesChanged("NetworkPolicy shop/other changed", [], [], [], [], [], []));
-        Assert.Equal(1, _origins.Of([PolicyOwner.Of(peer.Block)]).Causation?.SequenceNr);
+        Assert.Equal(1, _origins.CauseOf([PolicyOwner.Of(peer.Block)]).Causation?.SequenceNr);
         _origins.ProgrammedThrough = 2;
 
         Apply(3, new PoliciesChanged("Namespace shop changed", [], [], [], ["pods"], [], []));
 
-        Assert.Equal(3, _origins.Of([PolicyOwner.Of(peer.Block)]).Causation?.SequenceNr);
+        Assert.Equal(3, _origins.CauseOf([PolicyOwner.Of(peer.Block)]).Causation?.SequenceNr);
     }
 
     private void Apply(long number, PoliciesChanged change)

@@ -36,12 +36,12 @@ public sealed class FlowPlanTests
     {
         var state = Attached(NodeState.Initial with { Bridge = NodeState.Initial.Bridge with { Configured = SwitchBench.Bridge } }, 1, null);
         var plan = AgentTestOptions.NewFlowPlan();
-        var before = plan.For(state)[Port.Id(AttachmentOf(1))];
+        var before = plan.Compute(state)[Port.Id(AttachmentOf(1))];
         var with = state with { Networks = state.Networks.SetItem(Networks[0], Joined(Networks[0], 2)) };
-        Assert.True(plan.For(with).ContainsKey(new PersistenceId("network", "blue")));
-        Assert.True(before == plan.For(with)[Port.Id(AttachmentOf(1))], "they were not even computed again");
-        Assert.False(plan.For(state).ContainsKey(new PersistenceId("network", "blue")));
-        Assert.True(before == plan.For(state)[Port.Id(AttachmentOf(1))]);
+        Assert.True(plan.Compute(with).ContainsKey(new PersistenceId("network", "blue")));
+        Assert.True(before == plan.Compute(with)[Port.Id(AttachmentOf(1))], "they were not even computed again");
+        Assert.False(plan.Compute(state).ContainsKey(new PersistenceId("network", "blue")));
+        Assert.True(before == plan.Compute(state)[Port.Id(AttachmentOf(1))]);
     }
 
     private static NodeState Change(NodeState state, Random random)
@@ -91,5 +91,5 @@ public sealed class FlowPlanTests
     private static AttachmentId AttachmentOf(int number) => AttachmentId.Parse($"pod{number}/eth0");
 
     private static IEnumerable<string> Texts(FlowPlan plan, NodeState state) =>
-        plan.For(state).SelectMany(owned => owned.Value.Select(f => $"{owned.Key} {f.Text.Text}"));
+        plan.Compute(state).SelectMany(owned => owned.Value.Select(f => $"{owned.Key} {f.Text.Text}"));
 }

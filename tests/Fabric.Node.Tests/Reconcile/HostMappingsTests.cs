@@ -33,7 +33,7 @@ public sealed class HostMappingsTests
             ], before.AsEnumerable());
         Assert.True(before == Serve(s_web with { Endpoints = [] }));
         Assert.True(before == Serve(s_web with { Id = 2, NodePort = 0, Addresses = s_web.Addresses[..1] }));
-        Assert.Null(_mappings.For(s_bridge, _services.With(ServiceScope.Pods, areRead: true)));
+        Assert.Null(_mappings.Update(s_bridge, _services.With(ServiceScope.Pods, areRead: true)));
     }
 
     [Fact]
@@ -61,12 +61,12 @@ public sealed class HostMappingsTests
         uint[] ids = [1, 2, 32_767, 32_768, 32_769, 65_536, 500_000, ServiceFrontend.MaxId];
         var portals = ids.SelectMany(id => new[] { false, true }.Select(isRestricted => (s_web with { Id = id }).Portal(isRestricted))).ToArray();
         Assert.Distinct(portals);
-        Assert.All(portals, p => Assert.True(ServicePortal.Link(false).Contains(p.Address) && p.Port >= 32_768));
+        Assert.All(portals, p => Assert.True(ServicePortal.Subnet(false).Contains(p.Address) && p.Port >= 32_768));
     }
 
     private ImmutableArray<ServiceMapping> Serve(ServiceFrontend frontend)
     {
         _services = _services.With([frontend], []);
-        return _mappings.For(s_bridge, _services)!.Value;
+        return _mappings.Update(s_bridge, _services)!.Value;
     }
 }

@@ -45,8 +45,8 @@ public sealed class ProgrammedFlowsTests
 
     private void Program(params (string Owner, int Key, int Port)[] flows)
     {
-        var change = _programmed.ChangeTo(PlanOf(flows));
-        var (removed, added) = _programmed.ToSend(change);
+        var change = _programmed.Diff(PlanOf(flows));
+        var (removed, added) = _programmed.ToFlowMods(change);
         foreach (var flow in removed)
             _table.Remove(flow.Key);
         foreach (var flow in added)

@@ -36,7 +36,7 @@ public sealed class AgentCertificatesTests
     {
         var one = await OpenAsync("node-1");
         var elsewhere = await AgentCertificates.OpenAsync(
-            new StoredAuthority(_store), "node-2", IPAddress.Parse("192.0.2.1"), Times, _time, Assert.Fail, CancellationToken.None);
+            new AuthorityLease(_store), "node-2", IPAddress.Parse("192.0.2.1"), Times, _time, Assert.Fail, CancellationToken.None);
 
         Assert.False(await TestPeer.ConnectsAsync(one, elsewhere));
     }
@@ -60,7 +60,7 @@ public sealed class AgentCertificatesTests
     [Fact]
     public async Task A_certificate_is_renewed_during_a_store_outage()
     {
-        var record = new AbsentRecord(new StoredAuthority(_store));
+        var record = new AbsentRecord(new AuthorityLease(_store));
         var troubles = new List<string>();
         var agent = await AgentCertificates.OpenAsync(record, "node-1", IPAddress.Loopback, Times, _time, troubles.Add, CancellationToken.None);
         record.IsAway = true;
@@ -128,7 +128,7 @@ public sealed class AgentCertificatesTests
     [InlineData("""{"keys":[{"certificate":"AAAA","key":"AAAA","signsFrom":"2031-05-06T07:08:09Z"}]}""")]
     public async Task An_invalid_CA_record_is_not_overwritten(string content)
     {
-        var record = new StoredAuthority(_store);
+        var record = new AuthorityLease(_store);
         Assert.True(await record.TryWriteAsync(System.Text.Encoding.UTF8.GetBytes(content), 0, CancellationToken.None));
 
         await Assert.ThrowsAsync<FormatException>(() => OpenAsync("node-1"));

@@ -15,7 +15,7 @@ public sealed class ClientTests : ClusterBench
             members.All(m => m.Cluster.ReachableNodes?.Order().SequenceEqual(["node-1", "node-2", "node-3"]) == true) && client.Cluster.IsReachable,
             () => $"{Heard(members)}; {Story([.. members, client])}");
         Assert.Null(client.Cluster.ReachableNodes);
-        Assert.Equal(["node-1", "node-2"], client.Cluster.Candidates.Order());
+        Assert.Equal(["node-1", "node-2"], client.Cluster.LeaderCandidates.Order());
         Assert.Equal(2, members[0].Cluster.Members.Length);
 
         client.Kill();

@@ -18,10 +18,10 @@ public sealed class PartitionTests : ClusterBench
 
         Network.Block((from, to) => isForwardCut && (from, to) == (a, b) || isReverseCut && (from, to) == (b, a));
 
-        await Wait.UntilAsync(() => third.Members.Length == 2 && third.Cluster.Status.Waiting.Length == 1 && third.Cluster.ReachableNodes?.Count == 3
+        await Wait.UntilAsync(() => third.Members.Length == 2 && third.Cluster.Status.Partitioned.Length == 1 && third.Cluster.ReachableNodes?.Count == 3
             && agents.All(agent => agent.Cluster.IsReachable) && agents.Count(agent => agent.Cluster.Status.IsUp) == 2, () => Story(agents));
         var systems = agents.Select(agent => agent.Cluster.Status.System).ToArray();
-        Assert.Equal([agents[1].Node], AgentObservation.DisconnectedFrom(agents[0].Node, third.Cluster.Status.Waiting).ToArray());
+        Assert.Equal([agents[1].Node], AgentObservation.DisconnectedFrom(agents[0].Node, third.Cluster.Status.Partitioned).ToArray());
         foreach (var end in agents[..2])
             await Task.WhenAll(AssertAnswersAsync(third, end), AssertAnswersAsync(end, third));
 
@@ -29,7 +29,7 @@ public sealed class PartitionTests : ClusterBench
 
         await AssertOneAsync(agents);
         Assert.Equal(systems, agents.Select(agent => agent.Cluster.Status.System));
-        await Wait.UntilAsync(() => agents.All(agent => agent.Cluster is { Status.Waiting.IsEmpty: true, IsConnectedClient: false }), () => Story(agents));
+        await Wait.UntilAsync(() => agents.All(agent => agent.Cluster is { Status.Partitioned.IsEmpty: true, IsConnectedClient: false }), () => Story(agents));
     }
 
     [Fact]

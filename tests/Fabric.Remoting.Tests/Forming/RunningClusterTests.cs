@@ -57,7 +57,7 @@ public sealed class RunningClusterTests : ClusterBench
         var patient = Echo.Options with { Overrides = Settings("akka.cluster.split-brain-resolver.stable-after = 1h") };
         var agents = await Task.WhenAll(Enumerable.Range(1, 4).Select(n => StartAsync($"node-{n}", system: patient)));
         await AssertOneAsync(agents);
-        var order = agents[0].Cluster.Candidates;
+        var order = agents[0].Cluster.LeaderCandidates;
         Assert.Equal(4, order.Length);
         await UntilCandidatesAsync(agents, order);
 
@@ -216,8 +216,8 @@ public sealed class RunningClusterTests : ClusterBench
     private static Config Settings(string own) => ConfigurationFactory.ParseString(own).WithFallback(TestSettings.Fast);
 
     private Task UntilCandidatesAsync(TestAgent[] agents, ImmutableArray<string> expected) => Wait.UntilAsync(
-        () => agents.All(a => a.Cluster.Candidates.SequenceEqual(expected)),
-        () => $"{string.Join(' ', expected)}: {string.Join("; ", agents.Select(a => $"{a.Node} {string.Join(' ', a.Cluster.Candidates)}"))}\n{Story(agents)}");
+        () => agents.All(a => a.Cluster.LeaderCandidates.SequenceEqual(expected)),
+        () => $"{string.Join(' ', expected)}: {string.Join("; ", agents.Select(a => $"{a.Node} {string.Join(' ', a.Cluster.LeaderCandidates)}"))}\n{Story(agents)}");
 
     /// <returns>How many questions were answered; one that is not fails the test.</returns>
     private static async Task<int> AskAsync(ActorSystem from, TestAgent to, CancellationToken done)

@@ -9,8 +9,8 @@ public sealed class PortFixture : IAsyncLifetime
 {
     internal static readonly TransportLimits Limits = new()
     {
-        FrameBytes = 1 << 18,
-        HandshakesPerAddress = 4,
+        MaxFrameBytes = 1 << 18,
+        MaxHandshakesPerAddress = 4,
         FrameTimeout = TimeSpan.FromSeconds(5),
     };
 

@@ -11,7 +11,7 @@ internal static class TestPeer
 {
     public static Task<AgentCertificates> CertificatesAsync(
         IClusterStore store, TimeProvider? time = null, string node = "node-1", CertificateTimes? times = null) =>
-        AgentCertificates.OpenAsync(new StoredAuthority(store), node, IPAddress.Loopback, times ?? new CertificateTimes(),
+        AgentCertificates.OpenAsync(new AuthorityLease(store), node, IPAddress.Loopback, times ?? new CertificateTimes(),
             time ?? TimeProvider.System, report: Assert.Fail, CancellationToken.None);
 
     public static TlsTransportSetup Setup(AgentCertificates certificates, TransportLimits? limits = null) =>

@@ -13,7 +13,7 @@ public sealed class TlsTransportTests(PortFixture port) : IClassFixture<PortFixt
     [Fact]
     public async Task A_peer_without_a_certificate_is_refused()
     {
-        await AssertRefusedAsync(Refusal.NoCertificate, async () =>
+        await AssertRefusedAsync(ConnectionRefusal.NoCertificate, async () =>
         {
             await using var stranger = await TestPeer.ConnectTlsAsync(port.Port, certificates: null);
             await AssertClosedAsync(stranger);
@@ -24,7 +24,7 @@ public sealed class TlsTransportTests(PortFixture port) : IClassFixture<PortFixt
     public async Task A_certificate_of_another_cluster_is_refused()
     {
         var foreign = await TestPeer.CertificatesAsync(new MemoryClusterStore());
-        await AssertRefusedAsync(Refusal.ForeignCertificate, async () =>
+        await AssertRefusedAsync(ConnectionRefusal.ForeignCertificate, async () =>
         {
             await using var stranger = await TestPeer.ConnectTlsAsync(port.Port, foreign);
             await AssertClosedAsync(stranger);
@@ -34,7 +34,7 @@ public sealed class TlsTransportTests(PortFixture port) : IClassFixture<PortFixt
     [Fact]
     public async Task A_plain_connection_is_refused()
     {
-        await AssertRefusedAsync(Refusal.NoHandshake, async () =>
+        await AssertRefusedAsync(ConnectionRefusal.NoHandshake, async () =>
         {
             await using var stranger = await TestPeer.ConnectAsync(port.Port);
             await stranger.WriteAsync("GET / HTTP/1.1\r\nHost: fabric\r\n\r\n"u8.ToArray());
@@ -45,17 +45,17 @@ public sealed class TlsTransportTests(PortFixture port) : IClassFixture<PortFixt
     [Fact]
     public async Task Idle_handshakes_are_limited_and_time_out()
     {
-        var slow = port.Counters[Refusal.SlowHandshake];
-        await AssertRefusedAsync(Refusal.TooMany, async () =>
+        var slow = port.Counters[ConnectionRefusal.SlowHandshake];
+        await AssertRefusedAsync(ConnectionRefusal.TooMany, async () =>
         {
             var idle = new List<Stream>();
-            for (var i = 0; i < PortFixture.Limits.HandshakesPerAddress + 1; i++)
+            for (var i = 0; i < PortFixture.Limits.MaxHandshakesPerAddress + 1; i++)
                 idle.Add(await TestPeer.ConnectAsync(port.Port));
             foreach (var stranger in idle)
                 await AssertClosedAsync(stranger);
         });
-        await Wait.UntilAsync(() => port.Counters[Refusal.SlowHandshake] == slow + PortFixture.Limits.HandshakesPerAddress,
-            () => $"each is counted: {port.Counters[Refusal.SlowHandshake] - slow}");
+        await Wait.UntilAsync(() => port.Counters[ConnectionRefusal.SlowHandshake] == slow + PortFixture.Limits.MaxHandshakesPerAddress,
+            () => $"each is counted: {port.Counters[ConnectionRefusal.SlowHandshake] - slow}");
     }
 
     [Fact]
@@ -76,10 +76,10 @@ public sealed class TlsTransportTests(PortFixture port) : IClassFixture<PortFixt
     [Fact]
     public async Task An_oversized_frame_ends_its_connection()
     {
-        await AssertRefusedAsync(Refusal.OversizedFrame, async () =>
+        await AssertRefusedAsync(ConnectionRefusal.OversizedFrame, async () =>
         {
             await using var peer = await TestPeer.ConnectTlsAsync(port.Port, port.Certificates);
-            await peer.WriteAsync(Head(PortFixture.Limits.FrameBytes + 1));
+            await peer.WriteAsync(Head(PortFixture.Limits.MaxFrameBytes + 1));
             await AssertClosedAsync(peer);
         });
     }
@@ -87,7 +87,7 @@ public sealed class TlsTransportTests(PortFixture port) : IClassFixture<PortFixt
     [Fact]
     public async Task A_half_sent_frame_ends_its_connection()
     {
-        await AssertRefusedAsync(Refusal.BrokenFrame, async () =>
+        await AssertRefusedAsync(ConnectionRefusal.BrokenFrame, async () =>
         {
             await using var peer = await TestPeer.ConnectTlsAsync(port.Port, port.Certificates);
             await peer.WriteAsync(Head(100));
@@ -98,7 +98,7 @@ public sealed class TlsTransportTests(PortFixture port) : IClassFixture<PortFixt
     [Fact]
     public async Task A_stalled_frame_closes_its_connection()
     {
-        await AssertRefusedAsync(Refusal.BrokenFrame, async () =>
+        await AssertRefusedAsync(ConnectionRefusal.BrokenFrame, async () =>
         {
             await using var peer = await TestPeer.ConnectTlsAsync(port.Port, port.Certificates);
             await peer.WriteAsync(new byte[] { 1, 0 });
@@ -124,9 +124,9 @@ public sealed class TlsTransportTests(PortFixture port) : IClassFixture<PortFixt
         var (foreign, _) = await PortFixture.StartAsync(await TestPeer.CertificatesAsync(new MemoryClusterStore()));
         await using (foreign)
         {
-            var before = port.OtherCounters[Refusal.ForeignCertificate];
+            var before = port.OtherCounters[ConnectionRefusal.ForeignCertificate];
             port.Other.ActorSelection($"{AkkaCluster.Get(foreign.System).SelfAddress}{Echo.Path}").Tell("hello");
-            await Wait.UntilAsync(() => port.OtherCounters[Refusal.ForeignCertificate] > before, () => "the call is refused");
+            await Wait.UntilAsync(() => port.OtherCounters[ConnectionRefusal.ForeignCertificate] > before, () => "the call is refused");
         }
         await port.AssertServesAsync();
     }
@@ -141,7 +141,7 @@ public sealed class TlsTransportTests(PortFixture port) : IClassFixture<PortFixt
         Assert.Equal(texts, answers);
     }
 
-    private async Task AssertRefusedAsync(Refusal refusal, Func<Task> connect)
+    private async Task AssertRefusedAsync(ConnectionRefusal refusal, Func<Task> connect)
     {
         await port.AssertServesAsync();
         var before = port.Counters[refusal];

@@ -32,6 +32,6 @@ internal sealed class AgentContacts(SimulationRun run, SimulatedCluster cluster)
         var heard = others.Where(o => _heardAt.TryGetValue((agent, o), out var at) && now - at < MissedAfter).Append(machine.Spec.Name).ToFrozenSet();
         agent.IsAlone = heard.Count == 1;
         agent.Heard.Update(!agent.IsAlone, heard);
-        agent.Placement.Propose([.. heard.Order(StringComparer.Ordinal)]);
+        agent.Placement.SetCandidates([.. heard.Order(StringComparer.Ordinal)]);
     }
 }

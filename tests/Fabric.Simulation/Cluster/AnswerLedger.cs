@@ -38,7 +38,7 @@ internal sealed class AnswerLedger(SimulationRun run, SimulatedCluster cluster)
                 foreach (var place in placed.Addresses)
                     _places[place.Address] = (place.Node?.Value, run.Loop.Now);
             }
-            else if (e is AssignmentEvent.AddressesLeft left)
+            else if (e is AssignmentEvent.AssignmentsRemoved left)
             {
                 foreach (var address in left.Addresses)
                     _places.Remove(address);

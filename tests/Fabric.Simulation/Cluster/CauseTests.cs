@@ -42,17 +42,17 @@ public sealed class CauseTests
         Seeds.Run($"{nameof(CauseTests)}.{nameof(Each_flow_leads_back_to_what_was_asked_for)}", 1, run => disk = Join(run).Machines[0].Disk);
         await using var file = await JournalCopy.MakeAsync(disk!);
         await using var history = await NodeHistory.OpenAsync(file.Path, CancellationToken.None);
-        var state = (await history.StateAsync((EventBound?)null, CancellationToken.None)).State;
-        var causes = new Causes(history);
+        var state = (await history.StateAtAsync((EventBound?)null, CancellationToken.None)).State;
+        var causes = new CauseFinder(history);
         var origins = new SortedDictionary<string, string>(StringComparer.Ordinal);
 
         foreach (var text in (await history.Journal.ReadTextsAsync(state.Flows.Programmed, CancellationToken.None)).Values)
         {
-            var cause = await causes.OfFlowAsync(text, Flow.Parse(text).Cookie, state, CancellationToken.None);
+            var cause = await causes.ExplainFlowAsync(text, Flow.Parse(text).Cookie, state, CancellationToken.None);
 
             Assert.Null(cause.Chain.Missing);
             Assert.Equal("flow", cause.Chain.Links[0].Entity.Kind);
-            origins[cause.Words] = $"{cause.Chain.Origin!.Entity.Kind}: {cause.Chain.Origin.Text}";
+            origins[cause.OwnerName] = $"{cause.Chain.Origin!.Entity.Kind}: {cause.Chain.Origin.Text}";
         }
 
         Assert.Equal(
@@ -66,7 +66,7 @@ public sealed class CauseTests
 
     private static SimulatedCluster Join(SimulationRun run)
     {
-        var cluster = new SimulatedCluster(run, 3, 0, ClusterShape.Draw(run, 3) with { NewStreams = StreamRules.Default });
+        var cluster = new SimulatedCluster(run, 3, 0, ClusterShape.Draw(run, 3) with { NewStreams = ClusterStreamSettings.Default });
         run.Check(run.Loop.RunUntil(() => cluster.Machines.All(m => PeersOf(m) == 2), Within), "all nodes are in the mesh");
         // Together, so that one bundle is for several of them.
         Finish(run, Pods.Select(pod => InsistAsync(run, () => cluster.Runtimes[0].AddAsync(pod))), "pods are attached");

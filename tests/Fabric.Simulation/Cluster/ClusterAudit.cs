@@ -49,7 +49,7 @@ internal static class ClusterAudit
                 return $"{machine.Spec.Name} holds {held}; the streams say {expected}";
             // A copy that a full disk has lost is said to be missing.
             var kept = PastMembers.ReadAsync(machine.Disk, machine.Disk.LastOrdering, CancellationToken.None).Result;
-            if (kept is { StoppedAt: null } && Members(kept.State) != Members(members.State))
+            if (kept is { StopReason: null } && Members(kept.State) != Members(members.State))
                 return $"the journal of {machine.Spec.Name} has {Members(kept.State)}; the streams say {Members(members.State)}";
         }
         return members.Fault ?? podCidrs.Fault ?? Replay(new VtepMesh(), VtepMesh.Id(Network)).Fault;
@@ -112,7 +112,7 @@ internal static class ClusterAudit
             var name = machine.Spec.Name;
             if (machine.Agent.Core is not { } core || !machine.Agent.Process.IsAlive)
                 return $"the agent of {name} does not run";
-            if (core.Readiness.Now() is { IsReady: false } readiness)
+            if (core.Readiness.Check() is { IsReady: false } readiness)
                 return $"{name} is not ready: {readiness.Reason}";
             if (!cluster.Ledger.Members.TryGetValue(name, out var member) || member.Uid != machine.Uid || member.State != "up")
                 return $"{name} is not up as {machine.Uid}";

@@ -14,9 +14,9 @@ internal sealed record ClusterShape
     /// <summary>The range has hardly more blocks than there are nodes, so that freed ones are wanted.</summary>
     public required ImmutableArray<Cidr> ClusterCidrs { get; init; }
 
-    public required StreamRules NewStreams { get; init; }
+    public required ClusterStreamSettings NewStreams { get; init; }
 
-    public required StreamRules OldStreams { get; init; }
+    public required ClusterStreamSettings OldStreams { get; init; }
 
     /// <summary>How much the clocks' speeds differ from the world's at most.</summary>
     public required double Drift { get; init; }
@@ -44,11 +44,11 @@ internal sealed record ClusterShape
         while (1 << bits <= size)
             bits++;
         var v4 = Cidr.Parse($"10.244.0.0/{NodePrefixLength - bits}");
-        var rules = new StreamRules(ClusterEvents.Catalog, run.Random.Pick([3, 10, 1_000]), run.Random.Pick([0, 2, 10]));
+        var rules = new ClusterStreamSettings(ClusterEvents.Catalog, run.Random.Pick([3, 10, 1_000]), run.Random.Pick([0, 2, 10]));
         return new ClusterShape
         {
             ClusterCidrs = run.Random.Chance(0.7) ? [v4] : [v4, Cidr.Parse($"2001:db8::/{64 - bits}")],
-            OldStreams = rules with { Catalog = ClusterEvents.Catalog.UpTo(FormatLevel.First) },
+            OldStreams = rules with { Catalog = ClusterEvents.Catalog.UpToLevel(FormatLevel.First) },
             NewStreams = rules with { Catalog = NextVersion },
             SnapshotEvery = run.Random.Pick([2, 10, HostOptions.DefaultSnapshotEvery]),
             LeaseDuration = TimeSpan.FromSeconds(run.Random.Pick([4, 10])),

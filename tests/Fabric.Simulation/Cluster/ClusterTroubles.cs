@@ -128,7 +128,7 @@ internal sealed class ClusterTroubles
     private void Lie(SimulatedMachine machine)
     {
         var (agent, heard) = (machine.Agent, _cluster.Machines.Where(_ => _run.Random.Chance(0.7)).Select(m => m.Spec.Name).ToFrozenSet());
-        agent.Placement.Propose([.. _cluster.Machines.Where(_ => _run.Random.Chance(0.5)).Select(m => m.Spec.Name)]);
+        agent.Placement.SetCandidates([.. _cluster.Machines.Where(_ => _run.Random.Chance(0.5)).Select(m => m.Spec.Name)]);
         agent.Heard.Update(_run.Random.Chance(0.7), _run.Random.Chance(0.2) ? null : heard);
     }
 
@@ -137,7 +137,7 @@ internal sealed class ClusterTroubles
         var all = _cluster.Present.Select(m => m.Spec.Name).ToFrozenSet();
         foreach (var machine in _cluster.Present)
         {
-            machine.Agent.Placement.Propose([.. _cluster.Present.Select(m => m.Spec.Name)]);
+            machine.Agent.Placement.SetCandidates([.. _cluster.Present.Select(m => m.Spec.Name)]);
             machine.Agent.Heard.Update(isSelfReachable: true, all);
         }
     }

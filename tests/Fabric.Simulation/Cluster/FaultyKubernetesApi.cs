@@ -41,13 +41,13 @@ internal sealed class FaultyKubernetesApi : IKubernetesApi, IStoreClient
             : _server.ListAsync(kind, query, limit, continueFrom, resourceVersion, CancellationToken.None),
             cancellationToken);
 
-    public Task<T> CreateAsync<T>(ResourceKind<T> kind, T made, CancellationToken cancellationToken)
+    public Task<T> CreateAsync<T>(ResourceKind<T> kind, T newObject, CancellationToken cancellationToken)
         where T : class, IApiObject =>
-        WriteAsync($"CREATE {kind}/{made.Metadata.Name}", () => _server.CreateAsync(kind, made, CancellationToken.None), false, cancellationToken);
+        WriteAsync($"CREATE {kind}/{newObject.Metadata.Name}", () => _server.CreateAsync(kind, newObject, CancellationToken.None), false, cancellationToken);
 
-    public Task<T> ReplaceAsync<T>(ResourceKind<T> kind, T changed, string? subresource, CancellationToken cancellationToken)
+    public Task<T> ReplaceAsync<T>(ResourceKind<T> kind, T updated, string? subresource, CancellationToken cancellationToken)
         where T : class, IApiObject =>
-        WriteAsync($"PUT {kind}/{changed.Metadata.Name}", () => _server.ReplaceAsync(kind, changed, subresource, CancellationToken.None), true,
+        WriteAsync($"PUT {kind}/{updated.Metadata.Name}", () => _server.ReplaceAsync(kind, updated, subresource, CancellationToken.None), true,
             cancellationToken);
 
     public Task<T> PatchAsync<T>(ResourceKind<T> kind, string? ns, string name, ApiPatch patch, string? subresource,
@@ -62,13 +62,13 @@ internal sealed class FaultyKubernetesApi : IKubernetesApi, IStoreClient
         WriteAsync($"DELETE {kind}/{name}", () => _server.DeleteAsync(kind, ns, name, preconditions, CancellationToken.None),
             preconditions is not null, cancellationToken);
 
-    public async IAsyncEnumerable<WatchEvent<T>> WatchAsync<T>(ResourceKind<T> kind, ObjectQuery query, string resourceVersion, Action? accepted,
+    public async IAsyncEnumerable<WatchEvent<T>> WatchAsync<T>(ResourceKind<T> kind, ObjectQuery query, string resourceVersion, Action? onAccepted,
         [EnumeratorCancellation] CancellationToken cancellationToken)
         where T : class, IApiObject
     {
         var what = $"WATCH {kind}";
         await ReadAsync(what, () => Task.FromResult(true), cancellationToken);
-        await foreach (var change in _server.WatchAsync(kind, query, resourceVersion, accepted, cancellationToken))
+        await foreach (var change in _server.WatchAsync(kind, query, resourceVersion, onAccepted, cancellationToken))
         {
             await WayAsync(cancellationToken);
             await _state.WhileStaleAsync(Node, _process.Time, cancellationToken);

@@ -28,7 +28,7 @@ public sealed class LaggingOperatorTests
                     run.Check(outcome is OperationOutcome.Done, $"drained {isDrained}, but {outcome}");
                 }
                 await foreach (var e in store.ReadAsync(Membership.Id("fabric"), 1, CancellationToken.None))
-                    run.Check(ClusterEvents.Catalog.UpTo(FormatLevel.First).Manifests.Contains(e.Manifest), $"{Old} knows {e.Manifest}");
+                    run.Check(ClusterEvents.Catalog.UpToLevel(FormatLevel.First).Manifests.Contains(e.Manifest), $"{Old} knows {e.Manifest}");
             });
             run.Check(run.Loop.RunUntil(() => ended.IsCompleted, TimeSpan.FromMinutes(1)), "the operator is answered");
         });
@@ -44,7 +44,7 @@ public sealed class LaggingOperatorTests
     {
         var node = new NodeParameters(new MachineSpec().Options, "uid-new", [], 1450, "boot-1", "1.1.0")
         {
-            Streams = StreamRules.Default with { Catalog = Next },
+            Streams = ClusterStreamSettings.Default with { Catalog = Next },
         };
         var entities = ClusterActors.Start(store, time, "new", node.Streams, cluster: "fabric");
         return new ClusterOperations(node, () => (store, entities), () => null);

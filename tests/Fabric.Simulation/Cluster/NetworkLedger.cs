@@ -45,11 +45,11 @@ internal sealed class NetworkLedger(SimulationRun run, TimeSpan rest)
                 run.Check(HoldersOf(deleted.Network).IsEmpty, $"nobody holds anything of {deleted.Network} when it is deleted");
                 _networks.Remove(deleted.Network);
                 break;
-            case VirtualNetworkEvent.BlocksTaken taken:
+            case VirtualNetworkEvent.BlocksAllocated taken:
                 foreach (var block in taken.Blocks)
                     Take(taken.Network, block, taken.NodeUid);
                 break;
-            case VirtualNetworkEvent.BlocksReturned returned:
+            case VirtualNetworkEvent.BlocksReleased returned:
                 foreach (var block in returned.Blocks)
                 {
                     run.Check(_holders.Remove((returned.Network, block), out var holder) && holder == returned.NodeUid,

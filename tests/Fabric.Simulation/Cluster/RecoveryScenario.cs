@@ -210,13 +210,13 @@ internal sealed class RecoveryScenario
             $"{lost.Spec.Name} is no member with its pod CIDRs",
         var status when !status.ClusterCidrs.Any(c => c.Range == AddedRange) => "the added range is missing",
         { Networks: not [{ Holdings.Count: >= 2 }] } => "the virtual network or its blocks are missing",
-        _ => machine.Agent.Core!.Readiness.Now() is { IsReady: false } readiness ? readiness.Reason : null,
+        _ => machine.Agent.Core!.Readiness.Check() is { IsReady: false } readiness ? readiness.Reason : null,
     })).Where(node => node.Fault is not null).Select(node => $"on {node.Name}: {node.Fault}").FirstOrDefault();
 
     private string? WhyNotAnnounced() => _cluster.Network.Holders().Count(h => h.Count() == 1) is not 4 and var count ? $"{count} of 4 virtual IPs work" : null;
 
     private string? WhyNoHistory() => _joined
-        .Where(m => PastMembers.ReadAsync(m.Disk, m.Disk.LastOrdering, default).Result is not { StoppedAt: null } past || past.State.Up.Count() != Size)
+        .Where(m => PastMembers.ReadAsync(m.Disk, m.Disk.LastOrdering, default).Result is not { StopReason: null } past || past.State.Up.Count() != Size)
         .Select(m => $"the history of {m.Spec.Name} lacks members").FirstOrDefault();
 
     private string BalancerIps() => string.Join(' ', _kubernetes.ShownByService());

@@ -27,7 +27,7 @@ public sealed class RecoverySimulationTests
             cluster.Store.Delete(1);
             (machine.Checkpoints, machine.IsBootConfirmed) = (new(), false);
 
-            run.Check(run.Loop.RunUntil(() => machine.Agent is { Process.IsAlive: true, Core: { } core } && core.Readiness.Now().IsReady,
+            run.Check(run.Loop.RunUntil(() => machine.Agent is { Process.IsAlive: true, Core: { } core } && core.Readiness.Check().IsReady,
                 TimeSpan.FromMinutes(1)), "the node becomes ready");
             run.Check(machine.Agent.Core!.Fold.State.Pools.Values.All(pool => pool.Cidr != old), $"no pool has {old} by then");
         });

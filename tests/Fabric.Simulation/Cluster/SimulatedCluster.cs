@@ -47,7 +47,7 @@ internal sealed class SimulatedCluster
     /// <summary>By which the machines reach each other; the way to the store is another one.</summary>
     public MachineNetwork Network { get; } = new();
 
-    public StreamRules Newest => Shape.NewStreams;
+    public ClusterStreamSettings Newest => Shape.NewStreams;
 
     public ClusterStoreState Store { get; }
 
@@ -71,7 +71,7 @@ internal sealed class SimulatedCluster
 
     /// <summary>Whose agent holds the singletons, as far as that agent knows.</summary>
     public SimulatedMachine? Holder => Machines.FirstOrDefault(m => m.Agent is { Process.IsAlive: true, Cluster: { } c }
-        && c.Read().IsSingleton);
+        && c.Read().IsLeader);
 
     private SimulatedMachine Machine(int index, bool isOld)
     {

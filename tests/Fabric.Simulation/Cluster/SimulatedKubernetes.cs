@@ -45,7 +45,7 @@ internal sealed partial class SimulatedKubernetes
         _clients.Add(client);
         services.AddSingleton<IKubernetesApi>(client);
         if (!hasAddresses)
-            services.AddSingleton<Func<SingletonTerm, IAddressObjects?>>(_ => (IAddressObjects?)null);
+            services.AddSingleton<Func<LeaderTerm, IAddressObjects?>>(_ => (IAddressObjects?)null);
     }
 
     /// <summary>Creates or replaces objects, given as YAML.</summary>

@@ -91,10 +91,10 @@ public sealed class SimulatedJournal(INodeJournal disk, SimulatedLoop loop, Simu
         await disk.PruneAsync(stream, throughSequenceNr, cancellationToken);
     }
 
-    public async ValueTask<JournalHorizon> ReadHorizonAsync(CancellationToken cancellationToken)
+    public async ValueTask<JournalExtent> ReadExtentAsync(CancellationToken cancellationToken)
     {
         await ReadDelayAsync("read horizon", cancellationToken);
-        return await disk.ReadHorizonAsync(cancellationToken);
+        return await disk.ReadExtentAsync(cancellationToken);
     }
 
     public async IAsyncEnumerable<EventEnvelope> ReadAllAsync(
@@ -128,11 +128,11 @@ public sealed class SimulatedJournal(INodeJournal disk, SimulatedLoop loop, Simu
         return await disk.ReadTextsAsync(ids, cancellationToken);
     }
 
-    public async ValueTask<CompactionReport> CompactAsync(Retention retention, long foldedOrdering,
+    public async ValueTask<CompactionReport> CompactAsync(Retention retention, long snapshotOrdering,
         IReadOnlySet<long>? liveTexts, DateTimeOffset now, CancellationToken cancellationToken)
     {
         await DelayAsync(cancellationToken);
-        return await disk.CompactAsync(retention, foldedOrdering, liveTexts, now, cancellationToken);
+        return await disk.CompactAsync(retention, snapshotOrdering, liveTexts, now, cancellationToken);
     }
 
     /// <summary>The disk stays for the process that comes next.</summary>

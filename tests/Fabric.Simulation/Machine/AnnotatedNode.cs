@@ -14,11 +14,11 @@ internal sealed class FakeAnnotations : IAddStep
 
     public List<PodRef> Unread { get; } = [];
 
-    public ValueTask<CniRequest> CompleteAsync(CniRequest request, CancellationToken cancellationToken) => new(request with { Annotations = Answer });
+    public ValueTask<CniRequest> EnrichAsync(CniRequest request, CancellationToken cancellationToken) => new(request with { Annotations = Answer });
 
-    public void Attached(CniRequest request)
+    public void OnAttached(CniRequest request)
     {
-        if (request.Configuration.Annotations == AnnotationUse.Unread)
+        if (request.Configuration.Annotations == AppliedAnnotations.Unread)
             Unread.Add(request.Args.Pod!);
     }
 }
@@ -81,7 +81,7 @@ internal sealed class AnnotatedNode(SimulationRun run, SimulatedMachine machine,
         var stdin = $$"""{"cniVersion":"1.1.0","name":"pods","type":"fabric-cni"{{more}}}""";
         var frame = new CniRequestFrame(
             command, container, "/run/netns/x", ifName, args, "", CniNetNs.Attached, Encoding.UTF8.GetBytes(stdin));
-        var request = ((CniParse.Parsed)CniRequest.Parse(frame, new CorrelationId($"c{++_calls}"), readers)).Request;
+        var request = ((CniParseResult.Parsed)CniRequest.Parse(frame, new CorrelationId($"c{++_calls}"), readers)).Request;
         if (!_namespaces.TryGetValue(container, out var ns))
             _namespaces[container] = ns = machine.NewNamespace();
         using var sandbox = new SimulatedSandbox(machine.Kernel, ns);

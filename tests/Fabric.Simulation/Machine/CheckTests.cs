@@ -34,7 +34,7 @@ public sealed class CheckTests
     {
         var frame = new CniRequestFrame(command, "c1", "/run/netns/x", "eth0", "", "", CniNetNs.Attached,
             Encoding.UTF8.GetBytes($$"""{"cniVersion":"1.1.0","name":"pods","type":"fabric-cni"{{more}}}"""));
-        var request = ((CniParse.Parsed)CniRequest.Parse(frame, new CorrelationId(command.ToLowerInvariant()))).Request;
+        var request = ((CniParseResult.Parsed)CniRequest.Parse(frame, new CorrelationId(command.ToLowerInvariant()))).Request;
         return await machine.Agent.CallAsync(request, sandbox);
     }
 }

@@ -60,7 +60,7 @@ internal sealed record MachineSpec
         HealthAddress = null,
         UsesRemoting = false,
         RemotingAddress = null,
-        ClusterSeats = 100,
+        MemberSlots = 100,
         LeaseDuration = TimeSpan.FromSeconds(10),
         RemovalAfter = null,
         FinalizeAfter = null,

@@ -97,10 +97,10 @@ internal sealed class SimulatedKernel(SimulationRun run, SimulatedProcess proces
         await StepAsync("delete link", 0);
     }
 
-    public Task<VfLookup> FindFunctionAsync(string address, CancellationToken cancellationToken) =>
+    public Task<VfLookup> FindVfAsync(string address, CancellationToken cancellationToken) =>
         Task.FromResult<VfLookup>(new VfLookup.Invalid("absent: this machine has no network cards"));
 
-    public Task ReturnFunctionAsync(AssignedVf assigned, Sandbox? sandbox, CancellationToken cancellationToken) => Task.CompletedTask;
+    public Task ReleaseVfAsync(AssignedVf assigned, Sandbox? sandbox, CancellationToken cancellationToken) => Task.CompletedTask;
 
     public async Task DeleteForeignLinkAsync(InterfaceName hostInterface, CancellationToken cancellationToken)
     {
@@ -128,15 +128,15 @@ internal sealed class SimulatedKernel(SimulationRun run, SimulatedProcess proces
         return _state.Links.GetValueOrDefault(name.Value)?.Seen?.MtuBytes;
     }
 
-    public async Task<bool> SetMtuAsync(PortEvent.AttachmentRequested request, int formerBytes, CancellationToken cancellationToken)
+    public async Task<bool> SetMtuAsync(PortEvent.AttachmentRequested request, int previousMtu, CancellationToken cancellationToken)
     {
         await StepAsync("set an MTU", machine.Faults.KernelFails);
-        if (_state.Links.GetValueOrDefault(request.HostInterface.Value) is { Seen: { } seen } link && seen.MtuBytes == formerBytes)
+        if (_state.Links.GetValueOrDefault(request.HostInterface.Value) is { Seen: { } seen } link && seen.MtuBytes == previousMtu)
             link.Seen = seen with { MtuBytes = request.MtuBytes };
         return true;
     }
 
-    public async Task<ImmutableArray<HostLink>> ListAsync(CancellationToken cancellationToken)
+    public async Task<ImmutableArray<HostLink>> ListHostLinksAsync(CancellationToken cancellationToken)
     {
         await StepAsync("list links", machine.Faults.KernelFails);
         return [.. _state.Links.Values.Where(l => l.Alias is not null)
@@ -144,11 +144,11 @@ internal sealed class SimulatedKernel(SimulationRun run, SimulatedProcess proces
     }
 
     public async Task<ImmutableArray<HostLinkRepair>> RepairLinksAsync(
-        ImmutableArray<HostLinkRequest> wanted, CancellationToken cancellationToken)
+        ImmutableArray<HostLinkRequest> desired, CancellationToken cancellationToken)
     {
         await StepAsync("repair links", machine.Faults.KernelFails);
         var repairs = ImmutableArray.CreateBuilder<HostLinkRepair>();
-        foreach (var request in wanted)
+        foreach (var request in desired)
         {
             if (!_state.Links.TryGetValue(request.Name.Value, out var link) || link.Index != request.IfIndex || link.IsHostUp)
                 continue;

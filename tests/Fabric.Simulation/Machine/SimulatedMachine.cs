@@ -49,7 +49,7 @@ internal sealed class SimulatedMachine
     public ImmutableArray<Cidr> PodCidrs => Spec.Store is null ? Spec.PodCidrs : Ledger.PodCidrs;
 
     /// <summary>How the agent treats the cluster's streams, from its next start on.</summary>
-    public StreamRules Streams { get; set; } = StreamRules.Default;
+    public ClusterStreamSettings Streams { get; set; } = ClusterStreamSettings.Default;
 
     public MemoryJournal Disk { get; private set; } = new();
 

@@ -28,7 +28,7 @@ internal sealed class SimulatedMachineBench : MachineBench
 
     public override IReadOnlyList<IpAddress> Other => [IpAddress.Parse(_other.Spec.Vtep)];
 
-    public override IMachineProbe Probe { get; }
+    public override IHostProbe Probe { get; }
 
     public override IVirtualIpDriver NewAddresses() => new SimulatedVirtualIpDriver(_run, Process, _machine);
 

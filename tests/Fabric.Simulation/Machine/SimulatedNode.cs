@@ -104,14 +104,14 @@ internal sealed class SimulatedNode : ICniExecutor
         return answer.Task;
     }
 
-    public Task<CniExecResultFrame> ExecuteAsync(CniExecFrame round, CancellationToken cancellationToken) =>
+    public Task<CniExecResultFrame> ExecuteAsync(CniExecFrame exec, CancellationToken cancellationToken) =>
         throw new SimulationFailedException("no call here delegates its addresses");
 
     private async Task LiveAsync()
     {
         try
         {
-            var fold = await NodeCore.ReadAsync(Journal, Process.Time, _stopping.Token);
+            var fold = await NodeCore.ReplayJournalAsync(Journal, Process.Time, _stopping.Token);
             using var services = Compose(fold).BuildServiceProvider();
             var core = services.GetRequiredService<NodeCore>();
             await core.LoadAsync(_stopping.Token);
@@ -134,7 +134,7 @@ internal sealed class SimulatedNode : ICniExecutor
     }
 
     /// <summary>The agent's own registrations, on the simulated machine.</summary>
-    private IServiceCollection Compose(NodeFold fold)
+    private IServiceCollection Compose(NodeProjection fold)
     {
         var node = Parameters();
         var services = new ServiceCollection().AddSingleton(node).AddSingleton(node.Options).AddSingleton(fold)
@@ -150,11 +150,11 @@ internal sealed class SimulatedNode : ICniExecutor
     }
 
     /// <summary>What the features would get from the real machine and from the other agents.</summary>
-    private void AddClusterMember(IServiceCollection services, NodeOptions options, NodeFold fold, Func<SimulatedProcess, IClusterStore> store)
+    private void AddClusterMember(IServiceCollection services, NodeOptions options, NodeProjection fold, Func<SimulatedProcess, IClusterStore> store)
     {
         services.AddSingleton<BootConfirmed>(() => _machine.IsBootConfirmed).AddSingleton(Placement).AddSingleton(Heard)
             .AddSingleton(new ClusterAccess(() => store(Process), _machine.RaiseIncarnation, () => _machine.IsBootConfirmed = true, _machine.Checkpoints))
-            .AddSingleton<IMachineProbe>(Probe).AddSingleton<IVirtualIpDriver>(Addresses).AddSingleton(new OtherAgents(() => IsAlone, AskAgentAsync))
+            .AddSingleton<IHostProbe>(Probe).AddSingleton<IVirtualIpDriver>(Addresses).AddSingleton(new OtherAgents(() => IsAlone, AskAgentAsync))
             .AddSingleton<Func<double>>(_run.Random.Fork().NextDouble)
             .AddSingleton<Func<CancellationToken, Task<ServiceJournal>>>(s => token => ServiceJournal.ReadAsync(
                 new SimulatedJournal(_machine.ServicesDisk, _run.Loop, Process) { Faults = Journal.Faults }, options,
@@ -171,7 +171,7 @@ internal sealed class SimulatedNode : ICniExecutor
         {
             await Task.Delay(_run.Random.UpTo(TimeSpan.FromMilliseconds(5)), Process.Time, cancellationToken);
             if (_machine.Spec.Network.FindAgent(node, _machine)?._places is { } other)
-                return KnownAssignments.Parse(other.Known.ToJson(after));
+                return KnownAssignments.Parse(other.Latest.ToJson(after));
             await Task.Delay(Timeout.InfiniteTimeSpan, Process.Time, cancellationToken);
         }
         catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
@@ -206,7 +206,7 @@ internal sealed class SimulatedNode : ICniExecutor
         var vtep = IpAddress.Parse(_machine.Spec.Vtep);
         var options = _machine.Features.Aggregate(_machine.Spec.Options with { NodeName = new NodeName(_machine.Spec.Name), UnderlayAddresses = [vtep] },
             (configured, feature) => feature.Configure(configured));
-        return new NodeParameters(options, _machine.Uid, [vtep], new PodMtu(options, [vtep]).InTunnel(MachineNetwork.MtuBytes), _machine.BootId, "1.0.0")
+        return new NodeParameters(options, _machine.Uid, [vtep], new PodMtu(options, [vtep]).TunnelMtu(MachineNetwork.MtuBytes), _machine.BootId, "1.0.0")
         {
             Streams = _machine.Streams,
             SnapshotEvery = _machine.Spec.SnapshotEvery,
@@ -217,7 +217,7 @@ internal sealed class SimulatedNode : ICniExecutor
 /// <summary>What tests use of a running agent.</summary>
 internal sealed class RunningCore(IServiceProvider services)
 {
-    public NodeFold Fold { get; } = services.GetRequiredService<NodeFold>();
+    public NodeProjection Fold { get; } = services.GetRequiredService<NodeProjection>();
 
     public Reconciler Reconciler { get; } = services.GetRequiredService<Reconciler>();
 

@@ -37,9 +37,9 @@ internal sealed class SimulatedSwitch : ISwitch
         ? []
         : [.. _state.Rows.Values.Where(r => r.IsForeign).Select(r => r.Name)];
 
-    public ImmutableSortedDictionary<NodeName, BfdStatus> Paths { get; private set; } = ImmutableSortedDictionary<NodeName, BfdStatus>.Empty;
+    public ImmutableSortedDictionary<NodeName, BfdStatus> BfdSessions { get; private set; } = ImmutableSortedDictionary<NodeName, BfdStatus>.Empty;
 
-    public string? BridgeFault => IsConnected && _ownPorts.Where(name => !Ports.ContainsKey(name)).ToArray() is [var gone, ..] ? $"port {gone} was removed" : null;
+    public string? BridgeDrift => IsConnected && _ownPorts.Where(name => !Ports.ContainsKey(name)).ToArray() is [var gone, ..] ? $"port {gone} was removed" : null;
 
     public Action? Changed { get; set; }
 
@@ -68,9 +68,9 @@ internal sealed class SimulatedSwitch : ISwitch
     }
 
     // The model has no kernel flows that a restart could keep.
-    public Task ResizeGatewayAsync(BridgeEvent.BridgeConfigured bridge, CancellationToken cancellationToken) => Task.CompletedTask;
+    public Task SetGatewayMtuAsync(BridgeEvent.BridgeConfigured bridge, CancellationToken cancellationToken) => Task.CompletedTask;
 
-    public Task FlowsRestoredAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+    public Task CompleteFlowRestoreAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
     public async Task<ImmutableArray<string>> ReadPortRecordsAsync(string bridge, CancellationToken cancellationToken)
     {
@@ -266,7 +266,7 @@ internal sealed class SimulatedSwitch : ISwitch
 
     private void Refresh()
     {
-        Paths = _state.Paths;
+        BfdSessions = _state.Paths;
         Ports = PortsOf(_state);
     }
 

@@ -14,7 +14,7 @@ internal sealed class TestNode
         Run = run;
         Machine = new SimulatedMachine(run, new MachineSpec { PodCidrs = [Cidr.Parse("10.244.3.0/28")] });
         _runtime = new Runtime(run, Machine);
-        Until(() => Machine.Agent.Core?.Readiness.Now().IsReady == true, "the node is ready");
+        Until(() => Machine.Agent.Core?.Readiness.Check().IsReady == true, "the node is ready");
     }
 
     public SimulationRun Run { get; }
@@ -25,7 +25,7 @@ internal sealed class TestNode
 
     /// <summary>Open vSwitch refuses the owner's flow of the table Forward.</summary>
     public void Refuse(PersistenceId owner) => Machine.Switch.Refuses = flow =>
-        flow.Table == (byte)PipelineTable.Forward && Cookie.TryRead(flow.Cookie, out var cookie) && (long)cookie.CauseSet == CauseSet.Of(owner).Id;
+        flow.Table == (byte)PipelineTable.Forward && Cookie.TryRead(flow.Cookie, out var cookie) && (long)cookie.CauseSet == CookieCause.Of(owner).Id;
 
     public Task<bool> StartAdd(AttachmentId attachment)
     {

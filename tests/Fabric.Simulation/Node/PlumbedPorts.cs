@@ -18,7 +18,7 @@ internal sealed class PlumbedPorts(SimulationRun run, AttachmentLedger ledger)
     public void Plumb(AttachmentId attachment)
     {
         var port = ledger.PortOf(attachment);
-        run.Check(port.IsComplete, $"{attachment} is plumbed only after its addresses and port number are journalled");
+        run.Check(port.IsFullyAllocated, $"{attachment} is plumbed only after its addresses and port number are journalled");
         string[] numbers = [$"ofport {port.OfPort}", .. port.Addresses.Select(a => a.Address.ToString())];
         foreach (var (other, used) in _plumbed.Where(p => p.Key != attachment))
             run.Check(!numbers.Intersect(used).Any(), $"{attachment} and {other} are not plumbed with the same number");

@@ -60,9 +60,9 @@ internal sealed class SimulatedAgent : IHostObserver
     public void EntityFailed(PersistenceId id, Exception failure, bool restarts) =>
         _run.Loop.Fail(new SimulationFailedException($"{id} failed: {failure}", failure));
 
-    public void MailboxDeep(PersistenceId id, int depth) => Process.Note($"{id}: mailbox {depth}");
+    public void MailboxBacklogged(PersistenceId id, int depth) => Process.Note($"{id}: mailbox {depth}");
 
-    public void AppendUnknown(PersistenceId id, string reason) => Process.Note($"{id}: unknown: {reason}");
+    public void AppendOutcomeUnknown(PersistenceId id, string reason) => Process.Note($"{id}: unknown: {reason}");
 
     public void SnapshotFailed(PersistenceId id, string reason) => Process.Note($"{id}: {reason}");
 
@@ -73,7 +73,7 @@ internal sealed class SimulatedAgent : IHostObserver
 
     public void GapClosed(PersistenceId id, DateTimeOffset from, DateTimeOffset to) => Process.Note($"{id}: gap closed");
 
-    public void ClockStepped(TimeSpan by) => Process.Note($"clock stepped by {by}");
+    public void ClockStepped(TimeSpan offset) => Process.Note($"clock stepped by {offset}");
 
-    public void ClockAhead(PersistenceId id, TimeSpan by) => Process.Note($"{id}: clock ahead by {by}");
+    public void ClockAhead(PersistenceId id, TimeSpan offset) => Process.Note($"{id}: clock ahead by {offset}");
 }

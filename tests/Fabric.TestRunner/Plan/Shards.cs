@@ -35,7 +35,7 @@ internal static class Shards
         ("services", 15, Needs.None, ["*Service*"]),
         ("addresses", 15, Needs.None, ["VirtualIps/*", "Egress/*"]),
         ("routing", 15, Needs.None, ["Routing/*", "Bgp/*"]),
-        ("compatibility", 15, Needs.EarlierAgents, ["Compatibility/*", "FurtherInterfaces", "*Network"]),
+        ("compatibility", 15, Needs.EarlierAgents, ["Compatibility/*", "SecondaryInterfaces", "*Network"]),
         ("membership", 15, Needs.None, ["AgentCluster", "Cluster", "Etcd", "Kubernetes*", "Membership", "TroubledApi", "Monitoring/*"]),
         ("recovery", 15, Needs.None, ["Agent*", "Crash", "Journal*", "OvsRestart", "Past", "StoreRecovery", "Trace", "Cause", "Verify"]),
     ];

@@ -28,8 +28,8 @@ public sealed class JournalFilesTests : IAsyncLifetime
     {
         await using var source = await UiFixture.OpenAsync(Bundle);
 
-        Assert.Equal(_fixture.Source.Nodes.Single().History.Horizon.LastOrdering, source.Nodes.Single().History.Horizon.LastOrdering);
-        Assert.Equal(Path.GetFileName(Bundle), source.Origin);
+        Assert.Equal(_fixture.Source.Nodes.Single().History.Extent.LastOrdering, source.Nodes.Single().History.Extent.LastOrdering);
+        Assert.Equal(Path.GetFileName(Bundle), source.Description);
     }
 
     [Fact]
@@ -45,7 +45,7 @@ public sealed class JournalFilesTests : IAsyncLifetime
 
         await using var source = await UiFixture.OpenAsync(file);
 
-        Assert.Equal(_fixture.Source.Nodes.Single().History.Horizon.LastOrdering, source.Nodes.Single().History.Horizon.LastOrdering);
+        Assert.Equal(_fixture.Source.Nodes.Single().History.Extent.LastOrdering, source.Nodes.Single().History.Extent.LastOrdering);
     }
 
     [Fact]

@@ -12,14 +12,14 @@ public sealed class NodeIndexTests
         await using var story = await UiFixture.CreateAsync();
         var history = story.Source.Nodes.Single().History;
         var past = new ClusterIndex(story.Source);
-        var first = history.Horizon.FirstTime!.Value;
+        var first = history.Extent.FirstTime!.Value;
         // Query out of order, as dragging the timeline does, and at fractions of a second.
         double[] moments = [0, 131, 1, 60, 60.013, 60.5, 61, 2, 125, 125.041, 126, 130, 3];
 
         foreach (var at in moments.Select(s => first.AddSeconds(s)))
         {
-            var (_, state) = Assert.Single(await past.AtAsync(at, CancellationToken.None));
-            var expected = await history.StateAsync(new EventBound(null, at), CancellationToken.None);
+            var (_, state) = Assert.Single(await past.StatesAtAsync(at, CancellationToken.None));
+            var expected = await history.StateAtAsync(new EventBound(null, at), CancellationToken.None);
 
             Assert.Equal(expected.Moment.Ordering, state!.Moment.Ordering);
             Assert.Equal(PodsOf(expected), PodsOf(state));
@@ -32,9 +32,9 @@ public sealed class NodeIndexTests
     public async Task Before_its_first_event_a_node_is_not_known()
     {
         await using var story = await UiFixture.CreateAsync();
-        var first = story.Source.Nodes.Single().History.Horizon.FirstTime!.Value;
+        var first = story.Source.Nodes.Single().History.Extent.FirstTime!.Value;
 
-        var (_, state) = Assert.Single(await new ClusterIndex(story.Source).AtAsync(first.AddSeconds(-1), CancellationToken.None));
+        var (_, state) = Assert.Single(await new ClusterIndex(story.Source).StatesAtAsync(first.AddSeconds(-1), CancellationToken.None));
 
         Assert.Null(state);
     }

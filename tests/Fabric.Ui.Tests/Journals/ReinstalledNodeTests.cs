@@ -21,21 +21,21 @@ public sealed class ReinstalledNodeTests
         await using var source = await JournalSource.OpenAsync(new Installations(first.Path, second.Path), default);
         var cluster = new ClusterIndex(source);
 
-        Assert.Equal(first.Name, Assert.Single(cluster.Names));
+        Assert.Equal(first.Name, Assert.Single(cluster.NodeNames));
         Assert.Equal(["shop/old", "shop/new", "shop/new"], await Task.WhenAll(PodAtAsync(between), PodAtAsync(clock.Now.AddMinutes(1)), PodAtAsync(null)));
 
-        async Task<string> PodAtAsync(DateTimeOffset? at) => $"{Assert.Single(await cluster.AtAsync(at, default)).State!.State.Ports.Single().Value.Request!.Pod}";
+        async Task<string> PodAtAsync(DateTimeOffset? at) => $"{Assert.Single(await cluster.StatesAtAsync(at, default)).State!.State.Ports.Single().Value.Request!.Pod}";
     }
 
-    private sealed class Installations(params string[] paths) : IJournalOrigin
+    private sealed class Installations(params string[] paths) : IJournalProvider
     {
         public string Name => "one node";
 
-        public async Task<CurrentJournals> RefreshAsync(ImmutableArray<NodeJournal> known, CancellationToken cancellationToken)
+        public async Task<CurrentJournals> RefreshAsync(ImmutableArray<NodeJournal> opened, CancellationToken cancellationToken)
         {
             var journals = await Task.WhenAll(
-                paths.Select(async path => await NodeJournal.OpenAsync(path, null, cancellationToken) with { Installation = path }));
-            return new CurrentJournals([.. NodeJournal.Chain(journals)], ImmutableSortedDictionary<NodeName, string>.Empty);
+                paths.Select(async path => await NodeJournal.OpenAsync(path, null, cancellationToken) with { InstallationId = path }));
+            return new CurrentJournals([.. NodeJournal.AssignTimeRanges(journals)], ImmutableSortedDictionary<NodeName, string>.Empty);
         }
 
         public void Dispose()

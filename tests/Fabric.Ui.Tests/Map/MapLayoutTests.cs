@@ -13,7 +13,7 @@ public sealed class MapLayoutTests
         var layout = MapLayout.Of(Groups(nodes: 3, pods: 5), null);
 
         Assert.Equal(15, layout.Boxes.Sum(b => b.Chips.Length));
-        Assert.NotNull(layout.Between("shop/pod-0-0", "shop/pod-0-1"));
+        Assert.NotNull(layout.FindAnchors("shop/pod-0-0", "shop/pod-0-1"));
     }
 
     [Fact]
@@ -23,11 +23,11 @@ public sealed class MapLayoutTests
 
         var layout = MapLayout.Of(groups, groups[17].Id);
 
-        Assert.Equal([groups[17]], layout.Boxes.Where(b => b.IsOpen).Select(b => b.Group));
+        Assert.Equal([groups[17]], layout.Boxes.Where(b => b.IsExpanded).Select(b => b.Group));
         Assert.Equal(200, layout.Boxes.Length);
         // Lines end at the collapsed boxes of other nodes, and never connect a box to itself.
-        Assert.NotNull(layout.Between("shop/pod-17-0", "shop/pod-3-0"));
-        Assert.Null(layout.Between("shop/pod-3-0", "shop/pod-3-1"));
+        Assert.NotNull(layout.FindAnchors("shop/pod-17-0", "shop/pod-3-0"));
+        Assert.Null(layout.FindAnchors("shop/pod-3-0", "shop/pod-3-1"));
     }
 
     [Fact]

@@ -28,7 +28,7 @@ public sealed class NetworkMapTests : BunitContext, IAsyncLifetime
         var map = Render<NetworkMap>();
         map.WaitForAssertion(() => Assert.Equal(["default/db-0"], PodsOn(map)));
 
-        Services.GetRequiredService<ViewState>().GoTo(Story.Start.AddSeconds(30));
+        Services.GetRequiredService<ViewState>().SelectMoment(Story.Start.AddSeconds(30));
 
         map.WaitForAssertion(() => Assert.Equal(["default/web-0"], PodsOn(map)));
     }

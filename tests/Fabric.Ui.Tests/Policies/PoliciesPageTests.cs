@@ -48,7 +48,7 @@ public sealed class PoliciesPageTests : BunitContext, IAsyncLifetime
     [Fact]
     public void The_allowed_peers_depend_on_the_selected_moment()
     {
-        State.GoTo(_outage.LastAllowedAt);
+        State.SelectMoment(_outage.LastAllowedAt);
         State.Select(new Selection(Selection.Policy, "NetworkPolicy/default/db"));
 
         var page = Render<PoliciesPage>();
@@ -91,12 +91,12 @@ public sealed class PoliciesPageTests : BunitContext, IAsyncLifetime
 
     private sealed class FakeDryRun : IPolicyDryRun
     {
-        public Task<PolicyTestAnswer> TestAsync(PolicyFiles policies, string ns, CancellationToken cancellationToken)
+        public Task<PolicyTestResult> TestAsync(PolicyFiles policies, string ns, CancellationToken cancellationToken)
         {
             var (now, node, policy) = (DateTimeOffset.UnixEpoch, new NodeName("node-a"), new PolicyRef("NetworkPolicy", ns, "db"));
             var cut = new TestedConnection("default/web", IpAddress.Parse("10.244.1.11"), "10.244.2.12", IpAddress.Parse("10.244.2.12"), null, "tcp/5432",
                 now, now, true, "no rule of NetworkPolicy default/db allows it", [policy], null, "add the client there");
-            return Task.FromResult(new PolicyTestAnswer(
+            return Task.FromResult(new PolicyTestResult(
                 now, node, [new TestedPolicy(policy, false, policies.Policies.Length)], [node], [], 1, 0, now, ImmutableArray.Create(cut), [], []));
         }
     }

@@ -46,11 +46,11 @@ public sealed class ReachPageTests : BunitContext, IAsyncLifetime
     [Fact]
     public void The_verdict_follows_the_selected_moment()
     {
-        State.GoTo(_outage.LastAllowedAt);
+        State.SelectMoment(_outage.LastAllowedAt);
         var page = Ask("5432");
         page.WaitForAssertion(() => Assert.StartsWith("✓ Yes", Text(page.Find(".verdict h2")), StringComparison.Ordinal));
 
-        State.GoTo(_outage.FirstDeniedAt);
+        State.SelectMoment(_outage.FirstDeniedAt);
 
         page.WaitForAssertion(() => Assert.StartsWith("✗ No", Text(page.Find(".verdict h2")), StringComparison.Ordinal));
     }

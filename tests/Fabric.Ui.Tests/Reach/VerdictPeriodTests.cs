@@ -15,9 +15,9 @@ public sealed class VerdictPeriodTests
 
         var periods = VerdictPeriod.Of(answer, s_start.AddMinutes(60));
 
-        Assert.Equal([(0, 10, true), (10, 30, false), (30, 60, true)], periods.Select(s => (Minutes(s.From), Minutes(s.To), s.IsAnswered)));
-        Assert.Same(answer.Flips[0], VerdictPeriod.At(periods, s_start.AddMinutes(12)).StartedBy);
-        Assert.Null(VerdictPeriod.At(periods, s_start.AddMinutes(5)).StartedBy);
+        Assert.Equal([(0, 10, true), (10, 30, false), (30, 60, true)], periods.Select(s => (Minutes(s.From), Minutes(s.To), s.IsReachable)));
+        Assert.Same(answer.Flips[0], VerdictPeriod.Containing(periods, s_start.AddMinutes(12)).StartedBy);
+        Assert.Null(VerdictPeriod.Containing(periods, s_start.AddMinutes(5)).StartedBy);
     }
 
     [Fact]
@@ -25,10 +25,10 @@ public sealed class VerdictPeriodTests
     {
         var periods = VerdictPeriod.Of(Answer(wasAnswered: true, Flip(10, false) with { WasBrief = true }), s_start.AddMinutes(60));
 
-        Assert.Equal((0, 60, true), (Minutes(periods[0].From), Minutes(periods[0].To), Assert.Single(periods).IsAnswered));
+        Assert.Equal((0, 60, true), (Minutes(periods[0].From), Minutes(periods[0].To), Assert.Single(periods).IsReachable));
     }
 
-    private static WhyAnswer Answer(bool wasAnswered, params WhyFlip[] flips) =>
+    private static WhyResult Answer(bool wasAnswered, params WhyFlip[] flips) =>
         new("", s_start, "before", wasAnswered, "now", flips is [.., var last] ? last.IsForBetter : wasAnswered, true, 5, [.. flips], []);
 
     private static WhyFlip Flip(int minute, bool isForBetter) =>

@@ -34,6 +34,6 @@ public sealed class ColumnTests
     }
 
     /// <summary>One event in each of these seconds of the day.</summary>
-    private static ImmutableArray<BusySecond> Seconds(params int[] seconds) =>
-        [.. seconds.Select(s => new BusySecond(s_midnight.ToUnixTimeSeconds() + s + 1, 1))];
+    private static ImmutableArray<EventsInSecond> Seconds(params int[] seconds) =>
+        [.. seconds.Select(s => new EventsInSecond(s_midnight.ToUnixTimeSeconds() + s + 1, 1))];
 }

@@ -38,7 +38,7 @@ public sealed class JournalBuilder : IDisposable
 
     public void AddEvent(EventEnvelope e)
     {
-        _insert.Event(e, e.Ordering, _rows.Streams.Intern(e.Stream.Value), _rows.Writers.Intern(e.CommitId.Writer));
+        _insert.InsertEvent(e, e.Ordering, _rows.Streams.Intern(e.Stream.Value), _rows.Writers.Intern(e.CommitId.Writer));
         var (first, last, commit) = _streams.GetValueOrDefault(e.Stream, (e.SequenceNr, e.SequenceNr, e.CommitId));
         _streams[e.Stream] = e.SequenceNr > last ? (first, e.SequenceNr, e.CommitId) : (Math.Min(first, e.SequenceNr), last, commit);
     }
@@ -46,7 +46,7 @@ public sealed class JournalBuilder : IDisposable
     /// <summary>Adds a snapshot of the whole journal's state.</summary>
     public void AddState(Snapshot state)
     {
-        _insert.Snapshot(state, _rows.Streams.Intern(state.Stream.Value));
+        _insert.InsertSnapshot(state, _rows.Streams.Intern(state.Stream.Value));
         WriteHead(state.Stream, 0, new CommitId("", 0, 0));
     }
 
@@ -58,7 +58,7 @@ public sealed class JournalBuilder : IDisposable
         {
             WriteHead(stream, last, commit);
             if (first > 1)
-                _insert.Snapshot(new Snapshot(stream, first - 1, PlaceholderManifest, default, "{}"u8.ToArray()), _rows.Streams.Intern(stream.Value));
+                _insert.InsertSnapshot(new Snapshot(stream, first - 1, PlaceholderManifest, default, "{}"u8.ToArray()), _rows.Streams.Intern(stream.Value));
         }
         JournalFile.SetLevel(_connection, level);
         _connection.Prepare("INSERT INTO meta VALUES('last_ordering', ?1), ('dropped_through', ?2)").Bind(1, lastOrdering).Bind(2, droppedThrough).Run();

@@ -8,7 +8,7 @@ public sealed partial class JournalCheck
 
     private void CheckEvents(CancellationToken cancellationToken)
     {
-        var complete = _reader.DroppedThrough;
+        var droppedThrough = _reader.DroppedThrough;
         for (var next = 1L; ;)
         {
             try
@@ -18,8 +18,8 @@ public sealed partial class JournalCheck
                 {
                     cancellationToken.ThrowIfCancellationRequested();
                     var ordering = _reader.ByOrdering.Int64(0);
-                    if (ordering > Math.Max(complete + 1, next))
-                        ReportMissing(Math.Max(complete + 1, next), ordering - 1, "missing");
+                    if (ordering > Math.Max(droppedThrough + 1, next))
+                        ReportMissing(Math.Max(droppedThrough + 1, next), ordering - 1, "missing");
                     CheckEvent(ordering);
                     next = ordering + 1;
                 }
@@ -27,8 +27,8 @@ public sealed partial class JournalCheck
             }
             catch (JournalException e) when (!e.IsTransient)
             {
-                var nextReadable = ReadableFrom(next);
-                ReportMissing(next, nextReadable - 1 ?? LastKnown(), $"unreadable: {e.Reason}");
+                var nextReadable = FindNextReadable(next);
+                ReportMissing(next, nextReadable - 1 ?? LastOrderingOrZero(), $"unreadable: {e.Reason}");
                 if (nextReadable is null)
                     break;
                 next = nextReadable.Value;
@@ -38,11 +38,11 @@ public sealed partial class JournalCheck
             CheckStreamEnds();
     }
 
-    private void ReportMissing(long first, long last, string how)
+    private void ReportMissing(long first, long last, string problem)
     {
         _hasGaps = true;
-        var isOne = first >= last;
-        Report("event", isOne ? first : null, isOne ? $"the event is {how}" : $"the events to #{last} are {how}", ordering: first);
+        var isSingleEvent = first >= last;
+        Report("event", isSingleEvent ? first : null, isSingleEvent ? $"the event is {problem}" : $"the events to #{last} are {problem}", ordering: first);
     }
 
     private void CheckEvent(long ordering)
@@ -53,7 +53,7 @@ public sealed partial class JournalCheck
             _streams[pid] = stream = new StreamProgress(null, 0, 0);
         try
         {
-            if (!(stream.NameChecksum is { } sum && _reader.Rows.IsIntact(row, sum)) && _reader.Rows.Stored(row) is { IsIntact: false } e)
+            if (!(stream.NameChecksum is { } sum && _reader.Rows.IsIntact(row, sum)) && _reader.Rows.ReadUnverifiedEvent(row) is { IsIntact: false } e)
                 Report("event", ordering, $"the event ({e.Manifest}) does not match its checksum", e.Stream, number, ordering);
         }
         catch (JournalException e) when (!e.IsTransient)
@@ -90,7 +90,7 @@ public sealed partial class JournalCheck
     }
 
     /// <summary>The first readable position after a damaged one; null if the damage extends to the end of the table.</summary>
-    private long? ReadableFrom(long damaged)
+    private long? FindNextReadable(long damaged)
     {
         var (bad, step) = (damaged, 1L);
         while (!CanRead(bad + step))
@@ -112,7 +112,7 @@ public sealed partial class JournalCheck
         }
     }
 
-    private long LastKnown()
+    private long LastOrderingOrZero()
     {
         try
         {

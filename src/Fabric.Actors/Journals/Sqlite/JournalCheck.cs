@@ -34,7 +34,7 @@ public sealed partial class JournalCheck
         using var pageReader = pages._reader;
         var rows = new JournalCheck(JournalFile.OpenReader(path));
         using var rowReader = rows._reader;
-        pageReader.BeginWith(rowReader, cancellationToken);
+        pageReader.BeginOnSameSnapshot(rowReader, cancellationToken);
         var pageCheck = Task.Run(() =>
         {
             pages.CheckPages();
@@ -61,8 +61,8 @@ public sealed partial class JournalCheck
     private long? StateBefore(long? ordering) =>
         _states.GetViewBetween(0, ordering - 1 ?? long.MaxValue) is { Count: > 0 } before ? before.Max : null;
 
-    private void Report(string table, long? row, string what, PersistenceId? stream = null, long? sequenceNr = null, long? ordering = null) =>
-        _findings.Add(new JournalFinding(table, row, ordering, stream, sequenceNr, what));
+    private void Report(string table, long? row, string description, PersistenceId? stream = null, long? sequenceNr = null, long? ordering = null) =>
+        _findings.Add(new JournalFinding(table, row, ordering, stream, sequenceNr, description));
 
     private void CheckPages()
     {
@@ -114,7 +114,7 @@ public sealed partial class JournalCheck
         CheckTable("head", () =>
         {
             while (rows.Step())
-                CheckHead(rows, rows.Int64(5), Checksums.Text(Crc32c.Start, rows.Utf8(6)));
+                CheckHead(rows, rows.Int64(5), Checksums.AppendText(Crc32c.Start, rows.Utf8(6)));
         });
     }
 
@@ -125,7 +125,7 @@ public sealed partial class JournalCheck
             if (_reader.Rows.IsHeadIntact(row, sum))
                 _streams[pid] = new StreamProgress(sum, row.Int64(0), _reader.Rows.SnapshotNr(pid));
             else if (_reader.Rows.StreamOf(pid) is { } stream)
-                _ = _reader.Rows.Head(stream); // It throws and says what is wrong.
+                _ = _reader.Rows.ReadHead(stream); // It throws and says what is wrong.
             else
                 Report("head", pid, $"it names stream number {pid}, which is not known");
         }

@@ -19,32 +19,32 @@ internal sealed class JournalCompactor(SqliteNodeJournal journal, JournalWriteQu
         }
     }
 
-    public async ValueTask<CompactionReport> CompactAsync(Retention retention, long foldedOrdering,
+    public async ValueTask<CompactionReport> CompactAsync(Retention retention, long snapshotOrdering,
         IReadOnlySet<long>? liveTexts, DateTimeOffset now, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(retention);
         var before = journal.Read(r => r.SizeBytes);
-        var tally = await DropEventsAsync(retention, foldedOrdering, now, cancellationToken);
-        await writes.RunAsync(w => w.DropFoldSnapshots(), cancellationToken);
+        var tally = await DropEventsAsync(retention, snapshotOrdering, now, cancellationToken);
+        await writes.RunAsync(w => w.DropProjectionSnapshots(), cancellationToken);
         await writes.RunAsync(w => w.RecordCompaction(retention, now), cancellationToken);
         var texts = liveTexts is null ? 0 : await DropTextsAsync(liveTexts, cancellationToken);
         while (await writes.RunAsync(w => w.Vacuum(PagesPerStep), cancellationToken))
         {
         }
         var (first, after) = journal.Read(r => (r.FirstOrdering, r.SizeBytes));
-        return new CompactionReport(tally.Dropped, texts, first, tally.Held, tally.HeldBy, before, after);
+        return new CompactionReport(tally.Dropped, texts, first, tally.Retained, tally.BlockingStream, before, after);
     }
 
     // Events are chosen on a reader's connection and deleted on the writer's. The selection stays valid meanwhile, because snapshots only advance.
     private async Task<Tally> DropEventsAsync(
-        Retention retention, long folded, DateTimeOffset now, CancellationToken cancellationToken)
+        Retention retention, long snapshotOrdering, DateTimeOffset now, CancellationToken cancellationToken)
     {
         var tally = new Tally { Size = journal.Read(r => r.UsedBytes) };
         var oldest = now - retention.Age;
         for (var after = 0L; ;)
         {
             cancellationToken.ThrowIfCancellationRequested();
-            var candidates = journal.Read(r => r.Candidates(after, EventsPerStep));
+            var candidates = journal.Read(r => r.CompactionCandidates(after, EventsPerStep));
             var drop = new List<long>();
             var finished = candidates.Count < EventsPerStep;
             foreach (var candidate in candidates)
@@ -55,14 +55,14 @@ internal sealed class JournalCompactor(SqliteNodeJournal journal, JournalWriteQu
                     break;
                 }
                 after = candidate.Ordering;
-                if (candidate.Ordering <= folded && candidate.IsCovered)
+                if (candidate.Ordering <= snapshotOrdering && candidate.IsCovered)
                 {
                     drop.Add(candidate.Ordering);
                     tally.Size -= RowOverheadBytes + candidate.PayloadBytes;
                 }
                 else
                 {
-                    CountRetained(tally, candidate, folded);
+                    CountRetained(tally, candidate, snapshotOrdering);
                 }
             }
             if (drop.Count > 0)
@@ -73,11 +73,11 @@ internal sealed class JournalCompactor(SqliteNodeJournal journal, JournalWriteQu
         }
     }
 
-    private void CountRetained(Tally tally, CompactionCandidate candidate, long folded)
+    private void CountRetained(Tally tally, CompactionCandidate candidate, long snapshotOrdering)
     {
-        tally.Held++;
-        if (candidate.Ordering <= folded)
-            tally.HeldBy ??= journal.Read(r => r.Rows.StreamOf(candidate.Pid));
+        tally.Retained++;
+        if (candidate.Ordering <= snapshotOrdering)
+            tally.BlockingStream ??= journal.Read(r => r.Rows.StreamOf(candidate.Pid));
     }
 
     private async Task<long> DropTextsAsync(IReadOnlySet<long> live, CancellationToken cancellationToken)
@@ -103,8 +103,8 @@ internal sealed class JournalCompactor(SqliteNodeJournal journal, JournalWriteQu
 
         public long Dropped { get; set; }
 
-        public long Held { get; set; }
+        public long Retained { get; set; }
 
-        public PersistenceId? HeldBy { get; set; }
+        public PersistenceId? BlockingStream { get; set; }
     }
 }

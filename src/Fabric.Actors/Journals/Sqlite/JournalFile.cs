@@ -10,7 +10,7 @@ namespace Fabric.Actors;
 internal static class JournalFile
 {
     // Stores the highest format level that the file may contain.
-    private const string Version = "PRAGMA user_version";
+    private const string VersionPragma = "PRAGMA user_version";
 
     /// <summary>"FABR", so that <c>file</c> and we can tell a journal from another SQLite database.</summary>
     public const int ApplicationId = 0x4641_4252;
@@ -120,10 +120,10 @@ internal static class JournalFile
         }
     }
 
-    public static int LevelOf(SqliteConnection connection) => (int)connection.Query(Version);
+    public static int LevelOf(SqliteConnection connection) => (int)connection.Query(VersionPragma);
 
     public static void SetLevel(SqliteConnection connection, int level) =>
-        connection.Execute(string.Create(CultureInfo.InvariantCulture, $"{Version} = {level}"));
+        connection.Execute(string.Create(CultureInfo.InvariantCulture, $"{VersionPragma} = {level}"));
 
     private static string UriOf(string path) => $"file:{Uri.EscapeDataString(path).Replace("%2F", "/", StringComparison.Ordinal)}";
 
@@ -152,7 +152,7 @@ internal static class JournalFile
         var isLogEmpty = TryTruncateWal(connection);
         var pages = connection.Query("PRAGMA page_count");
         var expected = pages * connection.Query("PRAGMA page_size");
-        var length = SymbolicLinks.Follow(connection.Path).Length;
+        var length = SymbolicLinks.Resolve(connection.Path).Length;
         if (isLogEmpty && length < expected)
             throw Damaged(connection.Path, $"it is truncated: {length} bytes where {pages} pages take {expected}");
         if (mayBeTruncated && connection.QueryText("PRAGMA quick_check(1)") is var found && found != "ok")
@@ -193,7 +193,7 @@ internal static class JournalFile
         var read = 0;
         try
         {
-            file = SymbolicLinks.Follow(path);
+            file = SymbolicLinks.Resolve(path);
             if (!file.Exists || file.Length == 0 || SqliteConnection.IsOpen(path))
                 return false;
             using var stream = new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete);
@@ -204,7 +204,7 @@ internal static class JournalFile
             throw new JournalException($"open {path}", e.Message, isTransient: e is IOException, e);
         }
         if (!header[..Math.Min(read, 16)].SequenceEqual("SQLite format 3\0"u8[..Math.Min(read, 16)]))
-            throw Damaged(path, $"it is not an SQLite database: it begins with {Show(header[..Math.Min(read, 16)])}");
+            throw Damaged(path, $"it is not an SQLite database: it begins with {FormatBytes(header[..Math.Min(read, 16)])}");
         if (read < HeaderBytes)
             throw Damaged(path, $"it is truncated: {file.Length} bytes are less than a header");
         int pageBytes = BinaryPrimitives.ReadUInt16BigEndian(header[16..]);
@@ -219,9 +219,9 @@ internal static class JournalFile
     }
 
     // SQLite keeps the log next to a link's target.
-    public static long LogLength(string path) => new FileInfo(SymbolicLinks.Follow(path).FullName + "-wal") is { Exists: true } log ? log.Length : 0;
+    public static long LogLength(string path) => new FileInfo(SymbolicLinks.Resolve(path).FullName + "-wal") is { Exists: true } log ? log.Length : 0;
 
-    private static string Show(ReadOnlySpan<byte> bytes) =>
+    private static string FormatBytes(ReadOnlySpan<byte> bytes) =>
         bytes.ContainsAnyExceptInRange((byte)' ', (byte)'~') ? Convert.ToHexStringLower(bytes) : $"'{Encoding.ASCII.GetString(bytes)}'";
 
     private static JournalException Damaged(string path, string found) => new($"open {path}", found, isTransient: false)

@@ -16,7 +16,7 @@ internal sealed partial class JournalReader
         }
     }
 
-    public long? SnapshotFrom(PersistenceId stream, long sequenceNr)
+    public long? FindFirstSnapshot(PersistenceId stream, long sequenceNr)
     {
         if (Rows.Streams.Find(stream.Value) is not { } pid)
             return null;
@@ -43,18 +43,18 @@ internal sealed partial class JournalReader
         using var select = SearchStatement.Prepare(_connection, Rows, JournalRows.EventColumns, search);
         var found = ImmutableArray.CreateBuilder<EventEnvelope>();
         while (select.Step())
-            found.Add(Rows.Event(select));
+            found.Add(Rows.ReadEvent(select));
         return found.ToImmutable();
     }
 
-    public ImmutableArray<EventEnvelope>? ReadEach(IReadOnlyCollection<long> orderings)
+    public ImmutableArray<EventEnvelope>? ReadAtPositions(IReadOnlyCollection<long> orderings)
     {
         var found = ImmutableArray.CreateBuilder<EventEnvelope>(orderings.Count);
         foreach (var ordering in orderings)
         {
             if (!ByOrdering.Bind(1, ordering).Step() || ByOrdering.Int64(0) != ordering)
                 return null;
-            found.Add(Rows.Event(ByOrdering));
+            found.Add(Rows.ReadEvent(ByOrdering));
             ByOrdering.Reset();
         }
         // The web UI keeps hundreds of journals open, and seldom needs a stream's name twice.

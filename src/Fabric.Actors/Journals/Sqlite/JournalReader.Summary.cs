@@ -11,14 +11,14 @@ internal sealed partial class JournalReader
     public JournalSummary Summary()
     {
         var (kinds, days) = CountEvents();
-        var retention = Meta("keep_seconds") is > 0 and var seconds
-            ? new Retention(TimeSpan.FromSeconds(seconds), Meta("keep_bytes"))
+        var retention = ReadMeta("keep_seconds") is > 0 and var seconds
+            ? new Retention(TimeSpan.FromSeconds(seconds), ReadMeta("keep_bytes"))
             : null;
         return new JournalSummary(
-            Level, Horizon(), JournalFile.LogLength(_connection.Path), SizeBytes - UsedBytes,
+            Level, ReadExtent(), JournalFile.LogLength(_connection.Path), SizeBytes - UsedBytes,
             _connection.Query("SELECT count(*) FROM head WHERE last_sequence_nr > 0"), _connection.Query("SELECT count(*) FROM text"),
-            _connection.Query($"SELECT count(*) FROM snapshot WHERE pid NOT IN ({Folds})"), States(), kinds, days, retention,
-            Meta("compacted_at") is > 0 and var at ? DateTimeOffset.FromUnixTimeMilliseconds(at) : null, Uncovered());
+            _connection.Query($"SELECT count(*) FROM snapshot WHERE pid NOT IN ({ProjectionIdsSql})"), StateSnapshotPositions(), kinds, days, retention,
+            ReadMeta("compacted_at") is > 0 and var at ? DateTimeOffset.FromUnixTimeMilliseconds(at) : null, OldestUncoveredEvent());
     }
 
     public long? LastOrderingOf(long text)
@@ -27,11 +27,11 @@ internal sealed partial class JournalReader
         return select.Bind(1, text).Scalar();
     }
 
-    private const string Folds = "SELECT pid FROM head WHERE last_sequence_nr = 0";
+    private const string ProjectionIdsSql = "SELECT pid FROM head WHERE last_sequence_nr = 0";
 
-    private ImmutableArray<long> States()
+    private ImmutableArray<long> StateSnapshotPositions()
     {
-        using var select = _connection.PrepareOnce($"SELECT sequence_nr FROM snapshot WHERE pid IN ({Folds}) ORDER BY sequence_nr");
+        using var select = _connection.PrepareOnce($"SELECT sequence_nr FROM snapshot WHERE pid IN ({ProjectionIdsSql}) ORDER BY sequence_nr");
         var found = ImmutableArray.CreateBuilder<long>();
         while (select.Step())
             found.Add(select.Int64(0));
@@ -46,13 +46,13 @@ internal sealed partial class JournalReader
         while (select.Step())
             CollectionsMarshal.GetValueRefOrAddDefault(found, (select.Int64(0), select.Int64(1) / MillisecondsPerDay), out _)++;
         var counts = found.Select(c => (Manifest: Rows.Manifests.NameOf(c.Key.Manifest) ?? "?", c.Key.Day, Events: c.Value)).ToArray();
-        var (all, used) = (Math.Max(1, counts.Sum(c => c.Events)), UsedBytes);
+        var (totalEvents, used) = (Math.Max(1, counts.Sum(c => c.Events)), UsedBytes);
         return (
             [.. counts.GroupBy(c => c.Manifest).Select(g => new JournalKindCount(g.Key, g.Sum(c => c.Events)))
                 .OrderByDescending(k => k.Events).ThenBy(k => k.Manifest, StringComparer.Ordinal)],
             [.. counts.GroupBy(c => c.Day).OrderBy(g => g.Key).Select(g => (g.Key, Events: g.Sum(c => c.Events)))
                 .Select(d => new JournalDay(DateOnly.FromDayNumber((int)d.Key + DateOnly.FromDateTime(DateTime.UnixEpoch).DayNumber),
-                    d.Events, (long)((double)used * d.Events / all)))]);
+                    d.Events, (long)((double)used * d.Events / totalEvents)))]);
     }
 
     public void Scan(long from, long through, Action<EventHeader> visit)
@@ -63,7 +63,7 @@ internal sealed partial class JournalReader
             visit(new EventHeader(select.Int64(0), new Hlc((ulong)select.Int64(1)), select.Int64(2), Rows.Manifests.NameOf(select.Int64(3)) ?? ""));
     }
 
-    private JournalPlace? Uncovered()
+    private JournalEventPosition? OldestUncoveredEvent()
     {
         using var select = _connection.PrepareOnce("""
             SELECT e.ordering, e.pid, e.sequence_nr, e.wall_time FROM head h JOIN event e ON e.pid = h.pid
@@ -71,7 +71,7 @@ internal sealed partial class JournalReader
             WHERE h.last_sequence_nr > 0 ORDER BY e.ordering LIMIT 1
             """);
         return select.Step() && Rows.StreamOf(select.Int64(1)) is { } stream
-            ? new JournalPlace(select.Int64(0), stream, select.Int64(2), DateTimeOffset.FromUnixTimeMilliseconds(select.Int64(3)))
+            ? new JournalEventPosition(select.Int64(0), stream, select.Int64(2), DateTimeOffset.FromUnixTimeMilliseconds(select.Int64(3)))
             : null;
     }
 }

@@ -43,16 +43,16 @@ internal sealed partial class JournalReader : IDisposable
     public long UsedBytes => SizeBytes - _connection.Query("PRAGMA freelist_count") * PageBytes;
 
     public long LastOrdering =>
-        Math.Max(_connection.Query("SELECT max(ordering) FROM event"), Meta("last_ordering"));
+        Math.Max(_connection.Query("SELECT max(ordering) FROM event"), ReadMeta("last_ordering"));
 
     public long FirstOrdering => _connection.Query("SELECT min(ordering) FROM event");
 
-    public long DroppedThrough => Meta("dropped_through");
+    public long DroppedThrough => ReadMeta("dropped_through");
 
     public void Begin() => _begin.Run();
 
     /// <summary>Begins a transaction here and in another reader of the file, so that both see the same state of it.</summary>
-    public void BeginWith(JournalReader other, CancellationToken cancellationToken)
+    public void BeginOnSameSnapshot(JournalReader other, CancellationToken cancellationToken)
     {
         // A transaction's snapshot is fixed by its first read. If a commit came between the two first reads, restart both transactions.
         for (var before = DataVersion; ; before = DataVersion)
@@ -74,10 +74,10 @@ internal sealed partial class JournalReader : IDisposable
             _commit.Run();
     }
 
-    public JournalHorizon Horizon()
+    public JournalExtent ReadExtent()
     {
         var first = FirstOrdering;
-        return new JournalHorizon(first, TimeOf(first), LastOrdering, TimeOf(_connection.Query("SELECT max(ordering) FROM event")),
+        return new JournalExtent(first, TimeOf(first), LastOrdering, TimeOf(_connection.Query("SELECT max(ordering) FROM event")),
             DroppedThrough, SizeBytes);
     }
 
@@ -97,7 +97,7 @@ internal sealed partial class JournalReader : IDisposable
     }
 
     /// <summary>The next events after a journal position, with what compaction needs to know of them.</summary>
-    public List<CompactionCandidate> Candidates(long after, int limit)
+    public List<CompactionCandidate> CompactionCandidates(long after, int limit)
     {
         var found = new List<CompactionCandidate>(limit);
         var covered = new Dictionary<long, long>();
@@ -133,7 +133,7 @@ internal sealed partial class JournalReader : IDisposable
     /// <summary>A number that changes with every commit of another connection (sqlite.org/pragma.html#pragma_data_version).</summary>
     private long DataVersion => _connection.Query("PRAGMA data_version");
 
-    private long Meta(string key)
+    private long ReadMeta(string key)
     {
         using var select = _connection.PrepareOnce("SELECT value FROM meta WHERE key = ?1");
         return select.Bind(1, key).Scalar() ?? 0;
@@ -159,20 +159,20 @@ internal sealed partial class JournalReader : IDisposable
     /// <summary>The snapshots of the whole journal's state in a range of positions. Damaged ones are skipped, because replay can rebuild them.</summary>
     public IEnumerable<Snapshot> StateSnapshots(long after, long through)
     {
-        using var select = _connection.PrepareOnce($"SELECT pid, sequence_nr FROM snapshot WHERE pid IN ({Folds})");
+        using var select = _connection.PrepareOnce($"SELECT pid, sequence_nr FROM snapshot WHERE pid IN ({ProjectionIdsSql})");
         while (select.Step())
         {
             if (select.Int64(1) is var number && number > after && number <= through
-                && Rows.StreamOf(select.Int64(0)) is { } fold && TryReadSnapshot(fold, number) is { } snapshot)
+                && Rows.StreamOf(select.Int64(0)) is { } projection && TryReadSnapshot(projection, number) is { } snapshot)
                 yield return snapshot;
         }
     }
 
-    private Snapshot? TryReadSnapshot(PersistenceId fold, long number)
+    private Snapshot? TryReadSnapshot(PersistenceId projection, long number)
     {
         try
         {
-            return Rows.Snapshot(fold, number);
+            return Rows.ReadSnapshot(projection, number);
         }
         catch (JournalException e) when (!e.IsTransient)
         {

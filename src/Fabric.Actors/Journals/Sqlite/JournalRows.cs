@@ -43,21 +43,21 @@ internal sealed class JournalRows
     public NameTable Writers { get; }
 
     public static uint HeadChecksum(string stream, long last, CommitId commit) =>
-        HeadChecksum(Checksums.Text(Crc32c.Start, stream), last, commit);
+        HeadChecksum(Checksums.AppendText(Crc32c.Start, stream), last, commit);
 
     public static uint SnapshotChecksum(Snapshot snapshot) =>
         SnapshotChecksum(snapshot.Stream, snapshot.SequenceNr, snapshot.Manifest, snapshot.Hlc, snapshot.Payload.Span);
 
     public static uint SnapshotChecksum(PersistenceId stream, long sequenceNr, string manifest, Hlc hlc, ReadOnlySpan<byte> payload)
     {
-        var crc = Checksums.Text(Crc32c.Start, stream.Value);
-        crc = Checksums.Number(crc, sequenceNr);
-        crc = Checksums.Text(crc, manifest);
-        crc = Checksums.Number(crc, (long)hlc.Bits);
+        var crc = Checksums.AppendText(Crc32c.Start, stream.Value);
+        crc = Checksums.AppendNumber(crc, sequenceNr);
+        crc = Checksums.AppendText(crc, manifest);
+        crc = Checksums.AppendNumber(crc, (long)hlc.Bits);
         return Crc32c.Finish(Crc32c.Append(crc, payload));
     }
 
-    public StreamHead Head(PersistenceId stream)
+    public StreamHead ReadHead(PersistenceId stream)
     {
         if (Streams.Find(stream.Value) is not { } pid)
             return StreamHead.Empty(stream);
@@ -67,8 +67,8 @@ internal sealed class JournalRows
                 return IsWritten(pid)
                     ? throw Damaged($"{stream} has events or snapshots and no head")
                     : StreamHead.Empty(stream);
-            var (last, commit) = (_head.Int64(0), HeadCommitIn(_head));
-            return IsHeadIntact(_head, Checksums.Text(Crc32c.Start, stream.Value))
+            var (last, commit) = (_head.Int64(0), ReadHeadCommit(_head));
+            return IsHeadIntact(_head, Checksums.AppendText(Crc32c.Start, stream.Value))
                 ? new StreamHead(stream, last, last > 0 ? commit : null, SnapshotNr(pid))
                 : throw Damaged($"the head of {stream} (last sequence number {last}, commit {commit}) does not match its checksum");
         }
@@ -81,11 +81,11 @@ internal sealed class JournalRows
     /// <summary>Whether a row of <see cref="HeadColumns"/> matches its checksum.</summary>
     /// <param name="stream">The partial checksum of the stream's name.</param>
     public bool IsHeadIntact(SqliteStatement row, uint stream) =>
-        (uint)row.Int64(4) == HeadChecksum(stream, row.Int64(0), HeadCommitIn(row));
+        (uint)row.Int64(4) == HeadChecksum(stream, row.Int64(0), ReadHeadCommit(row));
 
     public long SnapshotNr(long pid) => _snapshotNr.Bind(1, pid).Scalar() ?? 0;
 
-    public Snapshot? Snapshot(PersistenceId stream, long through)
+    public Snapshot? ReadSnapshot(PersistenceId stream, long through)
     {
         if (Streams.Find(stream.Value) is not { } pid)
             return null;
@@ -108,16 +108,16 @@ internal sealed class JournalRows
 
     /// <summary>The event in the current row of a statement that selects <see cref="EventColumns"/>.</summary>
     /// <exception cref="JournalException">The row is damaged; the message names file, ordering, stream and sequence number.</exception>
-    public EventEnvelope Event(SqliteStatement row)
+    public EventEnvelope ReadEvent(SqliteStatement row)
     {
-        var e = Stored(row);
+        var e = ReadUnverifiedEvent(row);
         return e.IsIntact ? e : throw Damaged($"event at ordering {e.Ordering} ({e.Stream}#{e.SequenceNr}) does not match its "
             + $"checksum: stored {e.Crc32C:x8}, computed {e.Checksum():x8}");
     }
 
-    /// <summary>Reads the event as <see cref="Event"/> does, without comparing its checksum.</summary>
+    /// <summary>Reads the event as <see cref="ReadEvent"/> does, without comparing its checksum.</summary>
     /// <exception cref="JournalException">The row can't be read as an event.</exception>
-    public EventEnvelope Stored(SqliteStatement row)
+    public EventEnvelope ReadUnverifiedEvent(SqliteStatement row)
     {
         var ordering = row.Int64(0);
         var sequenceNr = row.Int64(2);
@@ -130,13 +130,13 @@ internal sealed class JournalRows
             {
                 Stream = stream,
                 SequenceNr = sequenceNr,
-                CommitId = CommitIn(row),
+                CommitId = ReadCommit(row),
                 Hlc = new Hlc((ulong)row.Int64(6)),
                 WallTime = DateTimeOffset.FromUnixTimeMilliseconds(row.Int64(7)),
-                Manifest = ManifestIn(row),
-                Correlation = CorrelationIn(row),
-                Causation = CauseIn(row),
-                ObjectRef = ObjectIn(row),
+                Manifest = ReadManifest(row),
+                Correlation = ReadCorrelation(row),
+                Causation = ReadCause(row),
+                ObjectRef = ReadObjectRef(row),
                 Crc32C = (uint)row.Int64(13),
                 Payload = row.Utf8(14).ToArray(),
                 Ordering = ordering,
@@ -150,14 +150,14 @@ internal sealed class JournalRows
 
     /// <summary>Whether the event in the current row matches its checksum, without making an envelope of it.</summary>
     /// <param name="stream">The partial checksum of the stream's name.</param>
-    /// <returns>False also if the row can't be read as an event: <see cref="Stored"/> says why.</returns>
+    /// <returns>False also if the row can't be read as an event: <see cref="ReadUnverifiedEvent"/> says why.</returns>
     public bool IsIntact(SqliteStatement row, uint stream)
     {
         try
         {
             var correlation = row.IsNull(9) ? CorrelationId.None.Value : row.Text(9, stackalloc char[64]);
-            return (uint)row.Int64(13) == EventEnvelope.ChecksumOf(stream, row.Int64(2), CommitIn(row), new Hlc((ulong)row.Int64(6)),
-                row.Int64(7), ManifestIn(row), correlation, CauseIn(row), ObjectIn(row), row.Utf8(14));
+            return (uint)row.Int64(13) == EventEnvelope.ChecksumOf(stream, row.Int64(2), ReadCommit(row), new Hlc((ulong)row.Int64(6)),
+                row.Int64(7), ReadManifest(row), correlation, ReadCause(row), ReadObjectRef(row), row.Utf8(14));
         }
         catch (JsonException)
         {
@@ -177,8 +177,8 @@ internal sealed class JournalRows
         return stream;
     }
 
-    public JournalException Damaged(string what, Exception? inner = null) =>
-        new($"read {_connection.Path}", what, isTransient: false, inner) { IsDamage = true, File = _connection.Path };
+    public JournalException Damaged(string reason, Exception? inner = null) =>
+        new($"read {_connection.Path}", reason, isTransient: false, inner) { IsDamage = true, File = _connection.Path };
 
     /// <summary>Must be called after a rollback: names that were new in the transaction no longer have a number.</summary>
     public void ClearCaches()
@@ -201,24 +201,24 @@ internal sealed class JournalRows
 
     private static uint HeadChecksum(uint stream, long last, CommitId commit)
     {
-        var crc = Checksums.Number(stream, last);
-        crc = Checksums.Text(crc, commit.Writer);
-        return Crc32c.Finish(Checksums.Number(Checksums.Number(crc, commit.Incarnation), commit.Counter));
+        var crc = Checksums.AppendNumber(stream, last);
+        crc = Checksums.AppendText(crc, commit.Writer);
+        return Crc32c.Finish(Checksums.AppendNumber(Checksums.AppendNumber(crc, commit.Incarnation), commit.Counter));
     }
 
-    private CommitId HeadCommitIn(SqliteStatement row) => new(Writers.NameOf(row.Int64(1)) ?? "", row.Int64(2), row.Int64(3));
+    private CommitId ReadHeadCommit(SqliteStatement row) => new(Writers.NameOf(row.Int64(1)) ?? "", row.Int64(2), row.Int64(3));
 
-    private CommitId CommitIn(SqliteStatement row) => new(Writers.NameOf(row.Int64(3)) ?? "", row.Int64(4), row.Int64(5));
+    private CommitId ReadCommit(SqliteStatement row) => new(Writers.NameOf(row.Int64(3)) ?? "", row.Int64(4), row.Int64(5));
 
-    private string ManifestIn(SqliteStatement row) => Manifests.NameOf(row.Int64(8)) ?? "";
+    private string ReadManifest(SqliteStatement row) => Manifests.NameOf(row.Int64(8)) ?? "";
 
-    private static CorrelationId CorrelationIn(SqliteStatement row) =>
+    private static CorrelationId ReadCorrelation(SqliteStatement row) =>
         row.IsNull(9) ? CorrelationId.None : new CorrelationId(row.Text(9));
 
-    private Causation? CauseIn(SqliteStatement row) =>
+    private Causation? ReadCause(SqliteStatement row) =>
         row.IsNull(10) || StreamOf(row.Int64(10)) is not { } cause ? null : new Causation(cause, row.Int64(11));
 
-    private static ObjectRef? ObjectIn(SqliteStatement row) => row.IsNull(12) ? null : ObjectOf(row.Utf8(12));
+    private static ObjectRef? ReadObjectRef(SqliteStatement row) => row.IsNull(12) ? null : ObjectOf(row.Utf8(12));
 
     private static ObjectRef ObjectOf(ReadOnlySpan<byte> json) =>
         JsonSerializer.Deserialize(json, JournalJson.Default.StringArray) is [var kind, var ns, var name, var uid, var version]

@@ -59,30 +59,30 @@ internal sealed class JournalWriteQueue : IDisposable
         }
         var work = new Work(new PendingAppend(append), null);
         Enqueue(work);
-        return new ValueTask<AppendOutcome>(work.Answer.Task);
+        return new ValueTask<AppendOutcome>(work.Completion.Task);
     }
 
     // Jobs wait their turn among the appends, so each must be short: callers split long work.
     public Task<T> RunAsync<T>(Func<JournalWriter, T> job, CancellationToken cancellationToken)
     {
-        var answer = new TaskCompletionSource<T>(TaskCreationOptions.RunContinuationsAsynchronously);
+        var completion = new TaskCompletionSource<T>(TaskCreationOptions.RunContinuationsAsynchronously);
         Enqueue(new Work(null, w =>
         {
             if (cancellationToken.IsCancellationRequested)
             {
-                answer.SetCanceled(cancellationToken);
+                completion.SetCanceled(cancellationToken);
                 return;
             }
             try
             {
-                answer.SetResult(job(w));
+                completion.SetResult(job(w));
             }
             catch (JournalException e)
             {
-                answer.SetException(e);
+                completion.SetException(e);
             }
         }));
-        return answer.Task;
+        return completion.Task;
     }
 
     public Task RunAsync(Action<JournalWriter> job, CancellationToken cancellationToken) => RunAsync(w =>
@@ -113,7 +113,7 @@ internal sealed class JournalWriteQueue : IDisposable
     private void Commit(List<PendingAppend> group)
     {
         Writer.Commit(group);
-        _checkpointer.Committed(Writer.FramesInLog);
+        _checkpointer.OnCommitted(Writer.FramesInLog);
     }
 
     private void Enqueue(Work work)
@@ -144,11 +144,11 @@ internal sealed class JournalWriteQueue : IDisposable
                 {
                     Interlocked.Decrement(ref _waiting);
                     job(Writer);
-                    _checkpointer.Committed(Writer.FramesInLog);
+                    _checkpointer.OnCommitted(Writer.FramesInLog);
                 }
             }
             foreach (var done in taken)
-                done.Report();
+                done.Complete();
             taken.Clear();
         }
     }
@@ -183,14 +183,14 @@ internal sealed class JournalWriteQueue : IDisposable
 
         public Action<JournalWriter>? Job { get; } = job;
 
-        public TaskCompletionSource<AppendOutcome> Answer { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        public TaskCompletionSource<AppendOutcome> Completion { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-        public void Report()
+        public void Complete()
         {
-            if (Pending!.Contradiction is { } contradiction)
-                Answer.SetException(contradiction);
+            if (Pending!.Rejection is { } rejection)
+                Completion.SetException(rejection);
             else
-                Answer.SetResult(Pending.Outcome!);
+                Completion.SetResult(Pending.Outcome!);
         }
     }
 }

@@ -8,7 +8,7 @@ internal sealed partial class JournalWriter
     /// <exception cref="JournalException">Nothing was stored, or the snapshot is ahead of its stream.</exception>
     public void SaveSnapshot(Snapshot snapshot) => InTransaction(() =>
     {
-        var last = _rows.Head(snapshot.Stream).LastSequenceNr;
+        var last = _rows.ReadHead(snapshot.Stream).LastSequenceNr;
         if (last > 0 && snapshot.SequenceNr > last)
             throw AppendRules.SnapshotAhead(snapshot, last);
         var pid = _rows.Streams.Intern(snapshot.Stream.Value);
@@ -18,8 +18,8 @@ internal sealed partial class JournalWriter
         if (last > 0)
             DropSnapshotsBeforeTheNewest(snapshot.Stream, pid);
         else
-            MarkAsFold(snapshot.Stream.Value, pid);
-        _insert.Snapshot(snapshot, pid);
+            MarkAsProjection(snapshot.Stream.Value, pid);
+        _insert.InsertSnapshot(snapshot, pid);
     });
 
     public void RaiseLevel(int level)
@@ -38,7 +38,7 @@ internal sealed partial class JournalWriter
         var more = false;
         InTransaction(() =>
         {
-            var snapshot = _rows.Snapshot(stream, long.MaxValue)?.SequenceNr ?? 0;
+            var snapshot = _rows.ReadSnapshot(stream, long.MaxValue)?.SequenceNr ?? 0;
             if (snapshot < through)
                 throw AppendRules.PruneWithoutSnapshot(stream, through, snapshot);
             using var select = _connection.PrepareOnce(
@@ -57,7 +57,7 @@ internal sealed partial class JournalWriter
     public void DropEvents(IReadOnlyCollection<long> orderings) => InTransaction(() => Delete(orderings));
 
     /// <summary>Drops the snapshots of whole-journal projections that are older than a dropped event, except each projection's newest.</summary>
-    public void DropFoldSnapshots() => InTransaction(() => _connection.Execute("""
+    public void DropProjectionSnapshots() => InTransaction(() => _connection.Execute("""
         DELETE FROM snapshot WHERE pid IN (SELECT pid FROM head WHERE last_sequence_nr = 0)
           AND sequence_nr < (SELECT value FROM meta WHERE key = 'dropped_through')
           AND sequence_nr < (SELECT max(s.sequence_nr) FROM snapshot s WHERE s.pid = snapshot.pid)
@@ -66,10 +66,10 @@ internal sealed partial class JournalWriter
     /// <summary>Stores the retention, so that a copy of the file tells what limited its history.</summary>
     public void RecordCompaction(Retention retention, DateTimeOffset now) => InTransaction(() =>
     {
-        using var note = _connection.PrepareOnce("INSERT OR REPLACE INTO meta(key, value) VALUES(?1, ?2)");
-        note.Bind(1, "keep_seconds").Bind(2, (long)retention.Age.TotalSeconds).Run();
-        note.Bind(1, "keep_bytes").Bind(2, retention.SizeBytes).Run();
-        note.Bind(1, "compacted_at").Bind(2, now.ToUnixTimeMilliseconds()).Run();
+        using var upsert = _connection.PrepareOnce("INSERT OR REPLACE INTO meta(key, value) VALUES(?1, ?2)");
+        upsert.Bind(1, "keep_seconds").Bind(2, (long)retention.Age.TotalSeconds).Run();
+        upsert.Bind(1, "keep_bytes").Bind(2, retention.SizeBytes).Run();
+        upsert.Bind(1, "compacted_at").Bind(2, now.ToUnixTimeMilliseconds()).Run();
     });
 
     /// <summary>Drops texts unless an append has included them again since compaction selected them.</summary>
@@ -113,7 +113,7 @@ internal sealed partial class JournalWriter
     }
 
     // Stores a head without events. Every stream with a snapshot has a head, so a missing head shows that the file is damaged.
-    private void MarkAsFold(string stream, long pid)
+    private void MarkAsProjection(string stream, long pid)
     {
         var noCommit = new CommitId("", 0, 0);
         _newHead.Bind(1, 0).Bind(2, _rows.Writers.Intern("")).Bind(3, 0).Bind(4, 0)
@@ -130,7 +130,7 @@ internal sealed partial class JournalWriter
     // An older snapshot is the fallback if the newest can't be read, so it is dropped only after the newest has been read.
     private void DropSnapshotsBeforeTheNewest(PersistenceId stream, long pid)
     {
-        if (_rows.Snapshot(stream, long.MaxValue) is not { } newest)
+        if (_rows.ReadSnapshot(stream, long.MaxValue) is not { } newest)
             return;
         using var delete = _connection.PrepareOnce("DELETE FROM snapshot WHERE pid = ?1 AND sequence_nr < ?2");
         delete.Bind(1, pid).Bind(2, newest.SequenceNr).Run();

@@ -94,11 +94,11 @@ internal sealed partial class JournalWriter : IDisposable
 
     public void Dispose() => _connection.Dispose();
 
-    public static uint TextChecksum(string text) => Crc32c.Finish(Checksums.Text(Crc32c.Start, text));
+    public static uint TextChecksum(string text) => Crc32c.Finish(Checksums.AppendText(Crc32c.Start, text));
 
-    public static uint TextChecksum(ReadOnlySpan<byte> utf8) => Crc32c.Finish(Checksums.Text(Crc32c.Start, utf8));
+    public static uint TextChecksum(ReadOnlySpan<byte> utf8) => Crc32c.Finish(Checksums.AppendText(Crc32c.Start, utf8));
 
-    private static long EventsOf(PendingAppend p) => p.Outcome is AppendOutcome.Appended ? p.Append.Events.Length : 0;
+    private static long CountAppended(PendingAppend p) => p.Outcome is AppendOutcome.Appended ? p.Append.Events.Length : 0;
 
     // Runs the transaction's statements between BEGIN and COMMIT. On failure the whole group is rolled back.
     private bool TryApply(List<PendingAppend> group, out JournalException error)
@@ -109,7 +109,7 @@ internal sealed partial class JournalWriter : IDisposable
             foreach (var pending in group)
             {
                 pending.Outcome = Apply(pending, next);
-                next += EventsOf(pending);
+                next += CountAppended(pending);
             }
             error = null!;
             return true;
@@ -139,7 +139,7 @@ internal sealed partial class JournalWriter : IDisposable
             return Conflict(pending);
         var first = ordering;
         foreach (var e in append.Events)
-            _insert.Event(e, ordering++, pid, writer);
+            _insert.InsertEvent(e, ordering++, pid, writer);
         foreach (var text in AppendRules.TextsOf(append))
             Intern(pending, text, ordering - 1);
         var snapshot = isFirst ? 0 : SnapshotNr(pid);
@@ -148,9 +148,9 @@ internal sealed partial class JournalWriter : IDisposable
 
     private AppendOutcome.Conflict Conflict(PendingAppend pending)
     {
-        var head = _rows.Head(pending.Append.Stream);
+        var head = _rows.ReadHead(pending.Append.Stream);
         return head is { LastSequenceNr: 0, SnapshotSequenceNr: > 0 }
-            ? throw pending.Contradicts(AppendRules.FoldedStream(head.Stream))
+            ? throw pending.Reject(AppendRules.AppendToProjection(head.Stream))
             : new AppendOutcome.Conflict(head);
     }
 
@@ -168,21 +168,21 @@ internal sealed partial class JournalWriter : IDisposable
     {
         _text.Bind(1, text.Id).Bind(2, ordering).Bind(3, TextChecksum(text.Text)).Bind(4, text.Text).Run();
         if (_connection.Changes == 0)
-            throw pending.Contradicts(AppendRules.TextCollision(pending.Append.Stream, text.Id));
+            throw pending.Reject(AppendRules.TextCollision(pending.Append.Stream, text.Id));
     }
 
     // Advance LastOrdering before checking for followers. One that subscribes in between then finds the batch by reading up to LastOrdering.
     private void Publish(List<PendingAppend> group)
     {
         var first = _lastOrdering + 1;
-        Volatile.Write(ref _lastOrdering, _lastOrdering + group.Sum(EventsOf));
+        Volatile.Write(ref _lastOrdering, _lastOrdering + group.Sum(CountAppended));
         if (!_feed.HasFollowers || first > _lastOrdering)
             return;
         var batch = ImmutableArray.CreateBuilder<EventEnvelope>();
         foreach (var pending in group.Where(p => p.Outcome is AppendOutcome.Appended))
         {
             foreach (var e in pending.Append.Events)
-                batch.Add(AppendRules.Stored(e, first++));
+                batch.Add(AppendRules.AsStored(e, first++));
         }
         _feed.Publish(batch.ToImmutable());
     }
@@ -222,7 +222,7 @@ internal sealed partial class JournalWriter : IDisposable
             events.Bind(1, _lastOrdering);
             var batch = ImmutableArray.CreateBuilder<EventEnvelope>();
             while (events.Step())
-                batch.Add(_rows.Event(events));
+                batch.Add(_rows.ReadEvent(events));
             Volatile.Write(ref _lastOrdering, last);
             _feed.Publish(batch.ToImmutable());
         }
@@ -251,10 +251,10 @@ internal sealed class PendingAppend(Append append)
     public AppendOutcome? Outcome { get; set; }
 
     /// <summary>Why the append contradicts what the journal holds. That is the caller's mistake, not the disk's.</summary>
-    public JournalException? Contradiction { get; private set; }
+    public JournalException? Rejection { get; private set; }
 
-    public JournalException Contradicts(JournalException why) => Contradiction = why;
+    public JournalException Reject(JournalException rejection) => Rejection = rejection;
 
     /// <exception cref="JournalException">The append contradicts what the journal holds.</exception>
-    public AppendOutcome Result() => Contradiction is { } why ? throw why : Outcome!;
+    public AppendOutcome Result() => Rejection is { } rejection ? throw rejection : Outcome!;
 }

@@ -32,7 +32,7 @@ internal sealed unsafe class LogCheckpointer : IDisposable
     public JournalException? Failure => _failure;
 
     /// <summary>Called after each commit with the number of frames in the log.</summary>
-    public void Committed(int framesInLog)
+    public void OnCommitted(int framesInLog)
     {
         if (framesInLog >= Volatile.Read(ref _startAt))
             _wake.Set();

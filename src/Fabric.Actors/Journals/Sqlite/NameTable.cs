@@ -30,8 +30,8 @@ internal sealed class NameTable(SqliteConnection connection, string table, strin
     /// <summary>The name's number; a new name is stored in the transaction that is open.</summary>
     public long Intern(string name)
     {
-        if (Find(name) is { } known)
-            return known;
+        if (Find(name) is { } existingId)
+            return existingId;
         _insert ??= connection.Prepare($"INSERT INTO {table}(name) VALUES(?1) RETURNING id");
         var id = _insert.Bind(1, prefix + name).Scalar()
             ?? throw new JournalException(connection.Path, $"{table} gave no number for '{name}'", isTransient: false);

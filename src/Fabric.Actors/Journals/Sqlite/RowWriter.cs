@@ -13,7 +13,7 @@ internal sealed class RowWriter(SqliteConnection connection, JournalRows rows)
         INSERT OR REPLACE INTO snapshot(pid, sequence_nr, manifest, hlc, crc32c, payload) VALUES(?1, ?2, ?3, ?4, ?5, ?6)
         """);
 
-    public void Event(EventEnvelope e, long ordering, long pid, long writer)
+    public void InsertEvent(EventEnvelope e, long ordering, long pid, long writer)
     {
         _event.Bind(1, ordering).Bind(2, pid).Bind(3, e.SequenceNr).Bind(4, writer).Bind(5, e.CommitId.Incarnation)
             .Bind(6, e.CommitId.Counter).Bind(7, (long)e.Hlc.Bits).Bind(8, e.WallTime.ToUnixTimeMilliseconds())
@@ -34,7 +34,7 @@ internal sealed class RowWriter(SqliteConnection connection, JournalRows rows)
     }
 
     /// <summary>Replaces a snapshot of the same stream and number.</summary>
-    public void Snapshot(Snapshot snapshot, long pid) => _snapshot.Bind(1, pid).Bind(2, snapshot.SequenceNr)
+    public void InsertSnapshot(Snapshot snapshot, long pid) => _snapshot.Bind(1, pid).Bind(2, snapshot.SequenceNr)
         .Bind(3, rows.Manifests.Intern(snapshot.Manifest)).Bind(4, (long)snapshot.Hlc.Bits)
         .Bind(5, JournalRows.SnapshotChecksum(snapshot)).BindPinned(6, snapshot.Payload).Run();
 }

@@ -8,7 +8,7 @@ namespace Fabric.Actors;
 internal sealed class SearchStatement(SqliteConnection connection, JournalRows rows, EventSearch search)
 {
     // Names are ASCII, so all names with a prefix sort before the prefix followed by DEL.
-    private const char Last = '\x7f';
+    private const char MaxAsciiChar = '\x7f';
 
     private readonly List<(string? Text, long Number)> _values = [];
 
@@ -17,7 +17,7 @@ internal sealed class SearchStatement(SqliteConnection connection, JournalRows r
         var sql = new SearchStatement(connection, rows, search);
         var order = (IsOfOneStream(search.Criterion) ? "sequence_nr " : "ordering ") + (search.NewestFirst ? "DESC" : "ASC");
         var statement = connection.PrepareOnce($"SELECT {columns} FROM event WHERE {sql.Condition(search.Criterion)} "
-            + $"AND ordering BETWEEN {sql.Value(search.From)} AND {sql.Value(search.Through)} ORDER BY {order} LIMIT {sql.Value(search.Limit)}");
+            + $"AND ordering BETWEEN {sql.Parameter(search.From)} AND {sql.Parameter(search.Through)} ORDER BY {order} LIMIT {sql.Parameter(search.Limit)}");
         for (var i = 0; i < sql._values.Count; i++)
         {
             _ = sql._values[i] is { Text: { } text } ? statement.Bind(i + 1, text) : statement.Bind(i + 1, sql._values[i].Number);
@@ -27,36 +27,36 @@ internal sealed class SearchStatement(SqliteConnection connection, JournalRows r
 
     private string Condition(EventCriterion criterion) => criterion switch
     {
-        EventCriterion.Of c => Of(rows.Streams.Find(c.Stream.Value) ?? 0),
+        EventCriterion.InStream c => StreamCondition(rows.Streams.Find(c.Stream.Value) ?? 0),
         // The plus keeps SQLite from using the index on pid, because it would then sort all events of the kind. In the table's own order a search
         // often ends early.
-        EventCriterion.OfKind c => $"+pid IN ({Streams(c.Kind + '/')})",
-        EventCriterion.OfStreams c => $"pid IN ({Streams(c.Prefix)})",
-        EventCriterion.Named c => OfManifests(c),
-        EventCriterion.CausedBy c => $"correlation = {Value(c.Correlation.Value)}",
-        EventCriterion.About c => $"ordering IN ({About(c)})",
-        EventCriterion.PayloadContains c => $"instr(payload, {Value(c.Text)}) > 0",
+        EventCriterion.OfKind c => $"+pid IN ({SelectStreams(c.Kind + '/')})",
+        EventCriterion.InStreamsWithPrefix c => $"pid IN ({SelectStreams(c.Prefix)})",
+        EventCriterion.ManifestName c => ManifestCondition(c),
+        EventCriterion.CausedBy c => $"correlation = {Parameter(c.Correlation.Value)}",
+        EventCriterion.AboutObject c => $"ordering IN ({SelectByObject(c)})",
+        EventCriterion.PayloadContains c => $"instr(payload, {Parameter(c.Text)}) > 0",
         EventCriterion.All { Criteria: var all } => all.IsEmpty ? "1" : Join(all, " AND "),
         // Use a single IN list. With OR, SQLite would compare each event with each name in turn.
-        EventCriterion.Any { Criteria: var any } when any.Length > 1 && any.All(c => c is EventCriterion.Named) =>
-            OfManifests([.. any.Cast<EventCriterion.Named>()]),
+        EventCriterion.Any { Criteria: var any } when any.Length > 1 && any.All(c => c is EventCriterion.ManifestName) =>
+            ManifestCondition([.. any.Cast<EventCriterion.ManifestName>()]),
         EventCriterion.Any { Criteria: var any } => any.IsEmpty ? "0" : Join(any, " OR "),
         _ => throw new UnreachableException(criterion.ToString()),
     };
 
     private static bool IsOfOneStream(EventCriterion criterion) =>
-        criterion is EventCriterion.Of || criterion is EventCriterion.All { Criteria: var all } && all.Any(IsOfOneStream);
+        criterion is EventCriterion.InStream || criterion is EventCriterion.All { Criteria: var all } && all.Any(IsOfOneStream);
 
     // A stream's events are in the journal's order, so a range of orderings is a range of sequence numbers, which the index finds.
-    private string Of(long pid)
+    private string StreamCondition(long pid)
     {
-        var from = search.From > 1 ? $" AND sequence_nr >= {Value(FirstFrom(pid, search.From))}" : "";
-        var through = search.Through < long.MaxValue ? $" AND sequence_nr < {Value(FirstFrom(pid, search.Through + 1))}" : "";
-        return $"(pid = {Value(pid)}{from}{through})";
+        var from = search.From > 1 ? $" AND sequence_nr >= {Parameter(FirstSequenceNrFrom(pid, search.From))}" : "";
+        var through = search.Through < long.MaxValue ? $" AND sequence_nr < {Parameter(FirstSequenceNrFrom(pid, search.Through + 1))}" : "";
+        return $"(pid = {Parameter(pid)}{from}{through})";
     }
 
     /// <summary>A sequence number that separates a stream's events before an ordering from those at or after it.</summary>
-    private long FirstFrom(long pid, long ordering)
+    private long FirstSequenceNrFrom(long pid, long ordering)
     {
         using var next = connection.PrepareOnce("SELECT ordering FROM event WHERE pid = ?1 AND sequence_nr >= ?2 ORDER BY sequence_nr LIMIT 1");
         var (low, high) = (1L, connection.Query($"SELECT max(sequence_nr) FROM event WHERE pid = {pid}") + 1);
@@ -69,13 +69,13 @@ internal sealed class SearchStatement(SqliteConnection connection, JournalRows r
     }
 
     // The manifests' numbers are looked up first. If there are none, SQLite knows that no event can match, and reads none.
-    private string OfManifests(params ReadOnlySpan<EventCriterion.Named> names)
+    private string ManifestCondition(params ReadOnlySpan<EventCriterion.ManifestName> names)
     {
         using var select = connection.PrepareOnce("SELECT id FROM manifest WHERE name >= ?1 AND name < ?2");
         var ids = new List<long>();
         foreach (var name in names)
         {
-            select.Bind(1, $"{name.Name}/").Bind(2, $"{name.Name}/{Last}");
+            select.Bind(1, $"{name.Name}/").Bind(2, $"{name.Name}/{MaxAsciiChar}");
             while (select.Step())
                 ids.Add(select.Int64(0));
             select.Reset();
@@ -83,21 +83,21 @@ internal sealed class SearchStatement(SqliteConnection connection, JournalRows r
         return ids.Count > 0 ? $"manifest IN ({string.Join(',', ids)})" : "0";
     }
 
-    private string Join(ImmutableArray<EventCriterion> criteria, string with) => $"({string.Join(with, criteria.Select(Condition))})";
+    private string Join(ImmutableArray<EventCriterion> criteria, string separator) => $"({string.Join(separator, criteria.Select(Condition))})";
 
-    private string Streams(string prefix) =>
-        $"SELECT id FROM persistence_id WHERE name >= {Value(prefix)} AND name < {Value(prefix + Last)}";
+    private string SelectStreams(string prefix) =>
+        $"SELECT id FROM persistence_id WHERE name >= {Parameter(prefix)} AND name < {Parameter(prefix + MaxAsciiChar)}";
 
-    private string About(EventCriterion.About c)
+    private string SelectByObject(EventCriterion.AboutObject c)
     {
         // The column is a JSON array, and its beginning is the same for every uid and version.
         var start = JsonSerializer.Serialize([c.Kind, c.Namespace, c.Name], JournalJson.Default.StringArray)[..^1];
-        return $"SELECT ordering FROM event WHERE object >= {Value(start + ',')} AND object < {Value(start + '-')}";
+        return $"SELECT ordering FROM event WHERE object >= {Parameter(start + ',')} AND object < {Parameter(start + '-')}";
     }
 
-    private string Value(string text) => AddParameter((text, 0));
+    private string Parameter(string text) => AddParameter((text, 0));
 
-    private string Value(long number) => AddParameter((null, number));
+    private string Parameter(long number) => AddParameter((null, number));
 
     private string AddParameter((string?, long) value)
     {

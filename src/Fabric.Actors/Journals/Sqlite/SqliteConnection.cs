@@ -19,7 +19,7 @@ public sealed unsafe class SqliteConnection : IDisposable
         _handle = handle;
         Path = path;
         _file = System.IO.Path.GetFullPath(path);
-        Count(1);
+        AdjustOpenCount(1);
     }
 
     public string Path { get; }
@@ -139,7 +139,7 @@ public sealed unsafe class SqliteConnection : IDisposable
         foreach (var statement in _statements)
             statement.Dispose();
         _handle.Dispose();
-        Count(-1);
+        AdjustOpenCount(-1);
         NativeMemory.Free(_framesInLog);
         _framesInLog = null;
     }
@@ -147,7 +147,7 @@ public sealed unsafe class SqliteConnection : IDisposable
     private static bool IsTransient(int code) => (code & 0xFF) is SqliteNative.Busy or SqliteNative.Locked or SqliteNative.NoMemory
         or SqliteNative.Interrupt or SqliteNative.IoError or SqliteNative.Full or SqliteNative.CannotOpen;
 
-    private void Count(int change)
+    private void AdjustOpenCount(int change)
     {
         lock (s_connectionsByFile)
         {

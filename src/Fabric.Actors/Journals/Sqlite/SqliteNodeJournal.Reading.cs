@@ -7,23 +7,23 @@ namespace Fabric.Actors;
 public sealed partial class SqliteNodeJournal
 {
     public ValueTask<StreamHead> ReadHeadAsync(PersistenceId stream, CancellationToken cancellationToken) =>
-        ReadNow(r => r.Rows.Head(stream), cancellationToken);
+        ReadInline(r => r.Rows.ReadHead(stream), cancellationToken);
 
     public ValueTask<Snapshot?> ReadSnapshotAsync(PersistenceId stream, CancellationToken cancellationToken) =>
-        ReadNow(r => r.Rows.Snapshot(stream, long.MaxValue), cancellationToken);
+        ReadInline(r => r.Rows.ReadSnapshot(stream, long.MaxValue), cancellationToken);
 
     public ValueTask<Snapshot?> ReadSnapshotAtAsync(
         PersistenceId stream, long throughSequenceNr, CancellationToken cancellationToken) =>
-        ReadNow(r => r.Rows.Snapshot(stream, throughSequenceNr), cancellationToken);
+        ReadInline(r => r.Rows.ReadSnapshot(stream, throughSequenceNr), cancellationToken);
 
-    public ValueTask<JournalHorizon> ReadHorizonAsync(CancellationToken cancellationToken) =>
-        ReadNow(r => r.Horizon(), cancellationToken);
+    public ValueTask<JournalExtent> ReadExtentAsync(CancellationToken cancellationToken) =>
+        ReadInline(r => r.ReadExtent(), cancellationToken);
 
     public ValueTask<ImmutableDictionary<long, string>> ReadTextsAsync(
         IReadOnlyCollection<long> ids, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(ids);
-        return ReadNow(r =>
+        return ReadInline(r =>
         {
             var found = ImmutableDictionary.CreateBuilder<long, string>();
             r.ReadTexts(ids, found);
@@ -33,10 +33,10 @@ public sealed partial class SqliteNodeJournal
 
     /// <inheritdoc cref="JournalReader.Texts"/>
     public ValueTask<List<StoredText>> FindTextsAsync(Func<long, long, bool> isWanted, CancellationToken cancellationToken) =>
-        ReadNow(r => r.Texts(isWanted).ToList(), cancellationToken);
+        ReadInline(r => r.Texts(isWanted).ToList(), cancellationToken);
 
     /// <summary>Counts what the journal holds, in one pass over all events.</summary>
-    public ValueTask<JournalSummary> SummarizeAsync(CancellationToken cancellationToken) => ReadNow(r => r.Summary(), cancellationToken);
+    public ValueTask<JournalSummary> SummarizeAsync(CancellationToken cancellationToken) => ReadInline(r => r.Summary(), cancellationToken);
 
     /// <summary>Visits the event headers in an inclusive range of positions, in order.</summary>
     public ValueTask ScanAsync(long from, long through, Action<EventHeader> visit, CancellationToken cancellationToken)
@@ -48,8 +48,8 @@ public sealed partial class SqliteNodeJournal
     }
 
     /// <summary>The events at these journal positions, in the order given; null if one of them is not in the journal.</summary>
-    public ValueTask<ImmutableArray<EventEnvelope>?> ReadEachAsync(IReadOnlyCollection<long> orderings, CancellationToken cancellationToken) =>
-        orderings.Count == 0 ? new(ImmutableArray<EventEnvelope>.Empty) : ReadNow(r => r.ReadEach(orderings), cancellationToken);
+    public ValueTask<ImmutableArray<EventEnvelope>?> ReadAtPositionsAsync(IReadOnlyCollection<long> orderings, CancellationToken cancellationToken) =>
+        orderings.Count == 0 ? new(ImmutableArray<EventEnvelope>.Empty) : ReadInline(r => r.ReadAtPositions(orderings), cancellationToken);
 
     /// <summary>Writes a range of the journal, as it is now, into a new file for reading (docs/journal-format.md, copies).</summary>
     /// <param name="rewriter">Changes the copy's content; null for an exact copy.</param>
@@ -63,7 +63,7 @@ public sealed partial class SqliteNodeJournal
     }
 
     /// <summary>Reads every page and index, and returns the first fault or "ok" (PRAGMA quick_check). It takes seconds for a large file.</summary>
-    public ValueTask<string> CheckAsync(CancellationToken cancellationToken) => ReadNow(r => r.Check(), cancellationToken);
+    public ValueTask<string> CheckAsync(CancellationToken cancellationToken) => ReadInline(r => r.Check(), cancellationToken);
 
     /// <inheritdoc/>
     /// <remarks>Besides checksums, it checks that no event is missing between two others, and that the newest one is there.</remarks>
@@ -73,7 +73,7 @@ public sealed partial class SqliteNodeJournal
         await ValueTask.CompletedTask;
         using var rented = Rent();
         var reader = rented.Reader;
-        var head = reader.Rows.Head(stream);
+        var head = reader.Rows.ReadHead(stream);
         if (head.LastSequenceNr == 0 || reader.Rows.Streams.Find(stream.Value) is not { } pid)
             yield break;
         var events = reader.ByStream.Bind(1, pid).Bind(2, fromSequenceNr);
@@ -82,7 +82,7 @@ public sealed partial class SqliteNodeJournal
         while (events.Step())
         {
             cancellationToken.ThrowIfCancellationRequested();
-            var e = reader.Rows.Event(events);
+            var e = reader.Rows.ReadEvent(events);
             if (e.Stream != stream || e.SequenceNr != previous + 1 && !(prunable >= e.SequenceNr - 1))
                 throw Missing(reader, stream, previous + 1, e.SequenceNr - 1);
             previous = e.SequenceNr;
@@ -101,15 +101,15 @@ public sealed partial class SqliteNodeJournal
         await ValueTask.CompletedTask;
         using var rented = Rent();
         var reader = rented.Reader;
-        var complete = Math.Max(reader.DroppedThrough, fromOrdering - 1);
+        var completeAfter = Math.Max(reader.DroppedThrough, fromOrdering - 1);
         var events = reader.ByOrdering.Bind(1, fromOrdering);
         var previous = Math.Max(fromOrdering - 1, 0);
         while (events.Step())
         {
             cancellationToken.ThrowIfCancellationRequested();
-            var e = reader.Rows.Event(events);
-            if (e.Ordering > complete + 1 && e.Ordering != previous + 1)
-                throw reader.Rows.Damaged($"orderings {Math.Max(previous, complete) + 1} to {e.Ordering - 1} are missing");
+            var e = reader.Rows.ReadEvent(events);
+            if (e.Ordering > completeAfter + 1 && e.Ordering != previous + 1)
+                throw reader.Rows.Damaged($"orderings {Math.Max(previous, completeAfter) + 1} to {e.Ordering - 1} are missing");
             previous = e.Ordering;
             yield return e;
         }
@@ -117,12 +117,12 @@ public sealed partial class SqliteNodeJournal
 
     /// <summary>The position of the newest event whose append included a text; null if no text has the id.</summary>
     public ValueTask<long?> ReadTextOrderingAsync(long id, CancellationToken cancellationToken) =>
-        ReadNow(r => r.LastOrderingOf(id), cancellationToken);
+        ReadInline(r => r.LastOrderingOf(id), cancellationToken);
 
     private static JournalException Missing(JournalReader reader, PersistenceId stream, long first, long last) =>
         reader.Rows.Damaged($"{stream}: events {first} to {last} are missing");
 
-    private ValueTask<T> ReadNow<T>(Func<JournalReader, T> read, CancellationToken cancellationToken)
+    private ValueTask<T> ReadInline<T>(Func<JournalReader, T> read, CancellationToken cancellationToken)
     {
         cancellationToken.ThrowIfCancellationRequested();
         return ValueTask.FromResult(Read(read));
@@ -163,7 +163,7 @@ public sealed partial class SqliteNodeJournal
 
     /// <summary>For each text, the position of the newest event whose append included it. Unknown ids are omitted.</summary>
     public ValueTask<ImmutableDictionary<long, long>> ReadTextOrderingsAsync(
-        IReadOnlyCollection<long> ids, CancellationToken cancellationToken) => ReadNow(r =>
+        IReadOnlyCollection<long> ids, CancellationToken cancellationToken) => ReadInline(r =>
         {
             var found = ImmutableDictionary.CreateBuilder<long, long>();
             r.ReadTextOrderings(ids, found);
@@ -172,22 +172,22 @@ public sealed partial class SqliteNodeJournal
 
     /// <summary>The number of a stream's oldest snapshot that is not before <paramref name="fromSequenceNr"/>; null if there is none.</summary>
     public ValueTask<long?> FindSnapshotAsync(PersistenceId stream, long fromSequenceNr, CancellationToken cancellationToken) =>
-        ReadNow(r => r.SnapshotFrom(stream, fromSequenceNr), cancellationToken);
+        ReadInline(r => r.FindFirstSnapshot(stream, fromSequenceNr), cancellationToken);
 
     /// <summary>The streams whose names begin with the prefix, ordered by name. Some may have nothing left but their name.</summary>
     public ValueTask<ImmutableArray<PersistenceId>> FindStreamsAsync(string prefix, CancellationToken cancellationToken) =>
-        ReadNow(r => r.Streams(prefix), cancellationToken);
+        ReadInline(r => r.Streams(prefix), cancellationToken);
 
     public ValueTask<ImmutableArray<EventEnvelope>> FindAsync(EventSearch search, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(search);
-        return ReadNow(r => r.Find(search), cancellationToken);
+        return ReadInline(r => r.Find(search), cancellationToken);
     }
 
     /// <summary>How many events a search finds, without reading them.</summary>
     public ValueTask<long> CountAsync(EventSearch search, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(search);
-        return ReadNow(r => r.Count(search), cancellationToken);
+        return ReadInline(r => r.Count(search), cancellationToken);
     }
 }

@@ -14,7 +14,7 @@ public sealed partial class SqliteNodeJournal
     /// </remarks>
     /// <param name="beforeWriting">Persists data that must be on disk before the first journal write. It throws <see cref="IOException"/> on failure.</param>
     /// <exception cref="JournalException">As in <see cref="Open"/>; also if there is no file, and none can be made.</exception>
-    public static SqliteNodeJournal OpenOrWait(string path, Action beforeWriting)
+    public static SqliteNodeJournal OpenOrDeferWrites(string path, Action beforeWriting)
     {
         var journal = new SqliteNodeJournal(Path.GetFullPath(path)) { _beforeWriting = beforeWriting };
         try

@@ -75,9 +75,9 @@ public sealed partial class SqliteNodeJournal : INodeJournal
     public async ValueTask PruneAsync(PersistenceId stream, long throughSequenceNr, CancellationToken cancellationToken) =>
         await new JournalCompactor(this, Writer()).PruneAsync(stream, throughSequenceNr, cancellationToken);
 
-    public async ValueTask<CompactionReport> CompactAsync(Retention retention, long foldedOrdering,
+    public async ValueTask<CompactionReport> CompactAsync(Retention retention, long snapshotOrdering,
         IReadOnlySet<long>? liveTexts, DateTimeOffset now, CancellationToken cancellationToken) =>
-        await new JournalCompactor(this, Writer()).CompactAsync(retention, foldedOrdering, liveTexts, now, cancellationToken);
+        await new JournalCompactor(this, Writer()).CompactAsync(retention, snapshotOrdering, liveTexts, now, cancellationToken);
 
     public ChannelReader<ImmutableArray<EventEnvelope>> Follow(CancellationToken cancellationToken = default)
     {

@@ -22,15 +22,15 @@ internal sealed class NetworkObjectWriter(IKubernetesApi api, TimeProvider time,
     private const int MaxAttempts = 3;
 
     // By uid.
-    private readonly Dictionary<string, Written> _written = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, CachedWrite> _written = new(StringComparer.Ordinal);
     private readonly Dictionary<string, RejectedWrite> _rejected = new(StringComparer.Ordinal);
     private readonly Backoff _backoff = new(MinRetryAfter, MaxRetryAfter);
     private string? _lastError;
 
     /// <summary>The object that a write returned, cached until the watch delivers it.</summary>
-    /// <param name="From">The informer's resourceVersion at the time of the write.</param>
+    /// <param name="InformerVersion">The informer's resourceVersion at the time of the write.</param>
     /// <param name="At">A monotonic timestamp.</param>
-    private sealed record Written(string? From, NetworkObject Object, NetworkResult Result, Type Change, long At);
+    private sealed record CachedWrite(string? InformerVersion, NetworkObject Object, NetworkResult Result, Type Change, long At);
 
     /// <summary>A write that the API server refused, for reasons that concern this object alone.</summary>
     private sealed record RejectedWrite(string? Version, NetworkResult Result, string Reason, long At);
@@ -56,12 +56,12 @@ internal sealed class NetworkObjectWriter(IKubernetesApi api, TimeProvider time,
                 continue;
             if (_rejected.GetValueOrDefault(stored.Metadata.Uid!) is { } before && RemainingBackoff(before, stored, result) is { } delay)
             {
-                (error, next) = (error ?? before.Reason, Sooner(next, delay));
+                (error, next) = (error ?? before.Reason, MinDelay(next, delay));
                 continue;
             }
             try
             {
-                next = Sooner(next, await WriteAsync(stored, result, cancellationToken));
+                next = MinDelay(next, await WriteAsync(stored, result, cancellationToken));
             }
             catch (KubernetesException e) when (e.IsTransient)
             {
@@ -74,7 +74,7 @@ internal sealed class NetworkObjectWriter(IKubernetesApi api, TimeProvider time,
                 error ??= ErrorMessage(stored, e);
                 _rejected[stored.Metadata.Uid!] = new RejectedWrite(
                     stored.Metadata.ResourceVersion, result, ErrorMessage(stored, e), time.GetTimestamp());
-                next = Sooner(next, MaxRetryAfter);
+                next = MinDelay(next, MaxRetryAfter);
             }
         }
         if (!IsApiUnavailable)
@@ -99,7 +99,7 @@ internal sealed class NetworkObjectWriter(IKubernetesApi api, TimeProvider time,
     {
         var uid = cached.Metadata.Uid!;
         var written = _written.GetValueOrDefault(uid);
-        var stored = written is not null && written.From == cached.Metadata.ResourceVersion ? written.Object : cached;
+        var stored = written is not null && written.InformerVersion == cached.Metadata.ResourceVersion ? written.Object : cached;
         for (var attempt = 0; attempt < MaxAttempts; attempt++)
         {
             if (NetworkObjectChange.Of(stored, result, time.GetUtcNow()) is not { } change || IsRepeatedWrite(written, stored, result, change))
@@ -110,7 +110,7 @@ internal sealed class NetworkObjectWriter(IKubernetesApi api, TimeProvider time,
             try
             {
                 stored = await WriteAsync(stored, change, cancellationToken);
-                _written[uid] = written = new Written(cached.Metadata.ResourceVersion, stored, result, change.GetType(), time.GetTimestamp());
+                _written[uid] = written = new CachedWrite(cached.Metadata.ResourceVersion, stored, result, change.GetType(), time.GetTimestamp());
             }
             catch (KubernetesException e) when (e.Fault is ApiFault.Conflict)
             {
@@ -128,7 +128,7 @@ internal sealed class NetworkObjectWriter(IKubernetesApi api, TimeProvider time,
     }
 
     /// <summary>Whether this write was already made. The API server drops fields that its schema lacks, so repeating it would achieve nothing.</summary>
-    private static bool IsRepeatedWrite(Written? written, NetworkObject stored, NetworkResult result, NetworkObjectChange change) =>
+    private static bool IsRepeatedWrite(CachedWrite? written, NetworkObject stored, NetworkResult result, NetworkObjectChange change) =>
         written is not null && written.Object.Metadata.ResourceVersion == stored.Metadata.ResourceVersion
         && written.Result == result && written.Change == change.GetType();
 
@@ -155,5 +155,5 @@ internal sealed class NetworkObjectWriter(IKubernetesApi api, TimeProvider time,
         }
     }
 
-    private static TimeSpan? Sooner(TimeSpan? a, TimeSpan? b) => a is null || b < a ? b ?? a : a;
+    private static TimeSpan? MinDelay(TimeSpan? a, TimeSpan? b) => a is null || b < a ? b ?? a : a;
 }

@@ -14,7 +14,7 @@ internal static class NetworkSpecReader
         {
             return new DesiredNetwork(
                 spec?.Vni is { } vni ? Parse<Vni>("spec.vni", Text(vni), $"a number from {Vni.Min} to {Vni.Max}") : null,
-                [.. (spec?.Subnets ?? []).Select((s, i) => Subnet($"spec.subnets[{Text(i)}]", s)).OrderBy(s => s.Cidr)])
+                [.. (spec?.Subnets ?? []).Select((s, i) => ParseSubnet($"spec.subnets[{Text(i)}]", s)).OrderBy(s => s.Cidr)])
             {
                 Routing = spec?.Routed == true ? NetworkRouting.Routed : NetworkRouting.Isolated,
             };
@@ -25,7 +25,7 @@ internal static class NetworkSpecReader
         }
     }
 
-    private static NetworkSubnet Subnet(string path, NetworkSpecSubnet? spec)
+    private static NetworkSubnet ParseSubnet(string path, NetworkSpecSubnet? spec)
     {
         var cidr = Parse<Cidr>($"{path}.cidr", spec?.Cidr ?? "", "ADDRESS/PREFIX with the host bits zero, like 10.9.0.0/16");
         return new NetworkSubnet(
@@ -33,11 +33,11 @@ internal static class NetworkSpecReader
             spec?.Gateway is { } gateway
                 ? Parse<IpAddress>($"{path}.gateway", gateway, "an IP address")
                 : cidr.Size > 1 ? cidr.At(1) : cidr.Network,
-            [.. (spec?.Excluded ?? []).Select((e, i) => Excluded($"{path}.excluded[{Text(i)}]", e)).Distinct().Order()],
+            [.. (spec?.Excluded ?? []).Select((e, i) => ParseExcluded($"{path}.excluded[{Text(i)}]", e)).Distinct().Order()],
             spec?.BlockPrefixLength ?? VirtualNetworks.DefaultBlockPrefixLength(cidr));
     }
 
-    private static Cidr Excluded(string path, string text) => IpAddress.TryParse(text, CultureInfo.InvariantCulture, out var address)
+    private static Cidr ParseExcluded(string path, string text) => IpAddress.TryParse(text, CultureInfo.InvariantCulture, out var address)
         ? new Cidr(address, address.Width)
         : Parse<Cidr>(path, text, "an IP address or a CIDR");
 

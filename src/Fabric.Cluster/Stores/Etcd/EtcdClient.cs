@@ -38,10 +38,10 @@ internal sealed class EtcdClient : IDisposable
     /// <summary>The member that the next call goes to first.</summary>
     public EtcdEndpoint Current => _options.Endpoints[_current];
 
-    public int Members => _options.Endpoints.Length;
+    public int MemberCount => _options.Endpoints.Length;
 
     /// <summary>Called when a member has failed, because other requests that are open to it may be dead too.</summary>
-    public Action<EtcdEndpoint>? Failed { get; set; }
+    public Action<EtcdEndpoint>? MemberFailed { get; set; }
 
     /// <summary>Called when etcd's revision has decreased, because it was restored from a backup or recreated.</summary>
     public Action<string>? RolledBack { get; set; }
@@ -56,7 +56,7 @@ internal sealed class EtcdClient : IDisposable
     /// <summary>Opens a watch. The member has answered when this returns.</summary>
     public async Task<EtcdWatchCall> WatchAsync(EtcdEndpoint endpoint, WatchCreateRequest create, CancellationToken cancellationToken)
     {
-        var headers = HeadersWith(await TokenAsync(endpoint, cancellationToken, cancellationToken));
+        var headers = HeadersWith(await GetTokenAsync(endpoint, cancellationToken, cancellationToken));
         using var attempt = WithTimeout(_attemptTimeout, cancellationToken, out var timer);
         using var _ = timer;
         var limit = attempt.Token;
@@ -66,14 +66,14 @@ internal sealed class EtcdClient : IDisposable
         {
             await call.RequestStream.WriteAsync(new WatchRequest { CreateRequest = create }, limit);
             await call.ResponseHeadersAsync.WaitAsync(limit);
-            return new EtcdWatchCall(call, e => Failure(endpoint, e, tracker, CancellationToken.None));
+            return new EtcdWatchCall(call, e => TranslateError(endpoint, e, tracker, CancellationToken.None));
         }
         // The gRPC client does not wrap connection failures in RpcException while it writes to a stream.
         catch (Exception e) when (e is RpcException or OperationCanceledException or IOException or HttpRequestException or ObjectDisposedException)
         {
             call.Dispose();
             cancellationToken.ThrowIfCancellationRequested();
-            throw Failure(endpoint, e, tracker, limit);
+            throw TranslateError(endpoint, e, tracker, limit);
         }
     }
 
@@ -83,7 +83,7 @@ internal sealed class EtcdClient : IDisposable
     public void FailOver(EtcdEndpoint from)
     {
         if (from == Current)
-            _current = (_current + 1) % Members;
+            _current = (_current + 1) % MemberCount;
     }
 
     public void Dispose()
@@ -96,25 +96,25 @@ internal sealed class EtcdClient : IDisposable
     private async Task<TResponse> CallAsync<TResponse>(Func<GrpcChannel, CallOptions, AsyncUnaryCall<TResponse>> call,
         Func<TResponse, ResponseHeader?> headerOf, bool isWrite, CancellationToken cancellationToken)
     {
-        using var overall = WithTimeout(_deadline, cancellationToken, out var timer);
+        using var callTimeout = WithTimeout(_deadline, cancellationToken, out var timer);
         using var _ = timer;
         // There are at least two attempts: after a member's restart, the first one fails on the connection that was open before.
-        var attempts = Math.Max(2, Members);
+        var attempts = Math.Max(2, MemberCount);
         var earlier = new List<EtcdException>();
         for (var attempt = 1; ; attempt++)
         {
             var endpoint = Current;
             try
             {
-                return await CallMemberAsync(endpoint, call, headerOf, overall.Token, cancellationToken);
+                return await CallMemberAsync(endpoint, call, headerOf, callTimeout.Token, cancellationToken);
             }
             catch (EtcdException e)
             {
                 if (e.Fault != EtcdFault.Member)
                     throw e.WithEarlier(earlier);
                 FailOver(endpoint);
-                Failed?.Invoke(endpoint);
-                if (attempt >= attempts || overall.IsCancellationRequested || isWrite && !e.IsKnownNotApplied)
+                MemberFailed?.Invoke(endpoint);
+                if (attempt >= attempts || callTimeout.IsCancellationRequested || isWrite && !e.IsKnownNotApplied)
                     throw e.WithEarlier(earlier);
                 earlier.Add(e);
             }
@@ -122,27 +122,27 @@ internal sealed class EtcdClient : IDisposable
     }
 
     private async Task<TResponse> CallMemberAsync<TResponse>(EtcdEndpoint endpoint, Func<GrpcChannel, CallOptions, AsyncUnaryCall<TResponse>> call,
-        Func<TResponse, ResponseHeader?> headerOf, CancellationToken overall, CancellationToken cancellationToken)
+        Func<TResponse, ResponseHeader?> headerOf, CancellationToken callTimeout, CancellationToken cancellationToken)
     {
-        var token = await TokenAsync(endpoint, overall, cancellationToken);
+        var token = await GetTokenAsync(endpoint, callTimeout, cancellationToken);
         try
         {
-            return await AttemptAsync(endpoint, call, headerOf, token, overall, cancellationToken);
+            return await AttemptAsync(endpoint, call, headerOf, token, callTimeout, cancellationToken);
         }
         catch (EtcdException e) when (e.Fault == EtcdFault.Token)
         {
             // A token expires after some idle minutes, and a change of etcd's users invalidates all credentials in flight, even with certificate
             // authentication. etcd checks this before it applies anything, so a retry is safe.
             _login.Invalidate(token);
-            token = await TokenAsync(endpoint, overall, cancellationToken);
-            return await AttemptAsync(endpoint, call, headerOf, token, overall, cancellationToken);
+            token = await GetTokenAsync(endpoint, callTimeout, cancellationToken);
+            return await AttemptAsync(endpoint, call, headerOf, token, callTimeout, cancellationToken);
         }
     }
 
     private async Task<TResponse> AttemptAsync<TResponse>(EtcdEndpoint endpoint, Func<GrpcChannel, CallOptions, AsyncUnaryCall<TResponse>> call,
-        Func<TResponse, ResponseHeader?> headerOf, string token, CancellationToken overall, CancellationToken cancellationToken)
+        Func<TResponse, ResponseHeader?> headerOf, string token, CancellationToken callTimeout, CancellationToken cancellationToken)
     {
-        using var attempt = WithTimeout(_attemptTimeout, overall, out var timer);
+        using var attempt = WithTimeout(_attemptTimeout, callTimeout, out var timer);
         using var _ = timer;
         var knownRevision = _revision;
         var response = await SendAsync(endpoint, call, HeadersWith(token), attempt.Token, cancellationToken);
@@ -153,14 +153,14 @@ internal sealed class EtcdClient : IDisposable
     }
 
     /// <summary>A login is slower than a request, so it may take this member's whole share of the deadline.</summary>
-    private async Task<string> TokenAsync(EtcdEndpoint endpoint, CancellationToken overall, CancellationToken cancellationToken)
+    private async Task<string> GetTokenAsync(EtcdEndpoint endpoint, CancellationToken callTimeout, CancellationToken cancellationToken)
     {
-        var share = _deadline / Members;
-        using var wait = WithTimeout(share > _attemptTimeout ? share : _attemptTimeout, overall, out var timer);
+        var share = _deadline / MemberCount;
+        using var wait = WithTimeout(share > _attemptTimeout ? share : _attemptTimeout, callTimeout, out var timer);
         using var _ = timer;
         try
         {
-            return await _login.TokenAsync(endpoint, wait.Token);
+            return await _login.GetTokenAsync(endpoint, wait.Token);
         }
         catch (OperationCanceledException e) when (!cancellationToken.IsCancellationRequested)
         {
@@ -189,7 +189,7 @@ internal sealed class EtcdClient : IDisposable
         catch (RpcException e)
         {
             cancellationToken.ThrowIfCancellationRequested();
-            throw Failure(endpoint, e, tracker, limit);
+            throw TranslateError(endpoint, e, tracker, limit);
         }
     }
 
@@ -208,12 +208,12 @@ internal sealed class EtcdClient : IDisposable
         return channel;
     }
 
-    private EtcdException Failure(EtcdEndpoint endpoint, Exception e, EtcdTransport.SendTracker tracker, CancellationToken limit)
+    private EtcdException TranslateError(EtcdEndpoint endpoint, Exception e, EtcdTransport.SendTracker tracker, CancellationToken limit)
     {
         if (limit.IsCancellationRequested)
             return new EtcdException(endpoint, $"no answer within {_attemptTimeout.TotalSeconds:0.#} s", EtcdFault.Member, !tracker.HasBegun, e);
         return e is RpcException { Status: { DebugException: null } status }
-            ? EtcdErrors.Of(endpoint, status)
+            ? EtcdErrors.FromStatus(endpoint, status)
             : new EtcdException(endpoint, Explain((e as RpcException)?.Status.DebugException ?? e), EtcdFault.Member, !tracker.HasBegun, e);
     }
 

@@ -13,15 +13,15 @@ namespace Fabric.Cluster;
 /// the keys are in docs/journal-format.md). Reads are linearizable. Two streaming requests carry a node's watches (<see cref="EtcdWatches"/>).
 /// </para>
 /// <para>
-/// The client fails over if a member does not respond within <see cref="AttemptDeadline"/>; a call ends within <see cref="Deadline"/>. Connections are
+/// The client fails over if a member does not respond within <see cref="AttemptTimeout"/>; a call ends within <see cref="CallTimeout"/>. Connections are
 /// opened on first use. All work runs on the store's event loop, so that decoding a large response does not block the caller's.
 /// </para>
 /// </remarks>
 public sealed class EtcdClusterStore : IClusterStore
 {
-    public static readonly TimeSpan AttemptDeadline = TimeSpan.FromSeconds(2);
+    public static readonly TimeSpan AttemptTimeout = TimeSpan.FromSeconds(2);
 
-    public static readonly TimeSpan Deadline = TimeSpan.FromSeconds(6);
+    public static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(6);
 
     private const int InitialPageSize = 16;
     private const int MaxPageSize = 512;
@@ -42,12 +42,12 @@ public sealed class EtcdClusterStore : IClusterStore
         _time = time;
         _loop = new StoreLoop("etcd", time, loop, e => _watches!.FailAll(e), e => (e as EtcdException)?.Message);
         _keys = new EtcdKeys(options.Prefix, cluster);
-        _client = new EtcdClient(options, time, AttemptDeadline, Deadline);
+        _client = new EtcdClient(options, time, AttemptTimeout, CallTimeout);
         _watches = new EtcdWatches(_client, time, _keys);
         _heads = new EtcdHeads(_client, _keys);
         _snapshots = new EtcdSnapshots(_client, _keys, _heads);
         _leases = new EtcdLeases(_client, _keys, _watches, _loop, time);
-        _client.Failed = _watches.OnMemberFailed;
+        _client.MemberFailed = _watches.OnMemberFailed;
         _client.RolledBack = _ =>
         {
             _heads.ClearCache();
@@ -77,7 +77,7 @@ public sealed class EtcdClusterStore : IClusterStore
     }
 
     public async ValueTask<StreamHead> ReadHeadAsync(PersistenceId stream, CancellationToken cancellationToken) => await _loop.TryAsync(
-        $"read {stream}", async token => (await _heads.ReadAsync(stream, token)).Head.For(stream), null, cancellationToken);
+        $"read {stream}", async token => (await _heads.ReadAsync(stream, token)).Head.ToStreamHead(stream), null, cancellationToken);
 
     public async IAsyncEnumerable<EventEnvelope> ReadAsync(PersistenceId stream, long fromSequenceNr,
         [EnumeratorCancellation] CancellationToken cancellationToken)
@@ -93,7 +93,7 @@ public sealed class EtcdClusterStore : IClusterStore
                 cancellationToken.ThrowIfCancellationRequested();
                 yield return e;
             }
-            if (!page.More)
+            if (!page.HasMore)
                 yield break;
             (next, commits) = (page.Next, page.NextLimit);
         }
@@ -116,8 +116,8 @@ public sealed class EtcdClusterStore : IClusterStore
                     var (from, limit) = (next, commits);
                     (var page, watch) = await _loop.TryAsync(
                         $"watch {stream}", token => ReadOrWatchAsync(stream, from, limit, token), null, cancellationToken);
-                    if (page.Available > next)
-                        throw new StreamGapException(stream, next, page.Available);
+                    if (page.FirstAvailable > next)
+                        throw new StreamGapException(stream, next, page.FirstAvailable);
                     await rollback.CheckAsync(page.Head, next, cancellationToken);
                     (events, commits) = (page.Events, page.NextLimit);
                 }
@@ -138,7 +138,7 @@ public sealed class EtcdClusterStore : IClusterStore
                     cancellationToken.ThrowIfCancellationRequested();
                     yield return e;
                     next = e.SequenceNr + 1;
-                    rollback.Delivered(e);
+                    rollback.OnDelivered(e);
                 }
             }
         }
@@ -180,7 +180,7 @@ public sealed class EtcdClusterStore : IClusterStore
         if (!await _loop.CloseAsync(_watches.FailAll, () => _watching))
             return;
         _client.Dispose();
-        await _loop.EndAsync();
+        await _loop.StopLoopAsync();
     }
 
     private async Task<AppendOutcome> TryAppendAsync(Append append, byte[] commit, CancellationToken cancellationToken)
@@ -188,20 +188,20 @@ public sealed class EtcdClusterStore : IClusterStore
         try
         {
             var stream = append.Stream;
-            if (_heads.Cached(stream) is not { } known || known.Head.Last != append.ExpectedSequenceNr)
-                known = await _heads.ReadAsync(stream, cancellationToken);
+            if (_heads.Cached(stream) is not { } cached || cached.Head.Last != append.ExpectedSequenceNr)
+                cached = await _heads.ReadAsync(stream, cancellationToken);
             for (var attempt = 0; attempt < EtcdHeads.MaxAttempts; attempt++)
             {
-                if (known.Head.Last != append.ExpectedSequenceNr)
-                    return new AppendOutcome.Conflict(known.Head.For(stream));
-                var updated = EtcdRecords.Advance(known.Head, stream, append.LastSequenceNr, append.CommitId);
+                if (cached.Head.Last != append.ExpectedSequenceNr)
+                    return new AppendOutcome.Conflict(cached.Head.ToStreamHead(stream));
+                var updated = EtcdRecords.Advance(cached.Head, stream, append.LastSequenceNr, append.CommitId);
                 var put = EtcdRequests.Put(_keys.Commit(stream, append.LastSequenceNr), commit);
-                var (done, now) = await _heads.UpdateAsync(stream, known, updated, put, cancellationToken);
+                var (done, latest) = await _heads.UpdateAsync(stream, cached, updated, put, cancellationToken);
                 // The transport may have resent the request after a lost response. The duplicate then conflicts with the successful original.
-                if (done || now.Head.Last == updated.Last && now.Head.Commit == updated.Commit)
-                    return new AppendOutcome.Appended(now.Head.For(stream), 0);
+                if (done || latest.Head.Last == updated.Last && latest.Head.Commit == updated.Commit)
+                    return new AppendOutcome.Appended(latest.Head.ToStreamHead(stream), 0);
                 // Snapshots and pruning also update the head, without adding an event.
-                known = now;
+                cached = latest;
             }
             return new AppendOutcome.Unknown($"the append to {stream} conflicted with other writers {EtcdHeads.MaxAttempts} times");
         }
@@ -222,10 +222,10 @@ public sealed class EtcdClusterStore : IClusterStore
         while (true)
         {
             var page = await ReadPageAsync(stream, from, limit, cancellationToken);
-            if (page.More || page.Available > from)
+            if (page.HasMore || page.FirstAvailable > from)
                 return (page, null);
             // The shared watch may already be past this read's revision. Reading again gives a revision that is at least as new.
-            if (_watches.AddCommits(_keys.CommitPrefix(stream), page.Revision + 1) is { } watch)
+            if (_watches.AddCommitWatch(_keys.CommitPrefix(stream), page.Revision + 1) is { } watch)
                 return (page, watch);
         }
     }
@@ -233,7 +233,7 @@ public sealed class EtcdClusterStore : IClusterStore
     private void RemoveWatch(EtcdWatch? watch)
     {
         if (watch is not null)
-            _loop.Post(() => _watches.RemoveCommits(watch));
+            _loop.Post(() => _watches.RemoveCommitWatch(watch));
     }
 
     /// <returns>Null if the changes do not continue from <paramref name="next"/>, so that the stream must be read again.</returns>
@@ -274,26 +274,26 @@ public sealed class EtcdClusterStore : IClusterStore
                 },
             },
         }, cancellationToken);
-        var known = EtcdHeads.Decode(stream, response.Responses[0].ResponseRange);
+        var cached = EtcdHeads.Decode(stream, response.Responses[0].ResponseRange);
         var range = response.Responses[1].ResponseRange;
         var rows = range.Kvs;
-        var first = Math.Max(from, known.Head.Pruned + 1);
+        var first = Math.Max(from, cached.Head.Pruned + 1);
         ImmutableArray<EventEnvelope> events = [.. rows.SelectMany(row => EtcdRecords.Decode(stream, row)).Where(e => e.SequenceNr >= first)];
         var bytes = rows.Sum(row => (long)row.Value.Length);
         var nextLimit = rows.Count == 0 ? limit : (int)Math.Clamp(PageBytes / Math.Max(1, bytes / rows.Count), 2, MaxPageSize);
         return new Page(
             events,
-            events.IsEmpty ? known.Head.Last + 1 : events[0].SequenceNr,
+            events.IsEmpty ? cached.Head.Last + 1 : events[0].SequenceNr,
             events.IsEmpty ? first : events[^1].SequenceNr + 1,
             range.More,
             nextLimit,
             response.Header.Revision,
-            known.Head.For(stream));
+            cached.Head.ToStreamHead(stream));
     }
 
-    /// <param name="Available">The first existing event from the requested number on. If there is none, the number after the head's.</param>
+    /// <param name="FirstAvailable">The first existing event from the requested number on. If there is none, the number after the head's.</param>
     /// <param name="Next">Where the next page begins.</param>
     /// <param name="NextLimit">The number of commits for the next page, estimated from the size of these.</param>
     private sealed record Page(
-        ImmutableArray<EventEnvelope> Events, long Available, long Next, bool More, int NextLimit, long Revision, StreamHead Head);
+        ImmutableArray<EventEnvelope> Events, long FirstAvailable, long Next, bool HasMore, int NextLimit, long Revision, StreamHead Head);
 }

@@ -21,7 +21,7 @@ internal static class EtcdErrors
 {
     private const string PermissionDenied = "permission denied";
 
-    private static readonly (string Pattern, EtcdFault Fault, string? Hint)[] Known =
+    private static readonly (string Pattern, EtcdFault Fault, string? Hint)[] KnownErrors =
     [
         ("user name is empty", EtcdFault.Token, "it needs a user: add user=NAME&password-file=PATH to --cluster-store"),
         ("invalid auth token", EtcdFault.Token, null),
@@ -46,7 +46,7 @@ internal static class EtcdErrors
         ("Bad gRPC response", "is it etcd 3.4 or later, and not behind an HTTP/1.1-only proxy?");
 
     /// <summary>Translates a member's gRPC error status.</summary>
-    public static EtcdException Of(EtcdEndpoint member, Status status)
+    public static EtcdException FromStatus(EtcdEndpoint member, Status status)
     {
         if (status.Detail.Contains(NonGrpcResponse.Pattern, StringComparison.Ordinal))
             return new EtcdException(member, $"{status.Detail}; {NonGrpcResponse.Hint}", EtcdFault.Member, isKnownNotApplied: false);
@@ -57,7 +57,7 @@ internal static class EtcdErrors
     }
 
     /// <summary>The reason with which a member cancelled a watch.</summary>
-    public static EtcdException OfWatch(EtcdEndpoint member, string reason)
+    public static EtcdException FromWatchCancel(EtcdEndpoint member, string reason)
     {
         var (text, fault) = Find(reason) ?? (reason, EtcdFault.Member);
         // Before 3.4.22 and 3.5.6, etcd also cancels a watch with "permission denied" if its token is stale.
@@ -66,7 +66,7 @@ internal static class EtcdErrors
 
     private static (string Text, EtcdFault Fault)? Find(string text)
     {
-        foreach (var (pattern, fault, hint) in Known)
+        foreach (var (pattern, fault, hint) in KnownErrors)
         {
             if (text.Contains(pattern, StringComparison.Ordinal))
                 return (hint is null ? text : $"{text}; {hint}", fault);

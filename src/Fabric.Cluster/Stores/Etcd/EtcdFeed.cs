@@ -92,9 +92,9 @@ internal sealed class EtcdFeed(EtcdClient client, TimeProvider time, ByteString 
             catch (EtcdException e)
             {
                 client.FailOver(e.Endpoint);
-                if (failsOnInterruption || ++failures >= Math.Max(2, client.Members) || e.Fault != EtcdFault.Member)
+                if (failsOnInterruption || ++failures >= Math.Max(2, client.MemberCount) || e.Fault != EtcdFault.Member)
                     Fail(new JournalException("watch", e.Message, isTransient: true, e));
-                await Quiet.Delay(RetryDelay, time, cancellationToken);
+                await NoThrow.Delay(RetryDelay, time, cancellationToken);
             }
         }
     }
@@ -144,7 +144,7 @@ internal sealed class EtcdFeed(EtcdClient client, TimeProvider time, ByteString 
             return;
         }
         if (response.Canceled)
-            throw EtcdErrors.OfWatch(member, response.CancelReason.Length > 0 ? response.CancelReason : "it cancelled the watch");
+            throw EtcdErrors.FromWatchCancel(member, response.CancelReason.Length > 0 ? response.CancelReason : "it cancelled the watch");
         foreach (var e in response.Events)
         {
             NextRevision = Math.Max(NextRevision, e.Kv.ModRevision + 1);

@@ -9,40 +9,40 @@ internal sealed class EtcdHeads(EtcdClient client, EtcdKeys keys)
     /// <summary>The limit on conflicts during one write. More than a few occur only if another writer keeps updating the head.</summary>
     public const int MaxAttempts = 16;
 
-    private readonly Dictionary<PersistenceId, KnownHead> _heads = [];
+    private readonly Dictionary<PersistenceId, VersionedHead> _heads = [];
 
-    public KnownHead? Cached(PersistenceId stream) => _heads.GetValueOrDefault(stream);
+    public VersionedHead? Cached(PersistenceId stream) => _heads.GetValueOrDefault(stream);
 
     public void ClearCache() => _heads.Clear();
 
     /// <summary>Replaces the expected head, if it is still the stored one.</summary>
     /// <returns>Whether the write succeeded, and the current head.</returns>
-    public async Task<(bool Done, KnownHead Now)> UpdateAsync(
-        PersistenceId stream, KnownHead known, EtcdHead updated, RequestOp? extra, CancellationToken cancellationToken)
+    public async Task<(bool Done, VersionedHead Now)> UpdateAsync(
+        PersistenceId stream, VersionedHead expected, EtcdHead updated, RequestOp? extra, CancellationToken cancellationToken)
     {
         var key = keys.Head(stream);
         var put = EtcdRequests.Put(key, EtcdRecords.Encode(updated));
         _heads.Remove(stream);
         var response = await client.TxnAsync(new TxnRequest
         {
-            Compare = { EtcdRequests.IsAt(key, known.ModRevision) },
+            Compare = { EtcdRequests.ModRevisionEquals(key, expected.ModRevision) },
             Success = { extra is null ? [put] : (RequestOp[])[put, extra] },
             Failure = { EtcdRequests.Get(key) },
         }, cancellationToken);
-        var now = response.Succeeded
-            ? new KnownHead(updated, response.Header.Revision)
+        var latest = response.Succeeded
+            ? new VersionedHead(updated, response.Header.Revision)
             : Decode(stream, response.Responses[0].ResponseRange);
-        _heads[stream] = now;
-        return (response.Succeeded, now);
+        _heads[stream] = latest;
+        return (response.Succeeded, latest);
     }
 
-    public async Task<KnownHead> ReadAsync(PersistenceId stream, CancellationToken cancellationToken) =>
+    public async Task<VersionedHead> ReadAsync(PersistenceId stream, CancellationToken cancellationToken) =>
         _heads[stream] = Decode(stream, await client.RangeAsync(new RangeRequest { Key = keys.Head(stream) }, cancellationToken));
 
-    public static KnownHead Decode(PersistenceId stream, RangeResponse response) => response.Kvs is [var row, ..]
-        ? new KnownHead(EtcdRecords.DecodeHead(stream, row.Value.Span), row.ModRevision)
-        : new KnownHead(EtcdHead.Empty, 0);
+    public static VersionedHead Decode(PersistenceId stream, RangeResponse response) => response.Kvs is [var row, ..]
+        ? new VersionedHead(EtcdRecords.DecodeHead(stream, row.Value.Span), row.ModRevision)
+        : new VersionedHead(EtcdHead.Empty, 0);
 }
 
 /// <param name="ModRevision">0: there is no head yet.</param>
-internal sealed record KnownHead(EtcdHead Head, long ModRevision);
+internal sealed record VersionedHead(EtcdHead Head, long ModRevision);

@@ -53,7 +53,7 @@ internal sealed class EtcdLeases(EtcdClient client, EtcdKeys keys, EtcdWatches w
         finally
         {
             if (watch is not null)
-                loop.Post(() => watches.RemoveLeases(watch));
+                loop.Post(() => watches.RemoveLeaseWatch(watch));
         }
     }
 
@@ -65,7 +65,7 @@ internal sealed class EtcdLeases(EtcdClient client, EtcdKeys keys, EtcdWatches w
         {
             var response = await client.TxnAsync(new TxnRequest
             {
-                Compare = { EtcdRequests.IsAt(key, expectedVersion) },
+                Compare = { EtcdRequests.ModRevisionEquals(key, expectedVersion) },
                 Success = { write },
                 Failure = { EtcdRequests.Get(key) },
             }, cancellationToken);
@@ -89,7 +89,7 @@ internal sealed class EtcdLeases(EtcdClient client, EtcdKeys keys, EtcdWatches w
     private async Task<(ImmutableArray<Lease> Leases, EtcdLeaseWatch Watch)> ListAndWatchAsync(string prefix, CancellationToken cancellationToken)
     {
         var (leases, revision) = await ListAsync(prefix, cancellationToken);
-        return (leases, watches.AddLeases(keys.Lease(prefix), keys.LeasesEnd(prefix), revision + 1, loop.Lifetime));
+        return (leases, watches.AddLeaseWatch(keys.Lease(prefix), keys.LeasesEnd(prefix), revision + 1, loop.Lifetime));
     }
 
     /// <exception cref="EtcdException">The watch misses changes.</exception>
@@ -102,7 +102,7 @@ internal sealed class EtcdLeases(EtcdClient client, EtcdKeys keys, EtcdWatches w
             if (changes is { IsEmpty: true } && await HasChangedAsync(prefix, watch, cancellationToken))
             {
                 // The change may be in flight. If it does not arrive, the connection is dead, or the member lags.
-                changes = await watch.Watch.NextAsync(time, EtcdClusterStore.AttemptDeadline, cancellationToken);
+                changes = await watch.Watch.NextAsync(time, EtcdClusterStore.AttemptTimeout, cancellationToken);
                 if (changes is { IsEmpty: true })
                 {
                     const string MissedChanges = "the watch has missed changes of leases";

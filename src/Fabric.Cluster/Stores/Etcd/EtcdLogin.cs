@@ -26,7 +26,7 @@ internal sealed class EtcdLogin(
     }
 
     /// <returns>Empty if there is no user, or etcd's authentication is off. All members accept the token.</returns>
-    public async Task<string> TokenAsync(EtcdEndpoint member, CancellationToken cancellationToken)
+    public async Task<string> GetTokenAsync(EtcdEndpoint member, CancellationToken cancellationToken)
     {
         if (options.User is null)
             return "";

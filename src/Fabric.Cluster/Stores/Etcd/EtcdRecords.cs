@@ -22,7 +22,7 @@ internal sealed record EtcdHead(
 
     public long SnapshotNr => Snapshot?.SequenceNr ?? 0;
 
-    public StreamHead For(PersistenceId stream) => new(stream, Last, Last == 0 ? null : CommitId.Parse(Commit), SnapshotNr);
+    public StreamHead ToStreamHead(PersistenceId stream) => new(stream, Last, Last == 0 ? null : CommitId.Parse(Commit), SnapshotNr);
 }
 
 /// <param name="Digest">The beginning of the content's SHA-256; part of its keys.</param>
@@ -68,7 +68,7 @@ internal static class EtcdRecords
     {
         try
         {
-            var commit = new EtcdCommit(append.CommitId.ToString(), append.ExpectedSequenceNr + 1, [.. append.Events.Select(Stored)]);
+            var commit = new EtcdCommit(append.CommitId.ToString(), append.ExpectedSequenceNr + 1, [.. append.Events.Select(ToStored)]);
             var bytes = JsonSerializer.SerializeToUtf8Bytes(commit, EtcdRecordJson.Default.EtcdCommit);
             return bytes.Length <= MaxStoredBytes
                 ? bytes
@@ -88,7 +88,7 @@ internal static class EtcdRecords
         {
             var commit = JsonSerializer.Deserialize(row.Value.Span, EtcdRecordJson.Default.EtcdCommit) ?? throw new JsonException("it is null");
             var id = CommitId.Parse(commit.Commit);
-            return [.. commit.Events.Select((e, i) => AppendChecks.Intact(Envelope(stream, id, commit.First + i, e)))];
+            return [.. commit.Events.Select((e, i) => AppendChecks.EnsureIntact(ToEnvelope(stream, id, commit.First + i, e)))];
         }
         catch (Exception e) when (e is JsonException or FormatException or ArgumentException)
         {
@@ -140,11 +140,11 @@ internal static class EtcdRecords
             : new Lease(name, row.ModRevision, TimeSpan.Zero, value);
     }
 
-    private static EtcdStoredEvent Stored(EventEnvelope e) => new(e.Hlc.Bits, e.WallTime.ToUnixTimeMilliseconds(), e.Manifest, e.Crc32C,
+    private static EtcdStoredEvent ToStored(EventEnvelope e) => new(e.Hlc.Bits, e.WallTime.ToUnixTimeMilliseconds(), e.Manifest, e.Crc32C,
         e.Correlation == CorrelationId.None ? null : e.Correlation.Value,
-        StoredReferences.Text(e.Causation), StoredReferences.Parts(e.ObjectRef), e.Payload);
+        StoredReferences.EncodeCause(e.Causation), StoredReferences.EncodeObjectRef(e.ObjectRef), e.Payload);
 
-    private static EventEnvelope Envelope(PersistenceId stream, CommitId commit, long number, EtcdStoredEvent e) => new()
+    private static EventEnvelope ToEnvelope(PersistenceId stream, CommitId commit, long number, EtcdStoredEvent e) => new()
     {
         Stream = stream,
         SequenceNr = number,
@@ -153,8 +153,8 @@ internal static class EtcdRecords
         WallTime = DateTimeOffset.FromUnixTimeMilliseconds(e.At),
         Manifest = e.Manifest,
         Correlation = e.Correlation is { } correlation ? new CorrelationId(correlation) : CorrelationId.None,
-        Causation = StoredReferences.Cause(e.Cause),
-        ObjectRef = StoredReferences.Object(e.Object),
+        Causation = StoredReferences.DecodeCause(e.Cause),
+        ObjectRef = StoredReferences.DecodeObjectRef(e.Object),
         Crc32C = e.Crc32C,
         Payload = e.Payload,
     };

@@ -17,6 +17,6 @@ internal static class EtcdRequests
         new() { RequestDeleteRange = new DeleteRangeRequest { Key = key, RangeEnd = end ?? ByteString.Empty } };
 
     /// <summary>The key's mod revision must be this; 0: there must be no such key.</summary>
-    public static Compare IsAt(ByteString key, long modRevision) =>
+    public static Compare ModRevisionEquals(ByteString key, long modRevision) =>
         new() { Key = key, Target = Compare.Types.CompareTarget.Mod, ModRevision = modRevision };
 }

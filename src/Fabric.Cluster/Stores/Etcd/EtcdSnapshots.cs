@@ -57,23 +57,23 @@ internal sealed class EtcdSnapshots(EtcdClient client, EtcdKeys keys, EtcdHeads 
     public async Task<bool> SaveAsync(Snapshot snapshot, CancellationToken cancellationToken)
     {
         var stream = snapshot.Stream;
-        var known = await heads.ReadAsync(stream, cancellationToken);
+        var current = await heads.ReadAsync(stream, cancellationToken);
         var reference = Reference(snapshot);
         var isWritten = false;
         for (var attempt = 0; attempt < EtcdHeads.MaxAttempts; attempt++)
         {
-            if (snapshot.SequenceNr > known.Head.Last)
-                throw AppendChecks.SnapshotAhead(snapshot, known.Head.Last);
-            if (snapshot.SequenceNr < known.Head.SnapshotNr)
+            if (snapshot.SequenceNr > current.Head.Last)
+                throw AppendChecks.SnapshotAhead(snapshot, current.Head.Last);
+            if (snapshot.SequenceNr < current.Head.SnapshotNr)
                 return false;
             if (!isWritten)
                 await WritePartsAsync(snapshot, reference, cancellationToken);
             isWritten = true;
             // The previous snapshot stays until this one has a successor, because the writer may not have read this one back yet.
-            var previous = known.Head.SnapshotNr == snapshot.SequenceNr ? known.Head.Previous : known.Head.SnapshotNr;
-            var updated = known.Head with { Snapshot = reference, Previous = previous };
-            (var done, known) = await heads.UpdateAsync(stream, known, updated, null, cancellationToken);
-            if (!done && known.Head.Snapshot != reference)
+            var previous = current.Head.SnapshotNr == snapshot.SequenceNr ? current.Head.Previous : current.Head.SnapshotNr;
+            var updated = current.Head with { Snapshot = reference, Previous = previous };
+            (var done, current) = await heads.UpdateAsync(stream, current, updated, null, cancellationToken);
+            if (!done && current.Head.Snapshot != reference)
                 continue;
             // Numbers only grow, so a late deletion removes nothing that a later head refers to.
             await DeleteAsync(keys.SnapshotsBegin(stream), keys.SnapshotsAt(stream, previous), cancellationToken);
@@ -86,16 +86,16 @@ internal sealed class EtcdSnapshots(EtcdClient client, EtcdKeys keys, EtcdHeads 
     {
         var snapshot = replacement.Snapshot;
         var (stream, last) = (snapshot.Stream, snapshot.SequenceNr);
-        var known = await heads.ReadAsync(stream, cancellationToken);
-        if (!replacement.Expects(known.Head.For(stream)))
+        var current = await heads.ReadAsync(stream, cancellationToken);
+        if (!replacement.Expects(current.Head.ToStreamHead(stream)))
             return false;
         var reference = Reference(snapshot);
         await WritePartsAsync(snapshot, reference, cancellationToken);
         var updated = EtcdRecords.Advance(EtcdHead.Empty, stream, last, replacement.Commit) with { Pruned = last, Snapshot = reference };
         // Watches receive only commits, so an empty one wakes them.
         var marker = EtcdRequests.Put(keys.Commit(stream, last), EtcdRecords.EncodeEmpty(replacement.Commit, last));
-        var (_, now) = await heads.UpdateAsync(stream, known, updated, marker, cancellationToken);
-        if (now.Head != updated)
+        var (_, latest) = await heads.UpdateAsync(stream, current, updated, marker, cancellationToken);
+        if (latest.Head != updated)
             return false;
         await DeleteAsync(keys.CommitsBegin(stream), keys.Commit(stream, last + 1), cancellationToken);
         await DeleteAsync(keys.SnapshotsBegin(stream), keys.SnapshotsAt(stream, last), cancellationToken);
@@ -114,15 +114,15 @@ internal sealed class EtcdSnapshots(EtcdClient client, EtcdKeys keys, EtcdHeads 
 
     public async Task<bool> PruneAsync(PersistenceId stream, long through, CancellationToken cancellationToken)
     {
-        var known = await heads.ReadAsync(stream, cancellationToken);
+        var current = await heads.ReadAsync(stream, cancellationToken);
         for (var attempt = 0; attempt < EtcdHeads.MaxAttempts; attempt++)
         {
-            if (known.Head.SnapshotNr < through)
-                throw AppendChecks.PruneWithoutSnapshot(stream, through, known.Head.SnapshotNr);
-            var done = known.Head.Pruned >= through;
+            if (current.Head.SnapshotNr < through)
+                throw AppendChecks.PruneWithoutSnapshot(stream, through, current.Head.SnapshotNr);
+            var done = current.Head.Pruned >= through;
             if (!done)
-                (done, known) = await heads.UpdateAsync(stream, known, known.Head with { Pruned = through }, null, cancellationToken);
-            if (!done && known.Head.Pruned < through)
+                (done, current) = await heads.UpdateAsync(stream, current, current.Head with { Pruned = through }, null, cancellationToken);
+            if (!done && current.Head.Pruned < through)
                 continue;
             // The commit with the last pruned event may also hold later ones, and then stays.
             await DeleteAsync(keys.CommitsBegin(stream), keys.Commit(stream, through + 1), cancellationToken);

@@ -14,12 +14,12 @@ namespace Fabric.Cluster;
 internal static class EtcdTransport
 {
     public static HttpMessageHandler Open(EtcdOptions options, TimeSpan connectTimeout) => new SendTracker.Handler(
-        options.CertFile is null ? Connections(options, connectTimeout, null) : new ClientCertificateHandler(options, connectTimeout));
+        options.CertFile is null ? CreateHandler(options, connectTimeout, null) : new ClientCertificateHandler(options, connectTimeout));
 
     /// <exception cref="JournalException">A file is missing or invalid.</exception>
     public static void CheckFiles(EtcdOptions options)
     {
-        Check("ca", options.CaFile, path => Certificates(path));
+        Check("ca", options.CaFile, path => LoadCertificates(path));
         Check("cert", options.CertFile, path => ClientCertificate.Read(File.ReadAllText(path), File.ReadAllText(options.KeyFile!)));
         Check("password-file", options.PasswordFile, path => File.OpenRead(path).Dispose());
 
@@ -37,7 +37,7 @@ internal static class EtcdTransport
         }
     }
 
-    private static SocketsHttpHandler Connections(EtcdOptions options, TimeSpan connectTimeout, SslStreamCertificateContext? certificate) => new()
+    private static SocketsHttpHandler CreateHandler(EtcdOptions options, TimeSpan connectTimeout, SslStreamCertificateContext? certificate) => new()
     {
         AllowAutoRedirect = false,
         UseCookies = false,
@@ -50,11 +50,11 @@ internal static class EtcdTransport
         {
             ClientCertificateContext = certificate,
             RemoteCertificateValidationCallback = options.CaFile is not { } ca ? null
-                : (_, server, chain, errors) => TrustedAuthorities.IsTrusted(Certificates(ca), server, chain, errors),
+                : (_, server, chain, errors) => TrustedAuthorities.IsTrusted(LoadCertificates(ca), server, chain, errors),
         },
     };
 
-    private static X509Certificate2Collection Certificates(string path)
+    private static X509Certificate2Collection LoadCertificates(string path)
     {
         var certificates = new X509Certificate2Collection();
         certificates.ImportFromPemFile(path);
@@ -80,7 +80,7 @@ internal static class EtcdTransport
                 if (_connections is null || pem != _loadedPem)
                 {
                     // Running watches keep the old connections, which close when idle.
-                    _connections = new HttpMessageInvoker(Connections(options, connectTimeout, ClientCertificate.Read(pem.Item1, pem.Item2)));
+                    _connections = new HttpMessageInvoker(CreateHandler(options, connectTimeout, ClientCertificate.Read(pem.Item1, pem.Item2)));
                     _loadedPem = pem;
                 }
             }

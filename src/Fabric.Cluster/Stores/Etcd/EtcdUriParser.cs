@@ -22,11 +22,11 @@ internal static class EtcdUriParser
             fault = $"write two slashes after the scheme: {Syntax}";
             return false;
         }
-        var question = rest.IndexOf('?');
-        var authority = question < 0 ? rest[2..] : rest[2..question];
-        fault = Endpoints(authority, out var endpoints);
+        var queryStart = rest.IndexOf('?');
+        var authority = queryStart < 0 ? rest[2..] : rest[2..queryStart];
+        fault = ParseEndpoints(authority, out var endpoints);
         var values = new Dictionary<string, string>(StringComparer.Ordinal);
-        fault ??= question < 0 ? null : StoreQuery.Read(rest[(question + 1)..], Keys, values);
+        fault ??= queryStart < 0 ? null : StoreQueryString.Parse(rest[(queryStart + 1)..], Keys, values);
         fault ??= Validate(values);
         if (fault is not null)
             return false;
@@ -45,7 +45,7 @@ internal static class EtcdUriParser
         return true;
     }
 
-    private static string? Endpoints(string authority, out ImmutableArray<EtcdEndpoint> endpoints)
+    private static string? ParseEndpoints(string authority, out ImmutableArray<EtcdEndpoint> endpoints)
     {
         endpoints = [];
         if (authority.Length == 0)
@@ -54,7 +54,7 @@ internal static class EtcdUriParser
             return "an endpoint can't have credentials: append ?user=NAME&password-file=PATH";
         foreach (var part in authority.Split(','))
         {
-            if (Endpoint(part, out var endpoint) is { } fault)
+            if (ParseEndpoint(part, out var endpoint) is { } fault)
                 return $"endpoint '{part}' {fault}";
             if (endpoints.Contains(endpoint))
                 return $"endpoint '{part}' is there twice";
@@ -63,7 +63,7 @@ internal static class EtcdUriParser
         return null;
     }
 
-    private static string? Endpoint(string text, out EtcdEndpoint endpoint)
+    private static string? ParseEndpoint(string text, out EtcdEndpoint endpoint)
     {
         endpoint = new EtcdEndpoint("", 0);
         if (text.Contains("://", StringComparison.Ordinal))

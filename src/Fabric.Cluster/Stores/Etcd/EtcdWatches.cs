@@ -17,12 +17,12 @@ internal sealed class EtcdWatches(EtcdClient client, TimeProvider time, EtcdKeys
     private IEnumerable<EtcdFeed> All => [_commits, .. _leases];
 
     /// <returns>Null if the feed is already past that revision. The caller must read the stream again.</returns>
-    public EtcdWatch? AddCommits(ByteString prefix, long fromRevision) => _commits.Add(prefix, fromRevision);
+    public EtcdWatch? AddCommitWatch(ByteString prefix, long fromRevision) => _commits.Add(prefix, fromRevision);
 
-    public void RemoveCommits(EtcdWatch watch) => _commits.Remove(watch);
+    public void RemoveCommitWatch(EtcdWatch watch) => _commits.Remove(watch);
 
     /// <summary>Every interruption ends the watch with an exception.</summary>
-    public EtcdLeaseWatch AddLeases(ByteString begin, ByteString end, long fromRevision, CancellationToken lifetime)
+    public EtcdLeaseWatch AddLeaseWatch(ByteString begin, ByteString end, long fromRevision, CancellationToken lifetime)
     {
         var feed = new EtcdFeed(client, time, begin, end, failsOnInterruption: true);
         var watch = feed.Add(begin, fromRevision)!;
@@ -34,7 +34,7 @@ internal sealed class EtcdWatches(EtcdClient client, TimeProvider time, EtcdKeys
         return new EtcdLeaseWatch(feed, watch, stop, running);
     }
 
-    public void RemoveLeases(EtcdLeaseWatch watch)
+    public void RemoveLeaseWatch(EtcdLeaseWatch watch)
     {
         _leases.Remove(watch.Feed);
         if (!watch.Running.IsCompleted)

@@ -36,7 +36,7 @@ internal sealed class JournalFeed(IKubernetesApi api, ObjectQuery journals, Time
 
     // The resourceVersion from which to watch; null to list first.
     private string? _version;
-    private long _highest;
+    private long _highestVersion;
 
     public static long ParseVersion(string? version) =>
         long.TryParse(version, NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number : 0;
@@ -55,7 +55,7 @@ internal sealed class JournalFeed(IKubernetesApi api, ObjectQuery journals, Time
     {
         if (!_watches.Remove(watch) || _watches.Count > 0)
             return;
-        (_version, _highest) = (null, 0);
+        (_version, _highestVersion) = (null, 0);
         _newest.Clear();
         _request?.Cancel();
     }
@@ -63,7 +63,7 @@ internal sealed class JournalFeed(IKubernetesApi api, ObjectQuery journals, Time
     /// <summary>Gives the watches a journal that was read or written elsewhere, so that they need not wait for the feed.</summary>
     public void Offer(JournalObject journal)
     {
-        if (!_newest.TryGetValue(journal.Metadata.Name!, out var before) || Continues(journal, before))
+        if (!_newest.TryGetValue(journal.Metadata.Name!, out var before) || IsContinuationOf(journal, before))
             Deliver(journal);
     }
 
@@ -84,7 +84,7 @@ internal sealed class JournalFeed(IKubernetesApi api, ObjectQuery journals, Time
                 await _changed.UntilAsync(() => _watches.Count > 0, cancellationToken);
                 await ListenAsync(() => failures = 0, cancellationToken);
                 // This pause also follows a normal end, because a server may end each watch at once.
-                await Quiet.Delay(RetryDelay, time, cancellationToken);
+                await NoThrow.Delay(RetryDelay, time, cancellationToken);
             }
             catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
             {
@@ -95,13 +95,13 @@ internal sealed class JournalFeed(IKubernetesApi api, ObjectQuery journals, Time
                 if (e.Fault == ApiFault.Expired)
                     _version = null;
                 else if (++failures >= FailureThreshold)
-                    FailAll(new JournalException("watch", JournalHints.For(e, journals.Namespace!), isTransient: true, e));
-                await Quiet.Delay(e.RetryAfter ?? RetryDelay, time, cancellationToken);
+                    FailAll(new JournalException("watch", JournalHints.Describe(e, journals.Namespace!), isTransient: true, e));
+                await NoThrow.Delay(e.RetryAfter ?? RetryDelay, time, cancellationToken);
             }
             catch (Exception e) when (!cancellationToken.IsCancellationRequested)
             {
                 FailAll(new JournalException("watch", e.Message, isTransient: true, e));
-                await Quiet.Delay(RetryDelay, time, cancellationToken);
+                await NoThrow.Delay(RetryDelay, time, cancellationToken);
             }
         }
     }
@@ -122,7 +122,7 @@ internal sealed class JournalFeed(IKubernetesApi api, ObjectQuery journals, Time
             }
             if (_version is null)
                 return;
-            await foreach (var change in api.WatchAsync(JournalObject.Resource, journals, _version, accepted: null, request.Token))
+            await foreach (var change in api.WatchAsync(JournalObject.Resource, journals, _version, onAccepted: null, request.Token))
             {
                 idleTimer.Change(IdleTimeout, Timeout.InfiniteTimeSpan);
                 Dispatch(change);
@@ -152,7 +152,7 @@ internal sealed class JournalFeed(IKubernetesApi api, ObjectQuery journals, Time
         string? next = null;
         // The first list may come from the watch cache, which saves an etcd read for each starting agent. That is safe, because watchers read their journal
         // consistently and ignore older versions. Later lists must be consistent, to detect a restore from a backup.
-        var from = _highest == 0 ? "0" : null;
+        var from = _highestVersion == 0 ? "0" : null;
         var listed = new List<JournalObject>();
         ObjectPage<JournalObject> page;
         do
@@ -163,10 +163,10 @@ internal sealed class JournalFeed(IKubernetesApi api, ObjectQuery journals, Time
         }
         while (next is not null);
         cancellationToken.ThrowIfCancellationRequested();
-        if (ParseVersion(page.ResourceVersion) < _highest)
+        if (ParseVersion(page.ResourceVersion) < _highestVersion)
         {
             _newest.Clear();
-            _highest = 0;
+            _highestVersion = 0;
             FailAll(new JournalException(
                 "watch", "the API server's resource version went back: was its etcd restored from a backup?", isTransient: true));
         }
@@ -176,7 +176,7 @@ internal sealed class JournalFeed(IKubernetesApi api, ObjectQuery journals, Time
         {
             if (!byName.TryGetValue(name, out var journal))
                 Fail(name, "was deleted");
-            else if (!Continues(journal, before))
+            else if (!IsContinuationOf(journal, before))
                 MarkDiscontinuity(name);
         }
 
@@ -184,7 +184,7 @@ internal sealed class JournalFeed(IKubernetesApi api, ObjectQuery journals, Time
     }
 
     /// <summary>Whether the journal itself proves that it has all events of an earlier version.</summary>
-    private static bool Continues(JournalObject journal, JournalObject before) => before.Spec is null or { Last: 0 }
+    private static bool IsContinuationOf(JournalObject journal, JournalObject before) => before.Spec is null or { Last: 0 }
         || journal.Spec is { } spec && (spec.Commit == before.Spec.Commit || !spec.Tail.IsDefault && spec.Tail.Any(c => c.Commit == before.Spec.Commit));
 
     private void Deliver(JournalObject journal)
@@ -246,6 +246,6 @@ internal sealed class JournalFeed(IKubernetesApi api, ObjectQuery journals, Time
     private void AdvanceTo(string? version)
     {
         _version = version;
-        _highest = Math.Max(_highest, ParseVersion(version));
+        _highestVersion = Math.Max(_highestVersion, ParseVersion(version));
     }
 }

@@ -5,7 +5,7 @@ namespace Fabric.Cluster;
 /// <summary>Adds hints for operators to Kubernetes API errors.</summary>
 internal static class JournalHints
 {
-    public static string For(KubernetesException e, string ns) => e.Fault switch
+    public static string Describe(KubernetesException e, string ns) => e.Fault switch
     {
         ApiFault.NotFound => $"{e.Reason}; check that namespace {ns} exists, and install Fabric's CRDs: kubectl apply -f k8s/base/crds",
         ApiFault.Forbidden => $"{e.Reason}; if this lasts, Fabric's Role and RoleBinding are missing in namespace {ns}: kubectl apply -k k8s/base",

@@ -63,7 +63,7 @@ internal static class JournalKinds
     PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase,
     DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,
     RespectRequiredConstructorParameters = false,
-    Converters = [typeof(WholeSeconds)])]
+    Converters = [typeof(KubernetesTimeConverter)])]
 [JsonSerializable(typeof(JournalObject))]
 [JsonSerializable(typeof(JournalSegmentObject))]
 [JsonSerializable(typeof(JournalSnapshotObject))]
@@ -76,7 +76,7 @@ internal sealed partial class KubernetesJournalJson : JsonSerializerContext
     {
         PropertyNamingPolicy = JsonNamingPolicy.CamelCase,
         DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,
-        Converters = { new WholeSeconds() },
+        Converters = { new KubernetesTimeConverter() },
         Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
     });
 }

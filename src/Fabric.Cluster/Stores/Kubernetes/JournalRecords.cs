@@ -20,11 +20,11 @@ internal static class JournalRecords
     public static JournalSpec Empty(string cluster, PersistenceId stream) =>
         new(JournalSpec.CurrentFormat, cluster, stream.Value, 0, "", 0, 0, null, null, [], [], 0, 0);
 
-    public static StreamHead Head(PersistenceId stream, JournalSpec head) =>
+    public static StreamHead ToStreamHead(PersistenceId stream, JournalSpec head) =>
         new(stream, head.Last, head.Last == 0 ? null : CommitId.Parse(head.Commit), head.SnapshotNr);
 
-    public static StoredCommit Stored(Append append) =>
-        new(append.CommitId.ToString(), append.ExpectedSequenceNr + 1, [.. append.Events.Select(Stored)]);
+    public static StoredCommit ToStored(Append append) =>
+        new(append.CommitId.ToString(), append.ExpectedSequenceNr + 1, [.. append.Events.Select(ToStored)]);
 
     public static JournalSpec Advance(JournalSpec head, PersistenceId stream, long last, CommitId commit) => head with
     {
@@ -34,7 +34,7 @@ internal static class JournalRecords
     };
 
     /// <exception cref="JournalException">The journal is damaged, another stream's, or of a newer version.</exception>
-    public static JournalSpec Checked(PersistenceId stream, string cluster, JournalObject journal)
+    public static JournalSpec Validate(PersistenceId stream, string cluster, JournalObject journal)
     {
         try
         {
@@ -63,7 +63,7 @@ internal static class JournalRecords
 
     /// <summary>The commits' events from a number on.</summary>
     /// <exception cref="JournalException">One is damaged.</exception>
-    public static ImmutableArray<EventEnvelope> Events(PersistenceId stream, ImmutableArray<StoredCommit> commits, long from)
+    public static ImmutableArray<EventEnvelope> DecodeEvents(PersistenceId stream, ImmutableArray<StoredCommit> commits, long from)
     {
         try
         {
@@ -72,7 +72,7 @@ internal static class JournalRecords
             {
                 var id = CommitId.Parse(commit.Commit);
                 for (var i = (int)Math.Max(0, from - commit.First); i < commit.Events.Length; i++)
-                    events.Add(AppendChecks.Intact(Envelope(stream, id, commit.First + i, commit.Events[i])));
+                    events.Add(AppendChecks.EnsureIntact(ToEnvelope(stream, id, commit.First + i, commit.Events[i])));
             }
             return events.ToImmutable();
         }
@@ -88,7 +88,7 @@ internal static class JournalRecords
             ? (Encoding.UTF8.GetString(bytes), null)
             : (null, Convert.ToBase64String(bytes));
 
-    public static byte[] Bytes(string? text, string? base64) =>
+    public static byte[] DecodePayload(string? text, string? base64) =>
         base64 is not null
             ? Convert.FromBase64String(base64)
             : Encoding.UTF8.GetBytes(text ?? throw new FormatException("it has no content"));
@@ -122,15 +122,15 @@ internal static class JournalRecords
     // Go's encoding/json escapes these (HTMLEscape) to six characters; U+2028 and U+2029 begin with E2.
     private static int GoEscapeOverhead(byte b) => b is (byte)'<' or (byte)'>' or (byte)'&' ? 5 : b == 0xE2 ? 3 : 0;
 
-    private static StoredEvent Stored(EventEnvelope e)
+    private static StoredEvent ToStored(EventEnvelope e)
     {
         var (text, base64) = Text(e.Payload.Span);
         return new StoredEvent(e.Hlc.ToString(), e.WallTime.ToUnixTimeMilliseconds(), e.Manifest, e.Crc32C,
             e.Correlation == CorrelationId.None ? null : e.Correlation.Value,
-            StoredReferences.Text(e.Causation), StoredReferences.Parts(e.ObjectRef), text, base64);
+            StoredReferences.EncodeCause(e.Causation), StoredReferences.EncodeObjectRef(e.ObjectRef), text, base64);
     }
 
-    private static EventEnvelope Envelope(PersistenceId stream, CommitId commit, long number, StoredEvent e) => new()
+    private static EventEnvelope ToEnvelope(PersistenceId stream, CommitId commit, long number, StoredEvent e) => new()
     {
         Stream = stream,
         SequenceNr = number,
@@ -139,9 +139,9 @@ internal static class JournalRecords
         WallTime = DateTimeOffset.FromUnixTimeMilliseconds(e.At),
         Manifest = e.Manifest,
         Correlation = e.Correlation is { } correlation ? new CorrelationId(correlation) : CorrelationId.None,
-        Causation = StoredReferences.Cause(e.Cause),
-        ObjectRef = StoredReferences.Object(e.Object),
+        Causation = StoredReferences.DecodeCause(e.Cause),
+        ObjectRef = StoredReferences.DecodeObjectRef(e.Object),
         Crc32C = e.Crc32C,
-        Payload = Bytes(e.Json, e.Base64),
+        Payload = DecodePayload(e.Json, e.Base64),
     };
 }

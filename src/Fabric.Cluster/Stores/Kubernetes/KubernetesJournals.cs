@@ -11,87 +11,87 @@ namespace Fabric.Cluster;
 /// journal has another version, that PUT never takes effect, so a part that the journal does not refer to by then is garbage. This tells garbage from
 /// new parts without any clock, and a late deletion removes nothing that has come into use meanwhile.
 /// </remarks>
-internal sealed class KubernetesJournals(IKubernetesApi api, JournalNames names, JournalFeed feed, KubernetesParts parts, StoreLoop loop)
+internal sealed class KubernetesJournals(IKubernetesApi api, JournalNames names, JournalFeed feed, JournalPartStore parts, StoreLoop loop)
 {
     /// <summary>The limit on conflicts during one write.</summary>
     public const int MaxAttempts = 16;
 
-    private readonly Dictionary<PersistenceId, KnownJournal> _heads = [];
+    private readonly Dictionary<PersistenceId, CachedJournal> _heads = [];
     private readonly HashSet<PersistenceId> _swept = [];
     private readonly Dictionary<PersistenceId, string> _failedVersions = [];
     private bool _isCrdServed;
 
     /// <summary>The journal as last seen, if its last event had this number. Otherwise the journal is read again.</summary>
-    public async Task<KnownJournal> ExpectAsync(PersistenceId stream, long last, CancellationToken cancellationToken) =>
-        _heads.TryGetValue(stream, out var known) && known.Head.Last == last ? known : await ReadAsync(stream, cancellationToken);
+    public async Task<CachedJournal> GetCachedOrReadAsync(PersistenceId stream, long last, CancellationToken cancellationToken) =>
+        _heads.TryGetValue(stream, out var cached) && cached.Head.Last == last ? cached : await ReadAsync(stream, cancellationToken);
 
-    public async Task<KnownJournal> ReadAsync(PersistenceId stream, CancellationToken cancellationToken)
+    public async Task<CachedJournal> ReadAsync(PersistenceId stream, CancellationToken cancellationToken)
     {
-        KnownJournal known;
+        CachedJournal cached;
         try
         {
             var journal = await api.GetAsync(JournalObject.Resource, names.Namespace, names.Journal(stream), cancellationToken);
-            known = new KnownJournal(JournalRecords.Checked(stream, names.Cluster, journal), journal.Metadata);
+            cached = new CachedJournal(JournalRecords.Validate(stream, names.Cluster, journal), journal.Metadata);
             _isCrdServed = true;
             feed.Offer(journal);
         }
         catch (KubernetesException e) when (e.Fault == ApiFault.NotFound)
         {
             await CheckKindAsync(cancellationToken);
-            known = new KnownJournal(JournalRecords.Empty(names.Cluster, stream), names.JournalMeta(stream));
+            cached = new CachedJournal(JournalRecords.Empty(names.Cluster, stream), names.JournalMeta(stream));
         }
         // Another writer has changed the stream, and may have left orphaned parts. The next write here sweeps for them.
-        if (!_heads.TryGetValue(stream, out var before) || before.Version != known.Version)
+        if (!_heads.TryGetValue(stream, out var before) || before.Version != cached.Version)
             _swept.Remove(stream);
-        return _heads[stream] = known;
+        return _heads[stream] = cached;
     }
 
-    /// <summary>Rereads a journal that must have changed since <paramref name="known"/>, as when a part is missing. If it has not, the part is lost.</summary>
-    public async Task<KnownJournal> ReadChangedAsync(PersistenceId stream, KnownJournal known, CancellationToken cancellationToken)
+    /// <summary>Rereads a journal that must have changed since <paramref name="cached"/>, as when a part is missing. If it has not, the part is lost.</summary>
+    public async Task<CachedJournal> ReadChangedAsync(PersistenceId stream, CachedJournal cached, CancellationToken cancellationToken)
     {
-        var now = await ReadAsync(stream, cancellationToken);
-        return now.Version != known.Version
-            ? now
-            : throw new JournalException($"read {stream}", $"a segment of the journal {known.Metadata.Name} is missing",
+        var latest = await ReadAsync(stream, cancellationToken);
+        return latest.Version != cached.Version
+            ? latest
+            : throw new JournalException($"read {stream}", $"a segment of the journal {cached.Metadata.Name} is missing",
                 isTransient: false) { IsIncomplete = true };
     }
 
     /// <summary>Replaces the cached head, if it is still the stored one.</summary>
     /// <returns>Whether the write succeeded, and the current head.</returns>
     /// <exception cref="KubernetesException">The write failed although the cached head is still stored, or its outcome is unknown.</exception>
-    public async Task<(bool Done, KnownJournal Now)> UpdateAsync(
-        PersistenceId stream, KnownJournal known, JournalSpec updated, CancellationToken cancellationToken)
+    public async Task<(bool Done, CachedJournal Now)> UpdateAsync(
+        PersistenceId stream, CachedJournal cached, JournalSpec updated, CancellationToken cancellationToken)
     {
         _heads.Remove(stream);
-        KnownJournal now;
+        CachedJournal latest;
         try
         {
-            var stored = known.Exists
-                ? await api.ReplaceAsync(JournalObject.Resource, new(known.Metadata with { ClearsManagedFields = true }, updated), null, cancellationToken)
-                : await api.CreateAsync(JournalObject.Resource, new JournalObject(known.Metadata, updated), cancellationToken);
-            now = new KnownJournal(updated, stored.Metadata);
-            _heads[stream] = now;
+            var stored = cached.Exists
+                ? await api.ReplaceAsync(JournalObject.Resource, new(cached.Metadata with { ClearsManagedFields = true }, updated), null, cancellationToken)
+                : await api.CreateAsync(JournalObject.Resource, new JournalObject(cached.Metadata, updated), cancellationToken);
+            latest = new CachedJournal(updated, stored.Metadata);
+            _heads[stream] = latest;
             feed.Offer(stored);
         }
         catch (KubernetesException e) when (e.Fault is ApiFault.Conflict or ApiFault.AlreadyExists
-            || e.Fault == ApiFault.NotFound && known.Exists)
+            || e.Fault == ApiFault.NotFound && cached.Exists)
         {
-            RecordFailedWrite(stream, known.Version);
-            now = await ReadAsync(stream, cancellationToken);
+            RecordFailedWrite(stream, cached.Version);
+            latest = await ReadAsync(stream, cancellationToken);
             // The journal is unchanged, so a quota or a webhook rejected the write. It would reject an immediate retry too.
-            if (now.Version == known.Version)
+            if (latest.Version == cached.Version)
                 throw;
             // Previous may name a large snapshot that has no parts to delete yet. The retry names it again.
-            DropUnused(stream, known.Version, PartsOnlyIn(stream, updated with { Previous = null }, now.Head), now, maySweep: !IsLarge(now.Head));
-            return (false, now);
+            DropUnused(stream, cached.Version, PartsOnlyIn(stream, updated with { Previous = null }, latest.Head), latest, maySweep: !IsLarge(latest.Head));
+            return (false, latest);
         }
         catch (Exception e) when (e is KubernetesException or OperationCanceledException)
         {
-            RecordFailedWrite(stream, known.Version);
+            RecordFailedWrite(stream, cached.Version);
             throw;
         }
-        DropUnused(stream, known.Version, PartsOnlyIn(stream, known.Head, updated), now, maySweep: updated.Last == known.Head.Last || !IsLarge(updated));
-        return (true, now);
+        DropUnused(stream, cached.Version, PartsOnlyIn(stream, cached.Head, updated), latest, maySweep: updated.Last == cached.Head.Last || !IsLarge(updated));
+        return (true, latest);
     }
 
     /// <summary>Bumps the journal's resourceVersion if a failed write has left parts for the current one. Call it before writing more parts.</summary>
@@ -100,15 +100,15 @@ internal sealed class KubernetesJournals(IKubernetesApi api, JournalNames names,
     /// role without "update", a webhook), each attempt would add more of them, until etcd is full.
     /// </remarks>
     /// <returns>Whether the journal is at another version now.</returns>
-    public async Task<bool> BumpAfterFailureAsync(PersistenceId stream, KnownJournal known, CancellationToken cancellationToken)
+    public async Task<bool> BumpAfterFailureAsync(PersistenceId stream, CachedJournal cached, CancellationToken cancellationToken)
     {
-        if (!_failedVersions.TryGetValue(stream, out var version) || version != known.Version)
+        if (!_failedVersions.TryGetValue(stream, out var version) || version != cached.Version)
             return false;
         // A PUT that changes nothing gets no new version, so an annotation changes.
-        var annotations = (known.Metadata.Annotations ?? ImmutableSortedDictionary.Create<string, string>(StringComparer.Ordinal))
-            .SetItem(JournalNames.MovedFromAnnotation, known.Version);
-        var touched = known with { Metadata = known.Metadata with { Annotations = annotations } };
-        await UpdateAsync(stream, touched, known.Head, cancellationToken);
+        var annotations = (cached.Metadata.Annotations ?? ImmutableSortedDictionary.Create<string, string>(StringComparer.Ordinal))
+            .SetItem(JournalNames.MovedFromAnnotation, cached.Version);
+        var touched = cached with { Metadata = cached.Metadata with { Annotations = annotations } };
+        await UpdateAsync(stream, touched, cached.Head, cancellationToken);
         return true;
     }
 
@@ -136,18 +136,18 @@ internal sealed class KubernetesJournals(IKubernetesApi api, JournalNames names,
     /// <summary>A sweep downloads all parts. In a large stream it therefore follows only the rare writes that append nothing, such as a snapshot.</summary>
     private static bool IsLarge(JournalSpec head) => head.Snapshot is { Parts: > 1 } || head.Segments.Sum(segment => (long)segment.Bytes) > 256 << 10;
 
-    private ImmutableArray<(bool IsSegment, string Name)> PartsOnlyIn(PersistenceId stream, JournalSpec one, JournalSpec other) =>
-        [.. names.Parts(stream, one).Except(names.Parts(stream, other))];
+    private ImmutableArray<(bool IsSegment, string Name)> PartsOnlyIn(PersistenceId stream, JournalSpec head, JournalSpec other) =>
+        [.. names.Parts(stream, head).Except(names.Parts(stream, other))];
 
     /// <summary>Deletes unreferenced parts in the background, and sweeps if there may be other orphans.</summary>
     /// <param name="after">The newest version of the journal that a writer of these parts can have known.</param>
     private void DropUnused(
-        PersistenceId stream, string after, ImmutableArray<(bool IsSegment, string Name)> unused, KnownJournal now, bool maySweep)
+        PersistenceId stream, string after, ImmutableArray<(bool IsSegment, string Name)> unused, CachedJournal latest, bool maySweep)
     {
-        var hasNewVersion = now.Version != after;
-        var sweeps = maySweep && !_swept.Contains(stream) && hasNewVersion && now.Exists;
+        var hasNewVersion = latest.Version != after;
+        var sweeps = maySweep && !_swept.Contains(stream) && hasNewVersion && latest.Exists;
         if (hasNewVersion && (sweeps || !unused.IsEmpty))
-            loop.RunInBackground(token => DropAsync(stream, unused, sweeps, token), KubernetesClusterStore.Deadline);
+            loop.RunInBackground(token => DropAsync(stream, unused, sweeps, token), KubernetesClusterStore.CallTimeout);
     }
 
     private async Task DropAsync(
@@ -176,12 +176,12 @@ internal sealed class KubernetesJournals(IKubernetesApi api, JournalNames names,
         var found = await parts.ListAsync(stream, cancellationToken);
         // The journal is read after the parts were listed. So if a later version refers to a listed part, that part was written for the version read
         // here.
-        var known = await ReadAsync(stream, cancellationToken);
-        var used = names.Parts(stream, known.Head).Select(p => p.Name).ToHashSet(StringComparer.Ordinal);
+        var cached = await ReadAsync(stream, cancellationToken);
+        var used = names.Parts(stream, cached.Head).Select(p => p.Name).ToHashSet(StringComparer.Ordinal);
         var isClean = true;
         foreach (var (kind, part) in found.Where(f => !used.Contains(f.Part.Metadata.Name!)))
         {
-            if (part.Spec.After == known.Version)
+            if (part.Spec.After == cached.Version)
                 isClean = false;
             else
                 await parts.DeleteAsync(kind, part.Metadata.Name!, part.Metadata.Uid, cancellationToken);
@@ -201,7 +201,7 @@ internal sealed class KubernetesJournals(IKubernetesApi api, JournalNames names,
 
 /// <summary>A journal as it was read or written last.</summary>
 /// <param name="Metadata">Kept as read, so that a PUT preserves other clients' labels and annotations.</param>
-internal sealed record KnownJournal(JournalSpec Head, ObjectMeta Metadata)
+internal sealed record CachedJournal(JournalSpec Head, ObjectMeta Metadata)
 {
     public bool Exists => Metadata.ResourceVersion is not null;
 

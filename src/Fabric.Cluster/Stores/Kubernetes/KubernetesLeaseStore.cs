@@ -20,11 +20,11 @@ internal sealed class KubernetesLeaseStore(IKubernetesApi api, JournalNames name
 
     private const int LeasesPerPage = 500;
 
-    private readonly KubernetesLeases _leases = new(names);
+    private readonly KubernetesLeaseCodec _leases = new(names);
     private readonly List<KubernetesLeaseWatch> _watches = [];
 
     /// <summary>Completes once all watches have ended.</summary>
-    public Task Watching => Task.WhenAll(_watches.Select(w => w.Running));
+    public Task WatchesCompleted => Task.WhenAll(_watches.Select(w => w.Running));
 
     public async ValueTask<LeaseOutcome> PutAsync(string name, ReadOnlyMemory<byte> value, TimeSpan duration, long expectedVersion,
         CancellationToken cancellationToken)
@@ -34,7 +34,7 @@ internal sealed class KubernetesLeaseStore(IKubernetesApi api, JournalNames name
         var lease = _leases.Encode(name, value, duration, expectedVersion, time.GetUtcNow());
         // This is a patch, because a PUT would create a Lease that no longer exists (coordination.k8s.io, AllowCreateOnUpdate). A patch that names a
         // resourceVersion takes effect only on that version.
-        return await WriteLeaseAsync(name, expectedVersion, async token => KubernetesLeases.Version(expectedVersion == 0
+        return await WriteLeaseAsync(name, expectedVersion, async token => KubernetesLeaseCodec.Version(expectedVersion == 0
             ? await api.CreateAsync(LeaseObject.Resource, lease, token)
             : await api.PatchAsync(LeaseObject.Resource, names.Namespace, lease.Metadata.Name!, Patch(lease), null, token)),
             cancellationToken);
@@ -55,7 +55,7 @@ internal sealed class KubernetesLeaseStore(IKubernetesApi api, JournalNames name
     }
 
     public async ValueTask<ImmutableArray<Lease>> ReadAsync(string prefix, CancellationToken cancellationToken) => await loop.TryAsync(
-        $"read leases {prefix}", async token => (await ListLeasesAsync(prefix, token)).Leases, KubernetesClusterStore.Deadline, cancellationToken);
+        $"read leases {prefix}", async token => (await ListLeasesAsync(prefix, token)).Leases, KubernetesClusterStore.CallTimeout, cancellationToken);
 
     public void FailWatches(JournalException failure)
     {
@@ -70,7 +70,7 @@ internal sealed class KubernetesLeaseStore(IKubernetesApi api, JournalNames name
         try
         {
             (var leases, watch) = await loop.TryAsync(
-                $"watch leases {prefix}", token => ListAndWatchAsync(prefix, token), KubernetesClusterStore.Deadline, cancellationToken);
+                $"watch leases {prefix}", token => ListAndWatchAsync(prefix, token), KubernetesClusterStore.CallTimeout, cancellationToken);
             var (current, idleTimeout) = (watch, IdleTimeout(leases.Select(l => l.Duration)));
             yield return new LeaseChanges(true, [.. leases.Select(l => new LeaseChange(l.Name, l))]);
             while (true)
@@ -107,14 +107,14 @@ internal sealed class KubernetesLeaseStore(IKubernetesApi api, JournalNames name
                     // If the lease still has the expected version, there was no conflict: a quota or a webhook rejected the write.
                     var current = await ReadLeaseAsync(name, token);
                     return (current?.Version ?? 0) == expectedVersion
-                        ? new LeaseOutcome.Unknown(JournalHints.For(e, names.Namespace))
+                        ? new LeaseOutcome.Unknown(JournalHints.Describe(e, names.Namespace))
                         : new LeaseOutcome.Conflict(current);
                 }
-            }, KubernetesClusterStore.LeaseDeadline, cancellationToken);
+            }, KubernetesClusterStore.LeaseWriteTimeout, cancellationToken);
         }
         catch (KubernetesException e)
         {
-            return new LeaseOutcome.Unknown(JournalHints.For(e, names.Namespace));
+            return new LeaseOutcome.Unknown(JournalHints.Describe(e, names.Namespace));
         }
         catch (JournalException e) when (e.IsTransient)
         {
@@ -126,7 +126,7 @@ internal sealed class KubernetesLeaseStore(IKubernetesApi api, JournalNames name
     {
         try
         {
-            return KubernetesLeases.Decode(
+            return KubernetesLeaseCodec.Decode(
                 await api.GetAsync(LeaseObject.Resource, names.Namespace, _leases.ObjectName(name), cancellationToken));
         }
         catch (KubernetesException e) when (e.Fault == ApiFault.NotFound)
@@ -142,7 +142,7 @@ internal sealed class KubernetesLeaseStore(IKubernetesApi api, JournalNames name
         while (true)
         {
             var page = await api.ListAsync(LeaseObject.Resource, _leases.Query(prefix), LeasesPerPage, next, null, cancellationToken);
-            leases.AddRange(page.Items.Select(KubernetesLeases.Decode).OfType<Lease>()
+            leases.AddRange(page.Items.Select(KubernetesLeaseCodec.Decode).OfType<Lease>()
                 .Where(l => l.Name.StartsWith(prefix, StringComparison.Ordinal)));
             next = page.Continue;
             if (next is null)

@@ -58,7 +58,7 @@ internal sealed class KubernetesLeaseWatch(IKubernetesApi api, ObjectQuery query
             while (true)
             {
                 var isEmpty = true;
-                await foreach (var change in api.WatchAsync(LeaseObject.Resource, query, _version, accepted: null, linked.Token))
+                await foreach (var change in api.WatchAsync(LeaseObject.Resource, query, _version, onAccepted: null, linked.Token))
                 {
                     isEmpty = false;
                     Apply(change);
@@ -73,7 +73,7 @@ internal sealed class KubernetesLeaseWatch(IKubernetesApi api, ObjectQuery query
         }
         catch (KubernetesException e)
         {
-            Fail(new JournalException($"watch leases {prefix}", JournalHints.For(e, query.Namespace!), isTransient: true, e));
+            Fail(new JournalException($"watch leases {prefix}", JournalHints.Describe(e, query.Namespace!), isTransient: true, e));
         }
         catch (Exception e)
         {
@@ -92,7 +92,7 @@ internal sealed class KubernetesLeaseWatch(IKubernetesApi api, ObjectQuery query
             ? (gone.Object, true)
             : (((WatchEvent<LeaseObject>.Put)change).Object, false);
         _version = stored.Metadata.ResourceVersion ?? _version;
-        if (KubernetesLeases.Decode(stored) is not { } lease || !lease.Name.StartsWith(prefix, StringComparison.Ordinal))
+        if (KubernetesLeaseCodec.Decode(stored) is not { } lease || !lease.Name.StartsWith(prefix, StringComparison.Ordinal))
             return;
         _pending[lease.Name] = new LeaseChange(lease.Name, isGone ? null : lease);
         _changed.Raise();

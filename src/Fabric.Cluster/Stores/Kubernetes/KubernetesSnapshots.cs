@@ -4,7 +4,7 @@ using Fabric.Messages;
 namespace Fabric.Cluster;
 
 /// <summary>Snapshots, pruning and replacement. A snapshot's parts are stored before it becomes the journal's snapshot.</summary>
-internal sealed class KubernetesSnapshots(KubernetesJournals journals, KubernetesParts parts)
+internal sealed class KubernetesSnapshots(KubernetesJournals journals, JournalPartStore parts)
 {
     /// <summary>A larger snapshot takes too long to write between two appends to a busy stream.</summary>
     private const int LargeBytes = 64 << 10;
@@ -40,43 +40,43 @@ internal sealed class KubernetesSnapshots(KubernetesJournals journals, Kubernete
     public async Task<bool> SaveAsync(Snapshot snapshot, CancellationToken cancellationToken)
     {
         var stream = snapshot.Stream;
-        var known = await journals.ReadAsync(stream, cancellationToken);
+        var cached = await journals.ReadAsync(stream, cancellationToken);
         for (var attempt = 0; attempt < KubernetesJournals.MaxAttempts; attempt++)
         {
-            var head = known.Head;
+            var head = cached.Head;
             if (snapshot.SequenceNr > head.Last)
                 throw AppendChecks.SnapshotAhead(snapshot, head.Last);
             if (snapshot.SequenceNr < head.SnapshotNr)
                 return false;
-            if (await journals.BumpAfterFailureAsync(stream, known, cancellationToken))
+            if (await journals.BumpAfterFailureAsync(stream, cached, cancellationToken))
             {
-                known = await journals.ReadChangedAsync(stream, known, cancellationToken);
+                cached = await journals.ReadChangedAsync(stream, cached, cancellationToken);
                 continue;
             }
             if (snapshot.Payload.Length > LargeBytes && snapshot.SequenceNr > head.SnapshotNr)
-                return await SaveLargeAsync(snapshot, known, cancellationToken);
+                return await SaveLargeAsync(snapshot, cached, cancellationToken);
             // The parts are written again for each version of the journal, because those for an earlier one may be deleted as garbage.
-            var reference = await WriteAsync(parts.Split(snapshot, known.Version), cancellationToken);
+            var reference = await WriteAsync(parts.Split(snapshot, cached.Version), cancellationToken);
             // The previous snapshot stays until this one has a successor, because the writer may not have read this one back yet.
             var previous = head.SnapshotNr == snapshot.SequenceNr ? head.Previous : head.Snapshot;
-            (var done, known) = await journals.UpdateAsync(
-                stream, known, head with { Snapshot = reference, Previous = previous }, cancellationToken);
-            if (done || known.Head.Snapshot == reference)
+            (var done, cached) = await journals.UpdateAsync(
+                stream, cached, head with { Snapshot = reference, Previous = previous }, cancellationToken);
+            if (done || cached.Head.Snapshot == reference)
                 return true;
         }
-        throw Contended(stream);
+        throw TooManyConflicts(stream);
     }
 
     public async Task<bool> PruneAsync(PersistenceId stream, long through, CancellationToken cancellationToken)
     {
-        var known = await journals.ReadAsync(stream, cancellationToken);
+        var cached = await journals.ReadAsync(stream, cancellationToken);
         for (var attempt = 0; attempt < KubernetesJournals.MaxAttempts; attempt++)
         {
-            if (known.Head.SnapshotNr < through)
-                throw AppendChecks.PruneWithoutSnapshot(stream, through, known.Head.SnapshotNr);
-            if (known.Head.Pruned >= through)
+            if (cached.Head.SnapshotNr < through)
+                throw AppendChecks.PruneWithoutSnapshot(stream, through, cached.Head.SnapshotNr);
+            if (cached.Head.Pruned >= through)
                 return true;
-            (var done, known) = await journals.UpdateAsync(stream, known, JournalPlan.Pruned(known.Head, through), cancellationToken);
+            (var done, cached) = await journals.UpdateAsync(stream, cached, JournalAppendPlan.Pruned(cached.Head, through), cancellationToken);
             if (done)
                 return true;
         }
@@ -88,21 +88,21 @@ internal sealed class KubernetesSnapshots(KubernetesJournals journals, Kubernete
     {
         var snapshot = replacement.Snapshot;
         var stream = snapshot.Stream;
-        var known = await journals.ReadAsync(stream, cancellationToken);
-        if (await journals.BumpAfterFailureAsync(stream, known, cancellationToken))
-            known = await journals.ReadAsync(stream, cancellationToken);
-        if (!replacement.Expects(JournalRecords.Head(stream, known.Head)))
+        var cached = await journals.ReadAsync(stream, cancellationToken);
+        if (await journals.BumpAfterFailureAsync(stream, cached, cancellationToken))
+            cached = await journals.ReadAsync(stream, cancellationToken);
+        if (!replacement.Expects(JournalRecords.ToStreamHead(stream, cached.Head)))
             return false;
-        var reference = await WriteAsync(parts.Split(snapshot, known.Version), cancellationToken);
-        var updated = JournalRecords.Advance(JournalRecords.Empty(known.Head.Cluster, stream), stream, snapshot.SequenceNr, replacement.Commit);
-        var (_, now) = await journals.UpdateAsync(stream, known, updated with { Pruned = snapshot.SequenceNr, Snapshot = reference }, cancellationToken);
-        return now.Head.Snapshot == reference;
+        var reference = await WriteAsync(parts.Split(snapshot, cached.Version), cancellationToken);
+        var updated = JournalRecords.Advance(JournalRecords.Empty(cached.Head.Cluster, stream), stream, snapshot.SequenceNr, replacement.Commit);
+        var (_, latest) = await journals.UpdateAsync(stream, cached, updated with { Pruned = snapshot.SequenceNr, Snapshot = reference }, cancellationToken);
+        return latest.Head.Snapshot == reference;
     }
 
     /// <summary>First announces the snapshot in <see cref="JournalSpec.Previous"/>, so that concurrent appends don't make its parts garbage.</summary>
-    private async Task<bool> SaveLargeAsync(Snapshot snapshot, KnownJournal known, CancellationToken cancellationToken)
+    private async Task<bool> SaveLargeAsync(Snapshot snapshot, CachedJournal cached, CancellationToken cancellationToken)
     {
-        var (stream, split) = (snapshot.Stream, parts.Split(snapshot, known.Version));
+        var (stream, split) = (snapshot.Stream, parts.Split(snapshot, cached.Version));
         var earlier = _announced.GetValueOrDefault(stream);
         _announced[stream] = split.Reference;
         await UpdateAsync(stream, head => MayAnnounce(snapshot, head, earlier) ? head with { Previous = split.Reference } : null, cancellationToken);
@@ -112,29 +112,29 @@ internal sealed class KubernetesSnapshots(KubernetesJournals journals, Kubernete
         return true;
     }
 
-    private static bool MayAnnounce(Snapshot snapshot, JournalSpec head, SnapshotRef? own) =>
+    private static bool MayAnnounce(Snapshot snapshot, JournalSpec head, SnapshotRef? lastAnnounced) =>
         snapshot.SequenceNr > head.SnapshotNr && snapshot.SequenceNr <= head.Last
-        && (head.Previous is not { } other || other.SequenceNr <= head.SnapshotNr || other == own
+        && (head.Previous is not { } other || other.SequenceNr <= head.SnapshotNr || other == lastAnnounced
             || snapshot.SequenceNr - other.SequenceNr >= AbandonedAfterEvents);
 
     /// <param name="change">Returns null if another writer's snapshot takes precedence.</param>
     private async Task UpdateAsync(PersistenceId stream, Func<JournalSpec, JournalSpec?> change, CancellationToken cancellationToken)
     {
-        var known = await journals.ReadAsync(stream, cancellationToken);
+        var cached = await journals.ReadAsync(stream, cancellationToken);
         for (var attempt = 0; attempt < KubernetesJournals.MaxAttempts; attempt++)
         {
-            var changed = change(known.Head) ?? throw new JournalException($"save snapshot of {stream}", "another agent is storing one", isTransient: true);
-            (var done, known) = await journals.UpdateAsync(stream, known, changed, cancellationToken);
+            var changed = change(cached.Head) ?? throw new JournalException($"save snapshot of {stream}", "another agent is storing one", isTransient: true);
+            (var done, cached) = await journals.UpdateAsync(stream, cached, changed, cancellationToken);
             if (done)
                 return;
         }
-        throw Contended(stream);
+        throw TooManyConflicts(stream);
     }
 
     private Task<SnapshotRef> WriteAsync(SnapshotParts snapshot, CancellationToken cancellationToken) =>
         journals.WritePartsAsync(snapshot.Stream, snapshot.JournalVersion, () => parts.WriteSnapshotAsync(snapshot, cancellationToken));
 
-    private static JournalException Contended(PersistenceId stream) =>
+    private static JournalException TooManyConflicts(PersistenceId stream) =>
         new($"save snapshot of {stream}", $"it conflicted with other writers {KubernetesJournals.MaxAttempts} times", isTransient: true);
 
     private static JournalException Damaged(PersistenceId stream, string message) =>

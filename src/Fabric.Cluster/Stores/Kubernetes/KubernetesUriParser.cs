@@ -9,17 +9,17 @@ internal static class KubernetesUriParser
     private static readonly string[] Keys = ["namespace", "kubeconfig", "context"];
 
     /// <param name="rest">What follows <c>kubernetes:</c>.</param>
-    public static bool TryParse(string rest, [NotNullWhen(true)] out KubernetesTarget? place, [NotNullWhen(false)] out string? fault)
+    public static bool TryParse(string rest, [NotNullWhen(true)] out KubernetesTarget? target, [NotNullWhen(false)] out string? fault)
     {
-        place = null;
+        target = null;
         var values = new Dictionary<string, string>(StringComparer.Ordinal);
         fault = rest.Length == 0 ? null
-            : rest[0] == '?' ? StoreQuery.Read(rest[1..], Keys, values)
+            : rest[0] == '?' ? StoreQueryString.Parse(rest[1..], Keys, values)
             : "write its settings after a question mark, as in kubernetes:?namespace=fabric-system; the server is in the kubeconfig";
         fault ??= Validate(values);
         if (fault is not null)
             return false;
-        place = new KubernetesTarget(values.GetValueOrDefault("namespace") ?? KubernetesTarget.DefaultNamespace,
+        target = new KubernetesTarget(values.GetValueOrDefault("namespace") ?? KubernetesTarget.DefaultNamespace,
             values.GetValueOrDefault("kubeconfig"), values.GetValueOrDefault("context"));
         return true;
     }

@@ -65,12 +65,12 @@ internal static class SqliteClusterFile
     {
         var application = connection.Query("PRAGMA application_id");
         if (application != ApplicationId)
-            throw Refuse(connection.Path, $"the file is not a cluster store (SQLite application id {application})");
+            throw FormatError(connection.Path, $"the file is not a cluster store (SQLite application id {application})");
         var version = connection.Query("PRAGMA user_version");
         if (version is < 1 or > Version)
-            throw Refuse(connection.Path, $"it is written in cluster store format {version}, and this version of Fabric reads up to "
+            throw FormatError(connection.Path, $"it is written in cluster store format {version}, and this version of Fabric reads up to "
                 + $"format {Version}");
     }
 
-    private static JournalException Refuse(string path, string found) => new($"open {path}", found, isTransient: false);
+    private static JournalException FormatError(string path, string reason) => new($"open {path}", reason, isTransient: false);
 }

@@ -35,7 +35,7 @@ internal sealed class SqliteClusterSession : IDisposable
     /// <exception cref="JournalException">The file can't be opened, or is not a cluster store.</exception>
     public static SqliteClusterSession Open(string path, string cluster)
     {
-        var connection = SqliteClusterFile.Open(path, SqliteClusterStore.Deadline);
+        var connection = SqliteClusterFile.Open(path, SqliteClusterStore.BusyTimeout);
         try
         {
             return new SqliteClusterSession(connection, cluster);

@@ -11,7 +11,7 @@ namespace Fabric.Cluster;
 /// <remarks>
 /// <para>
 /// Each call is one transaction (BEGIN IMMEDIATE for writes, synchronous=FULL), which waits at most <see
-/// cref="Deadline"/> for other processes'. Watches learn of commits by other processes from <c>PRAGMA data_version</c>,
+/// cref="BusyTimeout"/> for other processes'. Watches learn of commits by other processes from <c>PRAGMA data_version</c>,
 /// polled every <see cref="PollInterval"/> (sqlite.org/pragma.html#pragma_data_version); of commits by this one, at
 /// once.
 /// </para>
@@ -22,7 +22,7 @@ namespace Fabric.Cluster;
 /// </remarks>
 public sealed class SqliteClusterStore : IClusterStore
 {
-    public static readonly TimeSpan Deadline = TimeSpan.FromSeconds(2);
+    public static readonly TimeSpan BusyTimeout = TimeSpan.FromSeconds(2);
 
     public static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(20);
 
@@ -64,7 +64,7 @@ public sealed class SqliteClusterStore : IClusterStore
     }
 
     public ValueTask<StreamHead> ReadHeadAsync(PersistenceId stream, CancellationToken cancellationToken) =>
-        Read(s => s.Rows.Head(stream), cancellationToken);
+        Read(s => s.Rows.ReadHead(stream), cancellationToken);
 
     public async IAsyncEnumerable<EventEnvelope> ReadAsync(PersistenceId stream, long fromSequenceNr,
         [EnumeratorCancellation] CancellationToken cancellationToken)
@@ -94,7 +94,7 @@ public sealed class SqliteClusterStore : IClusterStore
             var seen = _changed.Count;
             var from = next;
             // The head is read first, so that an append by another process in between never looks like a gap.
-            var (head, events) = await Read(s => (s.Rows.Head(stream), s.Streams.Events(stream, from)), cancellationToken);
+            var (head, events) = await Read(s => (s.Rows.ReadHead(stream), s.Streams.Events(stream, from)), cancellationToken);
             await rollback.CheckAsync(head, next, cancellationToken);
             var available = events.Count > 0 ? events[0].SequenceNr : head.LastSequenceNr + 1;
             if (available > next)
@@ -111,7 +111,7 @@ public sealed class SqliteClusterStore : IClusterStore
     }
 
     public ValueTask<Snapshot?> ReadSnapshotAsync(PersistenceId stream, CancellationToken cancellationToken) =>
-        Read(s => s.Rows.Snapshot(stream, long.MaxValue), cancellationToken);
+        Read(s => s.Rows.ReadSnapshot(stream, long.MaxValue), cancellationToken);
 
     public async ValueTask SaveSnapshotAsync(Snapshot snapshot, CancellationToken cancellationToken)
     {
@@ -145,21 +145,21 @@ public sealed class SqliteClusterStore : IClusterStore
     public async IAsyncEnumerable<LeaseChanges> WatchLeasesAsync(string prefix,
         [EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        var known = -1L;
+        var lastVersion = -1L;
         while (true)
         {
             var seen = _changed.Count;
-            var since = Math.Max(known, 0);
+            var since = Math.Max(lastVersion, 0);
             // The counter is read first. A lease that is written in between has a higher version and comes again, which does no harm.
             var (version, changes) = await Read(
                 s => (s.Leases.ReadVersion(), s.Leases.ChangesSince(prefix, since)), cancellationToken);
-            if (version < known)
+            if (version < lastVersion)
                 throw new JournalException("watch leases", "the store was restored from a backup", isTransient: true);
-            if (known < 0)
+            if (lastVersion < 0)
                 yield return new LeaseChanges(true, [.. changes.Where(c => c.Lease is not null)]);
             else if (!changes.IsEmpty)
                 yield return new LeaseChanges(false, changes);
-            known = version;
+            lastVersion = version;
             await _changed.WaitAsync(seen, cancellationToken);
         }
     }

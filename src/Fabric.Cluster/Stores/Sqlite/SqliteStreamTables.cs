@@ -42,7 +42,7 @@ internal sealed class SqliteStreamTables(SqliteConnection connection, JournalRow
         {
             _events.Bind(1, pid).Bind(2, fromSequenceNr).Bind(3, EventsPerRead);
             while (_events.Step())
-                events.Add(rows.Event(_events) with { Ordering = 0 });
+                events.Add(rows.ReadEvent(_events) with { Ordering = 0 });
             return events;
         }
         finally
@@ -53,7 +53,7 @@ internal sealed class SqliteStreamTables(SqliteConnection connection, JournalRow
 
     public bool SaveSnapshot(Snapshot snapshot)
     {
-        var head = rows.Head(snapshot.Stream);
+        var head = rows.ReadHead(snapshot.Stream);
         if (snapshot.SequenceNr > head.LastSequenceNr)
             throw AppendChecks.SnapshotAhead(snapshot, head.LastSequenceNr);
         if (snapshot.SequenceNr < head.SnapshotSequenceNr)
@@ -68,7 +68,7 @@ internal sealed class SqliteStreamTables(SqliteConnection connection, JournalRow
 
     public bool Prune(PersistenceId stream, long through)
     {
-        var head = rows.Head(stream);
+        var head = rows.ReadHead(stream);
         if (head.SnapshotSequenceNr < through)
             throw AppendChecks.PruneWithoutSnapshot(stream, through, head.SnapshotSequenceNr);
         if (rows.Streams.Find(stream.Value) is { } pid)
@@ -78,7 +78,7 @@ internal sealed class SqliteStreamTables(SqliteConnection connection, JournalRow
 
     public AppendOutcome Apply(Append append)
     {
-        var head = rows.Head(append.Stream);
+        var head = rows.ReadHead(append.Stream);
         if (head.LastSequenceNr != append.ExpectedSequenceNr)
             return new AppendOutcome.Conflict(head);
         var commit = append.CommitId;
@@ -94,7 +94,7 @@ internal sealed class SqliteStreamTables(SqliteConnection connection, JournalRow
     public bool Replace(StreamReplacement replacement)
     {
         var snapshot = replacement.Snapshot;
-        var head = rows.Head(snapshot.Stream);
+        var head = rows.ReadHead(snapshot.Stream);
         if (!replacement.Expects(head))
             return false;
         MoveHead(head, snapshot.SequenceNr, replacement.Commit);

@@ -46,7 +46,7 @@ public sealed record ControllerAction(ushort Id, uint MeterId = 0) : FlowAction
     internal static ControllerAction? Read(NiciraAction subtype, ref WireReader r)
     {
         if (subtype == NiciraAction.Controller)
-            return (r.U16(), r.U16(), r.U8()) is (ushort.MaxValue, > 0 and var plain, ActionReason) ? new ControllerAction(plain) : null;
+            return (r.U16(), r.U16(), r.U8()) is (ushort.MaxValue, > 0 and var controllerId, ActionReason) ? new ControllerAction(controllerId) : null;
 
         r.Skip(6);
         if (r.Remaining != 16) return null;

@@ -7,7 +7,7 @@ public sealed record LearnedPart
 {
     // A part's header (struct nx_action_learn in Open vSwitch's lib/ofp-actions.c): 11 bits for the width, then the destination type and the source
     // type.
-    private const int WidthMask = 0x7ff, Loads = 1 << 11, Kind = 3 << 11, Immediate = 1 << 13;
+    private const int WidthMask = 0x7ff, LoadKind = 1 << 11, KindMask = 3 << 11, Immediate = 1 << 13;
 
     private LearnedPart(Subfield target, Subfield? source, Bits128 value, bool isLoad)
     {
@@ -68,7 +68,7 @@ public sealed record LearnedPart
 
     internal void WriteTo(WireWriter w)
     {
-        w.U16((ushort)(Target.Bits | (IsLoad ? Loads : 0) | (Source is null ? Immediate : 0)));
+        w.U16((ushort)(Target.Bits | (IsLoad ? LoadKind : 0) | (Source is null ? Immediate : 0)));
         if (Source is { } source) Write(w, source);
         else w.Number(ValueBits, ValueBytes(Target.Bits));
         Write(w, Target);
@@ -77,12 +77,12 @@ public sealed record LearnedPart
     internal static LearnedPart? Read(int header, ref WireReader r)
     {
         var bits = header & WidthMask;
-        if ((header & Kind) is not (0 or Loads) || header >= 2 * Immediate || bits is 0 or > 128) return null;
+        if ((header & KindMask) is not (0 or LoadKind) || header >= 2 * Immediate || bits is 0 or > 128) return null;
         Subfield? source = null;
         var value = Bits128.None;
         if ((header & Immediate) != 0) value = r.Number(ValueBytes(bits));
         else if ((source = ReadSubfield(bits, ref r)) is null) return null;
-        return ReadSubfield(bits, ref r) is { } target ? new LearnedPart(target, source, value, (header & Kind) == Loads) : null;
+        return ReadSubfield(bits, ref r) is { } target ? new LearnedPart(target, source, value, (header & KindMask) == LoadKind) : null;
     }
 
     private static int ValueBytes(int bits) => (bits + 15) / 16 * 2;

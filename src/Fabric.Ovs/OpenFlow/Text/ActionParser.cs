@@ -19,7 +19,7 @@ internal static class ActionParser
     {
         if (OfPort.TryRead(term, out var port)) return FlowAction.Output(port);
         if (term.StartsWith(CheckPacketLarger, StringComparison.Ordinal)) return ReadCheckPacketLarger(term);
-        var (name, argument) = FlowTerms.Parts(term);
+        var (name, argument) = FlowTerms.SplitTerm(term);
         return name switch
         {
             "drop" => throw new FormatException("drop can't be combined with other actions"),
@@ -33,7 +33,7 @@ internal static class ActionParser
             "load" => ReadLoad(term, argument),
             "move" => ReadMove(term, argument),
             "resubmit" => ReadResubmit(term, argument),
-            "goto_table" => FlowAction.GotoTable(Octet(term, argument)),
+            "goto_table" => FlowAction.GotoTable(ReadByte(term, argument)),
             "group" => FlowAction.Group((uint)NumberText.Read(argument, uint.MaxValue, name)),
             "meter" => FlowAction.Meter((uint)NumberText.Read(argument, uint.MaxValue, name)),
             "dec_ttl" when argument is null => FlowAction.DecTtl,
@@ -62,7 +62,7 @@ internal static class ActionParser
 
     private static SetFieldAction ReadSetField(string term, string? argument)
     {
-        var (value, name) = Arrow(term, argument);
+        var (value, name) = SplitAtArrow(term, argument);
         return SetField(FieldNames.Find(name), value);
     }
 
@@ -74,13 +74,13 @@ internal static class ActionParser
 
     private static FlowAction ReadLoad(string term, string? argument)
     {
-        var (value, target) = Arrow(term, argument);
+        var (value, target) = SplitAtArrow(term, argument);
         return FlowAction.Load(FieldNames.ReadSubfield(target), NumberText.Read(value, UInt128.MaxValue, "load"));
     }
 
     private static FlowAction ReadMove(string term, string? argument)
     {
-        var (source, target) = Arrow(term, argument);
+        var (source, target) = SplitAtArrow(term, argument);
         return FlowAction.Move(FieldNames.ReadSubfield(source), FieldNames.ReadSubfield(target));
     }
 
@@ -103,25 +103,25 @@ internal static class ActionParser
             throw new FormatException($"'{term}' is not resubmit(PORT,TABLE) or resubmit(PORT,TABLE,ct)");
         return new ResubmitAction(
             parts[0].Length == 0 ? OfPort.InPort : OfPort.Read(parts[0], "resubmit"),
-            parts.Length == 1 || parts[1].Length == 0 ? (byte)255 : Octet(term, parts[1]),
+            parts.Length == 1 || parts[1].Length == 0 ? (byte)255 : ReadByte(term, parts[1]),
             parts.Length == 3);
     }
 
     private static ConjunctionAction ReadConjunction(string term, string? argument)
     {
-        if (RequireArgument(term, argument).Split(',') is not [var id, var place] || place.Split('/') is not [var clause, var clauses])
+        if (RequireArgument(term, argument).Split(',') is not [var id, var position] || position.Split('/') is not [var clause, var clauses])
             throw new FormatException($"'{term}' is not conjunction(ID,CLAUSE/CLAUSES)");
-        var (k, n) = (Octet(term, clause.Trim()), Octet(term, clauses.Trim()));
+        var (k, n) = (ReadByte(term, clause.Trim()), ReadByte(term, clauses.Trim()));
         return n is >= 2 and <= 64 && k >= 1 && k <= n
             ? new ConjunctionAction((uint)NumberText.Read(id.Trim(), uint.MaxValue, term), k, n)
             : throw new FormatException($"'{term}' must have 2 to 64 clauses, and a clause number from 1 to that count");
     }
 
-    private static (string From, string To) Arrow(string term, string? argument) =>
+    private static (string From, string To) SplitAtArrow(string term, string? argument) =>
         RequireArgument(term, argument).Split("->") is [var from, var to] ? (from, to) : throw new FormatException($"'{term}' lacks its ->FIELD");
 
     private static string RequireArgument(string term, string? argument) =>
         argument ?? throw new FormatException($"the action '{term}' needs an argument");
 
-    private static byte Octet(string term, string? argument) => (byte)NumberText.Read(argument, 255, term);
+    private static byte ReadByte(string term, string? argument) => (byte)NumberText.Read(argument, 255, term);
 }

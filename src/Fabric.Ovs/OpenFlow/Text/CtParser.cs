@@ -16,7 +16,7 @@ internal static class CtParser
         ActionList exec = [];
         foreach (var term in FlowTerms.Split(arguments))
         {
-            var (name, argument) = FlowTerms.Parts(term);
+            var (name, argument) = FlowTerms.SplitTerm(term);
             switch (name)
             {
                 case "commit":
@@ -78,9 +78,9 @@ internal static class CtParser
             if (equals < 0) continue;
             var (addresses, ports) = SplitPorts(term[(equals + 1)..]);
             var family = addresses.Contains(':', StringComparison.Ordinal) ? AddressFamily.InterNetworkV6 : AddressFamily.InterNetwork;
-            (min, max) = Range(addresses, text => ValueReader.ReadAddress(text, family, "nat"));
+            (min, max) = ReadRange(addresses, text => ValueReader.ReadAddress(text, family, "nat"));
             if (ports is not null)
-                (portMin, portMax) = Range(ports, text => (ushort)NumberText.Read(text, ushort.MaxValue, "nat port"));
+                (portMin, portMax) = ReadRange(ports, text => (ushort)NumberText.Read(text, ushort.MaxValue, "nat port"));
         }
 
         return new NatAction(flags, min, max, portMin, portMax);
@@ -91,13 +91,13 @@ internal static class CtParser
         var bracket = range.LastIndexOf(']');
         var colon = range.IndexOf(':', bracket + 1);
         // Without brackets, more than one colon is an IPv6 address.
-        if (colon < 0 || (bracket < 0 && range.LastIndexOf(':') != colon)) return (Bare(range), null);
-        return (Bare(range[..colon]), range[(colon + 1)..]);
+        if (colon < 0 || (bracket < 0 && range.LastIndexOf(':') != colon)) return (StripBrackets(range), null);
+        return (StripBrackets(range[..colon]), range[(colon + 1)..]);
 
-        static string Bare(string addresses) => string.Concat(addresses.Split('[', ']'));
+        static string StripBrackets(string addresses) => string.Concat(addresses.Split('[', ']'));
     }
 
-    private static (T Min, T Max) Range<T>(string text, Func<string, T> read)
+    private static (T Min, T Max) ReadRange<T>(string text, Func<string, T> read)
     {
         var dash = text.IndexOf('-', StringComparison.Ordinal);
         return dash < 0 ? (read(text), read(text)) : (read(text[..dash]), read(text[(dash + 1)..]));

@@ -12,7 +12,7 @@ internal static class FlowParser
         var match = new List<string>();
         foreach (var term in FlowTerms.Split(head))
         {
-            var (name, value) = FlowTerms.Parts(term);
+            var (name, value) = FlowTerms.SplitTerm(term);
             switch (name)
             {
                 case "cookie":
@@ -22,21 +22,21 @@ internal static class FlowParser
                     flow = flow with { Table = (byte)NumberText.Read(value, 254, name) };
                     break;
                 case "priority":
-                    flow = flow with { Priority = Short(name, value) };
+                    flow = flow with { Priority = ReadUInt16(name, value) };
                     break;
                 case "idle_timeout":
-                    flow = flow with { IdleTimeout = Short(name, value) };
+                    flow = flow with { IdleTimeout = ReadUInt16(name, value) };
                     break;
                 case "hard_timeout":
-                    flow = flow with { HardTimeout = Short(name, value) };
+                    flow = flow with { HardTimeout = ReadUInt16(name, value) };
                     break;
                 case "importance":
-                    flow = flow with { Importance = Short(name, value) };
+                    flow = flow with { Importance = ReadUInt16(name, value) };
                     break;
                 // Statistics of a dump without --no-stats: not part of the flow.
                 case "duration" or "n_packets" or "n_bytes" or "idle_age" or "hard_age":
                     break;
-                case var _ when Flag(name) is var flag and not FlowFlags.None:
+                case var _ when ReadFlag(name) is var flag and not FlowFlags.None:
                     flow = flow with { Flags = flow.Flags | flag };
                     break;
                 default:
@@ -50,7 +50,7 @@ internal static class FlowParser
     }
 
     /// <summary>Runs a parser, and returns its exception as an error message.</summary>
-    internal static bool Try<T>(
+    internal static bool TryParse<T>(
         string text, Func<string, T> read, [NotNullWhen(true)] out T? value, [NotNullWhen(false)] out string? fault)
         where T : class
     {
@@ -84,9 +84,9 @@ internal static class FlowParser
         throw new FormatException("there is no actions=; to drop packets, write actions=drop");
     }
 
-    private static ushort Short(string name, string? value) => (ushort)NumberText.Read(value, ushort.MaxValue, name);
+    private static ushort ReadUInt16(string name, string? value) => (ushort)NumberText.Read(value, ushort.MaxValue, name);
 
-    private static FlowFlags Flag(string name) => name switch
+    private static FlowFlags ReadFlag(string name) => name switch
     {
         "send_flow_rem" => FlowFlags.SendFlowRemoved,
         "check_overlap" => FlowFlags.CheckOverlap,

@@ -22,7 +22,7 @@ internal static class FlowTerms
     }
 
     /// <summary>Splits a term into its name and argument: <c>name</c>, <c>name=x</c>, <c>name:x</c> or <c>name(x)</c>.</summary>
-    internal static (string Name, string? Argument) Parts(string term)
+    internal static (string Name, string? Argument) SplitTerm(string term)
     {
         var end = term.AsSpan().IndexOfAny("=:(");
         if (end < 0) return (term, null);

@@ -11,27 +11,27 @@ internal static class LearnParser
         var parts = ImmutableArray.CreateBuilder<LearnedPart>();
         foreach (var term in FlowTerms.Split(arguments))
         {
-            var (name, value) = FlowTerms.Parts(term);
-            ushort Seconds() => (ushort)NumberText.Read(value, ushort.MaxValue, $"learn {name}");
+            var (name, value) = FlowTerms.SplitTerm(term);
+            ushort ReadUInt16() => (ushort)NumberText.Read(value, ushort.MaxValue, $"learn {name}");
             switch (name)
             {
                 case "table":
                     learn = learn with { Table = (byte)NumberText.Read(value, 254, "learn table") };
                     break;
                 case "idle_timeout":
-                    learn = learn with { IdleTimeout = Seconds() };
+                    learn = learn with { IdleTimeout = ReadUInt16() };
                     break;
                 case "hard_timeout":
-                    learn = learn with { HardTimeout = Seconds() };
+                    learn = learn with { HardTimeout = ReadUInt16() };
                     break;
                 case "fin_idle_timeout":
-                    learn = learn with { FinIdleTimeout = Seconds() };
+                    learn = learn with { FinIdleTimeout = ReadUInt16() };
                     break;
                 case "fin_hard_timeout":
-                    learn = learn with { FinHardTimeout = Seconds() };
+                    learn = learn with { FinHardTimeout = ReadUInt16() };
                     break;
                 case "priority":
-                    learn = learn with { Priority = Seconds() };
+                    learn = learn with { Priority = ReadUInt16() };
                     break;
                 case "cookie":
                     learn = learn with { Cookie = (ulong)NumberText.Read(value, ulong.MaxValue, "learn cookie") };

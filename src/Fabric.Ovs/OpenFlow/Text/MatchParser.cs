@@ -11,8 +11,8 @@ internal static class MatchParser
         var match = Match.Any;
         foreach (var term in terms)
         {
-            var (name, value) = FlowTerms.Parts(term);
-            if (value is null) match = Protocol(match, name);
+            var (name, value) = FlowTerms.SplitTerm(term);
+            if (value is null) match = WithProtocol(match, name);
             else if (name is "dl_type" or "eth_type" || (name is "nw_proto" or "ip_proto" && !IsArp(terms)))
                 match = Put(match, FieldNames.Find(name), value);
             else fields.Add((name, value));
@@ -47,7 +47,7 @@ internal static class MatchParser
 
     private static bool IsArp(IEnumerable<string> terms) => terms.Any(term => term is "arp" or "rarp");
 
-    private static Match Protocol(Match match, string name) => name switch
+    private static Match WithProtocol(Match match, string name) => name switch
     {
         "eth" => match,
         "ip" or "ip4" => match.Ip(),

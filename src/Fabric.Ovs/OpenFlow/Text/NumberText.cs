@@ -5,11 +5,11 @@ namespace Fabric.Ovs.OpenFlow;
 /// <summary>Parses numbers as ovs-ofctl does: decimal, or hexadecimal with the prefix 0x.</summary>
 internal static class NumberText
 {
-    /// <summary>Reads a number up to <paramref name="most"/>; <paramref name="what"/> names it in the error message.</summary>
-    internal static UInt128 Read(string? text, UInt128 most, string what)
+    /// <summary>Reads a number up to <paramref name="max"/>; <paramref name="label"/> names it in the error message.</summary>
+    internal static UInt128 Read(string? text, UInt128 max, string label)
     {
-        if (!TryRead(text, out var number)) throw new FormatException($"{what}: '{text}' is not a number");
-        return number <= most ? number : throw new FormatException($"{what}: {text} is more than {most}");
+        if (!TryRead(text, out var number)) throw new FormatException($"{label}: '{text}' is not a number");
+        return number <= max ? number : throw new FormatException($"{label}: {text} is more than {max}");
     }
 
     internal static bool TryRead(string? text, out UInt128 number)
@@ -21,7 +21,7 @@ internal static class NumberText
     }
 
     /// <summary>Reads whole octets written in hexadecimal.</summary>
-    internal static byte[] ReadBytes(string? hex, string what)
+    internal static byte[] ReadBytes(string? hex, string label)
     {
         try
         {
@@ -29,7 +29,7 @@ internal static class NumberText
         }
         catch (FormatException)
         {
-            throw new FormatException($"{what}: '{hex}' is not a sequence of hexadecimal octets");
+            throw new FormatException($"{label}: '{hex}' is not a sequence of hexadecimal octets");
         }
     }
 }

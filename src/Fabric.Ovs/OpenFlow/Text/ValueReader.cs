@@ -18,11 +18,11 @@ internal static class ValueReader
     }
 
     /// <summary>An IP address without brackets, zone or port.</summary>
-    internal static IPAddress ReadAddress(string text, AddressFamily family, string what) =>
+    internal static IPAddress ReadAddress(string text, AddressFamily family, string label) =>
         text.AsSpan().IndexOfAny("[]%") < 0 && IPAddress.TryParse(text, out var address) && address.AddressFamily == family
             && (family == AddressFamily.InterNetworkV6 || text.AsSpan().Count('.') == 3)
             ? address
-            : throw new FormatException($"{what}: '{text}' is not an IPv{(family == AddressFamily.InterNetwork ? 4 : 6)} address");
+            : throw new FormatException($"{label}: '{text}' is not an IPv{(family == AddressFamily.InterNetwork ? 4 : 6)} address");
 
     private static (Bits128 Value, Bits128 Mask) Split(OxmField field, string text)
     {

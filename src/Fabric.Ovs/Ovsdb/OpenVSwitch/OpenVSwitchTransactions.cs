@@ -114,8 +114,8 @@ public static class OpenVSwitchTransactions
 
         ImmutableArray<OvsdbMutation> mutations =
         [
-            .. Missing("external_ids", actual.ExternalIds, spec.ExternalIds),
-            .. Missing("other_config", actual.OtherConfig, spec.AllOtherConfig),
+            .. SetMissingPairs("external_ids", actual.ExternalIds, spec.ExternalIds),
+            .. SetMissingPairs("other_config", actual.OtherConfig, spec.AllOtherConfig),
         ];
         if (columns.Count == 0 && mutations.IsEmpty)
             return OvsdbTransaction.Empty;
@@ -129,12 +129,12 @@ public static class OpenVSwitchTransactions
             : transaction.With(new OvsdbOperation.Mutate(BridgeRow.Table, where, mutations));
     }
 
-    private static IEnumerable<OvsdbMutation> Missing(
+    private static IEnumerable<OvsdbMutation> SetMissingPairs(
         string column,
         ImmutableSortedDictionary<string, string> actual,
-        ImmutableSortedDictionary<string, string> wanted)
+        ImmutableSortedDictionary<string, string> desired)
     {
-        var missing = wanted.Where(pair => !actual.Contains(pair)).ToArray();
+        var missing = desired.Where(pair => !actual.Contains(pair)).ToArray();
         return missing.Length == 0 ? [] : OvsdbMutation.SetPairs(column, OvsdbValue.TextMap(missing));
     }
 

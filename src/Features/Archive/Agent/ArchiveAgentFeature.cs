@@ -21,16 +21,16 @@ public sealed class ArchiveAgentFeature : AgentFeature
     public override void AddHostServices(IServiceCollection services, NodeOptions options)
     {
         // Commands infer from the missing routes that no history server is configured.
-        if (options.Of<ArchiveOptions>() is not { IsOn: true } archive)
+        if (options.Get<ArchiveOptions>() is not { IsEnabled: true } archive)
             return;
         if (archive.Service is { } service)
-            services.AddPart(s => s.Make<ServerAddress>(service));
-        services.AddSingleton(archive).AddSingleton(s => new ServerConnection(archive, s.GetService<ServerAddress>()))
+            services.AddPart(s => s.Create<HistoryServiceWatcher>(service));
+        services.AddSingleton(archive).AddSingleton(s => new ServerConnection(archive, s.GetService<HistoryServiceWatcher>()))
             .AddPart<Uploader>().AddStatus<Uploader>().AddSingleton<IMetricSource>(s => s.GetRequiredService<Uploader>())
             .AddSingleton<IAdminRoutes, ArchiveProxy>().AddSingleton<IArchivedConnections, ArchivedConnections>();
         if (archive.QueryAddress is null)
             return;
-        services.AddPart(s => s.Make<QueryListener>(options.NodeName)).AddSingleton<IReadOnlyListener>(s => s.GetRequiredService<QueryListener>())
-            .AddPart(s => s.Make<ApiServiceGuard>(() => s.GetRequiredService<ClusterLink>().Read().IsSingleton));
+        services.AddPart(s => s.Create<QueryListener>(options.NodeName)).AddSingleton<IReadOnlyListener>(s => s.GetRequiredService<QueryListener>())
+            .AddPart(s => s.Create<ApiServiceGuard>(() => s.GetRequiredService<ClusterLink>().Read().IsLeader));
     }
 }

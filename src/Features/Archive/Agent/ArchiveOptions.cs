@@ -8,7 +8,7 @@ namespace Fabric.Archive.Agent;
 /// <param name="Url">Null if <paramref name="Service"/> names the server, or if there is none.</param>
 public sealed record ArchiveOptions(Uri? Url, ObjectKey? Service, string TlsFolder, TimeSpan Interval)
 {
-    private const string Server = "history-server", ServicePrefix = "service:";
+    private const string ServerOption = "history-server", ServicePrefix = "service:";
 
     public static OptionSpec[] Specs =>
     [
@@ -21,11 +21,11 @@ public sealed record ArchiveOptions(Uri? Url, ObjectKey? Service, string TlsFold
     /// <summary>Null if queries through the history server are disabled.</summary>
     public IPEndPoint? QueryAddress { get; private init; }
 
-    public bool IsOn => Url is not null || Service is not null;
+    public bool IsEnabled => Url is not null || Service is not null;
 
     internal static ArchiveOptions Read(NodeOptions node, OptionValues values)
     {
-        var text = values.Raw.Text(Server)!;
+        var text = values.Raw.Text(ServerOption)!;
         var options = new ArchiveOptions(
             null, null, values.AbsolutePath("history-tls-dir"), values.Duration("history-interval", TimeSpan.FromSeconds(1), TimeSpan.FromMinutes(1)))
         {
@@ -35,7 +35,7 @@ public sealed record ArchiveOptions(Uri? Url, ObjectKey? Service, string TlsFold
             values.FailWithoutKubernetes(node, "history-query-address", "Kubernetes decides which users may run queries");
         if (text.StartsWith(ServicePrefix, StringComparison.Ordinal) && text[ServicePrefix.Length..].Split('/') is [{ Length: > 0 } ns, { Length: > 0 } name])
         {
-            values.FailWithoutKubernetes(node, Server, "a Service address needs the Kubernetes API");
+            values.FailWithoutKubernetes(node, ServerOption, "a Service address needs the Kubernetes API");
             return options with { Service = new ObjectKey(ns, name) };
         }
         if (Uri.TryCreate(text, UriKind.Absolute, out var url) && url is { Scheme: "https", PathAndQuery: "/", UserInfo: "" })
@@ -44,7 +44,7 @@ public sealed record ArchiveOptions(Uri? Url, ObjectKey? Service, string TlsFold
             return options with { Url = hasPort ? url : new UriBuilder(url) { Port = ArchiveRoutes.DefaultPort }.Uri };
         }
         if (text.Length > 0)
-            values.Fail(Server, "it must be https://HOST[:PORT] without a path or a password, or service:NAMESPACE/NAME");
+            values.Fail(ServerOption, "it must be https://HOST[:PORT] without a path or a password, or service:NAMESPACE/NAME");
         return options;
     }
 

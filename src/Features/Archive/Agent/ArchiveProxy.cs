@@ -18,7 +18,7 @@ internal sealed class ArchiveProxy(ServerConnection server, Uploader uploader, N
         new(ArchiveRoutes.Segments, ForwardAsync, "node", "since", "until"),
         new(ArchiveRoutes.Index, ForwardAsync, "prefix", "since", "until"),
         new(ArchiveRoutes.Segment, ForwardAsync, "key") { ContentType = "application/octet-stream" },
-        new(ArchiveRoutes.Horizon, HorizonAsync, "since"),
+        new(ArchiveRoutes.Horizon, ServeHorizonAsync, "since"),
     ];
 
     private async Task ForwardAsync(AdminRequest request)
@@ -26,8 +26,8 @@ internal sealed class ArchiveProxy(ServerConnection server, Uploader uploader, N
         await _requests.WaitAsync(request.Aborted);
         try
         {
-            var answer = await server.SendAsync($"{request.Context.Request.Path}{request.Context.Request.QueryString}", null, request.Aborted);
-            await request.Context.Response.BodyWriter.WriteAsync(answer, request.Aborted);
+            var response = await server.SendAsync($"{request.Context.Request.Path}{request.Context.Request.QueryString}", null, request.Aborted);
+            await request.Context.Response.BodyWriter.WriteAsync(response, request.Aborted);
         }
         catch (ArchiveException e)
         {
@@ -39,7 +39,7 @@ internal sealed class ArchiveProxy(ServerConnection server, Uploader uploader, N
         }
     }
 
-    private async Task HorizonAsync(AdminRequest request)
+    private async Task ServeHorizonAsync(AdminRequest request)
     {
         var since = request.TimeOf("since", time.GetUtcNow());
         try

@@ -18,18 +18,18 @@ internal sealed class ArchivedConnections(ServerConnection server, TimeProvider 
     /// <summary>The timeout for reading all archived nodes. The policy test's result lists the nodes that were not read.</summary>
     private static readonly TimeSpan s_timeout = TimeSpan.FromSeconds(45);
 
-    public async Task<List<ConnectionsAnswer>> ReadAsync(
-        IReadOnlySet<NodeName> answered, Func<RecordedPod, bool>? isWanted, int limit, CancellationToken cancellationToken)
+    public async Task<List<ConnectionsResult>> ReadAsync(
+        IReadOnlySet<NodeName> excludedNodes, Func<RecordedPod, bool>? podFilter, int limit, CancellationToken cancellationToken)
     {
         using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         deadline.CancelAfter(s_timeout);
-        var (since, answers) = (time.GetUtcNow() - ConnectionsAnswer.Period, new List<ConnectionsAnswer>());
+        var (since, results) = (time.GetUtcNow() - ConnectionsResult.Period, new List<ConnectionsResult>());
         var restore = new RangeRestore(this, new HistoryRange(since, OnlyFile: TrafficFile.Name));
         try
         {
-            var all = await GetAsync($"{ArchiveRoutes.Nodes}?{ArchiveRoutes.RangeQuery(since, null)}", ArchiveJson.Default.NodeList, deadline.Token);
-            foreach (var node in all.Nodes.Except(answered))
-                answers.AddRange(await ReadNodeAsync(restore, node, isWanted, limit, deadline.Token));
+            var archived = await GetAsync($"{ArchiveRoutes.Nodes}?{ArchiveRoutes.RangeQuery(since, null)}", ArchiveJson.Default.NodeList, deadline.Token);
+            foreach (var node in archived.Nodes.Except(excludedNodes))
+                results.AddRange(await ReadNodeAsync(restore, node, podFilter, limit, deadline.Token));
         }
         catch (Exception e) when (e is ArchiveException or JsonException or IOException or OperationCanceledException
             && !cancellationToken.IsCancellationRequested)
@@ -37,7 +37,7 @@ internal sealed class ArchivedConnections(ServerConnection server, TimeProvider 
             log.LogWarning("a policy test lacks the connections of archived nodes: {Reason}", e.Message);
         }
 
-        return answers;
+        return results;
     }
 
     public Task<SegmentList> ListAsync(NodeName node, DateTimeOffset? since, DateTimeOffset? until, CancellationToken cancellationToken) =>
@@ -56,15 +56,15 @@ internal sealed class ArchivedConnections(ServerConnection server, TimeProvider 
     }
 
     /// <returns>None if the archive has no readable flow records of the node.</returns>
-    private async Task<ConnectionsAnswer[]> ReadNodeAsync(
+    private async Task<ConnectionsResult[]> ReadNodeAsync(
         RangeRestore restore, NodeName node, Func<RecordedPod, bool>? isWanted, int limit, CancellationToken cancellationToken)
     {
         var folder = Directory.CreateTempSubdirectory("fabric-archive-");
         try
         {
             var (restored, now) = (await restore.RestoreAsync(node, folder.FullName, cancellationToken), time.GetUtcNow());
-            var answer = RecordedConnections.Read(TrafficFile.Beside(restored.Journal), node, now, _ => false, isWanted, null, limit, cancellationToken);
-            return [answer with { Since = now - ConnectionsAnswer.Period, Fault = restored.Gaps.FirstOrDefault() }];
+            var result = RecordedConnections.Read(TrafficFile.PathForJournal(restored.Journal), node, now, _ => false, isWanted, null, limit, cancellationToken);
+            return [result with { Since = now - ConnectionsResult.Period, Fault = restored.Gaps.FirstOrDefault() }];
         }
         catch (Exception e) when (e is HistoryException or JournalException)
         {

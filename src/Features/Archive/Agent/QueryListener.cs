@@ -22,7 +22,7 @@ internal sealed class QueryListener(NodeName node, ArchiveOptions options, TimeP
             try
             {
                 await using var socket = await Task.Run(() => HttpSocket.ListenAsync(options.QueryAddress!,
-                    () => ArchiveTls.ForListener(options.TlsFolder, ArchiveTls.ServerName), HandleAsync, cancellationToken), cancellationToken);
+                    () => ArchiveTls.CreateServerOptions(options.TlsFolder, ArchiveTls.ServerName), HandleAsync, cancellationToken), cancellationToken);
                 await Task.Delay(Timeout.Infinite, cancellationToken);
             }
             catch (HttpSocketException e)
@@ -37,9 +37,9 @@ internal sealed class QueryListener(NodeName node, ArchiveOptions options, TimeP
     private async Task HandleAsync(HttpContext context)
     {
         var request = context.Request;
-        if (NodeName.TryParse($"{request.Headers[HistoryApi.NodeHeader]}", null, out var asked) && asked != node && HttpMethods.IsGet(request.Method)
+        if (NodeName.TryParse($"{request.Headers[HistoryApi.NodeHeader]}", null, out var target) && target != node && HttpMethods.IsGet(request.Method)
             && request.Path.StartsWithSegments("/v1") && RemoteRequestHandler.Parse(request.Path.Value!) is null)
-            request.Path = new PathString(AgentClient.On(asked, request.Path.Value!));
+            request.Path = new PathString(AgentClient.ProxyPath(target, request.Path.Value!));
         await (await _admin.Task)(context);
     }
 }

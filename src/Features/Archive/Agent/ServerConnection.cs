@@ -13,11 +13,11 @@ internal sealed class ServerConnection : IDisposable
     private static readonly TimeSpan s_connectionLifetime = TimeSpan.FromMinutes(10);
 
     private readonly ArchiveOptions _options;
-    private readonly ServerAddress? _service;
+    private readonly HistoryServiceWatcher? _service;
     private readonly HttpClient _http;
 
     /// <param name="service">Null if the options have a URL.</param>
-    public ServerConnection(ArchiveOptions options, ServerAddress? service)
+    public ServerConnection(ArchiveOptions options, HistoryServiceWatcher? service)
     {
         (_options, _service) = (options, service);
         var handler = new SocketsHttpHandler
@@ -39,23 +39,23 @@ internal sealed class ServerConnection : IDisposable
             using var request = new HttpRequestMessage(body is null ? HttpMethod.Get : HttpMethod.Put, path);
             request.Content = body is null ? null : new ByteArrayContent(body);
             using var response = await _http.SendAsync(request, cancellationToken);
-            var answer = await response.Content.ReadAsByteArrayAsync(cancellationToken);
-            return response.IsSuccessStatusCode ? answer
-                : throw new ArchiveException(response.StatusCode, $"the history server answers: {ErrorIn(answer) ?? response.ReasonPhrase}");
+            var content = await response.Content.ReadAsByteArrayAsync(cancellationToken);
+            return response.IsSuccessStatusCode ? content
+                : throw new ArchiveException(response.StatusCode, $"the history server answers: {ParseError(content) ?? response.ReasonPhrase}");
         }
         catch (Exception e) when (e is HttpRequestException || e is OperationCanceledException && !cancellationToken.IsCancellationRequested)
         {
-            throw new ArchiveException(HttpStatusCode.ServiceUnavailable, $"the history server at {_options} can't be reached: {ArchiveTls.ReasonOf(e)}", e);
+            throw new ArchiveException(HttpStatusCode.ServiceUnavailable, $"the history server at {_options} can't be reached: {ArchiveTls.DescribeFailure(e)}", e);
         }
     }
 
     public void Dispose() => _http.Dispose();
 
-    private static string? ErrorIn(byte[] answer)
+    private static string? ParseError(byte[] content)
     {
         try
         {
-            return JsonSerializer.Deserialize(answer, AdminJson.Default.AdminError)?.Error;
+            return JsonSerializer.Deserialize(content, AdminJson.Default.AdminError)?.Error;
         }
         catch (JsonException)
         {

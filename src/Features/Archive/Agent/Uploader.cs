@@ -45,13 +45,13 @@ internal sealed class Uploader(ArchiveOptions options, ServerConnection server, 
         finally
         {
             // Upload once more at shutdown, because the node may be about to be deleted.
-            await UploadWithinAsync(s_stopTimeout);
+            await UploadWithTimeoutAsync(s_stopTimeout);
             server.Dispose();
         }
     }
 
     /// <summary>Uploads all pending history, unless the server is known to be unavailable.</summary>
-    public Task FlushAsync(TimeSpan timeout) => _fault is null ? UploadWithinAsync(timeout) : Task.CompletedTask;
+    public Task FlushAsync(TimeSpan timeout) => _fault is null ? UploadWithTimeoutAsync(timeout) : Task.CompletedTask;
 
     public AgentStatus AddTo(AgentStatus status)
     {
@@ -63,14 +63,14 @@ internal sealed class Uploader(ArchiveOptions options, ServerConnection server, 
             .WithObjectCondition(new NodeCondition(ArchiveFeature.Condition, IsTrue: false, _fault is null ? "CatchingUp" : "UploadFailed", message));
     }
 
-    public Task CollectAsync(NodeMetrics metrics, AgentStatus facts, CancellationToken cancellationToken)
+    public Task CollectAsync(NodeMetrics metrics, AgentStatus status, CancellationToken cancellationToken)
     {
         metrics.Set("fabric_history_lag_seconds", "The age of the newest history that the history server has of this node.", Math.Max(0, Lag.TotalSeconds));
         metrics.Counter("fabric_history_sent_bytes_total", "Bytes uploaded to the history server.").IncTo(_sentBytes);
         return Task.CompletedTask;
     }
 
-    private async Task UploadWithinAsync(TimeSpan timeout)
+    private async Task UploadWithTimeoutAsync(TimeSpan timeout)
     {
         using var deadline = new CancellationTokenSource(timeout, time);
         try
@@ -115,23 +115,23 @@ internal sealed class Uploader(ArchiveOptions options, ServerConnection server, 
         var export = _export ?? await ResumeAsync(agent.Node, cancellationToken);
         _export = null;
         await (traffic?.StoreAsync(cancellationToken) ?? Task.CompletedTask);
-        var (now, identity) = (time.GetUtcNow(), new NodeIdentity(agent.NodeUid, OwnAddresses.Of(current.Bridge.Configured), current.PodCidrs));
-        while (time.GetTimestamp() is var began
+        var (now, identity) = (time.GetUtcNow(), new NodeIdentity(agent.NodeUid, LocalNodeAddresses.Of(current.Bridge.Configured), current.PodCidrs));
+        while (time.GetTimestamp() is var startedAt
             && await Task.Run(() => export.ReadNextAsync(identity, now, cancellationToken), cancellationToken) is { } segment)
         {
-            var took = time.GetElapsedTime(began);
+            var elapsed = time.GetElapsedTime(startedAt);
             await Task.Run(() => server.SendAsync(ArchiveRoutes.Segment, segment.Bytes, cancellationToken), cancellationToken);
             (_archivedUntil, _sentBytes) = (segment.Id.To, _sentBytes + segment.Bytes.Length);
             if (now - segment.Id.To > options.Interval + s_gracePeriod)
-                await Task.Delay(took * PauseFactor, time, cancellationToken);
+                await Task.Delay(elapsed * PauseFactor, time, cancellationToken);
         }
         _export = export;
     }
 
     private async Task<NodeExport> ResumeAsync(NodeName node, CancellationToken cancellationToken)
     {
-        var answer = await Task.Run(() => server.SendAsync($"{ArchiveRoutes.Position}?node={node}", null, cancellationToken), cancellationToken);
-        var position = JsonSerializer.Deserialize(answer, ArchiveJson.Default.UploadPosition) ?? throw new JsonException("the server's answer is null");
+        var response = await Task.Run(() => server.SendAsync($"{ArchiveRoutes.Position}?node={node}", null, cancellationToken), cancellationToken);
+        var position = JsonSerializer.Deserialize(response, ArchiveJson.Default.UploadPosition) ?? throw new JsonException("the server's answer is null");
         _archivedUntil = position.Last?.Id.To;
         return new NodeExport(node, directory.JournalPath, position);
     }

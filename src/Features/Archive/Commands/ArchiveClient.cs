@@ -38,27 +38,27 @@ internal sealed class ArchiveClient : IHistoryArchive, ISegmentSource
 
     public async Task<ImmutableArray<NodeName>> ListNodesAsync(DateTimeOffset since, CancellationToken cancellationToken)
     {
-        var list = await NodesAsync($"{ArchiveRoutes.Nodes}?{ArchiveRoutes.RangeQuery(since, _range.Until)}", cancellationToken);
+        var list = await GetNodesAsync($"{ArchiveRoutes.Nodes}?{ArchiveRoutes.RangeQuery(since, _range.Until)}", cancellationToken);
         if (since == _range.Since)
             _hours = (list.Hours ?? []).ToDictionary(hours => hours.Node);
         return list.Nodes;
     }
 
     public Task<ImmutableArray<NodeName>> FindPodsAsync(string ns, string name, bool isPrefix, CancellationToken cancellationToken) =>
-        SearchAsync(IndexTerms.OfPod(ns, name) + (isPrefix ? "" : IndexTerms.End), cancellationToken);
+        SearchAsync(IndexTerms.OfPod(ns, name) + (isPrefix ? "" : IndexTerms.Terminator), cancellationToken);
 
     public Task<ImmutableArray<NodeName>> FindAddressAsync(IpAddress address, CancellationToken cancellationToken) =>
-        SearchAsync(IndexTerms.OfAddress(address) + IndexTerms.End, cancellationToken);
+        SearchAsync(IndexTerms.OfAddress(address) + IndexTerms.Terminator, cancellationToken);
 
     public async Task<ArchivedNode?> DescribeAsync(NodeName node, CancellationToken cancellationToken) =>
         await _restore.ListAsync(node, cancellationToken) is { Segments: [var first, ..] all, Identity: var identity }
             ? new ArchivedNode(node, first.Id.From, all[^1].Id.To, identity?.Addresses ?? [], identity?.PodCidrs ?? [])
             : null;
 
-    public async Task<DateTimeOffset> ReadHorizonAsync(NodeName? node, CancellationToken cancellationToken)
+    public async Task<DateTimeOffset> ReadHistoryStartAsync(NodeName? node, CancellationToken cancellationToken)
     {
         var path = $"{ArchiveRoutes.Horizon}?{ArchiveRoutes.RangeQuery(_range.Since, null)}";
-        return (await _agent.GetAsync(node is { } other ? AgentClient.On(other, path) : path, ArchiveJson.Default.NodeHorizon, cancellationToken)).Answer.Since;
+        return (await _agent.GetAsync(node is { } other ? AgentClient.ProxyPath(other, path) : path, ArchiveJson.Default.NodeHorizon, cancellationToken)).Answer.Since;
     }
 
     public Task<RestoredNode> RestoreAsync(NodeName node, string folder, CancellationToken cancellationToken) =>
@@ -85,9 +85,9 @@ internal sealed class ArchiveClient : IHistoryArchive, ISegmentSource
         }
     }
 
-    private async Task<ImmutableArray<NodeName>> SearchAsync(string prefix, CancellationToken cancellationToken) => (await NodesAsync(
+    private async Task<ImmutableArray<NodeName>> SearchAsync(string prefix, CancellationToken cancellationToken) => (await GetNodesAsync(
         $"{ArchiveRoutes.Index}?prefix={Uri.EscapeDataString(prefix)}&{ArchiveRoutes.RangeQuery(_range.Since, _range.Until)}", cancellationToken)).Nodes;
 
-    private async Task<NodeList> NodesAsync(string path, CancellationToken cancellationToken) =>
+    private async Task<NodeList> GetNodesAsync(string path, CancellationToken cancellationToken) =>
         (await _agent.GetAsync(path, ArchiveJson.Default.NodeList, cancellationToken)).Answer;
 }

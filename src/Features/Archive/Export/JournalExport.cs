@@ -11,18 +11,18 @@ internal sealed class JournalExport(NodeHistory history, FeatureJournal? feature
 {
     private readonly string _file = feature?.FileName ?? JournalRecords.NodeJournal;
     private readonly int _level = history.Journal.Level;
-    private readonly HashSet<long> _texts = [];
+    private readonly HashSet<long> _textIds = [];
 
     /// <inheritdoc cref="SegmentHeader.Present"/>
-    public List<string> Present { get; } = [];
+    public List<string> InitialTerms { get; } = [];
 
     /// <inheritdoc cref="SegmentHeader.Added"/>
-    public List<string> Added { get; } = [];
+    public List<string> AddedTerms { get; } = [];
 
     /// <summary>Whether the position belongs to this journal, and all later events are still retained.</summary>
-    public async Task<bool> ContinuesAsync(JournalPosition position) =>
-        position.Ordering >= await history.FirstStateAsync(cancellationToken)
-        && (await EventAtAsync(position.Ordering) is { } e ? e.Crc32C == position.Checksum : position.Ordering == history.Horizon.DroppedThrough);
+    public async Task<bool> CanResumeAsync(JournalPosition position) =>
+        position.Ordering >= await history.FirstStateOrderingAsync(cancellationToken)
+        && (await EventAtAsync(position.Ordering) is { } e ? e.Crc32C == position.Checksum : position.Ordering == history.Extent.DroppedThrough);
 
     /// <param name="position">Where the previous segment ended; null if the current series of segments has no data of this journal yet.</param>
     /// <returns>Null if the journal begins after the segment.</returns>
@@ -31,16 +31,16 @@ internal sealed class JournalExport(NodeHistory history, FeatureJournal? feature
         var after = position?.Ordering ?? await FindStartAsync(segment.From);
         if (after > 0 && (position is null || segment.IsSelfContained))
             position = await WriteStateAsync(after);
-        await foreach (var e in history.EnvelopesAsync(after + 1, history.Horizon.LastOrdering, cancellationToken))
+        await foreach (var e in history.ReadEnvelopesAsync(after + 1, history.Extent.LastOrdering, cancellationToken))
         {
             // Another node's fast clock advances the hybrid clock, and must not hold this node's events back.
             if (e.Hlc.Time >= segment.To && e.WallTime >= segment.To)
                 break;
             position = Write(e);
         }
-        if (position is null || _texts.Count == 0)
+        if (position is null || _textIds.Count == 0)
             return position;
-        foreach (var text in await history.FindTextsAsync((id, last) => _texts.Contains(id) || last > after && last <= position.Ordering, cancellationToken))
+        foreach (var text in await history.FindTextsAsync((id, last) => _textIds.Contains(id) || last > after && last <= position.Ordering, cancellationToken))
         {
             var clipped = text with { LastOrdering = Math.Min(text.LastOrdering, position.Ordering) };
             writer.Add($"{_file}/{JournalRecords.Text}/{text.Text.Id}", value => JournalRecords.Write(value, clipped));
@@ -51,11 +51,11 @@ internal sealed class JournalExport(NodeHistory history, FeatureJournal? feature
     /// <summary>The position before a time, or the first later one whose state can be rebuilt.</summary>
     private async Task<long> FindStartAsync(DateTimeOffset time)
     {
-        if (history.Horizon.FirstTime is null)
-            return history.Horizon.LastOrdering;
+        if (history.Extent.FirstTime is null)
+            return history.Extent.LastOrdering;
         if (time > await history.FirstStateTimeAsync(cancellationToken))
-            return (await history.MomentAsync(new EventBound(null, time.AddMilliseconds(-1)), cancellationToken)).Ordering;
-        return history.Horizon.DroppedThrough == 0 ? 0 : await history.FirstStateAsync(cancellationToken) ?? history.Horizon.LastOrdering;
+            return (await history.FindMomentAsync(new EventBound(null, time.AddMilliseconds(-1)), cancellationToken)).Ordering;
+        return history.Extent.DroppedThrough == 0 ? 0 : await history.FirstStateOrderingAsync(cancellationToken) ?? history.Extent.LastOrdering;
     }
 
     private async Task<JournalPosition> WriteStateAsync(long ordering)
@@ -63,9 +63,9 @@ internal sealed class JournalExport(NodeHistory history, FeatureJournal? feature
         var snapshot = feature?.ToSnapshot((await feature.ReadAsync(history.Journal, ordering, cancellationToken)).State, ordering);
         if (snapshot is null)
         {
-            var state = (await history.StateAsync(new Moment(ordering, default, null), cancellationToken)).State;
-            _texts.UnionWith(LiveTexts.Of(state));
-            Present.AddRange(IndexTerms.Of(state));
+            var state = (await history.StateAtAsync(new Moment(ordering, default, null), cancellationToken)).State;
+            _textIds.UnionWith(ReferencedTextIds.Of(state));
+            InitialTerms.AddRange(IndexTerms.Of(state));
             snapshot = NodeStateSnapshot.Of(state);
         }
         writer.Add($"{_file}/{JournalRecords.State}/{ordering}", value => JournalRecords.Write(value, snapshot));
@@ -78,12 +78,12 @@ internal sealed class JournalExport(NodeHistory history, FeatureJournal? feature
         writer.Add($"{_file}/{JournalRecords.Event}/{e.Ordering}", value => JournalRecords.Write(value, e));
         if (feature is null && history.Events.TryDecode(e.Manifest, e.Payload.Span, out var decoded))
         {
-            _texts.UnionWith(LiveTexts.Of(e.Stream, decoded));
-            Added.AddRange(IndexTerms.Of(decoded));
+            _textIds.UnionWith(ReferencedTextIds.Of(e.Stream, decoded));
+            AddedTerms.AddRange(IndexTerms.Of(decoded));
         }
         return new JournalPosition(_file, _level, e.Ordering, e.Crc32C);
     }
 
     private ValueTask<EventEnvelope?> EventAtAsync(long ordering) =>
-        history.EnvelopesAsync(ordering, ordering, cancellationToken).FirstOrDefaultAsync(cancellationToken);
+        history.ReadEnvelopesAsync(ordering, ordering, cancellationToken).FirstOrDefaultAsync(cancellationToken);
 }

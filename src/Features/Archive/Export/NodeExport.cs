@@ -13,7 +13,7 @@ public sealed class NodeExport(NodeName node, string journal, UploadPosition sta
     /// <summary>The segment durations that limit size during catch-up. Each divides an hour. If a segment is too large, the next shorter one is used.</summary>
     private static readonly TimeSpan[] s_maxLengths = [TimeSpan.FromMinutes(15), TimeSpan.FromMinutes(1), TimeSpan.FromSeconds(5)];
 
-    private TrafficChangeReader _traffic = new(TrafficFile.Beside(journal));
+    private TrafficChangeReader _traffic = new(TrafficFile.PathForJournal(journal));
     private SegmentHeader? _last = start.Last is { } last && last.Id.To > start.AcceptsSince ? last : null;
     private int _lengthIndex;
 
@@ -28,11 +28,11 @@ public sealed class NodeExport(NodeName node, string journal, UploadPosition sta
         List<DateTimeOffset?> times = [await history.FirstStateTimeAsync(cancellationToken)];
         foreach (var feature in FeatureJournal.All)
         {
-            await using var own = await feature.OpenBesideAsync(journal, cancellationToken);
-            if (own is { Horizon: { DroppedThrough: > 0, FirstTime: not null } })
-                times.Add(await own.FirstStateTimeAsync(cancellationToken));
+            await using var featureHistory = await feature.OpenSiblingAsync(journal, cancellationToken);
+            if (featureHistory is { Extent: { DroppedThrough: > 0, FirstTime: not null } })
+                times.Add(await featureHistory.FirstStateTimeAsync(cancellationToken));
         }
-        if (TrafficFile.Beside(journal) is var traffic && File.Exists(traffic))
+        if (TrafficFile.PathForJournal(journal) is var traffic && File.Exists(traffic))
             times.Add(TrafficChangeReader.ReadHorizon(traffic));
         return times.Max()!.Value;
     }
@@ -57,7 +57,7 @@ public sealed class NodeExport(NodeName node, string journal, UploadPosition sta
         if (segment?.Bytes.Length > MaxSegmentBytes && _lengthIndex + 1 < s_maxLengths.Length)
         {
             // Retry with a shorter segment and a new reader: the old reader would omit the rows of the discarded segment.
-            (_lengthIndex, _traffic) = (_lengthIndex + 1, new TrafficChangeReader(TrafficFile.Beside(journal)));
+            (_lengthIndex, _traffic) = (_lengthIndex + 1, new TrafficChangeReader(TrafficFile.PathForJournal(journal)));
             return await ReadNextAsync(identity, now, cancellationToken);
         }
 
@@ -75,15 +75,15 @@ public sealed class NodeExport(NodeName node, string journal, UploadPosition sta
         NodeHistory history, SegmentId id, NodeIdentity identity, IEnumerable<JournalPosition> positions, CancellationToken cancellationToken)
     {
         using var writer = new SegmentWriter();
-        var (own, ends, unreadable) = (new JournalExport(history, null, writer, cancellationToken), new List<JournalPosition?>(), new List<string>());
-        if (!await TryAddAsync(own, JournalRecords.NodeJournal))
+        var (main, ends, unreadable) = (new JournalExport(history, null, writer, cancellationToken), new List<JournalPosition?>(), new List<string>());
+        if (!await TryAddAsync(main, JournalRecords.NodeJournal))
             return null;
         foreach (var feature in FeatureJournal.All)
         {
             try
             {
-                await using var other = await feature.OpenBesideAsync(journal, cancellationToken);
-                if (!await TryAddAsync(other is null ? null : new JournalExport(other, feature, writer, cancellationToken), feature.FileName))
+                await using var featureHistory = await feature.OpenSiblingAsync(journal, cancellationToken);
+                if (!await TryAddAsync(featureHistory is null ? null : new JournalExport(featureHistory, feature, writer, cancellationToken), feature.FileName))
                     return null;
             }
             catch (JournalException e) when (!e.IsTransient)
@@ -95,12 +95,12 @@ public sealed class NodeExport(NodeName node, string journal, UploadPosition sta
         }
         var hasFlowRecords = AddFlowRecords(id, writer, unreadable);
         return writer.Finish(new SegmentHeader(
-            id, identity, [.. ends.OfType<JournalPosition>()], hasFlowRecords, [.. own.Present.Distinct()], [.. own.Added.Distinct()], [.. unreadable]));
+            id, identity, [.. ends.OfType<JournalPosition>()], hasFlowRecords, [.. main.InitialTerms.Distinct()], [.. main.AddedTerms.Distinct()], [.. unreadable]));
 
         async Task<bool> TryAddAsync(JournalExport? export, string file)
         {
-            var position = positions.FirstOrDefault(known => known.File == file);
-            if (position is not null && (export is null || !await export.ContinuesAsync(position)))
+            var position = positions.FirstOrDefault(p => p.File == file);
+            if (position is not null && (export is null || !await export.CanResumeAsync(position)))
                 return false;
             ends.Add(export is null ? null : await export.WriteAsync(id, position));
             return true;
@@ -109,7 +109,7 @@ public sealed class NodeExport(NodeName node, string journal, UploadPosition sta
 
     private bool AddFlowRecords(SegmentId id, SegmentWriter writer, List<string> unreadable)
     {
-        if (!File.Exists(TrafficFile.Beside(journal)))
+        if (!File.Exists(TrafficFile.PathForJournal(journal)))
             return false;
         try
         {

@@ -27,10 +27,10 @@ public static class ArchiveTls
             timeout.CancelAfter(s_connectTimeout);
             await socket.ConnectAsync(address.Host, address.Port, timeout.Token);
             timeout.CancelAfter(handshakeTimeout);
-            var (own, trust) = Load(folder);
+            var (identity, trust) = Load(folder);
             var stream = new SslStream(new NetworkStream(socket, ownsSocket: true));
             await stream.AuthenticateAsClientAsync(
-                new SslClientAuthenticationOptions { TargetHost = peer, ClientCertificateContext = own, CertificateChainPolicy = trust }, timeout.Token);
+                new SslClientAuthenticationOptions { TargetHost = peer, ClientCertificateContext = identity, CertificateChainPolicy = trust }, timeout.Token);
             return stream;
         }
         catch
@@ -41,7 +41,7 @@ public static class ArchiveTls
     }
 
     /// <summary>Describes why a request over mutual TLS failed, for error messages.</summary>
-    public static string ReasonOf(Exception failure) => failure switch
+    public static string DescribeFailure(Exception failure) => failure switch
     {
         OperationCanceledException or { InnerException: OperationCanceledException } => "it does not answer",
         HttpRequestException { HttpRequestError: HttpRequestError.ResponseEnded } => "it closes the connection, as it does for an untrusted certificate",
@@ -50,12 +50,12 @@ public static class ArchiveTls
 
     /// <param name="peer">The name that a client's certificate must have.</param>
     /// <exception cref="IOException">A file is missing or invalid.</exception>
-    public static SslServerAuthenticationOptions ForListener(string folder, string peer)
+    public static SslServerAuthenticationOptions CreateServerOptions(string folder, string peer)
     {
-        var (own, trust) = Load(folder);
+        var (identity, trust) = Load(folder);
         return new SslServerAuthenticationOptions
         {
-            ServerCertificateContext = own,
+            ServerCertificateContext = identity,
             ClientCertificateRequired = true,
             CertificateChainPolicy = trust,
             RemoteCertificateValidationCallback = (_, certificate, _, errors) =>

@@ -34,7 +34,7 @@ internal sealed class JournalRestore(string path) : IDisposable
     }
 
     /// <summary>Records the position at which a segment ends. Call it after adding each segment's records.</summary>
-    public void Reach(JournalPosition position) => _end = position;
+    public void SetEndPosition(JournalPosition position) => _end = position;
 
     public void Finish() => _builder.Finish(_end!.Level, Math.Min(_droppedThrough, _end.Ordering), _end.Ordering);
 

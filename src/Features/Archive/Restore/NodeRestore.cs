@@ -19,22 +19,22 @@ internal sealed class NodeRestore(string folder, IReadOnlySet<string> files) : I
     public static IReadOnlySet<string> AllFiles =>
         FeatureJournal.All.Select(journal => journal.FileName).Concat([JournalRecords.NodeJournal, TrafficFile.Name]).ToHashSet();
 
-    public SegmentHeader? Last { get; private set; }
+    public SegmentHeader? LastHeader { get; private set; }
 
     /// <summary>Whether a segment is usable after those added so far.</summary>
-    public bool Accepts(SegmentId id) => id.IsSelfContained || Continues(id);
+    public bool Accepts(SegmentId id) => id.IsSelfContained || FollowsLast(id);
 
-    public bool Continues(SegmentId id) => Last is not null && id.Follows(Last.Id);
+    public bool FollowsLast(SegmentId id) => LastHeader is not null && id.Follows(LastHeader.Id);
 
     /// <exception cref="HistoryException">It has an invalid record.</exception>
     /// <exception cref="JournalException">A file can't be written.</exception>
     public void Add(Segment segment)
     {
-        if (!Continues(segment.Id))
+        if (!FollowsLast(segment.Id))
         {
             FinishJournals();
-            var own = Directory.CreateDirectory(Path.Combine(folder, $"{_periods.Count}"));
-            _periods.Add(new RestoredPeriod(Path.Combine(own.FullName, JournalRecords.NodeJournal), segment.Id.From, segment.Id.To));
+            var periodFolder = Directory.CreateDirectory(Path.Combine(folder, $"{_periods.Count}"));
+            _periods.Add(new RestoredPeriod(Path.Combine(periodFolder.FullName, JournalRecords.NodeJournal), segment.Id.From, segment.Id.To));
         }
         var positions = segment.Header.Journals.Where(position => files.Contains(position.File)).DistinctBy(p => p.File).ToDictionary(p => p.File);
         foreach (var file in positions.Keys.Where(file => !_journals.ContainsKey(file)))
@@ -43,8 +43,8 @@ internal sealed class NodeRestore(string folder, IReadOnlySet<string> files) : I
             _traffic ??= new TrafficBuilder(Path.Combine(folder, TrafficFile.Name));
         AddRecords(segment, positions);
         foreach (var (file, position) in positions)
-            _journals[file].Reach(position);
-        (Last, _periods[^1]) = (segment.Header, _periods[^1] with { To = segment.Id.To });
+            _journals[file].SetEndPosition(position);
+        (LastHeader, _periods[^1]) = (segment.Header, _periods[^1] with { To = segment.Id.To });
     }
 
     /// <param name="until">Periods that begin later only contribute their flow records.</param>
@@ -55,9 +55,9 @@ internal sealed class NodeRestore(string folder, IReadOnlySet<string> files) : I
         _periods.RemoveAll(period => period.From > until);
         if (_traffic is not null && _periods is [.., var last])
         {
-            _traffic.Finish(Last!.Id.To);
+            _traffic.Finish(LastHeader!.Id.To);
             _traffic.Dispose();
-            File.Move(Path.Combine(folder, TrafficFile.Name), TrafficFile.Beside(last.Journal));
+            File.Move(Path.Combine(folder, TrafficFile.Name), TrafficFile.PathForJournal(last.Journal));
         }
         return _periods;
     }

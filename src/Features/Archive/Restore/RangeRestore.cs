@@ -38,7 +38,7 @@ public sealed class RangeRestore(ISegmentSource source, HistoryRange range)
             else if (all is [{ Id: var first }, ..] && first.From > range.Since && first.From > first.Series)
                 gaps.Add($"its history before {Text(first.From)} is no longer kept");
             using var restore = new NodeRestore(Path.Combine(folder, $"{attempt}"), range.OnlyFile is { } file ? new HashSet<string> { file } : NodeRestore.AllFiles);
-            if (await AddAsync(restore, chosen, gaps, cancellationToken))
+            if (await TryAddSegmentsAsync(restore, chosen, gaps, cancellationToken))
             {
                 return restore.Finish(range.Until).FindAll(period => !(period.To <= range.Since)) is [_, ..] periods
                     ? new RestoredNode(node, [.. periods], [.. gaps.Distinct()])
@@ -65,9 +65,9 @@ public sealed class RangeRestore(ISegmentSource source, HistoryRange range)
     }
 
     /// <returns>False if a segment was merged into another meanwhile.</returns>
-    private async Task<bool> AddAsync(NodeRestore restore, List<StoredSegment> segments, List<string> gaps, CancellationToken cancellationToken)
+    private async Task<bool> TryAddSegmentsAsync(NodeRestore restore, List<StoredSegment> segments, List<string> gaps, CancellationToken cancellationToken)
     {
-        var (reached, reason) = (segments.FirstOrDefault()?.Id.From, (string?)null);
+        var (coveredUntil, reason) = (segments.FirstOrDefault()?.Id.From, (string?)null);
         foreach (var (id, _) in segments.Where(stored => restore.Accepts(stored.Id)))
         {
             if (await source.ReadAsync(id, cancellationToken) is not { } bytes)
@@ -77,21 +77,21 @@ public sealed class RangeRestore(ISegmentSource source, HistoryRange range)
                 reason ??= $"{id.Key} can't be read, because {problem}";
                 continue;
             }
-            var isReinstalled = restore.Last is { } previous && previous.Identity.Uid != segment.Header.Identity.Uid;
-            NoteGap(id.From, reason ?? (isReinstalled ? "it was reinstalled" : null));
+            var isReinstalled = restore.LastHeader is { } previous && previous.Identity.Uid != segment.Header.Identity.Uid;
+            AddGap(id.From, reason ?? (isReinstalled ? "it was reinstalled" : null));
             if (range.Overlaps(id.From, id.To))
                 gaps.AddRange(segment.Header.Unreadable.Select(file => $"its {file} was damaged in the hour from {Text(SegmentId.HourOf(id.From))}"));
             restore.Add(segment);
-            (reached, reason) = (id.To, null);
+            (coveredUntil, reason) = (id.To, null);
         }
         if (segments is [.., var last])
-            NoteGap(last.Id.To, reason);
+            AddGap(last.Id.To, reason);
         return true;
 
-        void NoteGap(DateTimeOffset end, string? why)
+        void AddGap(DateTimeOffset end, string? cause)
         {
-            if (reached is { } start && start < end && range.Overlaps(start, end))
-                gaps.Add($"its history from {Text(start)} to {Text(end)} is missing{(why is null ? "" : $": {why}")}");
+            if (coveredUntil is { } start && start < end && range.Overlaps(start, end))
+                gaps.Add($"its history from {Text(start)} to {Text(end)} is missing{(cause is null ? "" : $": {cause}")}");
         }
     }
 }

@@ -8,10 +8,10 @@ namespace Fabric.Archive;
 public static partial class IndexTerms
 {
     /// <summary>Terminates a term in the index.</summary>
-    public const char End = '=';
+    public const char Terminator = '=';
 
     /// <summary>Kubernetes cuts a workload's name to this length when it generates a pod's.</summary>
-    private const int MaxName = 58;
+    private const int MaxNameLength = 58;
 
     /// <summary>A pod's term, and the prefix for all pods whose names begin with this one.</summary>
     public static string OfPod(string ns, string name) => $"pods/{Escape(ns)}/{Escape(name)}";
@@ -19,7 +19,7 @@ public static partial class IndexTerms
     public static string OfAddress(IpAddress address) => $"addresses/{Escape($"{address}")}";
 
     public static IEnumerable<string> Of(NodeState state) =>
-        state.Ports.Values.SelectMany(port => port.Addresses.Select(own => OfAddress(own.Address)).Concat(Of(port.Request)));
+        state.Ports.Values.SelectMany(port => port.Addresses.Select(assigned => OfAddress(assigned.Address)).Concat(Of(port.Request)));
 
     public static IEnumerable<string> Of(IEvent? e) => e switch
     {
@@ -29,11 +29,11 @@ public static partial class IndexTerms
     };
 
     /// <summary>Validates a term or a search prefix, because both become parts of storage keys.</summary>
-    public static bool IsValid(string? term) => term is not null && Valid().IsMatch(term);
+    public static bool IsValid(string? term) => term is not null && TermPattern().IsMatch(term);
 
     /// <summary>Makes a name safe for keys: runtimes other than Kubernetes allow arbitrary names. A collision only costs an unnecessary read.</summary>
-    private static string Escape(string name) => string.Concat(name.Take(MaxName).Select(c => char.IsAsciiLetterOrDigit(c) || c == '-' ? c : '_'));
+    private static string Escape(string name) => string.Concat(name.Take(MaxNameLength).Select(c => char.IsAsciiLetterOrDigit(c) || c == '-' ? c : '_'));
 
     [GeneratedRegex(@"\A(addresses|pods/[A-Za-z0-9_-]{1,58})/[A-Za-z0-9_-]{0,58}=?\z")]
-    private static partial Regex Valid();
+    private static partial Regex TermPattern();
 }

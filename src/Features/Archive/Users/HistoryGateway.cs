@@ -30,14 +30,14 @@ internal sealed class HistoryGateway : IAgentGateway
         foreach (var ns in candidates)
         {
             if (await IsAllowedAsync(proxy, HistoryApi.QueryPermission(ns), interrupt.Token))
-                return await AskAsync(proxy, command, ns, interrupt.Token);
+                return await RunOnServerAsync(proxy, command, ns, interrupt.Token);
         }
 
         await Console.Error.WriteLineAsync($"fabric: you are not allowed to query namespace {candidates[0]}. Select yours with -n, or ask an administrator "
             + "for the role fabric-namespace-viewer, which comes with the history server.");
         // Fall back to kubectl exec if the user may list the agent pods. Exec itself is not checked: a role may allow it for single pods only.
-        var toListAgents = new ResourceAccess("list", "", "pods", "", Namespace: AgentPods.Namespace);
-        return await IsAllowedAsync(proxy, toListAgents, interrupt.Token) ? null : ExitCode.Unreachable;
+        var listAgentPods = new ResourceAccess("list", "", "pods", "", Namespace: AgentPods.Namespace);
+        return await IsAllowedAsync(proxy, listAgentPods, interrupt.Token) ? null : ExitCode.Unreachable;
     }
 
     private static PosixSignalRegistration CancelOn(PosixSignal signal, CancellationTokenSource source) => PosixSignalRegistration.Create(signal, context =>
@@ -52,9 +52,9 @@ internal sealed class HistoryGateway : IAgentGateway
     /// </summary>
     private static async Task<string[]> NamespacesOfAsync(PluginCommand command)
     {
-        if (PluginCommand.NamespaceIn(command.Arguments) is { } named)
+        if (PluginCommand.ParseNamespace(command.Arguments) is { } named)
             return [named];
-        var prefixes = command.Arguments.Select(word => word.Split('/')).Where(parts => parts is [[not '-', ..], _, ..]).Select(parts => parts[0]);
+        var prefixes = command.Arguments.Select(argument => argument.Split('/')).Where(parts => parts is [[not '-', ..], _, ..]).Select(parts => parts[0]);
         return [.. prefixes.Prepend(await command.DefaultNamespaceAsync()).Distinct()];
     }
 
@@ -84,42 +84,42 @@ internal sealed class HistoryGateway : IAgentGateway
     {
         await RequireServerAsync(proxy, cancellationToken);
         // Pick one node for all of the command's requests, because each server replica would choose a different agent.
-        using var any = new AgentClient(proxy.AddressOf(HistoryApi.AgentPath(HistoryApi.AnyAgent)));
+        using var anyAgent = new AgentClient(proxy.AddressOf(HistoryApi.AgentPath(HistoryApi.AnyAgent)));
         var node = command.Node is { } named
             ? CommonOptions.ParseNode(named)
-            : (await any.GetAsync(AdminPaths.Status, AdminJson.Default.StatusAnswer, cancellationToken)).Answer.Node;
+            : (await anyAgent.GetAsync(AdminPaths.Status, AdminJson.Default.StatusResult, cancellationToken)).Answer.Node;
         if (command.Node is null)
-            await Console.Error.WriteLineAsync(AgentPods.Chosen(node.Value));
-        return await command.RunLocallyAsync(["--admin-socket", proxy.AddressOf(HistoryApi.AgentPath(node.Value)), .. await command.WithContextAsync()]);
+            await Console.Error.WriteLineAsync(AgentPods.ChosenNodeNotice(node.Value));
+        return await command.RunLocallyAsync(["--admin-socket", proxy.AddressOf(HistoryApi.AgentPath(node.Value)), .. await command.ApplyContextDefaultsAsync()]);
     }
 
-    private static async Task<int> AskAsync(KubectlProxy proxy, PluginCommand command, string ns, CancellationToken cancellationToken)
+    private static async Task<int> RunOnServerAsync(KubectlProxy proxy, PluginCommand command, string ns, CancellationToken cancellationToken)
     {
         await RequireServerAsync(proxy, cancellationToken);
-        var (arguments, input) = await command.PackAsync();
-        var request = new Question(command.Node is { } node ? [.. arguments, "--node", node] : [.. arguments], input);
-        var bytes = JsonSerializer.SerializeToUtf8Bytes(request, HistoryApiJson.Default.Question);
-        if (bytes.Length > Question.MaxBytes)
-            throw new CommandException(ExitCode.Usage, Question.TooLarge);
+        var (arguments, input) = await command.PrepareRemoteCallAsync();
+        var request = new CommandRequest(command.Node is { } node ? [.. arguments, "--node", node] : [.. arguments], input);
+        var bytes = JsonSerializer.SerializeToUtf8Bytes(request, HistoryApiJson.Default.CommandRequest);
+        if (bytes.Length > CommandRequest.MaxBytes)
+            throw new CommandException(ExitCode.Usage, CommandRequest.TooLargeMessage);
 
-        using var server = new AgentClient(proxy.AddressOf(HistoryApi.QuestionPath(ns)));
+        using var server = new AgentClient(proxy.AddressOf(HistoryApi.QueryPath(ns)));
         using var body = new ByteArrayContent(bytes);
-        await using Stream output = new AnswerStream(), errors = Console.OpenStandardError();
+        await using Stream output = new StdoutStream(), errors = Console.OpenStandardError();
         ProgressLine.Begin();
         try
         {
             await foreach (var line in server.GetLinesAsync("", cancellationToken, body))
             {
-                var part = AgentClient.Read(line, HistoryApiJson.Default.AnswerPart);
-                if (part.ExitCode is { } exitCode)
+                var chunk = AgentClient.Deserialize(line, HistoryApiJson.Default.OutputChunk);
+                if (chunk.ExitCode is { } exitCode)
                     return exitCode;
-                await output.WriteAsync(part.Output, cancellationToken);
-                await errors.WriteAsync(part.Error, cancellationToken);
+                await output.WriteAsync(chunk.Output, cancellationToken);
+                await errors.WriteAsync(chunk.Error, cancellationToken);
             }
 
             throw new CommandException(ExitCode.Unreachable, "the history server stopped before its answer was complete: try again");
         }
-        catch (CommandException e) when (e.ExitCode == ExitCode.Wrong)
+        catch (CommandException e) when (e.ExitCode == ExitCode.Failure)
         {
             // The original exit code would be mistaken for a diagnosed connection failure.
             throw new CommandException(ExitCode.Unreachable, e.Message, e);

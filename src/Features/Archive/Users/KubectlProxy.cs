@@ -19,7 +19,7 @@ internal sealed class KubectlProxy : IDisposable
         var paths = $"^{Regex.Escape(HistoryApi.Root)},^{Regex.Escape(AccessReviewObject.SelfPath)}";
         // A gateway such as Rancher's has a path in the server's URL.
         _process = kubectl.Start(["proxy", $"--unix-socket={Socket}", "--accept-hosts=.*", $"--accept-paths={paths}", "--append-server-path"],
-            redirected: true, hasInput: true, isQuiet: true);
+            captureStdout: true, hasInput: true, captureStderr: true);
         // Drain stderr: kubectl logs each cancelled request, and would block on a full pipe.
         var errors = _process.StandardError.ReadToEndAsync(CancellationToken.None);
         if (await _process.StandardOutput.ReadLineAsync(cancellationToken) is null)
@@ -27,7 +27,7 @@ internal sealed class KubectlProxy : IDisposable
     }
 
     /// <summary>The address with which an <see cref="AgentClient"/> reaches a path of the API server.</summary>
-    public string AddressOf(string path) => AgentClient.AddressBehind(Socket, path);
+    public string AddressOf(string path) => AgentClient.ProxiedAddress(Socket, path);
 
     public void Dispose()
     {

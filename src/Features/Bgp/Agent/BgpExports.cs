@@ -11,24 +11,24 @@ internal sealed class BgpExports(IReadOnlyList<BgpPeer>? peers, KubeRouterSettin
     /// <summary>The AS path prepends that take a last-resort route out of ECMP on routers that ignore the graceful shutdown community.</summary>
     private const int LastResortPrepend = 3;
 
-    private readonly Dictionary<(string Advertisements, bool IsV6, bool IsForKubeRouter, bool IsLastResort), BgpExport?> _known = [];
+    private readonly Dictionary<(string Advertisements, bool IsV6, bool IsForKubeRouter, bool IsLastResort), BgpExport?> _cache = [];
 
-    public IEnumerable<BgpExport> All => _known.Values.OfType<BgpExport>().DistinctBy(export => export.Tag).OrderBy(export => export.Tag);
+    public IEnumerable<BgpExport> All => _cache.Values.OfType<BgpExport>().DistinctBy(export => export.Tag).OrderBy(export => export.Tag);
 
     /// <returns>Null if no peer gets the route.</returns>
-    public BgpExport? For(BgpCandidate route)
+    public BgpExport? GetOrCreate(BgpCandidate route)
     {
         var key = (string.Join(' ', route.Advertisements.Select(a => a.Name)), route.Prefix.IsV6, route.IsForKubeRouter, route.IsLastResort);
-        return _known.TryGetValue(key, out var known) ? known : _known[key] = Make(route);
+        return _cache.TryGetValue(key, out var cached) ? cached : _cache[key] = Create(route);
     }
 
-    private BgpExport? Make(BgpCandidate route)
+    private BgpExport? Create(BgpCandidate route)
     {
         BgpTarget[] targets = [.. (peers ?? []).Select(peer => TargetOf(peer, route)).OfType<BgpTarget>()];
         if (peers is null ? route.Advertisements.Length == 0 : targets.Length == 0)
             return null;
         string[] names = [.. route.Advertisements.Select(a => a.Name)];
-        var text = string.Join('\n', [.. names, .. targets.Select(target => $"{target.Session} {target.Attributes()}")]);
+        var text = string.Join('\n', [.. names, .. targets.Select(target => $"{target.Session} {target.FormatAttributes()}")]);
         // FRR reads the tag 0 as none.
         return new BgpExport(Math.Max(1, BinaryPrimitives.ReadUInt32BigEndian(SHA256.HashData(Encoding.UTF8.GetBytes(text)))), [.. names], [.. targets]);
     }

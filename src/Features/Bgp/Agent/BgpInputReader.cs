@@ -14,8 +14,8 @@ using Fabric.VirtualIps.Agent;
 namespace Fabric.Bgp.Agent;
 
 /// <summary>Collects the inputs of a node's BGP configuration. Lives on the event loop.</summary>
-internal sealed class BgpInputReader(BgpObjectSource objects, ServiceAddressSource services, OwnNode own, NodeFold fold, ClusterAssignments addresses,
-    MembershipStatus standing, Reconciler reconciler, ISwitch ovs, HostNetworkWatch hostNetwork, NodeOptions options, TimeProvider time)
+internal sealed class BgpInputReader(BgpObjectSource objects, ServiceAddressSource services, OwnNode ownNode, NodeProjection projection, ClusterAssignments addresses,
+    MembershipStatus membership, Reconciler reconciler, ISwitch ovs, HostNetworkWatch hostNetwork, NodeOptions options, TimeProvider time)
 {
     /// <summary>
     /// Service routes are withdrawn after an Open vSwitch outage this long. A restart is shorter, and the kernel datapath forwards meanwhile.
@@ -35,42 +35,42 @@ internal sealed class BgpInputReader(BgpObjectSource objects, ServiceAddressSour
     /// <returns>Null until all inputs are known. Meanwhile the speaker keeps its previous configuration.</returns>
     public BgpInputs? Read()
     {
-        var state = fold.State;
+        var state = projection.State;
         if (ovs.IsConnected)
             _ovsSeenAt = time.GetTimestamp();
         // After a boot, no route may attract traffic before the bridge has its flows.
         _hasForwarded |= reconciler.IsInSync && (options.Services != ServiceScope.All || state.ServiceProxy?.AreRead == true);
-        if (!_hasForwarded || objects.Read() is not { } read || own.Current is not { } node || state.Bridge.Configured is not { } bridge)
+        if (!_hasForwarded || objects.Read() is not { } objectSet || ownNode.Current is not { } node || state.Bridge.Configured is not { } bridge)
             return null;
-        var needsServices = read.Advertisements.Any(a => a.Kinds.Any(kind => kind.IsOfService()))
+        var needsServices = objectSet.Advertisements.Any(a => a.Kinds.Any(kind => kind.IsServiceAddress()))
             || node.Metadata.Annotations?.Keys.Any(key => key.StartsWith("kube-router.io/peer", StringComparison.Ordinal)) == true;
-        var needsPools = read.Advertisements.Any(a => !a.Pools.IsEmpty);
-        if ((needsServices ? services.Read() : ServiceAddresses.None) is not { } known || needsPools && addresses.Addresses is null)
+        var needsPools = objectSet.Advertisements.Any(a => !a.Pools.IsEmpty);
+        if ((needsServices ? services.Read() : ServiceAddresses.None) is not { } serviceAddresses || needsPools && addresses.Addresses is null)
             return null;
         if ((_underlay.Bridge != bridge || _hasHostChanged) && !TryReadHost(bridge))
             return null;
-        return new BgpInputs(node, bridge, _underlay.Subnets, !state.PodCidrs.IsEmpty, read, known, state.Outbound, addresses.Addresses,
-            standing.Removal is not null ? "this node was removed from the cluster"
-            : standing.IsDrained ? "this node is drained"
+        return new BgpInputs(node, bridge, _underlay.Subnets, !state.PodCidrs.IsEmpty, objectSet, serviceAddresses, state.EgressIps, addresses.Addresses,
+            membership.RemovalReason is not null ? "this node was removed from the cluster"
+            : membership.IsDrained ? "this node is drained"
             : time.GetElapsedTime(_ovsSeenAt) > OvsTimeout ? "Open vSwitch does not answer" : null, _hostAddresses) { Prefixes = state.Prefixes };
     }
 
     /// <param name="changed">Called whenever the result of <see cref="Read"/> may have changed.</param>
     public async Task RunAsync(Action changed, CancellationToken cancellationToken)
     {
-        fold.Changed += changed;
+        projection.Changed += changed;
         hostNetwork.Changed += HostChanged;
         try
         {
             await TaskGroup.RunAsync(token =>
             [
-                objects.Changed.SubscribeAsync(changed, token), own.Changed.SubscribeAsync(changed, token), addresses.Changes.SubscribeAsync(changed, token),
+                objects.Changed.SubscribeAsync(changed, token), ownNode.Changed.SubscribeAsync(changed, token), addresses.Changes.SubscribeAsync(changed, token),
                 objects.RunAsync(token), services.RunAsync(changed, token),
             ], cancellationToken);
         }
         finally
         {
-            fold.Changed -= changed;
+            projection.Changed -= changed;
             hostNetwork.Changed -= HostChanged;
         }
 
@@ -86,7 +86,7 @@ internal sealed class BgpInputReader(BgpObjectSource objects, ServiceAddressSour
         try
         {
             if (_underlay.Bridge != bridge)
-                _underlay = (bridge, ConnectedSubnets.Of(bridge.Vteps));
+                _underlay = (bridge, ConnectedSubnets.FindContaining(bridge.Vteps));
             // Reuse an unchanged array, so that it triggers no new plan.
             if (HostAddress.ReadAll() is var found && !found.SequenceEqual(_hostAddresses))
                 _hostAddresses = found;

@@ -7,7 +7,7 @@ using Microsoft.Extensions.Logging;
 namespace Fabric.Bgp.Agent;
 
 /// <summary>Journals the speaker's advertised routes and session states. Lives on the event loop.</summary>
-internal sealed class BgpJournal(IEntityHost host, NodeFold fold, NodeOptions options, ILogger<BgpJournal> log)
+internal sealed class BgpJournal(IEntityHost host, NodeProjection projection, NodeOptions options, ILogger<BgpJournal> log)
 {
     private const int MaxRoutesPerEvent = 500;
 
@@ -15,33 +15,33 @@ internal sealed class BgpJournal(IEntityHost host, NodeFold fold, NodeOptions op
     private static readonly TimeSpan StartTolerance = TimeSpan.FromSeconds(3);
 
     private readonly SliceWriter<BgpState, BgpEvent> _writer =
-        new(host, fold, BgpEvent.Stream(options.NodeName), (e, source, number) => e with { Source = source, SequenceNr = number });
+        new(host, projection, BgpEvent.Stream(options.NodeName), (e, source, number) => e with { Source = source, SequenceNr = number });
 
     public BgpState State => _writer.State;
 
     /// <param name="reason">The reason for withdrawing routes that are not in the plan; null uses the plan's reasons.</param>
     /// <returns>Null on success; otherwise why the write is incomplete.</returns>
-    public Task<string?> RecordRoutesAsync(BgpPlan plan, string? reason = null) => _writer.WriteAsync(state => Logged(RouteChanges(state, plan, reason)));
+    public Task<string?> RecordRoutesAsync(BgpPlan plan, string? reason = null) => _writer.WriteAsync(state => LogEach(RouteChanges(state, plan, reason)));
 
     /// <inheritdoc cref="RecordRoutesAsync" path="/returns"/>
-    public Task<string?> RecordSessionsAsync(ImmutableArray<BgpSession> sessions) => _writer.WriteAsync(state => Logged(
+    public Task<string?> RecordSessionsAsync(ImmutableArray<BgpSession> sessions) => _writer.WriteAsync(state => LogEach(
     [
-        .. state.Sessions.Values.ExceptBy(sessions.Select(session => session.Name), session => session.Name).Select(gone => new BgpSessionChanged(gone, true)),
+        .. state.Sessions.Values.ExceptBy(sessions.Select(session => session.Name), session => session.Name).Select(removed => new BgpSessionChanged(removed, true)),
         .. sessions.Select(session => ChangeOf(state.Sessions.GetValueOrDefault(session.Name), session)).OfType<BgpSessionChanged>(),
     ]));
 
-    private static BgpSessionChanged? ChangeOf(BgpSession? known, BgpSession now)
+    private static BgpSessionChanged? ChangeOf(BgpSession? recorded, BgpSession current)
     {
-        if (known?.State == now.State && (!now.IsEstablished || (known.Since - now.Since).Duration() < StartTolerance))
-            now = now with { Since = known.Since };
-        return known is not null && known.Learned.SequenceEqual(now.Learned) && known == now with { Learned = known.Learned }
-            ? null : new BgpSessionChanged(now, false);
+        if (recorded?.State == current.State && (!current.IsEstablished || (recorded.Since - current.Since).Duration() < StartTolerance))
+            current = current with { Since = recorded.Since };
+        return recorded is not null && recorded.Learned.SequenceEqual(current.Learned) && recorded == current with { Learned = recorded.Learned }
+            ? null : new BgpSessionChanged(current, false);
     }
 
     private static IEnumerable<BgpEvent> RouteChanges(BgpState state, BgpPlan plan, string? reason)
     {
         var withdrawn = state.Routes.Values.Where(route => !plan.Routes.ContainsKey(route.Prefix)).Select(route => new BgpWithdrawal(route.Prefix,
-            reason ?? plan.Withheld.GetValueOrDefault(route.Prefix) ?? $"{route.Because} no longer has it here, or no BGPAdvertisement and BGPPeer select it"));
+            reason ?? plan.WithheldRoutes.GetValueOrDefault(route.Prefix) ?? $"{route.Because} no longer has it here, or no BGPAdvertisement and BGPPeer select it"));
         foreach (var batch in withdrawn.Chunk(MaxRoutesPerEvent))
             yield return new BgpRoutesChanged([], [], [.. batch]);
         // Put all exports (a route's peers and attributes) in the first event: an event with exports drops earlier ones that no route uses yet.
@@ -53,7 +53,7 @@ internal sealed class BgpJournal(IEntityHost host, NodeFold fold, NodeOptions op
         }
     }
 
-    private IEnumerable<BgpEvent> Logged(IEnumerable<BgpEvent> events)
+    private IEnumerable<BgpEvent> LogEach(IEnumerable<BgpEvent> events)
     {
         foreach (var e in events)
         {

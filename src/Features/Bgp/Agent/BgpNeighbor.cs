@@ -14,7 +14,7 @@ internal sealed record BgpNeighbor(string Name, IpAddress? Address, InterfaceNam
     public uint Port { get; init; } = DefaultPort;
 
     /// <summary>The TTL of an eBGP multihop session; null: the router is on a link of the node.</summary>
-    public uint? Hops { get; init; }
+    public uint? MultihopTtl { get; init; }
 
     public IpAddress? Source { get; init; }
 
@@ -34,7 +34,7 @@ internal sealed record BgpNeighbor(string Name, IpAddress? Address, InterfaceNam
     public BfdTimers? Bfd { get; init; }
 
     /// <summary>The prefixes that the node accepts from this peer.</summary>
-    public ImmutableArray<PrefixRange> Accepted { get; init; } = [];
+    public ImmutableArray<PrefixRange> AcceptedPrefixes { get; init; } = [];
 
     /// <summary>The address or interface. A node has at most one session with each.</summary>
     public string Key => Address?.ToString() ?? Interface!.Value.Value;

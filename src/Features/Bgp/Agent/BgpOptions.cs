@@ -30,6 +30,6 @@ public static class BgpOptionsAccess
 {
     extension(NodeOptions options)
     {
-        public BgpOptions Bgp => options.Of<BgpOptions>();
+        public BgpOptions Bgp => options.Get<BgpOptions>();
     }
 }

@@ -9,7 +9,7 @@ internal static class BgpParts
     /// <summary>Advertises this node's pod CIDRs and the cluster's virtual IPs to routers, if BGP is enabled.</summary>
     public static IServiceCollection AddBgp(this IServiceCollection services, BgpOptions options)
     {
-        services.AddSingleton<BgpJournal>().AddPart(s => s.Make<BgpCleanup>(options)).AddSingleton<IAdminRoutes, BgpRoutes>();
+        services.AddSingleton<BgpJournal>().AddPart(s => s.Create<BgpCleanup>(options)).AddSingleton<IAdminRoutes, BgpAdminRoutes>();
         return options.Speaker == BgpSpeakerKind.Off ? services : services
             .AddSingleton<IBgpSpeaker>(s => options.Speaker == BgpSpeakerKind.Frr
                 ? new FrrSpeaker(options.FrrDirectory, s.GetRequiredService<TimeProvider>()) : new KernelTableSpeaker(options.KernelTable))

@@ -9,20 +9,20 @@ namespace Fabric.Bgp.Agent;
 /// <summary>The inputs of a node's BGP configuration. They are immutable, so equal inputs need no new plan.</summary>
 /// <param name="Subnets">The subnets of the node's underlay addresses.</param>
 /// <param name="Pools">The pools, and their addresses that are in use; null if not read yet, which is allowed only if no advertisement names a pool.</param>
-/// <param name="Trouble">Why the node should get no traffic for virtual IPs; null if it may.</param>
+/// <param name="UnavailableReason">Why the node should get no traffic for virtual IPs; null if it may.</param>
 internal sealed record BgpInputs(NodeObject Node, BridgeEvent.BridgeConfigured Bridge, ImmutableArray<Cidr> Subnets, bool HasPodCidrs, BgpObjectSet Objects,
-    ServiceAddresses Services, IOutboundAddresses? Outbound, ClusterAddresses.State? Pools, string? Trouble, ImmutableArray<HostAddress> HostAddresses)
+    ServiceAddresses Services, IEgressIpState? Outbound, ClusterAddresses.State? Pools, string? UnavailableReason, ImmutableArray<HostAddress> HostAddresses)
 {
     public RoutedPrefixes Prefixes { get; init; } = RoutedPrefixes.Empty;
 }
 
 /// <summary>The desired state of a node's BGP speaker.</summary>
 /// <param name="Neighbors">All have the same local AS.</param>
-/// <param name="NeverLearned">The node's own networks, for which no route is accepted from peers.</param>
-/// <param name="Withheld">Routes that an advertisement selects, and why they are not advertised now.</param>
+/// <param name="DeniedPrefixes">The node's own networks, for which no route is accepted from peers.</param>
+/// <param name="WithheldRoutes">Routes that an advertisement selects, and why they are not advertised now.</param>
 /// <param name="Faults">The configuration that this node ignores, with the reasons.</param>
-internal sealed record BgpPlan(IpAddress RouterId, ImmutableArray<BgpNeighbor> Neighbors, ImmutableArray<Cidr> NeverLearned,
-    ImmutableSortedDictionary<Cidr, BgpRoute> Routes, ImmutableArray<BgpExport> Exports, ImmutableDictionary<Cidr, string> Withheld,
+internal sealed record BgpPlan(IpAddress RouterId, ImmutableArray<BgpNeighbor> Neighbors, ImmutableArray<Cidr> DeniedPrefixes,
+    ImmutableSortedDictionary<Cidr, BgpRoute> Routes, ImmutableArray<BgpExport> Exports, ImmutableDictionary<Cidr, string> WithheldRoutes,
     ImmutableArray<string> Faults)
 {
     /// <summary>The pools' addresses that are in use, outside this node's subnets, and selected by no advertisement.</summary>

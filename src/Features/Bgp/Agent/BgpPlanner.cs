@@ -23,16 +23,16 @@ internal sealed class BgpPlanner(BgpInputs inputs, NodeOptions options)
     public BgpPlan Plan()
     {
         var kubeRouter = KubeRouterSettings.Of(inputs.Node.Metadata, _faults);
-        var peers = options.Bgp.Speaker == BgpSpeakerKind.Frr ? Peers(kubeRouter) : null;
+        var peers = options.Bgp.Speaker == BgpSpeakerKind.Frr ? SelectPeers(kubeRouter) : null;
         var exports = new BgpExports(peers, kubeRouter);
         var (routes, withheld) = (ImmutableSortedDictionary.CreateBuilder<Cidr, BgpRoute>(), ImmutableDictionary.CreateBuilder<Cidr, string>());
         // Services may share an address.
-        foreach (var same in OwnCandidates().Concat(ServiceCandidates()).GroupBy(candidate => candidate.Prefix))
+        foreach (var candidates in NodeCandidates().Concat(ServiceCandidates()).GroupBy(candidate => candidate.Prefix))
         {
-            if (MergeRoutes([.. same.Where(c => c.WhyNot is null && exports.For(c) is not null)]) is { } chosen)
-                routes[same.Key] = new BgpRoute(same.Key, chosen.Kind, chosen.Object, exports.For(chosen)!.Tag);
-            else if (same.FirstOrDefault(c => c.WhyNot is not null && exports.For(c) is not null) is { WhyNot: { } reason })
-                withheld[same.Key] = reason;
+            if (MergeRoutes([.. candidates.Where(c => c.WithheldReason is null && exports.GetOrCreate(c) is not null)]) is { } chosen)
+                routes[candidates.Key] = new BgpRoute(candidates.Key, chosen.Kind, chosen.Object, exports.GetOrCreate(chosen)!.Tag);
+            else if (candidates.FirstOrDefault(c => c.WithheldReason is not null && exports.GetOrCreate(c) is not null) is { WithheldReason: { } reason })
+                withheld[candidates.Key] = reason;
         }
         var (bridge, used) = (inputs.Bridge, routes.Values.Select(route => route.Export).ToHashSet());
         // Only direct routing needs routes to other nodes' pods in the main table. In tunnel mode they would divert the host's own packets.
@@ -42,10 +42,10 @@ internal sealed class BgpPlanner(BgpInputs inputs, NodeOptions options)
     }
 
     /// <summary>Merges the routes of all objects with the same address. A peer gets the merged route if it would get any of them.</summary>
-    private static BgpCandidate? MergeRoutes(BgpCandidate[] same) => same.Length < 2 ? same.FirstOrDefault() : same[0] with
+    private static BgpCandidate? MergeRoutes(BgpCandidate[] candidates) => candidates.Length < 2 ? candidates.FirstOrDefault() : candidates[0] with
     {
-        Advertisements = [.. same.SelectMany(c => c.Advertisements).DistinctBy(a => a.Name).OrderBy(a => a.Name, StringComparer.Ordinal)],
-        IsForKubeRouter = same.Any(c => c.IsForKubeRouter), IsLastResort = same.All(c => c.IsLastResort),
+        Advertisements = [.. candidates.SelectMany(c => c.Advertisements).DistinctBy(a => a.Name).OrderBy(a => a.Name, StringComparer.Ordinal)],
+        IsForKubeRouter = candidates.Any(c => c.IsForKubeRouter), IsLastResort = candidates.All(c => c.IsLastResort),
     };
 
     /// <summary>The allocated addresses that no advertisement selects on any node, except those in this node's subnets, which ARP and NDP cover.</summary>
@@ -53,9 +53,9 @@ internal sealed class BgpPlanner(BgpInputs inputs, NodeOptions options)
     {
         var services = inputs.Services.Services.Values
             .SelectMany(service => service.Addresses, (service, address) => (service.Labels, Routable: address)).ToLookup(use => use.Routable.Address);
-        return (inputs.Pools?.Held.Keys ?? []).Where(address => !inputs.HostAddresses.Any(own => !own.IsVirtual && own.Subnet.Contains(address))
+        return (inputs.Pools?.Held.Keys ?? []).Where(address => !inputs.HostAddresses.Any(host => !host.IsVirtual && host.Subnet.Contains(address))
             && !(services.Contains(address)
-                ? services[address].Any(use => use.Routable.Annotated is not null
+                ? services[address].Any(use => use.Routable.KubeRouterOverride is not null
                     || inputs.Objects.Advertisements.Any(a => Selects(a, use.Routable.Kind, address) && a.ServiceSelector?.Matches(use.Labels) != false))
                 : inputs.Objects.Advertisements.Any(a => Selects(a, BgpRouteKind.LoadBalancerIP, address) || Selects(a, BgpRouteKinds.Outbound, address))));
     }
@@ -66,21 +66,21 @@ internal sealed class BgpPlanner(BgpInputs inputs, NodeOptions options)
         if (neighbor.Address is { IsV6: true } || !neighbor.Families.Contains(true))
             return null;
         var (all, vteps) = (inputs.HostAddresses, inputs.Bridge.Vteps);
-        var device = neighbor.Interface?.Value ?? (all.FirstOrDefault(own => own.Address == neighbor.Source)
-            ?? all.FirstOrDefault(own => !own.IsVirtual && own.Subnet.Contains(neighbor.Address!.Value)))?.Device;
-        var onLink = all.Where(own => own.Device == device && own.Address.IsV6).OrderBy(own => own.IsVirtual).ThenBy(own => !vteps.Contains(own.Address));
+        var device = neighbor.Interface?.Value ?? (all.FirstOrDefault(host => host.Address == neighbor.Source)
+            ?? all.FirstOrDefault(host => !host.IsVirtual && host.Subnet.Contains(neighbor.Address!.Value)))?.Device;
+        var onLink = all.Where(host => host.Device == device && host.Address.IsV6).OrderBy(host => host.IsVirtual).ThenBy(host => !vteps.Contains(host.Address));
         if (onLink.FirstOrDefault() is not { IsVirtual: true })
             return onLink.FirstOrDefault()?.Address;
         // FRR would use the link-local address if there were no global one, but can't be told to.
         _faults.Add($"BGPPeer {neighbor.Name}: the router may refuse IPv6 routes, because {device} has only virtual IPv6 addresses: give it one of its own");
-        return all.FirstOrDefault(own => own is { Address.IsV6: true, IsVirtual: false })?.Address;
+        return all.FirstOrDefault(host => host is { Address.IsV6: true, IsVirtual: false })?.Address;
     }
 
     private IpAddress RouterId() => inputs.Bridge.Vteps.Where(vtep => !vtep.IsV6).Cast<IpAddress?>().FirstOrDefault()
         ?? IpAddress.V4(BinaryPrimitives.ReadUInt32BigEndian(SHA256.HashData(Encoding.UTF8.GetBytes(options.NodeName.Value))) >> 1 | 1 << 24);
 
     /// <summary>This node's peers. If two BGPPeers conflict, the older one wins.</summary>
-    private List<BgpPeer> Peers(KubeRouterSettings kubeRouter)
+    private List<BgpPeer> SelectPeers(KubeRouterSettings kubeRouter)
     {
         var peers = new List<BgpPeer>();
         var selected = inputs.Objects.Peers.Where(peer => peer.NodeSelector?.Matches(inputs.Node.Metadata.Labels) != false);
@@ -88,7 +88,7 @@ internal sealed class BgpPlanner(BgpInputs inputs, NodeOptions options)
         {
             var neighbor = peer.Neighbor with { LocalAsn = kubeRouter.Asn ?? peer.Neighbor.LocalAsn };
             // Routers know a node by its underlay address, and the kernel may prefer another one, such as one from SLAAC.
-            if (neighbor.Address is { } address && (neighbor.Hops is not null || inputs.Subnets.Any(subnet => subnet.Contains(address))))
+            if (neighbor.Address is { } address && (neighbor.MultihopTtl is not null || inputs.Subnets.Any(subnet => subnet.Contains(address))))
                 neighbor = neighbor with { Source = inputs.Bridge.Vteps.Where(vtep => vtep.IsV6 == address.IsV6).Cast<IpAddress?>().FirstOrDefault() };
             if (peers is [{ Neighbor: var first }, ..] && first.LocalAsn != neighbor.LocalAsn)
                 _faults.Add($"BGPPeer {neighbor.Name} is ignored: spec.localASN is {neighbor.LocalAsn}, but {first.Name} has given this node AS {first.LocalAsn}");
@@ -100,36 +100,36 @@ internal sealed class BgpPlanner(BgpInputs inputs, NodeOptions options)
         return peers;
     }
 
-    private IEnumerable<BgpCandidate> OwnCandidates() =>
+    private IEnumerable<BgpCandidate> NodeCandidates() =>
     [
         .. from cidr in inputs.HasPodCidrs ? inputs.Bridge.PodCidrs : []
            select new BgpCandidate(cidr, BgpRouteKind.PodCIDR, $"Node {options.NodeName}",
-               Selecting(BgpRouteKind.PodCIDR, cidr.Network)) { IsForKubeRouter = true },
-        .. from prefix in inputs.Prefixes.Of(options.NodeName)
+               AdvertisementsFor(BgpRouteKind.PodCIDR, cidr.Network)) { IsForKubeRouter = true },
+        .. from prefix in inputs.Prefixes.ForNode(options.NodeName)
            let pool = inputs.Prefixes.All[prefix].Pool
            select new BgpCandidate(prefix, BgpRouteKind.PodIPPool, $"PodIPPool {pool}", [.. _advertisements.Where(a => a.SelectsPodIPPool(pool))]),
-        .. from held in inputs.Outbound?.HeldBy(options.NodeName) ?? []
-           select new BgpCandidate(Host(held.Address), BgpRouteKinds.Outbound, held.Owner, Selecting(BgpRouteKinds.Outbound, held.Address)),
+        .. from egress in inputs.Outbound?.AssignedTo(options.NodeName) ?? []
+           select new BgpCandidate(HostPrefix(egress.Address), BgpRouteKinds.Outbound, egress.Owner, AdvertisementsFor(BgpRouteKinds.Outbound, egress.Address)),
     ];
 
     private IEnumerable<BgpCandidate> ServiceCandidates()
     {
-        var (nodeFault, isCordoned) = (inputs.Trouble ?? LoadBalancerExclusion(), inputs.Node.HasTaint(CordonTaint));
+        var (nodeFault, isCordoned) = (inputs.UnavailableReason ?? LoadBalancerExclusion(), inputs.Node.HasTaint(CordonTaint));
         var slices = inputs.Services.Slices.Values.ToLookup(slice => (slice.Service, slice.IsV6));
         return
             from service in inputs.Services.Services
             from address in service.Value.Addresses
-            where address.Annotated != false
-            let selecting = Selecting(address.Kind, address.Address).Where(a => a.ServiceSelector?.Matches(service.Value.Labels) != false).ToArray()
-            where selecting.Length > 0 || address.Annotated == true
-            let own = slices[(service.Key, address.Address.IsV6)]
-            select new BgpCandidate(Host(address.Address), address.Kind, $"Service {service.Key}", selecting)
+            where address.KubeRouterOverride != false
+            let selecting = AdvertisementsFor(address.Kind, address.Address).Where(a => a.ServiceSelector?.Matches(service.Value.Labels) != false).ToArray()
+            where selecting.Length > 0 || address.KubeRouterOverride == true
+            let serviceSlices = slices[(service.Key, address.Address.IsV6)]
+            select new BgpCandidate(HostPrefix(address.Address), address.Kind, $"Service {service.Key}", selecting)
             {
-                IsForKubeRouter = address.Annotated == true,
+                IsForKubeRouter = address.KubeRouterOverride == true,
                 // With traffic policy Local, routes follow the pods, so cordoning does not lower their preference.
                 IsLastResort = isCordoned && !address.IsLocal,
-                WhyNot = nodeFault ?? (!own.Any(slice => slice.IsServing) ? $"Service {service.Key} has no ready endpoint"
-                    : address.IsLocal && !own.Any(slice => slice.IsReadyHere) ? $"Service {service.Key} has no ready endpoint on this node" : null),
+                WithheldReason = nodeFault ?? (!serviceSlices.Any(slice => slice.IsServing) ? $"Service {service.Key} has no ready endpoint"
+                    : address.IsLocal && !serviceSlices.Any(slice => slice.IsReadyLocally) ? $"Service {service.Key} has no ready endpoint on this node" : null),
             };
     }
 
@@ -139,10 +139,10 @@ internal sealed class BgpPlanner(BgpInputs inputs, NodeOptions options)
         : inputs.Node.Metadata.DeletionTimestamp is not null || inputs.Node.HasTaint(NodeObject.DeletionTaint) ? "this node is about to be deleted"
         : null;
 
-    private BgpAdvertisement[] Selecting(BgpRouteKind kind, IpAddress address) => [.. _advertisements.Where(a => Selects(a, kind, address))];
+    private BgpAdvertisement[] AdvertisementsFor(BgpRouteKind kind, IpAddress address) => [.. _advertisements.Where(a => Selects(a, kind, address))];
 
     private bool Selects(BgpAdvertisement advertisement, BgpRouteKind kind, IpAddress address) => advertisement.Kinds.Contains(kind)
-        && (advertisement.Pools.IsEmpty || !kind.IsOfPool()
+        && (advertisement.Pools.IsEmpty || !kind.IsPoolAddress()
             || PoolsOf(address).Any(advertisement.Pools.Contains));
 
     /// <summary>The pools that contain an address. An allocated address still counts as its pool's after that pool shrinks or is deleted.</summary>
@@ -150,7 +150,7 @@ internal sealed class BgpPlanner(BgpInputs inputs, NodeOptions options)
         inputs.Pools?.Pools.Where(pool => pool.Value.Any(range => range.Contains(address))).Select(pool => pool.Key).ToList() is [_, ..] present ? present
         : inputs.Pools?.Held.GetValueOrDefault(address, []).Select(use => use.Pool) ?? [];
 
-    private static Cidr Host(IpAddress address) => new(address, address.Width);
+    private static Cidr HostPrefix(IpAddress address) => new(address, address.Width);
 }
 
 /// <summary>A prefix that this node could advertise.</summary>
@@ -164,5 +164,5 @@ internal sealed record BgpCandidate(Cidr Prefix, BgpRouteKind Kind, string Objec
     public bool IsLastResort { get; init; }
 
     /// <summary>Why it is withheld; null if it is not.</summary>
-    public string? WhyNot { get; init; }
+    public string? WithheldReason { get; init; }
 }

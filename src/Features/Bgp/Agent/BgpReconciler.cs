@@ -14,7 +14,7 @@ internal sealed class BgpReconciler(BgpInputReader inputs, IBgpSpeaker speaker, 
     ILogger<BgpReconciler> log)
     : IAgentPart
 {
-    private const int MaxNamed = 5;
+    private const int MaxListed = 5;
 
     private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1), AuditInterval = TimeSpan.FromSeconds(30);
 
@@ -25,7 +25,7 @@ internal sealed class BgpReconciler(BgpInputReader inputs, IBgpSpeaker speaker, 
     private (BgpInputs Inputs, BgpPlan Plan)? _planned;
     private BgpPlan? _applied, _recorded;
     private long? _auditedAt, _polledAt;
-    private ImmutableArray<string> _refused = [];
+    private ImmutableArray<string> _rejections = [];
     private string? _journalFault;
 
     /// <summary>Why the speaker can't be reached; null if it can.</summary>
@@ -35,7 +35,7 @@ internal sealed class BgpReconciler(BgpInputReader inputs, IBgpSpeaker speaker, 
     public ImmutableArray<string> Faults { get; private set; } = [];
 
     /// <summary>Describes the addresses that are advertised to no router. This is not a fault, because routers may have static routes to them.</summary>
-    public string? Unadvertised { get; private set; }
+    public string? UnadvertisedWarning { get; private set; }
 
     public Task RunAsync(CancellationToken cancellationToken) =>
         TaskGroup.RunAsync(token => [inputs.RunAsync(_wake.Set, token), ReconcileAsync(token)], cancellationToken);
@@ -44,36 +44,36 @@ internal sealed class BgpReconciler(BgpInputReader inputs, IBgpSpeaker speaker, 
     {
         while (true)
         {
-            if (inputs.Read() is { } now)
+            if (inputs.Read() is { } current)
             {
-                if (_planned?.Inputs != now)
-                    _planned = (now, await Task.Run(() => new BgpPlanner(now, options).Plan(), cancellationToken));
-                await PassAsync(_planned.Value.Plan, cancellationToken);
+                if (_planned?.Inputs != current)
+                    _planned = (current, await Task.Run(() => new BgpPlanner(current, options).Plan(), cancellationToken));
+                await ReconcileOnceAsync(_planned.Value.Plan, cancellationToken);
             }
-            Report([.. ((string?[])[inputs.Fault, SpeakerFault, _refused.FirstOrDefault(), _journalFault]).OfType<string>(), .. _planned?.Plan.Faults ?? []]);
+            Report([.. ((string?[])[inputs.Fault, SpeakerFault, _rejections.FirstOrDefault(), _journalFault]).OfType<string>(), .. _planned?.Plan.Faults ?? []]);
             await Task.Delay(SpeakerFault is null ? MinPause : PollInterval, time, cancellationToken);
             await _wake.WaitAsync(PollInterval, time, cancellationToken);
         }
     }
 
-    private async Task PassAsync(BgpPlan plan, CancellationToken cancellationToken)
+    private async Task ReconcileOnceAsync(BgpPlan plan, CancellationToken cancellationToken)
     {
         try
         {
             await ApplyAsync(plan, cancellationToken);
             SpeakerFault = null;
-            if (!ReferenceEquals(plan, _recorded) && Journalled(await journal.RecordRoutesAsync(plan)))
+            if (!ReferenceEquals(plan, _recorded) && CheckJournalWrite(await journal.RecordRoutesAsync(plan)))
                 _recorded = plan;
             if (_polledAt is { } polled && time.GetElapsedTime(polled) < PollInterval)
                 return;
             _polledAt = time.GetTimestamp();
             var sessions = await Task.Run(() => speaker.ReadSessionsAsync(plan.Neighbors, cancellationToken), cancellationToken);
-            Journalled(await journal.RecordSessionsAsync(sessions));
+            CheckJournalWrite(await journal.RecordSessionsAsync(sessions));
         }
         catch (BgpSpeakerException e)
         {
             (SpeakerFault, _auditedAt) = (e.Message, null);
-            Journalled(await journal.RecordSessionsAsync([.. journal.State.Sessions.Values.Select(session => session with
+            CheckJournalWrite(await journal.RecordSessionsAsync([.. journal.State.Sessions.Values.Select(session => session with
             {
                 State = BgpSession.Unknown, Reason = "FRR does not answer", Bfd = null, LearnedCount = 0, Learned = [], Since = time.GetUtcNow(),
             })]));
@@ -85,12 +85,12 @@ internal sealed class BgpReconciler(BgpInputReader inputs, IBgpSpeaker speaker, 
         var isAudit = _auditedAt is not { } audited || time.GetElapsedTime(audited) >= AuditInterval;
         if (!isAudit && ReferenceEquals(plan, _applied))
             return;
-        ImmutableArray<BgpExport> former = [.. journal.State.Exports.Values, .. _applied?.Exports ?? []];
-        _refused = await Task.Run(() => speaker.ApplyAsync(plan, former, isAudit, cancellationToken), cancellationToken);
+        ImmutableArray<BgpExport> previousExports = [.. journal.State.Exports.Values, .. _applied?.Exports ?? []];
+        _rejections = await Task.Run(() => speaker.ApplyAsync(plan, previousExports, isAudit, cancellationToken), cancellationToken);
         (_applied, _auditedAt) = (plan, isAudit ? time.GetTimestamp() : _auditedAt);
     }
 
-    private bool Journalled(string? fault)
+    private bool CheckJournalWrite(string? fault)
     {
         _journalFault = fault is null ? null : $"BGP changes can't be journalled, so fabric bgp shows stale data: {fault}";
         return fault is null;
@@ -101,10 +101,10 @@ internal sealed class BgpReconciler(BgpInputReader inputs, IBgpSpeaker speaker, 
         foreach (var fault in faults.Except(Faults).Where(fault => fault != inputs.Fault))
             log.LogWarning("BGP: {Problem}", fault);
         Faults = faults;
-        var unselected = _planned?.Plan.Unadvertised is not [_, ..] addresses ? null : $"no BGPAdvertisement selects {string.Join(", ", addresses.Take(MaxNamed))}"
-            + $"{(addresses.Length > MaxNamed ? $" and {addresses.Length - MaxNamed} more" : "")}: check the advertisements' addressPools and selectors";
-        if (unselected is not null && unselected != Unadvertised)
+        var unselected = _planned?.Plan.Unadvertised is not [_, ..] addresses ? null : $"no BGPAdvertisement selects {string.Join(", ", addresses.Take(MaxListed))}"
+            + $"{(addresses.Length > MaxListed ? $" and {addresses.Length - MaxListed} more" : "")}: check the advertisements' addressPools and selectors";
+        if (unselected is not null && unselected != UnadvertisedWarning)
             log.LogWarning("BGP: {Problem}", unselected);
-        Unadvertised = unselected;
+        UnadvertisedWarning = unselected;
     }
 }

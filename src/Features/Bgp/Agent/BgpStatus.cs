@@ -34,16 +34,16 @@ internal sealed class BgpStatus(BgpReconciler reconciler, IBgpSpeaker speaker) :
 
 /// <summary>The admin route of <c>fabric bgp</c>.</summary>
 /// <param name="reconciler">Null if BGP is off.</param>
-internal sealed class BgpRoutes(NodeReader reader, BgpReconciler? reconciler = null) : IAdminRoutes
+internal sealed class BgpAdminRoutes(NodeReader reader, BgpReconciler? reconciler = null) : IAdminRoutes
 {
-    public IEnumerable<AdminRoute> Routes => [new(BgpFeature.Path, AnswerAsync, "at")];
+    public IEnumerable<AdminRoute> Routes => [new(BgpFeature.Path, HandleAsync, "at")];
 
-    private async Task AnswerAsync(AdminRequest request)
+    private async Task HandleAsync(AdminRequest request)
     {
-        var answer = request["at"] is { } at
-            ? await reader.ReadPastAsync(at, past => Task.FromResult(BgpAnswers.Of(past.At, [])), request.Aborted)
-            : BgpAnswers.Of((await reader.ReadAsync(request.Aborted)).Now, reconciler is null ? ["BGP is off: set the option bgp to frr or kernel"]
-                : reconciler.Unadvertised is { } unselected ? reconciler.Faults.Add(unselected) : reconciler.Faults);
-        await request.WriteAsync(answer, BgpAnswerJson.Default.BgpAnswer);
+        var result = request["at"] is { } at
+            ? await reader.ReadPastAsync(at, past => Task.FromResult(BgpResults.Of(past.Snapshot, [])), request.Aborted)
+            : BgpResults.Of((await reader.ReadAsync(request.Aborted)).CurrentState, reconciler is null ? ["BGP is off: set the option bgp to frr or kernel"]
+                : reconciler.UnadvertisedWarning is { } unselected ? reconciler.Faults.Add(unselected) : reconciler.Faults);
+        await request.WriteAsync(result, BgpResultJson.Default.BgpResult);
     }
 }

@@ -15,13 +15,13 @@ internal sealed record HostAddress(string Device, IpAddress Address, Cidr Subnet
         using var host = RouteNetlink.Open();
         return
         [
-            .. from same in host.ListAddresses().Where(a => a.Scope == AddressScope.Universe).GroupBy(a => a.LinkIndex)
-               let device = host.FindLink(same.Key)?.Name
+            .. from linkAddresses in host.ListAddresses().Where(a => a.Scope == AddressScope.Universe).GroupBy(a => a.LinkIndex)
+               let device = host.FindLink(linkAddresses.Key)?.Name
                where device is not null
-               from found in same
+               from found in linkAddresses
                let address = IpAddress.From(found.Address)
                orderby found.ValidFor is not null, address
-               select new HostAddress(device, address, new Cidr(address, found.PrefixLength), ManagedAddress.Is(found)),
+               select new HostAddress(device, address, new Cidr(address, found.PrefixLength), ManagedAddress.IsVirtualIp(found)),
         ];
     }
 }

@@ -19,20 +19,20 @@ internal sealed class KernelTableSpeaker(int table) : IBgpSpeaker
 
     private HashSet<IPNetwork>? _written;
 
-    public Task<ImmutableArray<string>> ApplyAsync(BgpPlan plan, ImmutableArray<BgpExport> former, bool isAudit, CancellationToken cancellationToken)
+    public Task<ImmutableArray<string>> ApplyAsync(BgpPlan plan, ImmutableArray<BgpExport> previousExports, bool isAudit, CancellationToken cancellationToken)
     {
         try
         {
             using var host = RouteNetlink.Open();
             var gateway = host.FindLink(GatewayLayout.Device.Value)?.Index ?? throw new BgpSpeakerException($"the device {GatewayLayout.Device} is missing");
             var present = isAudit || _written is null ? Read(host, gateway) : _written;
-            var wanted = plan.Routes.Keys.Select(prefix => new IPNetwork(prefix.Network.ToNet(), prefix.PrefixLength)).ToHashSet();
+            var desired = plan.Routes.Keys.Select(prefix => new IPNetwork(prefix.Network.ToNet(), prefix.PrefixLength)).ToHashSet();
             _written = null;
-            foreach (var gone in present.Except(wanted))
-                host.DeleteRoute(RouteTo(gone, gateway));
-            foreach (var missing in wanted.Except(present))
+            foreach (var stale in present.Except(desired))
+                host.DeleteRoute(RouteTo(stale, gateway));
+            foreach (var missing in desired.Except(present))
                 host.ReplaceRoute(RouteTo(missing, gateway));
-            _written = wanted;
+            _written = desired;
             return Task.FromResult(ImmutableArray<string>.Empty);
         }
         catch (Exception e) when (e is NetlinkException or SystemCallException)

@@ -36,15 +36,15 @@ internal sealed record RoutableService(ImmutableSortedDictionary<string, string>
 }
 
 /// <param name="IsLocal">Whether its traffic policy is Local.</param>
-/// <param name="Annotated">The value of kube-router's annotation; null if it is missing.</param>
-internal sealed record RoutableAddress(IpAddress Address, BgpRouteKind Kind, bool IsLocal, bool? Annotated);
+/// <param name="KubeRouterOverride">The value of kube-router's annotation; null if it is missing.</param>
+internal sealed record RoutableAddress(IpAddress Address, BgpRouteKind Kind, bool IsLocal, bool? KubeRouterOverride);
 
 /// <param name="IsServing">Whether any node has a serving endpoint, including terminating ones.</param>
-/// <param name="IsReadyHere">Whether an endpoint on this node is ready.</param>
-internal sealed record SliceSummary(ObjectKey Service, bool IsV6, bool IsServing, bool IsReadyHere)
+/// <param name="IsReadyLocally">Whether an endpoint on this node is ready.</param>
+internal sealed record SliceSummary(ObjectKey Service, bool IsV6, bool IsServing, bool IsReadyLocally)
 {
     public static SliceSummary? Of(EndpointSliceObject slice, NodeName node) =>
-        slice.Metadata.Labels?.GetValueOrDefault(EndpointSliceObject.ServiceName) is not { } service ? null : new SliceSummary(
+        slice.Metadata.Labels?.GetValueOrDefault(EndpointSliceObject.ServiceNameLabel) is not { } service ? null : new SliceSummary(
             new ObjectKey(slice.Metadata.Namespace, service), slice.AddressType == "IPv6",
             (slice.Endpoints ?? []).Any(e => (e.Conditions?.Serving ?? e.Conditions?.Ready) != false || e.Conditions?.Ready == true),
             (slice.Endpoints ?? []).Any(e => e.NodeName == node.Value && e.Conditions?.Ready != false));

@@ -14,5 +14,5 @@ internal sealed class BgpColumns : INodeColumn, IAddressColumn
     public IEnumerable<(string Text, bool IsHealthy)> LinesOf(NodeState state) => state.Bgp.Sessions.Values.Select(session =>
         ($"{session.Name}, {session.Neighbor}: {session.State}{(session.Reason is { } reason ? $", {reason}" : "")}", session.IsEstablished));
 
-    public bool Lists(NodeState state, IpAddress address) => state.Bgp.Routes.ContainsKey(new Cidr(address, address.Width));
+    public bool IncludesNode(NodeState state, IpAddress address) => state.Bgp.Routes.ContainsKey(new Cidr(address, address.Width));
 }

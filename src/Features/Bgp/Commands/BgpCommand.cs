@@ -13,17 +13,17 @@ internal static class BgpCommand
 
     public static Command Make(CommonOptions common)
     {
-        var of = new Argument<string?>("ADDRESS") { Description = "Show only the routes to this address", Arity = ArgumentArity.ZeroOrOne };
-        var command = new StateCommand<BgpAnswer>(common, BgpFeature.Path, () => BgpAnswerJson.Default.BgpAnswer,
-            (past, _, _) => Task.FromResult(BgpAnswers.Of(past.At, [])), (answer, parsed, output) => Write(answer, parsed.GetValue(common.Verbose), output))
+        var addressArgument = new Argument<string?>("ADDRESS") { Description = "Show only the routes to this address", Arity = ArgumentArity.ZeroOrOne };
+        var command = new StateCommand<BgpResult>(common, BgpFeature.Path, () => BgpResultJson.Default.BgpResult,
+            (past, _, _) => Task.FromResult(BgpResults.Of(past.Snapshot, [])), (answer, parsed, output) => Write(answer, parsed.GetValue(common.Verbose), output))
         {
-            Select = (parsed, answer) => parsed.GetValue(of) is { } text ? Select(answer, text) : answer,
-        }.Make("bgp", "Lists this node's BGP sessions, and the routes that it advertises and has learned.");
-        command.Add(of);
+            Select = (parsed, answer) => parsed.GetValue(addressArgument) is { } text ? Select(answer, text) : answer,
+        }.Create("bgp", "Lists this node's BGP sessions, and the routes that it advertises and has learned.");
+        command.Add(addressArgument);
         return command;
     }
 
-    private static BgpAnswer Select(BgpAnswer answer, string text) => IpAddress.TryParse(text, null, out var address)
+    private static BgpResult Select(BgpResult answer, string text) => IpAddress.TryParse(text, null, out var address)
         ? answer with
         {
             Routes = [.. answer.Routes.Where(route => route.Prefix.Contains(address))],
@@ -31,14 +31,14 @@ internal static class BgpCommand
         }
         : throw new CommandException(ExitCode.Usage, $"'{text}' is not an IP address: write one such as 192.0.2.10");
 
-    private static void Write(BgpAnswer answer, bool isVerbose, TextWriter output)
+    private static void Write(BgpResult answer, bool isVerbose, TextWriter output)
     {
         var sessions = new Table("PEER", "NEIGHBOR", "AS", "STATE", "BFD", "SENT", "LEARNED", "SINCE");
         var sent = answer.Routes.SelectMany(route => route.Targets).CountBy(target => target.Session).ToDictionary();
         foreach (var s in answer.Sessions)
         {
             sessions.Add(s.Name, s.Neighbor, s.PeerAsn is { } asn ? $"{asn}" : "external", s.State, s.Bfd,
-                $"{(s.IsEstablished ? sent.GetValueOrDefault(s.Name) : 0)}", $"{s.LearnedCount}", Words.Time(s.Since, answer.At));
+                $"{(s.IsEstablished ? sent.GetValueOrDefault(s.Name) : 0)}", $"{s.LearnedCount}", Humanize.Time(s.Since, answer.At));
         }
         if (answer.Sessions.IsEmpty)
             output.Write($"{answer.Node} has no BGP sessions.\n");
@@ -52,7 +52,7 @@ internal static class BgpCommand
             output.Write($"\n{string.Join('\n', problems)}\n");
     }
 
-    private static void WriteRoutes(BgpAnswer answer, bool isVerbose, TextWriter output)
+    private static void WriteRoutes(BgpResult answer, bool isVerbose, TextWriter output)
     {
         if (answer.Routes.IsEmpty)
             return;
@@ -61,8 +61,8 @@ internal static class BgpCommand
         {
             if (route.Targets.IsEmpty)
                 routes.Add($"{route.Prefix}", $"{route.Kind}", route.Object, "kernel table", null);
-            foreach (var same in route.Targets.GroupBy(target => target.Attributes(), target => target.Session))
-                routes.Add($"{route.Prefix}", $"{route.Kind}", route.Object, Words.List(same), same.Key.Length > 0 ? same.Key : null);
+            foreach (var peers in route.Targets.GroupBy(target => target.FormatAttributes(), target => target.Session))
+                routes.Add($"{route.Prefix}", $"{route.Kind}", route.Object, Humanize.List(peers), peers.Key.Length > 0 ? peers.Key : null);
         }
         output.Write('\n');
         routes.Write(output);

@@ -22,7 +22,7 @@ internal sealed partial class MetalLbBgp(ILookup<string?, MetalLbObject> objects
     public static string FamilyOf(string address) => address.Contains(':', StringComparison.Ordinal) ? "IPv6" : "IPv4";
 
     /// <param name="advertised">The families of the pools that are advertised by BGP.</param>
-    public JsonObject Peer(MetalLbObject peer, IReadOnlySet<string> advertised)
+    public JsonObject ConvertPeer(MetalLbObject peer, IReadOnlySet<string> advertised)
     {
         var (name, spec) = (peer.Metadata!.Name, peer.Spec ?? new MetalLbSpec());
         if (spec.Vrf is { Length: > 0 })
@@ -43,7 +43,7 @@ internal sealed partial class MetalLbBgp(ILookup<string?, MetalLbObject> objects
         var localAsn = spec.LocalASN is > 0 ? spec.LocalASN : spec.MyASN is > 0 ? spec.MyASN : throw new FormatException("it has no myASN");
         return WithoutNulls(new JsonObject
         {
-            ["nodeSelector"] = Selector(MetalLbConversion.AnyOf(spec.NodeSelectors ?? [], "nodeSelectors")),
+            ["nodeSelector"] = Selector(MetalLbConversion.MergeSelectors(spec.NodeSelectors ?? [], "nodeSelectors")),
             ["address"] = spec.PeerAddress is "" ? null : spec.PeerAddress, ["interface"] = spec.Interface is "" ? null : spec.Interface,
             ["port"] = spec.PeerPort is 0 ? null : spec.PeerPort,
             ["peerASN"] = spec.DynamicASN == "internal" ? localAsn : spec.PeerASN is 0 ? null : spec.PeerASN, ["localASN"] = localAsn,
@@ -51,12 +51,12 @@ internal sealed partial class MetalLbBgp(ILookup<string?, MetalLbObject> objects
             ["families"] = isDualStack ? new JsonArray("IPv4", "IPv6") : null,
             ["passwordSecret"] = spec.PasswordSecret?.Name is { Length: > 0 } named ? new JsonObject { ["name"] = named } : null,
             ["gracefulRestart"] = spec.EnableGracefulRestart ? new JsonObject() : null,
-            ["bfd"] = spec.BfdProfile is { Length: > 0 } profile ? Bfd(profile) : null,
+            ["bfd"] = spec.BfdProfile is { Length: > 0 } profile ? ConvertBfd(profile) : null,
         });
     }
 
     /// <summary>Warns of problems that involve several converted peers.</summary>
-    public void CheckTogether(IReadOnlyList<JsonObject> peers, IReadOnlySet<string> advertised)
+    public void ValidatePeers(IReadOnlyList<JsonObject> peers, IReadOnlySet<string> advertised)
     {
         var specs = peers.Select(peer => peer["spec"]!).ToList();
         if (specs.Select(spec => (long)spec["localASN"]!).Distinct().Count() > 1)
@@ -69,17 +69,17 @@ internal sealed partial class MetalLbBgp(ILookup<string?, MetalLbObject> objects
     }
 
     /// <param name="pools">The names of the converted pools that it selects.</param>
-    public JsonObject Advertisement(MetalLbSpec spec, IReadOnlyList<string> pools) =>
+    public JsonObject ConvertAdvertisement(MetalLbSpec spec, IReadOnlyList<string> pools) =>
         spec.AggregationLength is not (null or 32) || spec.AggregationLengthV6 is not (null or 128)
             ? throw new FormatException("Fabric advertises single addresses. Aggregate them on the router")
         : pools.Count == 0 ? throw new FormatException("it selects no converted pool")
         : WithoutNulls(new JsonObject
         {
             ["advertise"] = new JsonArray("LoadBalancerIP"), ["addressPools"] = new JsonArray([.. pools]),
-            ["nodeSelector"] = Selector(MetalLbConversion.AnyOf(spec.NodeSelectors ?? [], "nodeSelectors")),
-            ["serviceSelector"] = Selector(MetalLbConversion.AnyOf(spec.ServiceSelectors ?? [], "serviceSelectors")),
+            ["nodeSelector"] = Selector(MetalLbConversion.MergeSelectors(spec.NodeSelectors ?? [], "nodeSelectors")),
+            ["serviceSelector"] = Selector(MetalLbConversion.MergeSelectors(spec.ServiceSelectors ?? [], "serviceSelectors")),
             ["peerSelector"] = spec.Peers is [_, ..] peers ? Selector(new ObjectSelector(MatchExpressions: [new(NameLabel, "In", peers)])) : null,
-            ["communities"] = spec.Communities is [_, ..] communities ? new JsonArray([.. communities.Select(Community)]) : null,
+            ["communities"] = spec.Communities is [_, ..] communities ? new JsonArray([.. communities.Select(ResolveCommunity)]) : null,
             ["localPreference"] = spec.LocalPref is 0 ? null : spec.LocalPref,
         });
 
@@ -109,19 +109,19 @@ internal sealed partial class MetalLbBgp(ILookup<string?, MetalLbObject> objects
         };
     }
 
-    private JsonObject Bfd(string name)
+    private JsonObject ConvertBfd(string name)
     {
         var spec = (objects["BFDProfile"].FirstOrDefault(profile => profile.Metadata?.Name == name)
             ?? throw new FormatException($"its BFDProfile {name} is not in the input")).Spec;
         var (receive, transmit) = (spec?.ReceiveInterval ?? DefaultInterval, spec?.TransmitInterval ?? DefaultInterval);
-        var differing = $"BFDProfile {name}: receiveInterval and transmitInterval both become {Math.Max(receive, transmit)} ms";
-        if (receive != transmit && !warnings.Contains(differing))
-            warnings.Add(differing);
+        var warning = $"BFDProfile {name}: receiveInterval and transmitInterval both become {Math.Max(receive, transmit)} ms";
+        if (receive != transmit && !warnings.Contains(warning))
+            warnings.Add(warning);
         return new JsonObject { ["intervalMilliseconds"] = Math.Max(receive, transmit), ["multiplier"] = spec?.DetectMultiplier ?? DefaultMultiplier };
     }
 
     /// <summary>Resolves an advertisement's community, which is either a literal or an alias from a Community object.</summary>
-    private JsonNode Community(JsonElement entry)
+    private JsonNode ResolveCommunity(JsonElement entry)
     {
         var aliases = objects["Community"].SelectMany(o => o.Spec?.Communities ?? []).Where(alias => alias.ValueKind == JsonValueKind.Object);
         var text = aliases.Where(alias => Text(alias, "name") == $"{entry}").Select(alias => Text(alias, "value")).FirstOrDefault() ?? $"{entry}";

@@ -33,12 +33,12 @@ internal sealed class MetalLbBgpConverter : IMetalLbConverter
         var bgp = new MetalLbBgp(conversion.Objects, conversion.Warnings);
         var families = pools.Where(pool => conversion.Advertisements(AdvertisementKind, pool).Count > 0).SelectMany(pool => pool.Spec?.Addresses ?? [])
             .Select(MetalLbBgp.FamilyOf).ToHashSet();
-        var peers = conversion.Convert("BGPPeer", "peer", "BGPPeer", peer => bgp.Peer(peer, families));
-        bgp.CheckTogether(peers, families);
+        var peers = conversion.Convert("BGPPeer", "peer", "BGPPeer", peer => bgp.ConvertPeer(peer, families));
+        bgp.ValidatePeers(peers, families);
         peers.ForEach(peer => peer["metadata"]!["labels"] = new JsonObject { [MetalLbBgp.NameLabel] = $"{peer["metadata"]!["name"]}" });
-        return [.. peers, .. conversion.Convert(AdvertisementKind, "advertisement", "BGPAdvertisement", made => Advertisement(made.Spec ?? new MetalLbSpec()))];
+        return [.. peers, .. conversion.Convert(AdvertisementKind, "advertisement", "BGPAdvertisement", source => Advertisement(source.Spec ?? new MetalLbSpec()))];
 
         JsonNode Advertisement(MetalLbSpec spec) =>
-            bgp.Advertisement(spec, [.. pools.Where(pool => MetalLbConversion.Selects(spec, pool)).Select(pool => pool.Metadata!.Name!)]);
+            bgp.ConvertAdvertisement(spec, [.. pools.Where(pool => MetalLbConversion.Selects(spec, pool)).Select(pool => pool.Metadata!.Name!)]);
     }
 }

@@ -27,8 +27,8 @@ public sealed record BgpRoutesChanged(ImmutableArray<BgpExport> Exports, Immutab
 {
     public override string Summarize() => string.Join("; ", (string[])
     [
-        .. Advertised.IsEmpty ? [] : (string[])[$"BGP advertises {Some(Advertised, ", ")}"],
-        .. Withdrawn.IsEmpty ? [] : (string[])[$"BGP withdraws {Some(Withdrawn, ", ")}"],
+        .. Advertised.IsEmpty ? [] : (string[])[$"BGP advertises {JoinTruncated(Advertised, ", ")}"],
+        .. Withdrawn.IsEmpty ? [] : (string[])[$"BGP withdraws {JoinTruncated(Withdrawn, ", ")}"],
     ]);
 }
 
@@ -78,7 +78,7 @@ public sealed record BgpExport(uint Tag, ImmutableArray<string> Advertisements, 
 public sealed record BgpTarget(string Session, ImmutableArray<string> Communities, uint? LocalPreference, ImmutableArray<uint> Prepend)
 {
     /// <summary>Formats the attributes for display; empty if there are none.</summary>
-    public string Attributes() => string.Join(", ", ((string?[])
+    public string FormatAttributes() => string.Join(", ", ((string?[])
     [
         Communities.IsEmpty ? null : $"communities {string.Join(' ', Communities)}",
         LocalPreference is { } preference ? $"local preference {preference}" : null,
@@ -106,10 +106,10 @@ public sealed partial class BgpJson : JsonSerializerContext;
 
 public static class BgpRouteKinds
 {
-    /// <summary>The kind of the addresses of <see cref="IOutboundAddresses"/>.</summary>
+    /// <summary>The kind of the addresses of <see cref="IEgressIpState"/>.</summary>
     public const BgpRouteKind Outbound = BgpRouteKind.EgressIP;
 
-    public static bool IsOfPool(this BgpRouteKind kind) => kind is BgpRouteKind.LoadBalancerIP or Outbound;
+    public static bool IsPoolAddress(this BgpRouteKind kind) => kind is BgpRouteKind.LoadBalancerIP or Outbound;
 
-    public static bool IsOfService(this BgpRouteKind kind) => kind is not (BgpRouteKind.PodCIDR or BgpRouteKind.PodIPPool or Outbound);
+    public static bool IsServiceAddress(this BgpRouteKind kind) => kind is not (BgpRouteKind.PodCIDR or BgpRouteKind.PodIPPool or Outbound);
 }

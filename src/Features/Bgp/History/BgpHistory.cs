@@ -19,7 +19,7 @@ internal sealed class BgpHistory : IDiffSource, IAddressSource
         {
             var targets = state.Bgp.Exports.GetValueOrDefault(route.Export)?.Targets ?? [];
             yield return new StateItem("BGP route", $"{route.Prefix}", $"{route}",
-                [("to", string.Join(", ", targets.Select(target => target.Session + InBrackets(target.Attributes()))))],
+                [("to", string.Join(", ", targets.Select(target => target.Session + InBrackets(target.FormatAttributes()))))],
                     new CauseSelector(stream, $"{route.Prefix}"));
         }
     }
@@ -37,26 +37,26 @@ internal sealed class BgpHistory : IDiffSource, IAddressSource
             return [];
         var (bgp, stream) = (past.State.Bgp, StreamOf(node));
         var route = bgp.Routes.Values.Where(r => r.Prefix.Contains(address)).MaxBy(r => r.Prefix.PrefixLength);
-        var change = await LastAsync(e => e is BgpRoutesChanged routes ? About(routes, address) : null);
+        var change = await FindLastEventAsync(e => e is BgpRoutesChanged routes ? SummarizeFor(routes, address) : null);
         if (route is null)
             return change is null ? [] : [new AddressFinding($"{node} no longer advertises {address} by BGP", new CauseChain([change], null))];
         var export = bgp.Exports.GetValueOrDefault(route.Export);
-        var because = $"the {route.Kind} of {route.Because}"
+        var reason = $"the {route.Kind} of {route.Because}"
             + (export is { Advertisements: [_, ..] names } ? $", selected by BGPAdvertisement {string.Join(", ", names)}" : "");
         if (export is not { Targets.IsEmpty: false })
-            return [new AddressFinding($"{node} gives {route.Prefix} to the host's routing daemon: {because}", ChainOf(change))];
+            return [new AddressFinding($"{node} gives {route.Prefix} to the host's routing daemon: {reason}", ChainOf(change))];
         var findings = new List<AddressFinding>();
         foreach (var target in export.Targets)
         {
             var session = bgp.Sessions.GetValueOrDefault(target.Session);
-            var state = await LastAsync(e => e is BgpSessionChanged changed && changed.Session.Name == target.Session ? changed.Summarize() : null);
-            var told = session is { IsEstablished: true } ? $"advertises {route.Prefix} to {session}"
+            var state = await FindLastEventAsync(e => e is BgpSessionChanged changed && changed.Session.Name == target.Session ? changed.Summarize() : null);
+            var summary = session is { IsEstablished: true } ? $"advertises {route.Prefix} to {session}"
                 : $"would advertise {route.Prefix} to {session?.ToString() ?? target.Session}, but the session is {session?.State ?? "not configured"}";
-            findings.Add(new AddressFinding($"{node} {told}{InBrackets(target.Attributes())}: {because}", ChainOf(change, state)));
+            findings.Add(new AddressFinding($"{node} {summary}{InBrackets(target.FormatAttributes())}: {reason}", ChainOf(change, state)));
         }
         return findings;
 
-        async Task<CauseLink?> LastAsync(Func<IEvent, string?> describe)
+        async Task<CauseLink?> FindLastEventAsync(Func<IEvent, string?> describe)
         {
             await foreach (var e in history.ReadBackwardAsync(stream, past.Moment.Ordering, cancellationToken))
             {
@@ -71,7 +71,7 @@ internal sealed class BgpHistory : IDiffSource, IAddressSource
 
     private static string InBrackets(string text) => text.Length > 0 ? $" ({text})" : "";
 
-    private static string? About(BgpRoutesChanged change, IpAddress address) =>
+    private static string? SummarizeFor(BgpRoutesChanged change, IpAddress address) =>
         new BgpRoutesChanged([], [.. change.Advertised.Where(r => r.Prefix.Contains(address))], [.. change.Withdrawn.Where(w => w.Prefix.Contains(address))])
             .Summarize() is { Length: > 0 } text ? text : null;
 

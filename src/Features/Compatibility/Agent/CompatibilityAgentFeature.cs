@@ -13,7 +13,7 @@ public sealed class CompatibilityAgentFeature : AgentFeature
     public override IEnumerable<OptionSpec> Options => CompatibilityOptions.Specs;
 
     public static IContribution[] ForAgent() =>
-        [.. CompatibilityFeature.ForJournals(), new CompatibilityAgentFeature(), new VSwitchStart(), new FlannelStart()];
+        [.. CompatibilityFeature.ForJournals(), new CompatibilityAgentFeature(), new VSwitchStartStep(), new FlannelStartStep()];
 
     public override NodeOptions ReadOptions(NodeOptions options, OptionValues values) => CompatibilityOptions.Read(options, values);
 

@@ -22,8 +22,8 @@ public sealed record CompatibilityOptions(BridgeResources? BridgeResources, bool
 
     internal static NodeOptions Read(NodeOptions options, OptionValues values)
     {
-        var own = new CompatibilityOptions(ReadBridgeResources(values), values.IsOn("k-vswitch-peers"), values.IsOn("flannel-peers"));
-        return options.With(own) with { HasForeignPeers = own.HasVSwitchPeers || own.HasFlannelPeers, NeedsTunnelChecksums = own.HasFlannelPeers };
+        var parsed = new CompatibilityOptions(ReadBridgeResources(values), values.IsOn("k-vswitch-peers"), values.IsOn("flannel-peers"));
+        return options.With(parsed) with { HasForeignPeers = parsed.HasVSwitchPeers || parsed.HasFlannelPeers, NeedsTunnelChecksums = parsed.HasFlannelPeers };
     }
 
     internal void Check(NodeOptions options, OptionValues values)
@@ -53,6 +53,6 @@ public static class CompatibilityOptionsAccess
 {
     extension(NodeOptions options)
     {
-        public CompatibilityOptions Compatibility => options.Of<CompatibilityOptions>();
+        public CompatibilityOptions Compatibility => options.Get<CompatibilityOptions>();
     }
 }

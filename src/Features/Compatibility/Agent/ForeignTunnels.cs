@@ -16,7 +16,7 @@ internal sealed record ForeignPeer(TunnelEvent.TunnelOpened? Tunnel, string? Fau
 /// <summary>Keeps a tunnel to every node that still runs another plugin, so that a cluster can migrate node by node.</summary>
 /// <remarks>Once a node's agent has joined the mesh, the mesh decides its tunnel. Lives on the event loop.</remarks>
 /// <param name="closeReason">The reason given for closing a tunnel that no object requires any more.</param>
-internal sealed class ForeignTunnels(string plugin, string closeReason, NodeFold fold, IEntityHost host, ILogger log)
+internal sealed class ForeignTunnels(string plugin, string closeReason, NodeProjection projection, IEntityHost host, ILogger log)
 {
     private HashSet<string> _faults = [];
 
@@ -25,29 +25,29 @@ internal sealed class ForeignTunnels(string plugin, string closeReason, NodeFold
         where T : class, IApiObject
     {
         var wake = new AsyncSignal();
-        var tunnels = fold.State.Tunnels;
-        fold.Changed += WakeIfChanged;
+        var tunnels = projection.State.Tunnels;
+        projection.Changed += WakeIfChanged;
         try
         {
-            await TaskGroup.RunAsync(token => [peers.RunAsync(token), peers.Changed.SubscribeAsync(wake.Set, token), FollowAsync(token)], cancellationToken);
+            await TaskGroup.RunAsync(token => [peers.RunAsync(token), peers.Changed.SubscribeAsync(wake.Set, token), ReconcileLoopAsync(token)], cancellationToken);
         }
         finally
         {
-            fold.Changed -= WakeIfChanged;
+            projection.Changed -= WakeIfChanged;
         }
 
         void WakeIfChanged()
         {
-            if (!ReferenceEquals(tunnels, fold.State.Tunnels))
+            if (!ReferenceEquals(tunnels, projection.State.Tunnels))
                 wake.Set();
         }
 
-        async Task FollowAsync(CancellationToken ended)
+        async Task ReconcileLoopAsync(CancellationToken stopping)
         {
             while (true)
             {
-                await wake.WaitAsync(ended);
-                tunnels = fold.State.Tunnels;
+                await wake.WaitAsync(stopping);
+                tunnels = projection.State.Tunnels;
                 if (peers.HasSynced)
                     Reconcile([.. peers.Objects.Values], tunnels);
             }
@@ -60,12 +60,12 @@ internal sealed class ForeignTunnels(string plugin, string closeReason, NodeFold
         foreach (var fault in faults.Except(_faults))
             log.LogWarning("{Problem}", fault);
         _faults = faults;
-        var wanted = peers.Select(p => p.Tunnel).OfType<TunnelEvent.TunnelOpened>().ToImmutableSortedDictionary(t => t.Peer, t => t);
-        foreach (var gone in tunnels.Values.Where(t => IsOwn(t) && !wanted.ContainsKey(t.Peer)))
-            host.Tell(Tunnel.Id(gone.Peer), new Tunnel.Command.Close(gone.Peer, closeReason), CorrelationId.None);
-        foreach (var peer in wanted.Values.Where(p => !tunnels.TryGetValue(p.Peer, out var open) || IsOwn(open) && !Tunnel.Same(open, p)))
+        var desired = peers.Select(p => p.Tunnel).OfType<TunnelEvent.TunnelOpened>().ToImmutableSortedDictionary(t => t.Peer, t => t);
+        foreach (var stale in tunnels.Values.Where(t => IsManaged(t) && !desired.ContainsKey(t.Peer)))
+            host.Tell(Tunnel.Id(stale.Peer), new Tunnel.Command.Close(stale.Peer, closeReason), CorrelationId.None);
+        foreach (var peer in desired.Values.Where(p => !tunnels.TryGetValue(p.Peer, out var open) || IsManaged(open) && !Tunnel.AreEqual(open, p)))
             host.Tell(Tunnel.Id(peer.Peer), new Tunnel.Command.Open(peer), CorrelationId.None);
     }
 
-    private bool IsOwn(TunnelEvent.TunnelOpened tunnel) => tunnel.Key is not null && tunnel.PeerUid == plugin;
+    private bool IsManaged(TunnelEvent.TunnelOpened tunnel) => tunnel.Key is not null && tunnel.PeerUid == plugin;
 }

@@ -10,7 +10,7 @@ namespace Fabric.Diagnosis.Agent;
 /// <param name="hasPodsIn">Whether the node has pods of a namespace. Other namespaces and their policies don't concern it.</param>
 internal sealed class ChangeTracker(Action<ObjectChange> changed, Func<string, bool> hasPodsIn, TimeProvider time) : IPolicyObjectListener
 {
-    private const string Pod = "Pod", Namespace = "Namespace", Service = "Service", OwnAnnotations = "fabric.cni.dev/";
+    private const string Pod = "Pod", Namespace = "Namespace", Service = "Service", AnnotationPrefix = "fabric.cni.dev/";
 
     /// <summary>An older object came from a list, and is not reported as created. The margin allows for clock skew and watch reconnects.</summary>
     private static readonly TimeSpan s_maxCreationAge = TimeSpan.FromMinutes(1);
@@ -18,32 +18,32 @@ internal sealed class ChangeTracker(Action<ObjectChange> changed, Func<string, b
     /// <summary>One second early, because creation timestamps are truncated to seconds.</summary>
     private readonly DateTimeOffset _started = time.GetUtcNow().AddSeconds(-1);
 
-    private readonly Dictionary<(string Kind, ObjectKey Key), (byte[] Fields, FieldManagers? Writers)> _known = [];
+    private readonly Dictionary<(string Kind, ObjectKey Key), (byte[] Fields, FieldManagers? Writers)> _lastSeen = [];
 
     public void Received(string kind, ObjectMeta metadata, JsonElement? spec)
     {
         var (key, fields) = (new ObjectKey(metadata.Namespace, metadata.Name ?? ""), FieldsOf(metadata, spec));
-        var isKnown = _known.TryGetValue((kind, key), out var before);
-        _known[(kind, key)] = (fields, metadata.Writers);
+        var isKnown = _lastSeen.TryGetValue((kind, key), out var before);
+        _lastSeen[(kind, key)] = (fields, metadata.Writers);
         var manager = metadata.Writers?.WriterSince(before.Writers);
-        if (!isKnown && kind != Pod && metadata.CreationTimestamp >= _started && !IsListedService(kind, metadata))
+        if (!isKnown && kind != Pod && metadata.CreationTimestamp >= _started && !IsPreexistingService(kind, metadata))
             Report(kind, key, ObjectChange.Created, [], manager);
-        else if (isKnown && !fields.AsSpan().SequenceEqual(before.Fields) && FieldDiff.Between(before.Fields, fields) is { IsEmpty: false } changes)
+        else if (isKnown && !fields.AsSpan().SequenceEqual(before.Fields) && FieldDiff.Compute(before.Fields, fields) is { IsEmpty: false } changes)
             Report(kind, key, ObjectChange.Changed, changes, manager);
     }
 
     public void Deleted(string kind, ObjectKey key)
     {
         // The node's own journal has the lifetimes of pods.
-        if (_known.Remove((kind, key)) && kind != Pod)
+        if (_lastSeen.Remove((kind, key)) && kind != Pod)
             Report(kind, key, ObjectChange.Deleted, [], null);
     }
 
     /// <summary>Call it when a kind is no longer watched. Otherwise the edits made meanwhile would later be reported with a wrong time.</summary>
     public void Forget(string kind)
     {
-        foreach (var key in _known.Keys.Where(key => key.Kind == kind).ToList())
-            _known.Remove(key);
+        foreach (var key in _lastSeen.Keys.Where(key => key.Kind == kind).ToList())
+            _lastSeen.Remove(key);
     }
 
     /// <summary>Serializes the spec (or else the labels) and Fabric's annotations. Other annotations may hold anything, so they are omitted.</summary>
@@ -54,7 +54,7 @@ internal sealed class ChangeTracker(Action<ObjectChange> changed, Func<string, b
         writer.WriteStartObject();
         foreach (var (name, value) in spec is null && metadata.Labels is { } labels ? labels : ImmutableSortedDictionary<string, string>.Empty)
             writer.WriteString($"metadata.labels.{name}", value);
-        foreach (var (name, value) in metadata.Annotations?.Where(a => a.Key.StartsWith(OwnAnnotations, StringComparison.Ordinal)) ?? [])
+        foreach (var (name, value) in metadata.Annotations?.Where(a => a.Key.StartsWith(AnnotationPrefix, StringComparison.Ordinal)) ?? [])
             writer.WriteString($"metadata.annotations.{name}", value);
         if (spec is { } present)
         {
@@ -67,7 +67,7 @@ internal sealed class ChangeTracker(Action<ObjectChange> changed, Func<string, b
     }
 
     /// <summary>Whether a Service is from the initial list rather than new. The watch may begin long after the agent starts.</summary>
-    private bool IsListedService(string kind, ObjectMeta metadata) => kind == Service && time.GetUtcNow() - metadata.CreationTimestamp > s_maxCreationAge;
+    private bool IsPreexistingService(string kind, ObjectMeta metadata) => kind == Service && time.GetUtcNow() - metadata.CreationTimestamp > s_maxCreationAge;
 
     private void Report(string kind, ObjectKey key, string action, ImmutableArray<FieldChange> fields, string? manager)
     {

@@ -8,7 +8,7 @@ namespace Fabric.Diagnosis.Agent;
 internal sealed class ConntrackMonitor(Func<ConntrackLoad?> read, IFaultLog faults, TimeProvider time) : IAgentPart
 {
     /// <summary>Entries expire all the time, so a table that refuses connections is seldom exactly at its limit.</summary>
-    private const double Full = 0.99;
+    private const double FullThreshold = 0.99;
 
     private static readonly TimeSpan s_interval = TimeSpan.FromSeconds(3);
 
@@ -18,9 +18,9 @@ internal sealed class ConntrackMonitor(Func<ConntrackLoad?> read, IFaultLog faul
         while (true)
         {
             await Task.Delay(s_interval, time, cancellationToken);
-            if (read() is not { Closest: { } limit } load)
+            if (read() is not { NearestLimit: { } limit } load)
                 continue;
-            faults.Set(key, load.Usage < Full ? null : new NodeFault(FaultKind.Conntrack, time.GetUtcNow(),
+            faults.Set(key, load.Usage < FullThreshold ? null : new NodeFault(FaultKind.Conntrack, time.GetUtcNow(),
                 $"It had {limit.Tracked} entries, and its limit is {limit.Most}",
                     Command: load.RemedyFor(limit, $"{2 * Math.Max(limit.Most, limit.Tracked)}")));
         }

@@ -22,16 +22,16 @@ public sealed class DiagnosisAgentFeature : AgentFeature
 
     public override void AddHostServices(IServiceCollection services, NodeOptions options)
     {
-        services.AddPart(s => s.Make<EvidenceRecorder>((Func<CancellationToken, Task<FeatureJournalWriter>>)(token => OpenJournalAsync(s, token))))
+        services.AddPart(s => s.Create<EvidenceRecorder>((Func<CancellationToken, Task<FeatureJournalWriter>>)(token => OpenJournalAsync(s, token))))
             .AddSingleton<IFaultLog>(s => s.GetRequiredService<EvidenceRecorder>())
             .AddStatus<EvidenceRecorder>().AddPart<ConntrackMonitor>().AddSingleton<IAdminRoutes, EvidenceServer>().AddSingleton<EchoProbes>()
-            .AddPart(s => s.Make<PathMonitor>(new PathProbe(s.GetRequiredService<EchoProbes>().ProbeAsync, s.GetRequiredService<TimeProvider>())))
+            .AddPart(s => s.Create<PathMonitor>(new PathProbe(s.GetRequiredService<EchoProbes>().ProbeAsync, s.GetRequiredService<TimeProvider>())))
             .AddSingleton<ITrafficListener>(s => s.GetRequiredService<PathMonitor>())
             .AddPart<ListenerScanner>().AddSingleton<ITrafficListener>(s => s.GetRequiredService<ListenerScanner>());
         if (options.Kubernetes is null)
             return;
         services.AddSingleton(NewChangeTracker).AddSingleton<IPolicyObjectListener>(s => s.GetRequiredService<ChangeTracker>())
-            .AddPart(s => s.Make<ServiceWatcher>(JoinProgress.Of(s.GetRequiredService<ClusterLink>(), s.GetRequiredService<Reconciler>())));
+            .AddPart(s => s.Create<ServiceWatcher>(JoinProgress.Of(s.GetRequiredService<ClusterLink>(), s.GetRequiredService<Reconciler>())));
     }
 
     private static ChangeTracker NewChangeTracker(IServiceProvider s)
@@ -39,7 +39,7 @@ public sealed class DiagnosisAgentFeature : AgentFeature
         var (recorder, pods) = (s.GetRequiredService<EvidenceRecorder>(), s.GetRequiredService<KubernetesLink>().Pods);
         var tracker = new ChangeTracker(recorder.Add, ns => pods.All?.Any(pod => pod.Namespace == ns) == true, s.GetRequiredService<TimeProvider>());
         pods.Received += metadata => tracker.Received(PodObject.Resource.Kind, metadata, null);
-        pods.Gone += (ns, name) => tracker.Deleted(PodObject.Resource.Kind, new ObjectKey(ns, name));
+        pods.Deleted += (ns, name) => tracker.Deleted(PodObject.Resource.Kind, new ObjectKey(ns, name));
         return tracker;
     }
 
@@ -49,7 +49,7 @@ public sealed class DiagnosisAgentFeature : AgentFeature
         var retention = options.JournalRetention with { SizeBytes = options.JournalRetention.SizeBytes / 10 };
         return FeatureJournalWriter.OpenAsync(EvidenceJournal.Instance, s.GetRequiredService<StateDirectory>(),
             file => FeatureJournalWriter.ReadAsync(EvidenceJournal.Instance, file, options.NodeName, retention, s.GetRequiredService<EntityHost>(),
-                s.GetRequiredService<NodeFold>().Clock, cancellationToken),
+                s.GetRequiredService<NodeProjection>().Clock, cancellationToken),
             s.GetRequiredService<TimeProvider>(), s.GetLogger<EvidenceRecorder>());
     }
 }

@@ -15,7 +15,7 @@ internal sealed class EvidenceRecorder(Func<CancellationToken, Task<FeatureJourn
     /// <summary>The queue limit while the journal can't be written. Further observations are dropped.</summary>
     private const int MaxPending = 4096;
 
-    private static readonly TimeSpan s_pause = TimeSpan.FromSeconds(1), s_retry = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan s_batchInterval = TimeSpan.FromSeconds(1), s_retryDelay = TimeSpan.FromSeconds(10);
 
     private readonly AsyncSignal _wake = new();
     private readonly SemaphoreSlim _lock = new(1);
@@ -25,14 +25,14 @@ internal sealed class EvidenceRecorder(Func<CancellationToken, Task<FeatureJourn
     private readonly List<ListenerScan> _scans = [];
     private FeatureJournalWriter? _journal;
     private string? _error;
-    private bool _isDue, _isClosed;
+    private bool _isDirty, _isClosed;
 
     /// <summary>Gives the events that bring the recorded Services up to date. Each is enumerated only after the one before was written.</summary>
     public Func<EvidenceState, IEnumerable<EvidenceRecorded>>? ServiceChanges { get; set; }
 
     public bool HasServices => _journal?.State is EvidenceState { HasServices: true };
 
-    public IReadOnlyCollection<NodeFault> Lasting => _activeFaults.Values;
+    public IReadOnlyCollection<NodeFault> Active => _activeFaults.Values;
 
     public AgentStatus AddTo(AgentStatus status) => status.WithConditions(_error is null ? null : $"evidence for fabric why can't be journalled: {_error}");
 
@@ -48,32 +48,32 @@ internal sealed class EvidenceRecorder(Func<CancellationToken, Task<FeatureJourn
             _faults.Add(ended with { To = fault?.From ?? time.GetUtcNow() });
         if (fault is not null && _faults.Count < MaxPending)
             _faults.Add(_activeFaults[key] = fault);
-        Schedule();
+        ScheduleWrite();
     }
 
-    public void Schedule()
+    public void ScheduleWrite()
     {
-        _isDue = true;
+        _isDirty = true;
         _wake.Set();
     }
 
     public async Task RunAsync(CancellationToken cancellationToken)
     {
         // A node that has nothing to record gets no file.
-        if (File.Exists(EvidenceJournal.Instance.PathBeside(directory.JournalPath)))
-            Schedule();
+        if (File.Exists(EvidenceJournal.Instance.SiblingPath(directory.JournalPath)))
+            ScheduleWrite();
         try
         {
             while (true)
             {
                 await _wake.WaitAsync(cancellationToken);
                 await FlushAsync();
-                await Task.Delay(_error is null ? s_pause : s_retry, time, cancellationToken);
+                await Task.Delay(_error is null ? s_batchInterval : s_retryDelay, time, cancellationToken);
             }
         }
         finally
         {
-            _isDue &= _error is null && _journal is not null;
+            _isDirty &= _error is null && _journal is not null;
             await FlushAsync();
             _isClosed = true;
             await (_journal?.DisposeAsync() ?? default);
@@ -85,14 +85,14 @@ internal sealed class EvidenceRecorder(Func<CancellationToken, Task<FeatureJourn
         await _lock.WaitAsync();
         try
         {
-            if (!_isDue || _isClosed)
+            if (!_isDirty || _isClosed)
                 return;
-            _isDue = false;
-            var error = await OpenAsync() ?? await _journal!.WriteAsync(recorded => Events((EvidenceState)recorded), CancellationToken.None);
+            _isDirty = false;
+            var error = await OpenAsync() ?? await _journal!.WriteAsync(recorded => PendingEvents((EvidenceState)recorded), CancellationToken.None);
             if (error is not null && _error is null)
                 log.LogWarning("evidence for fabric why can't be journalled: {Reason}", error);
             if ((_error = error) is not null)
-                Schedule();
+                ScheduleWrite();
         }
         finally
         {
@@ -104,10 +104,10 @@ internal sealed class EvidenceRecorder(Func<CancellationToken, Task<FeatureJourn
     {
         if (pending.Count < MaxPending)
             pending.Add(observation);
-        Schedule();
+        ScheduleWrite();
     }
 
-    private IEnumerable<IEvent> Events(EvidenceState recorded)
+    private IEnumerable<IEvent> PendingEvents(EvidenceState recorded)
     {
         if (_faults.Count + _changes.Count + _scans.Count > 0)
         {
@@ -148,7 +148,7 @@ internal sealed class EvidenceRecorder(Func<CancellationToken, Task<FeatureJourn
 /// <summary>The active faults, by <see cref="NodeFault.Key"/>.</summary>
 internal interface IFaultLog
 {
-    IReadOnlyCollection<NodeFault> Lasting { get; }
+    IReadOnlyCollection<NodeFault> Active { get; }
 
     /// <summary>Ends the key's fault, unless it is of the same kind as the given one.</summary>
     /// <param name="fault">Null if there is none now.</param>

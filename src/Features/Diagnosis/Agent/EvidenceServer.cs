@@ -67,7 +67,7 @@ internal sealed class EvidenceServer(
         try
         {
             var pods = await loop.RunAsync(() => ReadPodsAsync(ns, request.Aborted));
-            await request.WriteAsync(new PodList([.. pods]), EvidenceAnswerJson.Default.PodList);
+            await request.WriteAsync(new PodList([.. pods]), EvidenceResultJson.Default.PodList);
         }
         catch (KubernetesException e)
         {
@@ -80,7 +80,7 @@ internal sealed class EvidenceServer(
         var pods = new List<ConnectionEnd>();
         await foreach (var pod in api?.ListAllAsync(PodObject.Resource, new ObjectQuery(ns), PageSize, cancellationToken) ?? AsyncEnumerable.Empty<PodObject>())
         {
-            if (PodInfoReader.HasEnded(pod))
+            if (PodInfoReader.IsTerminated(pod))
                 continue;
             var addresses = (pod.Status?.PodIPs ?? []).Select(ip => IpAddress.TryParse(ip.Ip, null, out var address) ? address : (IpAddress?)null);
             pods.Add(new ConnectionEnd(NodeName.TryParse(pod.Spec?.NodeName, null, out var node) ? node : null, $"{ObjectKey.Of(pod)}",

@@ -8,7 +8,7 @@ internal static class FieldDiff
 {
     private const int MaxChanges = 12, MaxLength = 300;
 
-    public static ImmutableArray<FieldChange> Between(byte[] before, byte[] after)
+    public static ImmutableArray<FieldChange> Compute(byte[] before, byte[] after)
     {
         var changes = Compare("", JsonNode.Parse(before), JsonNode.Parse(after)).Take(MaxChanges + 1).ToImmutableArray();
         return changes.Length > MaxChanges ? changes.SetItem(MaxChanges, new FieldChange("further fields", "…", "…")) : changes;
@@ -17,9 +17,9 @@ internal static class FieldDiff
     private static IEnumerable<FieldChange> Compare(string path, JsonNode? before, JsonNode? after) => (before, after) switch
     {
         _ when JsonNode.DeepEquals(before, after) => [],
-        (JsonObject old, JsonObject now) => old.Concat(now).Select(field => field.Key).Distinct()
-            .SelectMany(name => Compare(path.Length == 0 ? name : $"{path}.{name}", old[name], now[name])),
-        (JsonArray old, JsonArray now) => CompareLists(path, old, now),
+        (JsonObject old, JsonObject current) => old.Concat(current).Select(field => field.Key).Distinct()
+            .SelectMany(name => Compare(path.Length == 0 ? name : $"{path}.{name}", old[name], current[name])),
+        (JsonArray old, JsonArray current) => CompareLists(path, old, current),
         _ => [new FieldChange(path, Shorten(before), Shorten(after))],
     };
 
@@ -27,9 +27,9 @@ internal static class FieldDiff
     private static IEnumerable<FieldChange> CompareLists(string path, JsonArray before, JsonArray after)
     {
         var common = before.Reverse().Zip(after.Reverse()).TakeWhile(pair => JsonNode.DeepEquals(pair.First, pair.Second)).Count();
-        return Enumerable.Range(0, Math.Max(before.Count, after.Count) - common).SelectMany(i => Compare($"{path}[{i}]", At(before, i), At(after, i)));
+        return Enumerable.Range(0, Math.Max(before.Count, after.Count) - common).SelectMany(i => Compare($"{path}[{i}]", ElementAt(before, i), ElementAt(after, i)));
 
-        JsonNode? At(JsonArray list, int index) => index < list.Count - common ? list[index] : null;
+        JsonNode? ElementAt(JsonArray list, int index) => index < list.Count - common ? list[index] : null;
     }
 
     private static string? Shorten(JsonNode? value) =>

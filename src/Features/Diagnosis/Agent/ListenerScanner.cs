@@ -18,18 +18,18 @@ internal sealed class ListenerScanner(Func<NodeState> state, EvidenceRecorder re
     private const int MaxPods = 16, MaxListeners = 64;
 
     /// <summary>An unchanged result is recorded again after this time.</summary>
-    private static readonly TimeSpan s_renewal = TimeSpan.FromSeconds(45);
+    private static readonly TimeSpan s_refreshInterval = TimeSpan.FromSeconds(45);
 
     private readonly AsyncSignal _wake = new();
     private readonly SemaphoreSlim _lock = new(1);
-    private readonly HashSet<TrafficEnd> _due = [];
+    private readonly HashSet<TrafficEnd> _pending = [];
     private readonly List<ListenerScan> _recent = [];
 
     public void Add(IReadOnlyCollection<TrafficRecord> records, IReadOnlyCollection<TrafficLoss> losses)
     {
-        _due.UnionWith(records.Where(r => r is { Outcomes.Refused: not null, Flow: { Protocol: PortRange.Tcp, Target.Kind: TrafficEndKind.Pod } }
+        _pending.UnionWith(records.Where(r => r is { Outcomes.Refused: not null, Flow: { Protocol: PortRange.Tcp, Target.Kind: TrafficEndKind.Pod } }
             && r.Flow.Target.Node == r.Node).Select(r => r.Flow.Target));
-        if (_due.Count > 0)
+        if (_pending.Count > 0)
             _wake.Set();
     }
 
@@ -47,10 +47,10 @@ internal sealed class ListenerScanner(Func<NodeState> state, EvidenceRecorder re
         await _lock.WaitAsync();
         try
         {
-            _recent.RemoveAll(scan => (time.GetUtcNow() - scan.At).Duration() > s_renewal);
-            var due = _due.OrderBy(pod => _recent.Exists(scan => scan.Pod == pod.Address)).Take(MaxPods).ToArray();
-            _due.Clear();
-            foreach (var pod in due)
+            _recent.RemoveAll(scan => (time.GetUtcNow() - scan.At).Duration() > s_refreshInterval);
+            var pods = _pending.OrderBy(pod => _recent.Exists(scan => scan.Pod == pod.Address)).Take(MaxPods).ToArray();
+            _pending.Clear();
+            foreach (var pod in pods)
                 await ScanAsync(pod);
         }
         finally
@@ -61,7 +61,7 @@ internal sealed class ListenerScanner(Func<NodeState> state, EvidenceRecorder re
 
     private async Task ScanAsync(TrafficEnd pod)
     {
-        var port = state().Ports.Values.FirstOrDefault(p => p.IsWanted && p.Request!.Pod?.Name == pod.Pod && p.Addresses.Any(a => a.Address == pod.Address));
+        var port = state().Ports.Values.FirstOrDefault(p => p.IsDesired && p.Request!.Pod?.Name == pod.Pod && p.Addresses.Any(a => a.Address == pod.Address));
         if (port is null || await Task.Run(() => Read(port.Request!.Sandbox, pod.Address)) is not { } listeners
             || _recent.FindLast(scan => scan.Pod == pod.Address)?.Listeners.SequenceEqual(listeners) == true)
             return;
@@ -87,12 +87,12 @@ internal sealed class ListenerScanner(Func<NodeState> state, EvidenceRecorder re
         }
     }
 
-    private static ListenerScope ScopeOf(IPAddress bound, IpAddress asked)
+    private static ListenerScope ScopeOf(IPAddress bound, IpAddress podAddress)
     {
         bound = bound.IsIPv4MappedToIPv6 ? bound.MapToIPv4() : bound;
         if (IPAddress.IsLoopback(bound))
             return ListenerScope.Loopback;
-        return bound.Equals(IPAddress.IPv6Any) || bound.Equals(asked.ToNet()) || bound.Equals(IPAddress.Any) && !asked.IsV6
+        return bound.Equals(IPAddress.IPv6Any) || bound.Equals(podAddress.ToNet()) || bound.Equals(IPAddress.Any) && !podAddress.IsV6
             ? ListenerScope.All
             : ListenerScope.Other;
     }

@@ -13,11 +13,11 @@ namespace Fabric.Diagnosis.Agent;
 /// </remarks>
 internal sealed class PathMonitor(PathProbe probe, Func<NodeState> state, IFaultLog faults, TimeProvider time) : IAgentPart, ITrafficListener
 {
-    public const int MaxUrgent = 6, MaxActive = 2;
+    public const int MaxSuspectProbes = 6, MaxActiveProbes = 2;
 
     private const int RoundsPerIdleProbe = 10;
 
-    private static readonly TimeSpan s_pause = TimeSpan.FromSeconds(1), s_activeInterval = TimeSpan.FromSeconds(5), s_activeFor = TimeSpan.FromMinutes(5);
+    private static readonly TimeSpan s_roundInterval = TimeSpan.FromSeconds(1), s_activeInterval = TimeSpan.FromSeconds(5), s_idleTimeout = TimeSpan.FromMinutes(5);
 
     private readonly Dictionary<(NodeName Peer, bool IsV6), Usage> _paths = [];
 
@@ -37,36 +37,36 @@ internal sealed class PathMonitor(PathProbe probe, Func<NodeState> state, IFault
     {
         for (var round = 1L; ; round++)
         {
-            await Task.Delay(s_pause, time, cancellationToken);
-            if (_paths.Count > 0 || faults.Lasting.Count > 0 || round % RoundsPerIdleProbe == 0)
+            await Task.Delay(s_roundInterval, time, cancellationToken);
+            if (_paths.Count > 0 || faults.Active.Count > 0 || round % RoundsPerIdleProbe == 0)
                 await ProbeRoundAsync(round, cancellationToken);
         }
     }
 
     public Task ProbeRoundAsync(long round, CancellationToken cancellationToken) =>
-        Task.WhenAll(Due(round).Select(path => ProbeAsync(path.Peer, path.IsV6, cancellationToken)));
+        Task.WhenAll(SelectDuePaths(round).Select(path => ProbeAsync(path.Peer, path.IsV6, cancellationToken)));
 
-    private (NodeName Peer, bool IsV6)[] Due(long round)
+    private (NodeName Peer, bool IsV6)[] SelectDuePaths(long round)
     {
-        foreach (var fault in faults.Lasting.Where(fault => fault.Peer is not null))
+        foreach (var fault in faults.Active.Where(fault => fault.Peer is not null))
             UsageOf(fault.Peer!.Value, fault.IsV6).IsSuspect = true;
         foreach (var (path, usage) in _paths)
         {
-            if (!usage.IsSuspect && IsOlder(usage.UsedAt, s_activeFor))
+            if (!usage.IsSuspect && IsOlder(usage.UsedAt, s_idleTimeout))
                 _paths.Remove(path);
         }
         var byAge = _paths.OrderBy(path => path.Value.ProbedAt);
-        var due = byAge.Where(path => path.Value.IsSuspect).Take(MaxUrgent)
-            .Concat(byAge.Where(path => !path.Value.IsSuspect && IsOlder(path.Value.ProbedAt, s_activeInterval)).Take(MaxActive)).Select(path => path.Key);
+        var due = byAge.Where(path => path.Value.IsSuspect).Take(MaxSuspectProbes)
+            .Concat(byAge.Where(path => !path.Value.IsSuspect && IsOlder(path.Value.ProbedAt, s_activeInterval)).Take(MaxActiveProbes)).Select(path => path.Key);
         return [.. due.Union(round % RoundsPerIdleProbe == 0 ? NextIdle(round / RoundsPerIdleProbe) : [])];
     }
 
     /// <summary>Each node begins with its successor by name, so that the nodes don't all probe the same one.</summary>
-    private IEnumerable<(NodeName, bool)> NextIdle(long turn)
+    private IEnumerable<(NodeName, bool)> NextIdle(long idleRound)
     {
-        if (state() is not { Agent.Node: var own, Tunnels: { IsEmpty: false } tunnels })
+        if (state() is not { Agent.Node: var localNode, Tunnels: { IsEmpty: false } tunnels })
             return [];
-        var tunnel = tunnels.Values.ElementAt((int)((tunnels.Keys.Count(peer => peer.CompareTo(own) < 0) + turn - 1) % tunnels.Count));
+        var tunnel = tunnels.Values.ElementAt((int)((tunnels.Keys.Count(peer => peer.CompareTo(localNode) < 0) + idleRound - 1) % tunnels.Count));
         return tunnel.PodCidrs.Select(cidr => (tunnel.Peer, cidr.IsV6));
     }
 
@@ -74,10 +74,10 @@ internal sealed class PathMonitor(PathProbe probe, Func<NodeState> state, IFault
     {
         var usage = UsageOf(peer, isV6);
         (usage.ProbedAt, usage.IsSuspect) = (time.GetTimestamp(), false);
-        var known = faults.Lasting.FirstOrDefault(fault => fault.Peer == peer && fault.IsV6 == isV6);
+        var activeFault = faults.Active.FirstOrDefault(fault => fault.Peer == peer && fault.IsV6 == isV6);
         try
         {
-            faults.Set(NodeFault.KeyOf(peer, isV6), await probe.RunAsync(state(), peer, isV6, known, cancellationToken));
+            faults.Set(NodeFault.KeyOf(peer, isV6), await probe.RunAsync(state(), peer, isV6, activeFault, cancellationToken));
         }
         catch (KernelException)
         {

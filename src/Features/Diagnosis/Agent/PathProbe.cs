@@ -16,35 +16,35 @@ internal sealed class PathProbe(Ping ping, TimeProvider time)
 
     private static readonly TimeSpan s_timeout = TimeSpan.FromSeconds(1), s_searchTimeout = TimeSpan.FromMilliseconds(300);
 
-    /// <param name="known">The path's current fault.</param>
+    /// <param name="activeFault">The path's current fault.</param>
     /// <returns>Null if the path is healthy or does not exist.</returns>
     /// <exception cref="KernelException">This node can't send probes.</exception>
-    public async Task<NodeFault?> RunAsync(NodeState state, NodeName peer, bool isV6, NodeFault? known, CancellationToken cancellationToken)
+    public async Task<NodeFault?> RunAsync(NodeState state, NodeName peer, bool isV6, NodeFault? activeFault, CancellationToken cancellationToken)
     {
         // A peer with its own tunnel key runs another network plugin.
         if (state.Bridge.Configured is not { } bridge || state.Tunnels.GetValueOrDefault(peer) is not { Key: null } tunnel
-            || Of(bridge.PodCidrs) is not [var own, ..] || Of(tunnel.PodCidrs) is not [var other, ..])
+            || UsableCidrs(bridge.PodCidrs) is not [var localCidr, ..] || UsableCidrs(tunnel.PodCidrs) is not [var peerCidr, ..])
             return null;
-        var (began, isDirect) = (time.GetUtcNow(), PeerPath.IsDirect(state, peer, other));
+        var (startedAt, isDirect) = (time.GetUtcNow(), PeerPath.IsDirect(state, peer, peerCidr));
         var mtu = isDirect ? bridge.PodMtuBytes : bridge.MtuBytes;
         var path = isDirect
             ? PeerPath.Direct.Name
-            : $"{PeerPath.Tunnel.Name} ({Names.Of(bridge.Overlay)}{(bridge.OverlayPort > 0 ? $", UDP port {bridge.OverlayPort}" : "")})";
-        if (await PassesAsync(mtu, s_timeout))
+            : $"{PeerPath.Tunnel.Name} ({EnumNames.Of(bridge.Overlay)}{(bridge.OverlayPort > 0 ? $", UDP port {bridge.OverlayPort}" : "")})";
+        if (await PingAsync(mtu, s_timeout))
             return null;
-        var (kind, detail) = await PassesAsync(SmallBytes, s_timeout) ? (FaultKind.Mtu, await DescribeMtuAsync())
-            : await PassesUnderlayAsync() ? (FaultKind.Overlay, $"Probes through {path} got no reply, but the node answered pings at {tunnel.Vteps[0]}")
+        var (kind, detail) = await PingAsync(SmallBytes, s_timeout) ? (FaultKind.Mtu, await DescribeMtuAsync())
+            : await PingUnderlayAsync() ? (FaultKind.Overlay, $"Probes through {path} got no reply, but the node answered pings at {tunnel.Vteps[0]}")
             : (FaultKind.Underlay, $"Neither probes through {path} nor pings to {tunnel.Vteps[0]} got a reply");
         // The path may have come up meanwhile.
-        return await PassesAsync(mtu, s_timeout) ? null : new NodeFault(kind, began, detail, peer, isV6);
+        return await PingAsync(mtu, s_timeout) ? null : new NodeFault(kind, startedAt, detail, peer, isV6);
 
-        Cidr[] Of(ImmutableArray<Cidr> cidrs) => [.. cidrs.Where(cidr => cidr.IsV6 == isV6 && cidr.Size > 2)];
+        Cidr[] UsableCidrs(ImmutableArray<Cidr> cidrs) => [.. cidrs.Where(cidr => cidr.IsV6 == isV6 && cidr.Size > 2)];
 
         // Ping between the hosts' source addresses towards pods. Traffic between gateway addresses may bypass the tunnel that pods use.
-        Task<bool> PassesAsync(int bytes, TimeSpan timeout) =>
-            ping(GatewayEndpoint.IdentityOf(own), GatewayEndpoint.IdentityOf(other), bytes, timeout, cancellationToken);
+        Task<bool> PingAsync(int bytes, TimeSpan timeout) =>
+            ping(GatewayEndpoint.HostSourceOf(localCidr), GatewayEndpoint.HostSourceOf(peerCidr), bytes, timeout, cancellationToken);
 
-        async Task<bool> PassesUnderlayAsync()
+        async Task<bool> PingUnderlayAsync()
         {
             try
             {
@@ -60,11 +60,11 @@ internal sealed class PathProbe(Ping ping, TimeProvider time)
 
         async Task<string> DescribeMtuAsync()
         {
-            if (known?.Kind == FaultKind.Mtu)
-                return known.Detail;
+            if (activeFault?.Kind == FaultKind.Mtu)
+                return activeFault.Detail;
             var (passing, lost) = (SmallBytes, mtu);
             while (lost - passing > 1 && (passing + lost) / 2 is var size)
-                (passing, lost) = await PassesAsync(size, s_searchTimeout) ? (size, lost) : (passing, size);
+                (passing, lost) = await PingAsync(size, s_searchTimeout) ? (size, lost) : (passing, size);
             return $"Probes of up to {passing} bytes passed {path}, but pods send up to {mtu}";
         }
     }

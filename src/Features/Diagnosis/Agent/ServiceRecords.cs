@@ -23,7 +23,7 @@ internal static class ServiceRecords
     }
 
     public static SliceRecord Of(EndpointSliceObject slice) => new(slice.Metadata.Namespace!, slice.Metadata.Name!,
-        slice.Metadata.Labels?.GetValueOrDefault(EndpointSliceObject.ServiceName) ?? "", PortsOf(slice.Ports), [.. EndpointsOf(slice)]);
+        slice.Metadata.Labels?.GetValueOrDefault(EndpointSliceObject.ServiceNameLabel) ?? "", PortsOf(slice.Ports), [.. EndpointsOf(slice)]);
 
     private static ImmutableArray<PortRecord> PortsOf(ImmutableArray<ServicePort>? ports) =>
     [

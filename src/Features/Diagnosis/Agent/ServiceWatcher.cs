@@ -18,8 +18,8 @@ internal sealed class ServiceWatcher(IKubernetesApi api, Func<NodeState> state, 
 
     private static readonly TimeSpan s_interval = TimeSpan.FromSeconds(1), s_recordingInterval = TimeSpan.FromMinutes(1);
 
-    private bool IsRecorder => state() is { Agent.Node: var own, Tunnels: var tunnels, PodCidrs.IsEmpty: false }
-        && (tunnels.Count < ServiceRecorders.AllUpTo || own.CompareTo(tunnels.Keys.ElementAt(ServiceRecorders.Count - 1)) < 0);
+    private bool IsRecorder => state() is { Agent.Node: var localNode, Tunnels: var tunnels, PodCidrs.IsEmpty: false }
+        && (tunnels.Count < ServiceRecorders.SmallClusterMaxNodes || localNode.CompareTo(tunnels.Keys.ElementAt(ServiceRecorders.MaxRecorders - 1)) < 0);
 
     public async Task RunAsync(CancellationToken cancellationToken)
     {
@@ -34,7 +34,7 @@ internal sealed class ServiceWatcher(IKubernetesApi api, Func<NodeState> state, 
             else if (recorder.HasServices)
             {
                 recorder.ServiceChanges = recorded => recorded.HasServices ? [EvidenceRecorded.Empty with { HasServices = false }] : [];
-                recorder.Schedule();
+                recorder.ScheduleWrite();
             }
             await Task.Delay(s_interval, time, cancellationToken);
         }
@@ -55,13 +55,13 @@ internal sealed class ServiceWatcher(IKubernetesApi api, Func<NodeState> state, 
 
     private Task RecordAsync(CancellationToken cancellationToken)
     {
-        var services = new Watched<ServiceObject, ServiceRecord>(Watch(ServiceObject.Resource, Read), EvidenceJson.Default.ServiceRecord);
-        var slices = new Watched<EndpointSliceObject, SliceRecord>(Watch(EndpointSliceObject.Resource, ServiceRecords.Of), EvidenceJson.Default.SliceRecord);
+        var services = new TrackedKind<ServiceObject, ServiceRecord>(Watch(ServiceObject.Resource, Read), EvidenceJson.Default.ServiceRecord);
+        var slices = new TrackedKind<EndpointSliceObject, SliceRecord>(Watch(EndpointSliceObject.Resource, ServiceRecords.Of), EvidenceJson.Default.SliceRecord);
         recorder.ServiceChanges = recorded => services.Informer.HasSynced && slices.Informer.HasSynced ? Changes(recorded) : [];
         return TaskGroup.RunAsync(token =>
         [
-            services.Informer.RunAsync(token), services.Informer.Changed.SubscribeAsync(recorder.Schedule, token),
-            slices.Informer.RunAsync(token), slices.Informer.Changed.SubscribeAsync(recorder.Schedule, token), WhileRecorderAsync(token),
+            services.Informer.RunAsync(token), services.Informer.Changed.SubscribeAsync(recorder.ScheduleWrite, token),
+            slices.Informer.RunAsync(token), slices.Informer.Changed.SubscribeAsync(recorder.ScheduleWrite, token), WaitWhileRecorderAsync(token),
         ], cancellationToken);
 
         // The slices come first, so that a new Service is never recorded without its endpoints.
@@ -71,18 +71,18 @@ internal sealed class ServiceWatcher(IKubernetesApi api, Func<NodeState> state, 
             .Concat(recorded.HasServices ? [] : [EvidenceRecorded.Empty with { HasServices = true }]);
     }
 
-    private async Task WhileRecorderAsync(CancellationToken cancellationToken)
+    private async Task WaitWhileRecorderAsync(CancellationToken cancellationToken)
     {
         while (IsRecorder)
             await Task.Delay(s_recordingInterval, time, cancellationToken);
     }
 
     private Func<Action<ObjectKey>, Informer<T, TRecord>> Watch<T, TRecord>(ResourceKind<T> kind, Func<T, TRecord> read)
-        where T : class, IApiObject => touched => new(api, kind, ObjectQuery.All, read, time, log, jitter)
+        where T : class, IApiObject => markDirty => new(api, kind, ObjectQuery.All, read, time, log, jitter)
         {
             OnChanged = (key, record) =>
             {
-                touched(key);
+                markDirty(key);
                 if (record is null)
                     changes.Deleted(kind.Kind, key);
             },
@@ -96,30 +96,30 @@ internal sealed class ServiceWatcher(IKubernetesApi api, Func<NodeState> state, 
     }
 
     /// <summary>The objects of one kind, and which of them may differ from the journal.</summary>
-    private sealed class Watched<T, TRecord>
+    private sealed class TrackedKind<T, TRecord>
         where T : class, IApiObject
         where TRecord : class
     {
         private readonly JsonTypeInfo<TRecord> _json;
-        private readonly HashSet<ObjectKey> _touched = [];
+        private readonly HashSet<ObjectKey> _dirtyKeys = [];
         private bool _isInSync;
 
-        public Watched(Func<Action<ObjectKey>, Informer<T, TRecord>> watch, JsonTypeInfo<TRecord> json) =>
-            (Informer, _json) = (watch(key => _touched.Add(key)), json);
+        public TrackedKind(Func<Action<ObjectKey>, Informer<T, TRecord>> watch, JsonTypeInfo<TRecord> json) =>
+            (Informer, _json) = (watch(key => _dirtyKeys.Add(key)), json);
 
         public Informer<T, TRecord> Informer { get; }
 
         public IEnumerable<(ImmutableArray<TRecord> Set, ImmutableArray<string> Removed)> Changes(ImmutableSortedDictionary<string, TRecord> recorded)
         {
             // At first, and after a failed write, any object may differ.
-            var keys = _isInSync ? [.. _touched]
+            var keys = _isInSync ? [.. _dirtyKeys]
                 : Informer.Objects.Keys.Union(recorded.Keys.Select(key => key.Split('/')).Select(key => new ObjectKey(key[0], key[1])));
-            _touched.Clear();
+            _dirtyKeys.Clear();
             _isInSync = false;
             var changed = keys.Select(key => (Key: $"{key}", Record: Informer.Objects.GetValueOrDefault(key)))
-                .Where(now => !Encode(now.Record).SequenceEqual(Encode(recorded.GetValueOrDefault(now.Key))));
+                .Where(item => !Encode(item.Record).SequenceEqual(Encode(recorded.GetValueOrDefault(item.Key))));
             foreach (var chunk in changed.Chunk(ObjectsPerEvent))
-                yield return ([.. chunk.Select(now => now.Record).OfType<TRecord>()], [.. chunk.Where(now => now.Record is null).Select(now => now.Key)]);
+                yield return ([.. chunk.Select(item => item.Record).OfType<TRecord>()], [.. chunk.Where(item => item.Record is null).Select(item => item.Key)]);
             _isInSync = true;
         }
 

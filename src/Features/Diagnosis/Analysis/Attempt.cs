@@ -9,15 +9,15 @@ namespace Fabric.Diagnosis;
 internal sealed record Attempt(NodeName Node, TrafficFlow Flow, TrafficOutcome? Outcome, DateTimeOffset Time, long Count)
 {
     /// <summary>How much the times of an attempt and of its cause may differ, because of polling and a proxy's delay.</summary>
-    public static TimeSpan Skew { get; } = TimeSpan.FromSeconds(5);
+    public static TimeSpan Tolerance { get; } = TimeSpan.FromSeconds(5);
 
     private const byte Icmpv6 = 58;
 
     /// <summary>The time of the flow's previous sample, if the outcome has been the same since. It may precede the time range.</summary>
-    public DateTimeOffset? Previous { get; private init; }
+    public DateTimeOffset? PreviousTime { get; private init; }
 
     /// <summary>Identifies the sample: the time of its minute's first attempt, and whether it represents the first or the last attempt.</summary>
-    private (DateTimeOffset First, bool IsLast) Sample { get; init; }
+    private (DateTimeOffset First, bool IsLast) SampleId { get; init; }
 
     public bool IsSuccess => Outcome == TrafficOutcome.Established;
 
@@ -26,15 +26,15 @@ internal sealed record Attempt(NodeName Node, TrafficFlow Flow, TrafficOutcome? 
     public ushort RequestedPort => Flow.Service?.Port ?? Flow.Port;
 
     /// <summary>Sums attempts without duplicates. A sample may appear in several routes, and a later read may have a higher count.</summary>
-    public static long CountOf(IEnumerable<Attempt> attempts) =>
-        attempts.GroupBy(a => (a.Node, a.Flow, a.Outcome, a.Sample), a => a.Count).Sum(counts => counts.Max());
+    public static long CountDistinct(IEnumerable<Attempt> attempts) =>
+        attempts.GroupBy(a => (a.Node, a.Flow, a.Outcome, a.SampleId), a => a.Count).Sum(counts => counts.Max());
 
-    public static IEnumerable<Attempt> In(IEnumerable<KeyValuePair<NodeName, NodeAttempts>> nodes, EvidenceQuery range) =>
+    public static IEnumerable<Attempt> Extract(IEnumerable<KeyValuePair<NodeName, NodeAttempts>> nodes, EvidenceQuery range) =>
         from node in nodes
         from flow in node.Value.Flows
         from sample in SamplesOf(node.Key, flow)
         // A short range may lie between two samples of one failure.
-        let attempt = !sample.IsSuccess && sample.Previous < range.Since && sample.Time > range.Until ? sample with { Time = range.Until.Value } : sample
+        let attempt = !sample.IsSuccess && sample.PreviousTime < range.Since && sample.Time > range.Until ? sample with { Time = range.Until.Value } : sample
         where attempt.Time >= range.Since && !(attempt.Time > range.Until) && Enum.IsDefined(attempt.Protocol)
         orderby attempt.Time
         select attempt;
@@ -43,15 +43,15 @@ internal sealed record Attempt(NodeName Node, TrafficFlow Flow, TrafficOutcome? 
     private static IEnumerable<Attempt> SamplesOf(NodeName node, FlowAttempts flow)
     {
         var halves = from bucket in flow.Buckets
-                     let all = bucket.Attempts
-                     from half in new[] { (Time: all.First, all.Count - all.Count / 2, false), (Time: all.Last, all.Count / 2, true) }
+                     let total = bucket.Attempts
+                     from half in new[] { (Time: total.First, total.Count - total.Count / 2, false), (Time: total.Last, total.Count / 2, true) }
                      orderby half.Time
-                     select (bucket.Outcome, all.First, Half: half);
+                     select (bucket.Outcome, total.First, Half: half);
         Attempt? before = null;
         foreach (var (outcome, first, (time, count, isLast)) in halves)
         {
-            var goesOn = isLast && count > 1 || before?.Outcome == outcome && time - before?.Time <= OutcomeFindings.MaxPause;
-            yield return before = new Attempt(node, flow.Flow, outcome, time, count) { Previous = goesOn ? before?.Time : null, Sample = (first, isLast) };
+            var isContinuation = isLast && count > 1 || before?.Outcome == outcome && time - before?.Time <= OutcomeFindings.MaxGap;
+            yield return before = new Attempt(node, flow.Flow, outcome, time, count) { PreviousTime = isContinuation ? before?.Time : null, SampleId = (first, isLast) };
         }
     }
 }

@@ -4,7 +4,7 @@ using Fabric.History;
 
 namespace Fabric.Diagnosis;
 
-/// <summary>The reason why one <see cref="Route"/> failed during a period.</summary>
+/// <summary>The reason why one <see cref="ClientRoute"/> failed during a period.</summary>
 /// <param name="Reason">Completes the sentence "A can't reach B: …". Findings with the same reason form one incident.</param>
 /// <param name="Leg">The affected target; null if all targets are affected.</param>
 internal sealed record Finding(Cause Cause, string Reason, Period Period, Leg? Leg = null)
@@ -27,9 +27,9 @@ internal sealed record Finding(Cause Cause, string Reason, Period Period, Leg? L
     /// <summary>Whether it ended before a client's first retransmission, like the intermediate states of an update.</summary>
     public bool IsMomentary => Period.To - Period.From < TimeSpan.FromSeconds(1);
 
-    public bool Concerns(Leg? leg) => Leg is null || leg is null || Leg == leg;
+    public bool AppliesTo(Leg? leg) => Leg is null || leg is null || Leg == leg;
 
-    public bool Explains(Attempt attempt, Leg? leg, TimeSpan margin) => Concerns(leg) && Period.Contains(attempt.Time, margin) && Cause switch
+    public bool Explains(Attempt attempt, Leg? leg, TimeSpan margin) => AppliesTo(leg) && Period.Contains(attempt.Time, margin) && Cause switch
     {
         Cause.NoService or Cause.NoEndpoint or Cause.WrongPort or Cause.SourceRange => leg is null || attempt.Outcome == TrafficOutcome.Unanswered,
         Cause.NoPod => leg is null || attempt.Outcome is TrafficOutcome.Unanswered or TrafficOutcome.Unreachable,
@@ -39,9 +39,9 @@ internal sealed record Finding(Cause Cause, string Reason, Period Period, Leg? L
     };
 
     /// <summary>The changes that came just before a failure began.</summary>
-    public static ImmutableArray<ObjectChange> ChangesAt(DateTimeOffset start, IEnumerable<ObjectChange> candidates) =>
+    public static ImmutableArray<ObjectChange> ChangesBefore(DateTimeOffset start, IEnumerable<ObjectChange> candidates) =>
     [
-        .. candidates.Where(change => change.At - start < TimeSpan.FromSeconds(1) && start - change.At < 2 * Attempt.Skew)
-            .GroupBy(change => change.Object, (_, same) => same.MinBy(change => (change.At - start).Duration())!).OrderBy(change => change.At),
+        .. candidates.Where(change => change.At - start < TimeSpan.FromSeconds(1) && start - change.At < 2 * Attempt.Tolerance)
+            .GroupBy(change => change.Object, (_, changes) => changes.MinBy(change => (change.At - start).Duration())!).OrderBy(change => change.At),
     ];
 }

@@ -9,54 +9,54 @@ namespace Fabric.Diagnosis;
 /// </remarks>
 internal static class HostPortFindings
 {
-    public static async Task RefineAsync(EvidenceSource source, Route route)
+    public static async Task RefineAsync(EvidenceSource source, ClientRoute route)
     {
         for (var i = 0; i < route.Findings.Count; i++)
         {
-            if (route.Findings[i] is { Cause: Cause.NoAnswer, Leg.Port: > 0, Failures: [.., var last] } silent && route.Frontends.IsEmpty
+            if (route.Findings[i] is { Cause: Cause.NoAnswer, Leg.Port: > 0, Failures: [.., var last] } unanswered && route.Frontends.IsEmpty
                 && NodeOf(source, last.Flow.Target) is { } node)
-                route.Findings[i] = Describe(route, silent, node, await DenialAsync(source, route, silent, node));
+                route.Findings[i] = Describe(route, unanswered, node, await FindDenialAsync(source, route, unanswered, node));
         }
     }
 
     /// <summary>The node with this address. The flow record is checked first, because the member list has only underlay addresses.</summary>
     private static NodeName? NodeOf(EvidenceSource source, TrafficEnd end) =>
-        end.Kind == TrafficEndKind.Node ? end.Node : source.OwnerOf(end.Address) is { } owner && owner.Has(end.Address) ? owner.Name : null;
+        end.Kind == TrafficEndKind.Node ? end.Node : source.OwnerOf(end.Address) is { } owner && owner.HasAddress(end.Address) ? owner.Name : null;
 
     /// <summary>A denial on the node that began and ended with the client's failures; null if there is none.</summary>
-    private static async Task<Attempt?> DenialAsync(EvidenceSource source, Route route, Finding silent, NodeName node)
+    private static async Task<Attempt?> FindDenialAsync(EvidenceSource source, ClientRoute route, Finding unanswered, NodeName node)
     {
-        var records = await source.AskAsync([node], EvidenceRoutes.Attempts, _ => source.Range with { OnlyFailed = true });
-        var (first, last) = (silent.Failures[0].Time, silent.Failures[^1].Time);
-        var addressed = route.ClientAttempts.Where(a => a.Node != node).Select(a => (a.Flow.Source.Address, a.Flow.Target.Address, a.Flow.Port)).ToHashSet();
-        return Attempt.In(records, source.Range)
+        var records = await source.QueryAsync([node], EvidenceRoutes.Attempts, _ => source.Range with { OnlyFailed = true });
+        var (first, last) = (unanswered.Failures[0].Time, unanswered.Failures[^1].Time);
+        var directFlows = route.ClientAttempts.Where(a => a.Node != node).Select(a => (a.Flow.Source.Address, a.Flow.Target.Address, a.Flow.Port)).ToHashSet();
+        return Attempt.Extract(records, source.Range)
             .Where(a => a is { Outcome: null, Flow.Target.Pod: not null } && a.Flow.Target.Node == node && a.Protocol == route.Protocol
                 && (a.Flow.Source.Address == route.Source || NodeOf(source, a.Flow.Source) is { } sender && sender == route.Client.Node))
             // Packets that were already addressed to the pod when they left the client's node did not use the host port.
-            .Where(a => !addressed.Contains((a.Flow.Source.Address, a.Flow.Target.Address, a.Flow.Port)))
-            .GroupBy(a => (a.Flow.Target.Address, a.Flow.Port), (_, same) => same.ToList())
-            .FirstOrDefault(same => (same[0].Time - first).Duration() < Attempt.Skew && (same[^1].Time - last).Duration() < 4 * Attempt.Skew)?[^1];
+            .Where(a => !directFlows.Contains((a.Flow.Source.Address, a.Flow.Target.Address, a.Flow.Port)))
+            .GroupBy(a => (a.Flow.Target.Address, a.Flow.Port), (_, denials) => denials.ToList())
+            .FirstOrDefault(denials => (denials[0].Time - first).Duration() < Attempt.Tolerance && (denials[^1].Time - last).Duration() < 4 * Attempt.Tolerance)?[^1];
     }
 
-    private static Finding Describe(Route route, Finding silent, NodeName node, Attempt? denial)
+    private static Finding Describe(ClientRoute route, Finding unanswered, NodeName node, Attempt? denial)
     {
-        var address = $"{silent.Leg!.Address} is an address of {node}";
+        var address = $"{unanswered.Leg!.Address} is an address of {node}";
         if (denial?.Flow is not { } flow)
         {
-            return silent with
+            return unanswered with
             {
-                Evidence = silent.Evidence.Add($"{address}. Its firewall and host port rules were not evaluated."),
+                Evidence = unanswered.Evidence.Add($"{address}. Its firewall and host port rules were not evaluated."),
                 Remedy = new Remedy($"On {node}, look for a rule that drops the port, or forwards it to a pod that is gone:",
-                    $"(nft list ruleset; iptables-save) | grep -w {silent.Leg.Port}"),
+                    $"(nft list ruleset; iptables-save) | grep -w {unanswered.Leg.Port}"),
             };
         }
-        return silent with
+        return unanswered with
         {
             Cause = Cause.Policy,
-            Reason = $"it is forwarded to a host port of {flow.Target}, and {flow.Decisive?.Reason}",
+            Reason = $"it is forwarded to a host port of {flow.Target}, and {flow.EffectiveDecision?.Reason}",
             Evidence = [$"{address}, which denied attempts from {flow.Source} to {flow.Target} ({flow.PortName}) at the same times."],
             Remedy = new Remedy($"Policies see the client as {flow.Source.Address}. This shows the change, and a rule for that address:",
-                $"kubectl fabric why {flow.Source.Address} {Wording.Quote($"{flow.Target}")} --proto {Names.Of(route.Protocol)} --port {flow.Port}"),
+                $"kubectl fabric why {flow.Source.Address} {DiagnosisText.ShellQuote($"{flow.Target}")} --proto {EnumNames.Of(route.Protocol)} --port {flow.Port}"),
         };
     }
 }

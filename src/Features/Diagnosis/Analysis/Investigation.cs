@@ -13,19 +13,19 @@ internal static class Investigation
         var routes = plans.SelectMany(plan => plan.Routes).ToList();
         var nodes = routes.SelectMany(route => route.Nodes).ToHashSet();
         await using var journals = new ReplayedJournals(source);
-        var reading = source.AskAsync([.. nodes, source.Home], EvidenceRoutes.Node, _ => source.Range);
+        var reading = source.QueryAsync([.. nodes, source.LocalNode], EvidenceRoutes.Node, _ => source.Range);
         // This request finds the agents that don't answer, with a short timeout, before their journals are fetched. Files are read meanwhile.
         if (source.IsLive)
             await reading;
         var results = await ReplayAsync(routes, nodes, journals);
         await reading;
-        var evidence = await source.AskAsync(nodes.Append(source.Home), EvidenceRoutes.Node, _ => source.Range);
+        var evidence = await source.QueryAsync(nodes.Append(source.LocalNode), EvidenceRoutes.Node, _ => source.Range);
         var (rules, faults) = (new RuleFindings(source, results, journals, evidence), new NodeFindings(source, evidence));
         var outcomes = new OutcomeFindings(source, evidence, await AddArrivalsAsync(source, routes));
-        var addresses = new StaleAddressFindings(evidence, source.End);
+        var addresses = new StaleAddressFindings(evidence, source.EndTime);
         foreach (var route in routes)
         {
-            NameEndpoints(route, evidence);
+            ResolveEndpointPods(route, evidence);
             await rules.AddToAsync(route);
             addresses.AddTo(route);
             faults.AddTo(route);
@@ -34,26 +34,26 @@ internal static class Investigation
         }
         // A team (a namespace-scoped user) may see only its own routes.
         if (source is { Team: { } team, Contacts: { } contacts })
-            plans.ForEach(new TeamRoutes(source, team, contacts).Limit);
+            plans.ForEach(new TeamRouteFilter(source, team, contacts).Apply);
         return [.. evidence.SelectMany(node => node.Value.Gaps, (node, gap) => $"Node {node.Key}: {gap}."),
-            .. await GapsAsync(source, journals.At(source.Range.Since))];
+            .. await FindGapsAsync(source, journals.HistoriesAt(source.Range.Since))];
     }
 
     /// <summary>Replays the journals, and repeats that if packets reach additional nodes, such as an egress node.</summary>
     private static async Task<Dictionary<PacketQuery, List<RuleResult>>> ReplayAsync(
-        IReadOnlyList<Route> routes, HashSet<NodeName> nodes, ReplayedJournals journals)
+        IReadOnlyList<ClientRoute> routes, HashSet<NodeName> nodes, ReplayedJournals journals)
     {
         var packets = routes.SelectMany(route => route.Legs.Select(leg => leg.Packet).Append(route.FrontendPacket)).OfType<PacketQuery>().ToList();
         var results = new Dictionary<PacketQuery, List<RuleResult>>();
         while (packets.Count > 0 && await journals.AddAsync(nodes))
         {
             results = await journals.ReplayAsync(packets);
-            nodes.UnionWith(RuleFindings.FurtherNodes(results.Values.SelectMany(own => own)));
+            nodes.UnionWith(RuleFindings.UnreadNodes(results.Values.SelectMany(packetResults => packetResults)));
         }
         return results;
     }
 
-    private static void NameEndpoints(Route route, Dictionary<NodeName, NodeEvidence> evidence)
+    private static void ResolveEndpointPods(ClientRoute route, Dictionary<NodeName, NodeEvidence> evidence)
     {
         foreach (var leg in route.Legs.Where(leg => leg.Target is { Pod: null, Node: not null }))
         {
@@ -63,15 +63,15 @@ internal static class Investigation
     }
 
     /// <returns>The targets' nodes that have flow records.</returns>
-    private static async Task<HashSet<NodeName>> AddArrivalsAsync(EvidenceSource source, IReadOnlyList<Route> routes)
+    private static async Task<HashSet<NodeName>> AddArrivalsAsync(EvidenceSource source, IReadOnlyList<ClientRoute> routes)
     {
         var legs = routes.SelectMany(route => route.Legs, (route, leg) => (Route: route, Leg: leg)).Where(p => p.Leg.Target.Node is not null)
             .ToLookup(p => p.Leg.Target.Node!.Value);
-        var records = await source.AskAsync(legs.Select(node => node.Key), EvidenceRoutes.Attempts,
+        var records = await source.QueryAsync(legs.Select(node => node.Key), EvidenceRoutes.Attempts,
             node => RoutePlanner.QueryFor(source.Range, legs[node].Select(p => p.Leg.Packet.Source.Address!.Value)));
-        var attempts = Attempt.In(records, source.Range).Where(a => a.Flow.Lookup is null)
+        var attempts = Attempt.Extract(records, source.Range).Where(a => a.Flow.Lookup is null)
             .ToLookup(a => (a.Node, (IpAddress?)a.Flow.Source.Address, a.Protocol));
-        var unobserved = routes.Where(route => route.Attempts.Count == 0 && (route.Client.Node is not { } own || source.Missing.ContainsKey(own))).ToHashSet();
+        var unobserved = routes.Where(route => route.Attempts.Count == 0 && (route.Client.Node is not { } clientNode || source.MissingNodes.ContainsKey(clientNode))).ToHashSet();
         foreach (var (route, leg) in legs.SelectMany(node => node))
         {
             var node = leg.Target.Node!.Value;
@@ -80,22 +80,22 @@ internal static class Investigation
             if (unobserved.Contains(route) && leg.Packet.Source.Address == route.Source)
                 route.Attempts.AddRange(arrivals.Select(attempt => (attempt, (Leg?)leg)));
             else
-                leg.Arrivals.AddRange(arrivals.Except(route.Attempts.Select(p => p.Attempt)));
+                leg.TargetAttempts.AddRange(arrivals.Except(route.Attempts.Select(p => p.Attempt)));
         }
         foreach (var route in unobserved)
-            route.Attempts.Sort((one, other) => one.Attempt.Time.CompareTo(other.Attempt.Time));
+            route.Attempts.Sort((x, y) => x.Attempt.Time.CompareTo(y.Attempt.Time));
         return [.. records.Where(node => node.Value.HasRecords).Select(node => node.Key)];
     }
 
-    private static async Task<List<string>> GapsAsync(EvidenceSource source, Dictionary<NodeName, NodeHistory> histories)
+    private static async Task<List<string>> FindGapsAsync(EvidenceSource source, Dictionary<NodeName, NodeHistory> histories)
     {
         var gaps = new List<string>();
         foreach (var (node, history) in histories)
         {
-            if (history.Horizon.DroppedThrough > 0 && await history.FirstStateTimeAsync(source.Cancellation) is var first && first > source.Range.Since)
-                gaps.Add($"Node {node}: its journal begins at {Wording.Time(first)}.");
-            gaps.AddRange((await history.GapsAsync(source.Cancellation)).Where(gap => gap.To > source.Range.Since && gap.From < source.End)
-                .Select(gap => $"Node {node} recorded nothing from {Wording.Time(gap.From)} to {Wording.Time(gap.To)}: {gap.Reason}."));
+            if (history.Extent.DroppedThrough > 0 && await history.FirstStateTimeAsync(source.Cancellation) is var first && first > source.Range.Since)
+                gaps.Add($"Node {node}: its journal begins at {DiagnosisText.Time(first)}.");
+            gaps.AddRange((await history.ListGapsAsync(source.Cancellation)).Where(gap => gap.To > source.Range.Since && gap.From < source.EndTime)
+                .Select(gap => $"Node {node} recorded nothing from {DiagnosisText.Time(gap.From)} to {DiagnosisText.Time(gap.To)}: {gap.Reason}."));
         }
         return gaps;
     }

@@ -11,37 +11,37 @@ internal sealed class NodeFindings(EvidenceSource source, IReadOnlyDictionary<No
     /// <summary>How long after the first failed attempt a probe may find the fault.</summary>
     private static readonly TimeSpan s_detectionTime = TimeSpan.FromSeconds(40);
 
-    public void AddTo(Route route)
+    public void AddTo(ClientRoute route)
     {
         foreach (var leg in route.Legs)
         {
             foreach (var (period, nodes) in leg.Paths)
             {
-                var own = nodes.SelectMany(node => FaultsOf(node).Where(fault => fault.Peer is null), OfNode).ToList();
+                var nodeFindings = nodes.SelectMany(node => FaultsOf(node).Where(fault => fault.Peer is null), DescribeNodeFault).ToList();
                 // Probes fail too while Open vSwitch is down or conntrack is full.
-                var ofPaths = nodes.Zip(nodes.Skip(1)).SelectMany(hop => OfPath(hop.First, hop.Second, route.Source.IsV6, leg))
-                    .Where(path => !own.Exists(fault =>
+                var pathFindings = nodes.Zip(nodes.Skip(1)).SelectMany(hop => FindPathFaults(hop.First, hop.Second, route.Source.IsV6, leg))
+                    .Where(path => !nodeFindings.Exists(fault =>
                         fault.Period.Contains(path.Period.From, s_detectionTime / 2) && fault.Period.Contains(path.Period.To, s_detectionTime / 2)));
-                foreach (var finding in own.Concat(ofPaths).Concat(nodes is [var alone] ? OfUnresponsive(alone) : []))
+                foreach (var finding in nodeFindings.Concat(pathFindings).Concat(nodes is [var onlyNode] ? FindOutages(onlyNode) : []))
                 {
-                    if (Fit(finding with { Leg = leg }, route) is { } fitted && fitted.Period.Overlaps(period))
-                        route.Findings.Add(fitted with { Period = fitted.Period.Intersect(period) });
+                    if (AlignWithAttempts(finding with { Leg = leg }, route) is { } aligned && aligned.Period.Overlaps(period))
+                        route.Findings.Add(aligned with { Period = aligned.Period.Intersect(period) });
                 }
             }
         }
     }
 
-    private static Finding OfNode(NodeName node, NodeFault fault) => fault.Kind == FaultKind.Conntrack
-        ? Make(Cause.ConntrackFull, $"the conntrack table of {node} is full", fault, new Remedy($"Raise the limit on {node}:", fault.Command))
-        : Make(Cause.SwitchDown, $"Open vSwitch is down on {node}", fault, new Remedy("Start it again. Its pod, if it has one, is among these:",
-            $"kubectl describe pods -n fabric-system --field-selector {Wording.Quote($"spec.nodeName={node}")}"));
+    private static Finding DescribeNodeFault(NodeName node, NodeFault fault) => fault.Kind == FaultKind.Conntrack
+        ? Create(Cause.ConntrackFull, $"the conntrack table of {node} is full", fault, new Remedy($"Raise the limit on {node}:", fault.Command))
+        : Create(Cause.SwitchDown, $"Open vSwitch is down on {node}", fault, new Remedy("Start it again. Its pod, if it has one, is among these:",
+            $"kubectl describe pods -n fabric-system --field-selector {DiagnosisText.ShellQuote($"spec.nodeName={node}")}"));
 
-    private static Finding Make(Cause cause, string reason, NodeFault fault, Remedy remedy) =>
+    private static Finding Create(Cause cause, string reason, NodeFault fault, Remedy remedy) =>
         new(cause, reason, fault.Period) { Evidence = [$"{fault.Detail}."], Remedy = remedy };
 
     /// <summary>Extends a fault's period from the first attempt that it affected to the next successful one.</summary>
     /// <returns>Null if packets passed all the time.</returns>
-    private static Finding? Fit(Finding finding, Route route)
+    private static Finding? AlignWithAttempts(Finding finding, ClientRoute route)
     {
         var (period, leg) = (finding.Period, finding.Leg!);
         if (finding.Cause == Cause.Mtu)
@@ -57,54 +57,54 @@ internal sealed class NodeFindings(EvidenceSource source, IReadOnlyDictionary<No
             return finding with { Period = period };
         var lastLost = lost.FindLast(a => period.Contains(a.Time))?.Time;
         // A firewall may drop only the probes.
-        if (lastLost is null ? passed.Exists(IsInside) : leg.Arrivals.Exists(a => a.Outcome == TrafficOutcome.Unanswered && IsInside(a.Time)))
+        if (lastLost is null ? passed.Exists(IsInside) : leg.TargetAttempts.Exists(a => a.Outcome == TrafficOutcome.Unanswered && IsInside(a.Time)))
             return null;
         return finding with { Period = period with { To = passed.Where(time => time > lastLost).Append(period.To).Min() } };
 
-        bool IsInside(DateTimeOffset time) => period.Contains(time, -Attempt.Skew);
+        bool IsInside(DateTimeOffset time) => period.Contains(time, -Attempt.Tolerance);
     }
 
     private ImmutableArray<NodeFault> FaultsOf(NodeName node) => evidence.GetValueOrDefault(node)?.Faults ?? [];
 
-    private IEnumerable<Finding> OfPath(NodeName from, NodeName to, bool isV6, Leg leg)
+    private IEnumerable<Finding> FindPathFaults(NodeName from, NodeName to, bool isV6, Leg leg)
     {
-        var faults = Probed(from, to).ToList();
-        faults.AddRange(Probed(to, from).Where(back => !faults.Exists(forth => forth.Period.Overlaps(back.Period))).ToList());
-        var pair = Wording.List(new[] { from, to }.Order().Select(node => node.Value));
+        var faults = ProbeFaults(from, to).ToList();
+        faults.AddRange(ProbeFaults(to, from).Where(reverse => !faults.Exists(forward => forward.Period.Overlaps(reverse.Period))).ToList());
+        var pair = DiagnosisText.List(new[] { from, to }.Order().Select(node => node.Value));
         var check = "kubectl fabric check";
         return faults.Select(fault => fault.Kind switch
         {
-            FaultKind.Mtu => Make(Cause.Mtu, $"large packets are lost between {pair}, because the path's MTU is too small", fault,
+            FaultKind.Mtu => Create(Cause.Mtu, $"large packets are lost between {pair}, because the path's MTU is too small", fault,
                 new Remedy("Raise the MTU of the network between the nodes, or lower the agents' option mtu to the size that passes.")),
-            FaultKind.Overlay => Make(Cause.BrokenPath, $"pods' packets don't pass between {pair}, although the underlay works", fault,
+            FaultKind.Overlay => Create(Cause.BrokenPath, $"pods' packets don't pass between {pair}, although the underlay works", fault,
                 new Remedy("Look for a firewall that drops the tunnel's packets. This tests the ports:", check)),
-            _ => Down(to, fault) ?? Down(from, fault) ?? Make(Cause.BrokenPath, $"no packets pass the underlay between {pair}", fault,
+            _ => FindNodeDown(to, fault) ?? FindNodeDown(from, fault) ?? Create(Cause.BrokenPath, $"no packets pass the underlay between {pair}", fault,
                 new Remedy("Check the links, routes and firewalls between the two nodes:", check)),
-        }).Concat(faults.Count == 0 ? OfUnresponsive(from).Concat(OfUnresponsive(to)) : []);
+        }).Concat(faults.Count == 0 ? FindOutages(from).Concat(FindOutages(to)) : []);
 
         // Packets to a node's own address don't take the tunnel.
-        IEnumerable<NodeFault> Probed(NodeName observer, NodeName peer) => FaultsOf(observer).Where(fault => fault.Peer == peer
+        IEnumerable<NodeFault> ProbeFaults(NodeName observer, NodeName peer) => FaultsOf(observer).Where(fault => fault.Peer == peer
             && (fault.Kind == FaultKind.Underlay
-                || fault.Kind is FaultKind.Overlay or FaultKind.Mtu && fault.IsV6 == isV6 && source.OwnerOf(leg.Address)?.Has(leg.Address) != true));
+                || fault.Kind is FaultKind.Overlay or FaultKind.Mtu && fault.IsV6 == isV6 && source.OwnerOf(leg.Address)?.HasAddress(leg.Address) != true));
     }
 
     /// <summary>The faults of an unresponsive node, as observed by other nodes.</summary>
-    private IEnumerable<Finding> OfUnresponsive(NodeName node) => evidence.Values.SelectMany(other => other.Faults)
-        .Where(fault => fault.Peer == node && fault.Kind == FaultKind.Underlay && (!evidence.ContainsKey(node) || source.EndOf(node) < fault.Period.To))
-        .Select(fault => Down(node, fault)).OfType<Finding>();
+    private IEnumerable<Finding> FindOutages(NodeName node) => evidence.Values.SelectMany(other => other.Faults)
+        .Where(fault => fault.Peer == node && fault.Kind == FaultKind.Underlay && (!evidence.ContainsKey(node) || source.EvidenceEndOf(node) < fault.Period.To))
+        .Select(fault => FindNodeDown(node, fault)).OfType<Finding>();
 
     /// <summary>
     /// Reports a node as down only if its path is broken too. An unreachable member alone is not a failure, because pods work without their agent.
     /// </summary>
     /// <returns>Null if the rest of the cluster still reached the node.</returns>
-    private Finding? Down(NodeName node, NodeFault path)
+    private Finding? FindNodeDown(NodeName node, NodeFault path)
     {
         var member = evidence.Values.SelectMany(other => other.Faults)
             .FirstOrDefault(fault => fault.Kind == FaultKind.Member && fault.Peer == node && fault.Period.Overlaps(path.Period));
         if (member is null)
             return null;
-        var down = Make(Cause.NodeDown, $"node {node} is unreachable or down", path,
-            new Remedy("Bring the node back, or move its pods to other nodes:", $"kubectl describe node {Wording.Quote(node.Value)}"));
-        return down with { Evidence = down.Evidence.Add($"The cluster marked it as unreachable at {Wording.Time(member.From)}: {member.Detail}.") };
+        var down = Create(Cause.NodeDown, $"node {node} is unreachable or down", path,
+            new Remedy("Bring the node back, or move its pods to other nodes:", $"kubectl describe node {DiagnosisText.ShellQuote(node.Value)}"));
+        return down with { Evidence = down.Evidence.Add($"The cluster marked it as unreachable at {DiagnosisText.Time(member.From)}: {member.Detail}.") };
     }
 }

@@ -13,10 +13,10 @@ namespace Fabric.Diagnosis;
 internal sealed class PolicyFindings(IReadOnlyDictionary<NodeName, NodeEvidence> evidence, TeamScope? team)
 {
     /// <param name="chain">The events that led to the dropping flow.</param>
-    /// <param name="atTarget">The denial that would also apply at the target, if the source's policies dropped the packet first.</param>
-    public Finding Describe(Route route, Leg? leg, Period period, PacketOutcome.Dropped dropped, CauseChain? chain, PolicyVerdict? atTarget)
+    /// <param name="targetDenial">The denial that would also apply at the target, if the source's policies dropped the packet first.</param>
+    public Finding Describe(ClientRoute route, Leg? leg, Period period, PacketOutcome.Dropped dropped, CauseChain? chain, PolicyVerdict? targetDenial)
     {
-        var verdict = dropped.Ruling!;
+        var verdict = dropped.PolicyVerdict!;
         var isIngress = verdict.Direction == PolicyDirection.Ingress;
         var peerEnd = isIngress ? route.Client : leg?.Target;
         var isMasqueraded = isIngress && verdict.Connection.Source != route.Source;
@@ -24,8 +24,8 @@ internal sealed class PolicyFindings(IReadOnlyDictionary<NodeName, NodeEvidence>
         var reason = verdict switch
         {
             { Outcome: PolicyOutcome.Denied } => $"{verdict.Rule} denies it",
-            { Isolating: [var only] } => $"{only} denies it, because no {Names.Of(verdict.Direction)} rule allows it",
-            { Isolating: [_, ..] all } => $"{Wording.List(all.Select(policy => $"{policy}"))} deny it, because no {Names.Of(verdict.Direction)} rule allows it",
+            { IsolatingPolicies: [var only] } => $"{only} denies it, because no {EnumNames.Of(verdict.Direction)} rule allows it",
+            { IsolatingPolicies: [_, ..] all } => $"{DiagnosisText.List(all.Select(policy => $"{policy}"))} deny it, because no {EnumNames.Of(verdict.Direction)} rule allows it",
             _ => verdict.Reason,
         };
         var newest = new[] { route.Client, leg?.Target }.FirstOrDefault(end =>
@@ -33,52 +33,52 @@ internal sealed class PolicyFindings(IReadOnlyDictionary<NodeName, NodeEvidence>
         string?[] facts =
         [
             newest is { Period.From.Ticks: > 0 } ? $"It has been denied since pod {newest} started." : null,
-            .. verdict.Closest.Select(rule => $"{rule}."),
-            peer is not null && period.IsOpen && verdict.Closest.Any(rule => !rule.IsOtherPort) ? $"{peerEnd} has the labels {Format(peer.Labels)}." : null,
-            leg is not null && leg.Port != route.Port && verdict.Closest.Any(HasServicePort)
+            .. verdict.NearMisses.Select(rule => $"{rule}."),
+            peer is not null && period.IsOpen && verdict.NearMisses.Any(rule => !rule.IsPortMismatch) ? $"{peerEnd} has the labels {Format(peer.Labels)}." : null,
+            leg is not null && leg.Port != route.Port && verdict.NearMisses.Any(HasServicePort)
                 ? $"Policies see the endpoint's port {leg.Port}, and not the Service's port {route.Port}."
                 : null,
             leg is { Target.Pod: null } && !route.Frontends.IsEmpty ? $"Policies see the endpoint's address {leg.Address}, and not the Service's." : null,
             isMasqueraded ? $"Policies see the client as {verdict.Connection.Source}, because a node masquerades it." : null,
-            atTarget is null ? null : $"At the destination it would be dropped too: {atTarget.Reason}.",
+            targetDenial is null ? null : $"At the destination it would be dropped too: {targetDenial.Reason}.",
         ];
         return new Finding(Cause.Policy, reason, period, leg)
         {
             Changes = ChangesOf(route, leg, period, verdict, chain),
             Evidence = [.. facts.OfType<string>()],
-            Remedy = new PolicyRemedies(SelectableBy).For(route, leg, dropped, atTarget),
+            Remedy = new PolicyRemedies(VisibleLabelsOf).Suggest(route, leg, dropped, targetDenial),
         };
 
-        bool HasServicePort(NearMiss near) => near.IsOtherPort && near.Rule.Ports?.Any(ports => ports.Contains((byte)route.Protocol, route.Port)) == true;
+        bool HasServicePort(NearMiss miss) => miss.IsPortMismatch && miss.Rule.Ports?.Any(ports => ports.Contains((byte)route.Protocol, route.Port)) == true;
     }
 
     /// <summary>The last change of each policy that determines the verdict.</summary>
     public ImmutableArray<ObjectChange> LastChangesOf(PolicyVerdict verdict, DateTimeOffset before)
     {
-        var policies = (verdict.Rule is { } rule ? [rule.Policy] : verdict.Isolating).Select(policy => $"{policy}").ToHashSet();
+        var policies = (verdict.Rule is { } rule ? [rule.Policy] : verdict.IsolatingPolicies).Select(policy => $"{policy}").ToHashSet();
         return
         [
             .. evidence.Values.SelectMany(node => node.Changes).Where(change => policies.Contains(change.Object) && change.At < before)
-                .GroupBy(change => change.Object, (_, same) => same.MaxBy(change => change.At)!).OrderBy(change => change.At),
+                .GroupBy(change => change.Object, (_, changes) => changes.MaxBy(change => change.At)!).OrderBy(change => change.At),
         ];
     }
 
-    private static string Format(IEnumerable<KeyValuePair<string, string>> labels) => Wording.List(labels.Select(label => $"{label.Key}={label.Value}"));
+    private static string Format(IEnumerable<KeyValuePair<string, string>> labels) => DiagnosisText.List(labels.Select(label => $"{label.Key}={label.Value}"));
 
     /// <summary>The objects that the journal names as the cause; otherwise any that the verdict depends on.</summary>
-    private ImmutableArray<ObjectChange> ChangesOf(Route route, Leg? leg, Period period, PolicyVerdict verdict, CauseChain? chain)
+    private ImmutableArray<ObjectChange> ChangesOf(ClientRoute route, Leg? leg, Period period, PolicyVerdict verdict, CauseChain? chain)
     {
-        var recent = Finding.ChangesAt(period.From, evidence.Values.SelectMany(node => node.Changes).Concat(route.Service?.Changes ?? []));
+        var recent = Finding.ChangesBefore(period.From, evidence.Values.SelectMany(node => node.Changes).Concat(route.Service?.Changes ?? []));
         var named = recent.RemoveAll(change => chain?.Links.Any(link => link.Text.Contains($"{change.Object} ", StringComparison.Ordinal)) != true);
         string[] involved =
         [
-            .. verdict.Isolating.Select(policy => $"{policy}"), $"{verdict.Rule?.Policy}", $"Pod {route.Client.Pod}", $"Pod {leg?.Target.Pod}",
+            .. verdict.IsolatingPolicies.Select(policy => $"{policy}"), $"{verdict.Rule?.Policy}", $"Pod {route.Client.Pod}", $"Pod {leg?.Target.Pod}",
             $"Namespace {route.Client.Namespace}", $"Namespace {leg?.Target.Namespace}", $"Service {route.Service?.Versions[^1].Service.Key}",
         ];
         return named.IsEmpty ? recent.RemoveAll(change => !involved.Contains(change.Object)) : named;
     }
 
-    private PodInfo? SelectableBy(NodeName? node, string? pod) =>
+    private PodInfo? VisibleLabelsOf(NodeName? node, string? pod) =>
         pod is not null && team?.Owns(pod) == false ? PolicyRemedy.AnyPodOf(pod.Split('/')[0]) : LabelsOf(node, pod);
 
     private PodInfo? LabelsOf(NodeName? node, string? pod) =>

@@ -13,47 +13,47 @@ internal sealed class PolicyRemedies(Func<NodeName?, string?, PodInfo?> labelsOf
     private const int MaxNameLength = 200;
 
     /// <param name="leg">Null if the connection was denied before it had an endpoint.</param>
-    /// <param name="atTarget">The denial that would also apply at the target, if the source's policies dropped the packet first.</param>
-    public Remedy For(Route route, Leg? leg, PacketOutcome.Dropped dropped, PolicyVerdict? atTarget)
+    /// <param name="targetDenial">The denial that would also apply at the target, if the source's policies dropped the packet first.</param>
+    public Remedy Suggest(ClientRoute route, Leg? leg, PacketOutcome.Dropped dropped, PolicyVerdict? targetDenial)
     {
-        var verdict = dropped.Ruling!;
+        var verdict = dropped.PolicyVerdict!;
         if (verdict.Direction == PolicyDirection.Ingress && verdict.Connection.Source != route.Source)
             return ForMasqueraded(route);
         var first = StepFor(route, leg, dropped);
-        if (atTarget is null || leg is null)
+        if (targetDenial is null || leg is null)
             return Combine([first]);
-        return Combine([first, StepFor(atTarget, labelsOf(leg.Target.Node, atTarget.Pod.Key), route.Client, isPeerAPod: true)]);
+        return Combine([first, StepFor(targetDenial, labelsOf(leg.Target.Node, targetDenial.Pod.Key), route.Client, isPodPeer: true)]);
     }
 
     /// <summary>Suggests how to avoid masquerading, because a rule for the node's address would admit every client.</summary>
-    private static Remedy ForMasqueraded(Route route)
+    private static Remedy ForMasqueraded(ClientRoute route)
     {
         if (route.Client.Pod is not null)
             return new Remedy("Let the pod connect to the Service's name or ClusterIP, so that a rule can select it by its labels.");
         const string Advice = "Set the Service's externalTrafficPolicy to Local, so that a rule can name the client";
         return route.Service?.Versions[^1].Service is { } service
             ? new Remedy($"{Advice}. Only nodes with an endpoint then accept external connections:",
-                ServiceFindings.Patch(service.Key, """[{"op": "add", "path": "/spec/externalTrafficPolicy", "value": "Local"}]"""))
+                ServiceFindings.PatchCommand(service.Key, """[{"op": "add", "path": "/spec/externalTrafficPolicy", "value": "Local"}]"""))
             : new Remedy($"{Advice}.");
     }
 
     private static Remedy Combine(Step[] steps)
     {
         if (steps is [{ Edit: { } edit } only])
-            return new Remedy($"{Wording.Sentence(only.Advice).TrimEnd('.')}:", edit);
-        var advice = steps.Where(step => step.Manifest is null).Select(step => Wording.Sentence(step.Advice)).ToList();
+            return new Remedy($"{DiagnosisText.Sentence(only.Advice).TrimEnd('.')}:", edit);
+        var advice = steps.Where(step => step.Manifest is null).Select(step => DiagnosisText.Sentence(step.Advice)).ToList();
         var manifests = steps.Select(step => step.Manifest).OfType<string>().ToList();
-        var both = steps.Length > 1 ? "The policies of both ends deny it. " : "";
+        var prefix = steps.Length > 1 ? "The policies of both ends deny it. " : "";
         if (manifests.Count == 0)
-            return new Remedy(both + string.Join(' ', advice));
-        var lead = steps[0].Warning is { } warning ? $"{Wording.Sentence(warning)} To apply it:" : "To allow just this:";
-        return new Remedy(both + (advice is [var other] ? $"{other} For the other end:" : lead),
-            $"echo {Wording.Quote($"\n{string.Join("\n---\n", manifests)}\n")} | kubectl apply -f -");
+            return new Remedy(prefix + string.Join(' ', advice));
+        var lead = steps[0].Warning is { } warning ? $"{DiagnosisText.Sentence(warning)} To apply it:" : "To allow just this:";
+        return new Remedy(prefix + (advice is [var other] ? $"{other} For the other end:" : lead),
+            $"echo {DiagnosisText.ShellQuote($"\n{string.Join("\n---\n", manifests)}\n")} | kubectl apply -f -");
     }
 
-    private Step StepFor(Route route, Leg? leg, PacketOutcome.Dropped dropped)
+    private Step StepFor(ClientRoute route, Leg? leg, PacketOutcome.Dropped dropped)
     {
-        var (verdict, advice) = (dropped.Ruling!, dropped.Explanation!.Remedy ?? "");
+        var (verdict, advice) = (dropped.PolicyVerdict!, dropped.Explanation!.Remedy ?? "");
         var (pod, isIngress) = (labelsOf(dropped.Node.Name, verdict.Pod.Key), verdict.Direction == PolicyDirection.Ingress);
         var address = isIngress ? verdict.Connection.Source : verdict.Connection.Target;
         if (leg is null && verdict.Outcome == PolicyOutcome.NoRule && new PolicyEvaluator(dropped.Node.State.Policies).LoadBalancers.Contains(address))
@@ -67,26 +67,26 @@ internal sealed class PolicyRemedies(Func<NodeName?, string?, PodInfo?> labelsOf
     }
 
     /// <param name="pod">The pod whose policies deny it.</param>
-    private Step StepFor(PolicyVerdict verdict, PodInfo? pod, ConnectionEnd peerEnd, bool isPeerAPod)
+    private Step StepFor(PolicyVerdict verdict, PodInfo? pod, ConnectionEnd peerEnd, bool isPodPeer)
     {
         var peer = labelsOf(peerEnd.Node, peerEnd.Pod);
         // A pod must never be allowed by its address.
-        if (pod is null || peer is null && isPeerAPod)
+        if (pod is null || peer is null && isPodPeer)
             return new Step(verdict.Remedy ?? "");
         if (PolicyRemedy.ForDenyRule(verdict, peer) is { } exception)
-            return new Step(exception, Edit: $"kubectl edit {verdict.Rule!.Policy.Kind.ToLowerInvariant()} {Wording.Quote(verdict.Rule.Policy.Name)}");
-        return new Step(PolicyRemedy.ForPeer(verdict, peer) ?? "", ManifestOf(verdict, pod, peer, Workloads.OfPodName($"{peerEnd}")),
+            return new Step(exception, Edit: $"kubectl edit {verdict.Rule!.Policy.Kind.ToLowerInvariant()} {DiagnosisText.ShellQuote(verdict.Rule.Policy.Name)}");
+        return new Step(PolicyRemedy.ForPeer(verdict, peer) ?? "", ManifestOf(verdict, pod, peer, Workloads.FromPodName($"{peerEnd}")),
             Warning: PolicyRemedy.WarningFor(peer));
     }
 
     /// <summary>Allows a LoadBalancer Service by its pod selector, because with kube-proxy a rule must match all endpoints.</summary>
-    private static Step ForLoadBalancer(Route route, PolicyVerdict verdict, PodInfo? pod)
+    private static Step ForLoadBalancer(ClientRoute route, PolicyVerdict verdict, PodInfo? pod)
     {
         var (advice, service) = (PolicyRemedy.ForLoadBalancer(verdict), route.Service?.Versions[^1].Service);
         var ports = route.Legs.Where(leg => leg.Period.IsOpen).Select(leg => leg.Port).Distinct().ToList();
         if (pod is null || service?.Selector is not { } selector || ports is not [var port])
             return new Step(advice);
-        var endpoints = new PodInfo(service.Namespace, service.Name, Workloads.Parse(selector), [], []);
+        var endpoints = new PodInfo(service.Namespace, service.Name, Workloads.ParseSelector(selector), [], []);
         return new Step(advice, ManifestOf(verdict with { Connection = verdict.Connection with { Port = port } }, pod, endpoints, service.Key));
     }
 
@@ -95,8 +95,8 @@ internal sealed class PolicyRemedies(Func<NodeName?, string?, PodInfo?> labelsOf
     {
         if (PolicyRemedy.SpecFor(verdict, pod, peer) is not { } spec)
             return null;
-        var words = $"{Workloads.OfPodName(pod.Name)} {verdict.Direction} {peerName} {verdict.Connection.Service}";
-        var name = string.Concat(words.Select(letter => char.IsAsciiLetterOrDigit(letter) ? char.ToLowerInvariant(letter) : '-').TakeLast(MaxNameLength))
+        var rawName = $"{Workloads.FromPodName(pod.Name)} {verdict.Direction} {peerName} {verdict.Connection.Service}";
+        var name = string.Concat(rawName.Select(letter => char.IsAsciiLetterOrDigit(letter) ? char.ToLowerInvariant(letter) : '-').TakeLast(MaxNameLength))
             .Trim('-');
         string[] lines =
         [

@@ -11,21 +11,21 @@ internal sealed class ReplayedJournals(EvidenceSource source) : IAsyncDisposable
     public IEnumerable<NodeName> Nodes => _nodes.Keys;
 
     /// <summary>Each node's journal for a time.</summary>
-    public Dictionary<NodeName, NodeHistory> At(DateTimeOffset time) =>
+    public Dictionary<NodeName, NodeHistory> HistoriesAt(DateTimeOffset time) =>
         _nodes.ToDictionary(node => node.Key, node => node.Value.FindLast(journal => journal.From <= time).History);
 
     /// <returns>Whether any additional journal was opened.</returns>
     public async Task<bool> AddAsync(IEnumerable<NodeName> nodes)
     {
-        var further = await source.JournalsAsync(nodes.Except(Nodes));
-        foreach (var (node, newest) in further)
+        var added = await source.GetJournalsAsync(nodes.Except(Nodes));
+        foreach (var (node, newest) in added)
         {
             var journals = _nodes[node] = [];
             foreach (var (path, from) in source.PeriodsOf(node).Select(period => (period.Journal, period.From)).DefaultIfEmpty((newest, default)))
                 journals.Add((journals.Count == 0 ? DateTimeOffset.MinValue : from, await NodeHistory.OpenAsync(path, source.Cancellation)));
         }
 
-        return further.Count > 0;
+        return added.Count > 0;
     }
 
     /// <summary>Replays the journals, restarting wherever a node switches to its next journal.</summary>
@@ -37,7 +37,7 @@ internal sealed class ReplayedJournals(EvidenceSource source) : IAsyncDisposable
         foreach (var (index, start) in starts.Index())
         {
             var (since, until) = (index == 0 ? source.Range.Since : start, index + 1 < starts.Count ? starts[index + 1] : source.Range.Until);
-            foreach (var (packet, part) in await RuleReplay.RunAsync(At(start).Values, packets, since, until, source.Cancellation))
+            foreach (var (packet, part) in await RuleReplay.RunAsync(HistoriesAt(start).Values, packets, since, until, source.Cancellation))
                 results[packet] = [.. results.GetValueOrDefault(packet, []), part[0] with { From = start }, .. part[1..]];
         }
 

@@ -5,10 +5,10 @@ using Fabric.Messages;
 namespace Fabric.Diagnosis;
 
 /// <summary>The routes of a connection, and its clients' attempts to any destination.</summary>
-internal sealed record RoutePlan(Connection Connection, List<Route> Routes, List<Attempt> Attempts, List<string> Notes)
+internal sealed record RoutePlan(ConnectionQuery Connection, List<ClientRoute> Routes, List<Attempt> Attempts, List<string> Notes)
 {
     /// <summary>Whether some client-target pairs that still exist at the end of the time range were skipped, because there are too many.</summary>
-    public bool IsSample { get; init; }
+    public bool IsTruncated { get; init; }
 }
 
 /// <summary>Finds which clients would reach which targets, and when.</summary>
@@ -22,25 +22,25 @@ internal sealed class RoutePlanner(EvidenceSource source, int maxLegs)
     private const ushort DefaultPort = 80;
 
     public static EvidenceQuery QueryFor(EvidenceQuery range, IEnumerable<IpAddress> clients) =>
-        clients.Distinct().Order().ToImmutableArray() is { Length: <= MaxAddresses } few ? range with { Addresses = few } : range;
+        clients.Distinct().Order().ToImmutableArray() is { Length: <= MaxAddresses } addresses ? range with { Addresses = addresses } : range;
 
-    public async Task<RoutePlan> PlanAsync(Connection connection)
+    public async Task<RoutePlan> PlanAsync(ConnectionQuery connection)
     {
-        var (clients, target) = (connection.Source.Ends, connection.Target);
+        var (clients, target) = (connection.Source.Instances, connection.Target);
         var entry = await FindEntryAsync(connection);
         var byNode = clients.SelectMany(client => NodesOf(client, entry, target), (client, node) => (client, node)).ToLookup(p => p.node, p => p.client);
-        var records = await source.AskAsync(
+        var records = await source.QueryAsync(
             byNode.Select(node => node.Key), EvidenceRoutes.Attempts, node => QueryFor(source.Range, byNode[node].SelectMany(client => client.Addresses)));
-        var own = byNode.SelectMany(node => node.SelectMany(client => client.Addresses), (node, address) => (node.Key, address)).ToHashSet();
-        var attempts = Attempt.In(records, source.Range).Where(attempt => own.Contains((attempt.Node, attempt.Flow.Source.Address))).ToList();
+        var clientAddresses = byNode.SelectMany(node => node.SelectMany(client => client.Addresses), (node, address) => (node.Key, address)).ToHashSet();
+        var attempts = Attempt.Extract(records, source.Range).Where(attempt => clientAddresses.Contains((attempt.Node, attempt.Flow.Source.Address))).ToList();
         var addresses = AddressesOf(target).ToHashSet();
         var relevant = attempts.FindAll(a =>
             a.Flow.Lookup is null && (addresses.Contains(a.Flow.RequestedAddress) || addresses.Contains(a.Flow.Target.Address)));
         var failed = relevant.Where(attempt => !attempt.IsSuccess).ToLookup(attempt => attempt.Flow.Source.Address, attempt => attempt.Flow.Target.Address);
         var ranked = clients.OrderByDescending(client => (client.Addresses.Any(failed.Contains), client.Period.To)).ToList();
 
-        var services = target.Service is { } timeline ? new ServiceRoutes(source, connection, timeline, entry) : null;
-        var routes = new List<Route>();
+        var services = target.Service is { } timeline ? new ServiceRoutePlanner(source, connection, timeline, entry) : null;
+        var routes = new List<ClientRoute>();
         foreach (var (protocol, port) in services?.PortsOf(relevant) ?? PortsOf(connection, relevant))
         {
             var used = relevant.FindAll(attempt => attempt.Protocol == protocol && (attempt.RequestedPort == port || attempt.Flow.Port == port));
@@ -48,7 +48,7 @@ internal sealed class RoutePlanner(EvidenceSource source, int maxLegs)
             {
                 foreach (var address in SourcesOf(client, target.Address is { } named ? [named] : addresses, used))
                     routes.Add(services is null
-                        ? Direct(connection, client, address, protocol, port)
+                        ? PlanDirect(connection, client, address, protocol, port)
                         : await services.PlanAsync(client, address, protocol, port, used));
             }
         }
@@ -56,26 +56,26 @@ internal sealed class RoutePlanner(EvidenceSource source, int maxLegs)
         var allBySource = attempts.Where(attempt => attempt.Flow.Lookup is null).ToLookup(attempt => attempt.Flow.Source.Address);
         foreach (var route in routes)
         {
-            route.Attempts.AddRange(bySource[route.Source].Where(route.Has).Select(attempt => (attempt, route.LegOf(attempt))));
-            route.ClientAttempts.AddRange(allBySource[route.Source].Where(attempt => route.Client.Period.Contains(attempt.Time, Attempt.Skew)));
+            route.Attempts.AddRange(bySource[route.Source].Where(route.Includes).Select(attempt => (attempt, route.LegOf(attempt))));
+            route.ClientAttempts.AddRange(allBySource[route.Source].Where(attempt => route.Client.Period.Contains(attempt.Time, Attempt.Tolerance)));
         }
-        var isSample = Limit(routes, failed) | ranked.Skip(maxLegs).Any(client => client.Period.IsOpen);
+        var isTruncated = LimitLegs(routes, failed) | ranked.Skip(maxLegs).Any(client => client.Period.IsOpen);
         var notes = records.SelectMany(node => node.Value.Gaps, (node, gap) => $"Node {node.Key}: {gap}.").Append(target.Note).OfType<string>().ToList();
-        if (isSample)
+        if (isTruncated)
             notes.Add($"The rules were evaluated for {maxLegs} pairs of a client and a target, those with failed attempts first. Name a pod to see another.");
-        return new RoutePlan(connection, routes, attempts, notes) { IsSample = isSample };
+        return new RoutePlan(connection, routes, attempts, notes) { IsTruncated = isTruncated };
     }
 
     /// <summary>The nodes that record a client's attempts first.</summary>
-    private static IEnumerable<NodeName> NodesOf(ConnectionEnd client, NodeName? entry, Party target) =>
-        (client.Node ?? entry) is { } node ? [node] : target.Ends.Select(end => end.Node).OfType<NodeName>().Distinct();
+    private static IEnumerable<NodeName> NodesOf(ConnectionEnd client, NodeName? entry, ResolvedEndpoint target) =>
+        (client.Node ?? entry) is { } node ? [node] : target.Instances.Select(end => end.Node).OfType<NodeName>().Distinct();
 
-    private static IEnumerable<IpAddress> AddressesOf(Party target) => target.Service is not { } service
-        ? target.Ends.SelectMany(end => end.Addresses)
-        : service.Versions.SelectMany(version => version.Service.Addresses, (_, own) => own.Address)
+    private static IEnumerable<IpAddress> AddressesOf(ResolvedEndpoint target) => target.Service is not { } service
+        ? target.Instances.SelectMany(end => end.Addresses)
+        : service.Versions.SelectMany(version => version.Service.Addresses, (_, frontend) => frontend.Address)
             .Concat(service.Endpoints.Select(endpoint => endpoint.Address)).Concat(target.Address is { } named ? [named] : []);
 
-    private static IEnumerable<(PacketProtocol, ushort)> PortsOf(Connection connection, List<Attempt> attempts)
+    private static IEnumerable<(PacketProtocol, ushort)> PortsOf(ConnectionQuery connection, List<Attempt> attempts)
     {
         if (connection.Port is { } port)
         {
@@ -87,14 +87,14 @@ internal sealed class RoutePlanner(EvidenceSource source, int maxLegs)
         var protocol = connection.Protocol ?? (connection.Target.Domain is null ? PacketProtocol.Icmp : PacketProtocol.Tcp);
         var used = connection.Target.DefaultsToPing && connection.Source.DefaultsToPing ? []
             : attempts.Where(attempt => attempt.Protocol == (connection.Protocol ?? attempt.Protocol)).OrderBy(attempt => attempt.IsSuccess)
-                .Select(attempt => (attempt.Protocol, attempt.Flow.Port)).Distinct().Take(ServiceRoutes.MaxPorts);
+                .Select(attempt => (attempt.Protocol, attempt.Flow.Port)).Distinct().Take(ServiceRoutePlanner.MaxPorts);
         return used.DefaultIfEmpty((protocol, protocol == PacketProtocol.Icmp ? (ushort)0 : DefaultPort));
     }
 
     /// <summary>Selects each pod's interface on the default network, unless the pod shares only a virtual network with the target.</summary>
-    private static IEnumerable<ConnectionEnd> InterfacesOf(List<ConnectionEnd> clients, Party target)
+    private static IEnumerable<ConnectionEnd> InterfacesOf(List<ConnectionEnd> clients, ResolvedEndpoint target)
     {
-        var networks = target.Ends.Select(end => end.Network).DefaultIfEmpty().ToHashSet();
+        var networks = target.Instances.Select(end => end.Network).DefaultIfEmpty().ToHashSet();
         var best = clients.OrderBy(client => (!networks.Contains(client.Network), client.Network is null != networks.Contains(null))).FirstOrDefault()?.Network;
         return clients.Where(client => client.Network == best);
     }
@@ -102,15 +102,15 @@ internal sealed class RoutePlanner(EvidenceSource source, int maxLegs)
     /// <summary>The client's addresses in the IP families with recorded attempts; otherwise its first address in one of the target's families.</summary>
     private static IEnumerable<IpAddress> SourcesOf(ConnectionEnd client, HashSet<IpAddress> targets, List<Attempt> used)
     {
-        var possible = client.Addresses.DistinctBy(own => own.IsV6).Where(own => targets.Count == 0 || targets.Any(other => other.IsV6 == own.IsV6)).ToList();
-        return possible.FindAll(own => used.Exists(attempt => attempt.Flow.Source.Address.IsV6 == own.IsV6)) is [_, ..] seen ? seen : possible.Take(1);
+        var possible = client.Addresses.DistinctBy(address => address.IsV6).Where(address => targets.Count == 0 || targets.Any(other => other.IsV6 == address.IsV6)).ToList();
+        return possible.FindAll(address => used.Exists(attempt => attempt.Flow.Source.Address.IsV6 == address.IsV6)) is [_, ..] seen ? seen : possible.Take(1);
     }
 
     /// <summary>Plans a route to pods or addresses that are not behind a Service.</summary>
-    private Route Direct(Connection connection, ConnectionEnd client, IpAddress from, PacketProtocol protocol, ushort port)
+    private ClientRoute PlanDirect(ConnectionQuery connection, ConnectionEnd client, IpAddress from, PacketProtocol protocol, ushort port)
     {
-        var (route, target) = (new Route(client, from, protocol, port), connection.Target);
-        var ends = target.Ends.Any(end => end.Network == client.Network) ? target.Ends.RemoveAll(end => end.Network != client.Network) : target.Ends;
+        var (route, target) = (new ClientRoute(client, from, protocol, port), connection.Target);
+        var ends = target.Instances.Any(end => end.Network == client.Network) ? target.Instances.RemoveAll(end => end.Network != client.Network) : target.Instances;
         foreach (var end in ends.Where(end => end.Period.Overlaps(client.Period)))
         {
             foreach (var to in end.Addresses.Where(address => address.IsV6 == from.IsV6).Take(1))
@@ -122,50 +122,50 @@ internal sealed class RoutePlanner(EvidenceSource source, int maxLegs)
         if (ends.Any(end => end.Pod is not null || !end.Period.IsOpen && target.Domain is null))
         {
             var running = ends.Where(end => !end.Addresses.IsEmpty).ToList();
-            route.Findings.AddRange(client.Period.Except(running.Select(end => end.Period)).Select(gap => NoPod(target, running, gap)));
+            route.Findings.AddRange(client.Period.Except(running.Select(end => end.Period)).Select(gap => NoPodFinding(target, running, gap)));
         }
         return route;
 
         // Virtual networks may have the same addresses.
-        static PacketEnd EndOf(ConnectionEnd end, IpAddress address) => new(end.Network is null ? null : end.Pod, address);
+        static PacketEndpoint EndOf(ConnectionEnd end, IpAddress address) => new(end.Network is null ? null : end.Pod, address);
     }
 
-    private Finding NoPod(Party target, List<ConnectionEnd> pods, Period gap) =>
+    private Finding NoPodFinding(ResolvedEndpoint target, List<ConnectionEnd> pods, Period gap) =>
         new(Cause.NoPod, target.Address is null ? $"no pod of {target.Name} is running" : $"no pod has the address {target.Address}", gap)
         {
             Evidence = pods.Where(pod => pod.Period.To <= gap.From).MaxBy(pod => pod.Period.To) is { } last
-                ? [$"{last} was removed from {last.Node} at {Wording.Time(last.Period.To)}."] : [],
-            Remedy = target.Address is { } address && !source.IsFixed(address)
+                ? [$"{last} was removed from {last.Node} at {DiagnosisText.Time(last.Period.To)}."] : [],
+            Remedy = target.Address is { } address && !source.IsStaticAddress(address)
                 ? new Remedy("Pod addresses are not permanent. Let the client use a name, and look it up again.")
-                : new Remedy("See why no pod has started:", $"kubectl get pods,events -n {Wording.Quote(target.Ends[0].Namespace ?? "default")}"),
+                : new Remedy("See why no pod has started:", $"kubectl get pods,events -n {DiagnosisText.ShellQuote(target.Instances[0].Namespace ?? "default")}"),
         };
 
     /// <summary>The node whose node port is the destination, or at which an external client's packets arrive.</summary>
-    private async Task<NodeName?> FindEntryAsync(Connection connection)
+    private async Task<NodeName?> FindEntryAsync(ConnectionQuery connection)
     {
         if (connection.Target is not { Service: { } service } target)
             return null;
         if (target.Address is { } named && source.OwnerOf(named) is { } owner)
             return owner.Name;
-        return connection.Source.Ends is [{ Node: null, Addresses: [var client, ..] }]
-            && (target.Address ?? ServiceRoutes.ExternalAddressOf(service, client)) is { } address
+        return connection.Source.Instances is [{ Node: null, Addresses: [var client, ..] }]
+            && (target.Address ?? ServiceRoutePlanner.ExternalAddressOf(service, client)) is { } address
             ? await source.FindAnnouncerAsync(address)
             : null;
     }
 
     /// <returns>Whether a leg that still exists was omitted.</returns>
-    private bool Limit(List<Route> routes, ILookup<IpAddress, IpAddress> failed)
+    private bool LimitLegs(List<ClientRoute> routes, ILookup<IpAddress, IpAddress> failed)
     {
         // The rotation spreads the sample over all clients and all targets.
         var kept = routes.SelectMany((route, number) => route.Legs.Select((leg, index) => (route, leg, Turn: (index + number) % route.Legs.Count)))
             .OrderByDescending(p => (failed[p.route.Source].Contains(p.leg.Address), p.leg.Period.To, -p.Turn))
             .Select(p => p.leg.Packet).Distinct().Take(maxLegs).ToHashSet();
-        var isSample = routes.Exists(route => route.Legs.Exists(leg => leg.Period.IsOpen && !kept.Contains(leg.Packet)));
+        var isTruncated = routes.Exists(route => route.Legs.Exists(leg => leg.Period.IsOpen && !kept.Contains(leg.Packet)));
         foreach (var route in routes)
         {
             route.Legs.RemoveAll(leg => !kept.Contains(leg.Packet));
             route.Attempts.RemoveAll(p => p.Leg is { } leg && !kept.Contains(leg.Packet));
         }
-        return isSample;
+        return isTruncated;
     }
 }

@@ -15,19 +15,19 @@ internal sealed class RuleFindings(EvidenceSource source, IReadOnlyDictionary<Pa
     /// <summary>For a flapping verdict, only this many of the newest changes are looked up in the journals.</summary>
     private const int MaxExplained = 5;
 
-    private const string WasHidden = "It would have been denied before too, but the packets did not get that far.";
+    private const string MaskedDenialNote = "It would have been denied before too, but the packets did not get that far.";
 
     private readonly PolicyFindings _policies = new(evidence, source.Team);
     private readonly Dictionary<NodeName, NodeState> _finalStates = [];
 
-    public async Task AddToAsync(Route route)
+    public async Task AddToAsync(ClientRoute route)
     {
         // This covers only the Service's address. Each endpoint is a separate leg.
         foreach (var (period, result) in PeriodsOf(route.FrontendPacket, route.Client.Period).Where(p => p.Result.Exchange.Service is null))
         {
             if (result.Exchange is { Destination: { Fault: not null, IsUntraceable: false } } or { Fault: PacketOutcome.Dropped }
                 && !route.Findings.Exists(f => f.Period.Overlaps(period) && f.Period.To >= period.To))
-                route.Findings.Add(await DescribeAsync(route, null, period, result, isExplained: true));
+                route.Findings.Add(await DescribeAsync(route, null, period, result, findsCause: true));
         }
         foreach (var leg in route.Legs)
         {
@@ -35,7 +35,7 @@ internal sealed class RuleFindings(EvidenceSource source, IReadOnlyDictionary<Pa
             if (leg.Packet.Source.Address == leg.Address && route.Client.Pod is not null && route.Client.Network == leg.Target.Network)
             {
                 leg.Paths.Add((leg.Period, PathOf(route, leg, null)));
-                leg.IsFollowed = true;
+                leg.IsFullyTraced = true;
                 continue;
             }
             var periods = PeriodsOf(leg.Packet, leg.Period).ToList();
@@ -45,23 +45,23 @@ internal sealed class RuleFindings(EvidenceSource source, IReadOnlyDictionary<Pa
             {
                 var exchange = result.Exchange;
                 AddPath(leg, period, PathOf(route, leg, exchange));
-                var isExplained = index >= periods.Count - 2 * MaxExplained;
+                var findsCause = index >= periods.Count - 2 * MaxExplained;
                 if (ExitOf(exchange) is { } exit && $"{exit}" != $"{leg.Exits.LastOrDefault()?.Outcome}")
                 {
-                    var chain = isExplained && leg.Exits.Count > 0 && result.Flip is { } flip ? await flip.FindCauseAsync(source.Cancellation) : null;
-                    leg.Exits.Add(new Exit(period.From, exit, OriginOf(chain)));
+                    var chain = findsCause && leg.Exits.Count > 0 && result.Flip is { } flip ? await flip.FindCauseAsync(source.Cancellation) : null;
+                    leg.Exits.Add(new NetworkExit(period.From, exit, OriginOf(chain)));
                 }
-                leg.IsFollowed = exchange.Missing is null && exchange.Packet!.End is not (PacketOutcome.SentToPeer or PacketOutcome.Unknown);
-                var isApart = exchange.Missing is not null && route.Client.Network != leg.Target.Network && leg.Nodes.All(journals.Nodes.Contains);
-                if (isApart || exchange.Fault is not (null or PacketOutcome.Unknown))
-                    Add(route.Findings, await DescribeAsync(route, leg, period, result, isExplained));
+                leg.IsFullyTraced = exchange.NotSentReason is null && exchange.Packet!.Outcome is not (PacketOutcome.SentToPeer or PacketOutcome.Unknown);
+                var isCrossNetwork = exchange.NotSentReason is not null && route.Client.Network != leg.Target.Network && leg.Nodes.All(journals.Nodes.Contains);
+                if (isCrossNetwork || exchange.Fault is not (null or PacketOutcome.Unknown))
+                    Add(route.Findings, await DescribeAsync(route, leg, period, result, findsCause));
             }
         }
     }
 
     /// <summary>The nodes that packets were sent to, but whose journals were not read.</summary>
-    public static IEnumerable<NodeName> FurtherNodes(IEnumerable<RuleResult> results) =>
-        results.Select(result => (result.Exchange.Packet?.End as PacketOutcome.SentToPeer)?.Peer).OfType<NodeName>();
+    public static IEnumerable<NodeName> UnreadNodes(IEnumerable<RuleResult> results) =>
+        results.Select(result => (result.Exchange.Packet?.Outcome as PacketOutcome.SentToPeer)?.Peer).OfType<NodeName>();
 
     /// <summary>
     /// Adds a finding. A drop masks later drops on the path, so one that reappears afterwards is treated as continuous, and is not attributed to the
@@ -79,7 +79,7 @@ internal sealed class RuleFindings(EvidenceSource source, IReadOnlyDictionary<Pa
                 finding = finding with
                 {
                     Period = finding.Period with { From = earlier.Period.From }, Changes = earlier.Changes, Origin = earlier.Origin,
-                    Evidence = finding.Evidence.Remove(WasHidden),
+                    Evidence = finding.Evidence.Remove(MaskedDenialNote),
                 };
                 break;
             }
@@ -88,12 +88,12 @@ internal sealed class RuleFindings(EvidenceSource source, IReadOnlyDictionary<Pa
         findings.Add(finding);
     }
 
-    private static NodeName[] PathOf(Route route, Leg leg, Exchange? exchange)
+    private static NodeName[] PathOf(ClientRoute route, Leg leg, Exchange? exchange)
     {
         NodeName?[] nodes =
         [
-            route.Entry, .. exchange?.Packet?.Hops.Select(hop => (NodeName?)hop.Node.Name) ?? [],
-            (exchange?.Packet?.End as PacketOutcome.SentToPeer)?.Peer, leg.Target.Node,
+            route.EntryNode, .. exchange?.Packet?.Hops.Select(hop => (NodeName?)hop.Node.Name) ?? [],
+            (exchange?.Packet?.Outcome as PacketOutcome.SentToPeer)?.Peer, leg.Target.Node,
         ];
         return [.. nodes.OfType<NodeName>().Distinct()];
     }
@@ -107,62 +107,62 @@ internal sealed class RuleFindings(EvidenceSource source, IReadOnlyDictionary<Pa
     }
 
     /// <summary>Where the packet is handed to the host. Details may name any namespace, so a team (a namespace-scoped user) sees only the node.</summary>
-    private PacketOutcome.ToHost? ExitOf(Exchange exchange) => exchange.Packet?.End switch
+    private PacketOutcome.ToHost? ExitOf(Exchange exchange) => exchange.Packet?.Outcome switch
     {
         PacketOutcome.ToHost exit => source.Team is null ? exit : new PacketOutcome.ToHost(exit.Node),
         _ => null,
     };
 
-    private IEnumerable<(Period Period, RuleResult Result)> PeriodsOf(PacketQuery? packet, Period within)
+    private IEnumerable<(Period Period, RuleResult Result)> PeriodsOf(PacketQuery? packet, Period range)
     {
         var all = packet is null ? [] : results.GetValueOrDefault(packet, []);
         return all.Select((result, i) =>
-            (Period: new Period(result.From, i + 1 < all.Count ? all[i + 1].From : DateTimeOffset.MaxValue).Intersect(within), result))
+            (Period: new Period(result.From, i + 1 < all.Count ? all[i + 1].From : DateTimeOffset.MaxValue).Intersect(range), result))
             .Where(p => !p.Period.IsEmpty);
     }
 
-    private async Task<Finding> DescribeAsync(Route route, Leg? leg, Period period, RuleResult result, bool isExplained)
+    private async Task<Finding> DescribeAsync(ClientRoute route, Leg? leg, Period period, RuleResult result, bool findsCause)
     {
-        var (exchange, histories, cancellationToken) = (result.Exchange, journals.At(result.From), source.Cancellation);
+        var (exchange, histories, cancellationToken) = (result.Exchange, journals.HistoriesAt(result.From), source.Cancellation);
         if (leg is not null && exchange is { Ends.Target: null, Fault: PacketOutcome.Dropped { Verdict.Table: (byte)PipelineTable.Forward, Node: var node } }
-            && (node.State.IsRoutedHere(leg.Address) || node.State.IsUnrouted(leg.Address)))
+            && (node.State.IsRoutedLocally(leg.Address) || node.State.IsUnrouted(leg.Address)))
         {
             return new Finding(Cause.NoPod, $"no pod has the address {leg.Address}{(route.Service is null ? "" : ", which is still an endpoint")}", period, leg)
             {
                 Remedy = source.Team is null ? new Remedy("See which pod had it:", $"kubectl fabric ip history {leg.Address}") : null,
             };
         }
-        var chain = !isExplained ? null : result.Flip is { } flip ? await flip.FindCauseAsync(cancellationToken)
-            : await new TraceReport(histories).CauseAsync(exchange, cancellationToken);
+        var chain = !findsCause ? null : result.Flip is { } flip ? await flip.FindCauseAsync(cancellationToken)
+            : await new TraceReport(histories).FindCauseAsync(exchange, cancellationToken);
         // The period's end is exclusive.
-        var last = period.IsOpen ? source.End : period.To.AddMilliseconds(-1);
-        var atTarget = period.IsOpen && exchange.Fault is PacketOutcome.Dropped { Ruling: { } ruling }
-            ? await DenialAtTargetAsync(leg, exchange, ruling)
+        var last = period.IsOpen ? source.EndTime : period.To.AddMilliseconds(-1);
+        var targetDenial = period.IsOpen && exchange.Fault is PacketOutcome.Dropped { PolicyVerdict: { } verdict }
+            ? await DenialAtTargetAsync(leg, exchange, verdict)
             : null;
         if (source.Team is { } team)
         {
             var findings = new TeamRuleFindings(team, _policies, histories, cancellationToken);
-            return WithOrigin(await findings.DescribeAsync(route, leg, period, exchange, chain, atTarget, last), result, chain);
+            return WithOrigin(await findings.DescribeAsync(route, leg, period, exchange, chain, targetDenial, last), result, chain);
         }
 
-        var notes = isExplained ? await ITraceStep.NotesAsync(exchange, histories, last, cancellationToken) : [];
-        var finding = exchange.Fault is PacketOutcome.Dropped { Ruling: not null } dropped
-            ? _policies.Describe(route, leg, period, dropped, chain, atTarget)
-            : new Finding(Cause.Dropped, exchange.Missing ?? $"its {(exchange.HasArrived ? "replies" : "packets")} are {exchange.Fault}", period, leg)
+        var notes = findsCause ? await ITraceStep.CollectNotesAsync(exchange, histories, last, cancellationToken) : [];
+        var finding = exchange.Fault is PacketOutcome.Dropped { PolicyVerdict: not null } dropped
+            ? _policies.Describe(route, leg, period, dropped, chain, targetDenial)
+            : new Finding(Cause.Dropped, exchange.NotSentReason ?? $"its {(exchange.HasArrived ? "replies" : "packets")} are {exchange.Fault}", period, leg)
             {
                 Remedy = RemedyOf(result, chain),
             };
-        return WithOrigin(finding with { Evidence = [.. finding.Evidence, .. notes.Select(Wording.Sentence)] }, result, chain);
+        return WithOrigin(finding with { Evidence = [.. finding.Evidence, .. notes.Select(DiagnosisText.Sentence)] }, result, chain);
     }
 
     private Finding WithOrigin(Finding finding, RuleResult result, CauseChain? chain)
     {
-        if (HiddenDenialOf(result) is { } hidden)
+        if (MaskedDenialOf(result) is { } masked)
         {
             return finding with
             {
-                Changes = _policies.LastChangesOf(hidden, finding.Period.From),
-                Evidence = finding.Evidence.Insert(0, WasHidden),
+                Changes = _policies.LastChangesOf(masked, finding.Period.From),
+                Evidence = finding.Evidence.Insert(0, MaskedDenialNote),
             };
         }
         return finding with { Origin = finding.Changes.IsEmpty && finding.Period.From == result.From ? OriginOf(chain) : null };
@@ -170,43 +170,43 @@ internal sealed class RuleFindings(EvidenceSource source, IReadOnlyDictionary<Pa
 
     /// <summary>Describes the root-cause event. Null for a namespace-scoped user, because an event may name any namespace's objects.</summary>
     private string? OriginOf(CauseChain? chain) =>
-        source.Team is null && chain?.Origin is { } link ? $"{Wording.Time(link.Time)}  {Words.ShortIds(link.Text)}" : null;
+        source.Team is null && chain?.Origin is { } link ? $"{DiagnosisText.Time(link.Time)}  {Humanize.ShortIds(link.Text)}" : null;
 
     /// <summary>
     /// Returns the denial if the event only unmasked it by removing an earlier drop. Such an event may be a fix, and must not be reported as the cause.
     /// </summary>
-    private static PolicyVerdict? HiddenDenialOf(RuleResult result)
+    private static PolicyVerdict? MaskedDenialOf(RuleResult result)
     {
-        if (result.Flip?.Before.Fault is not PacketOutcome.Dropped { Ruling: { } before }
-            || result.Exchange.Fault is not PacketOutcome.Dropped { Ruling: { } now })
+        if (result.Flip?.Before.Fault is not PacketOutcome.Dropped { PolicyVerdict: { } before }
+            || result.Exchange.Fault is not PacketOutcome.Dropped { PolicyVerdict: { } current })
             return null;
-        var getsFurther = before.Direction == now.Direction
-            ? before.Rule?.Tier == PolicyTier.Admin && now.Rule?.Tier != PolicyTier.Admin
-            : now.Direction == PolicyDirection.Ingress;
-        return getsFurther ? now : null;
+        var isLaterStage = before.Direction == current.Direction
+            ? before.Rule?.Tier == PolicyTier.Admin && current.Rule?.Tier != PolicyTier.Admin
+            : current.Direction == PolicyDirection.Ingress;
+        return isLaterStage ? current : null;
     }
 
     /// <summary>Evaluates the target's policies for a packet that the source's policies dropped, because a remedy must satisfy both.</summary>
     private async Task<PolicyVerdict?> DenialAtTargetAsync(Leg? leg, Exchange exchange, PolicyVerdict verdict)
     {
         if (verdict.Direction != PolicyDirection.Egress || exchange is not { HasArrived: false, Ends: { Target: not null } ends }
-            || leg?.Target.Node is not { } node || !journals.At(source.End).TryGetValue(node, out var history))
+            || leg?.Target.Node is not { } node || !journals.HistoriesAt(source.EndTime).TryGetValue(node, out var history))
             return null;
         if (!_finalStates.TryGetValue(node, out var state))
         {
             var at = source.Range.Until is { } until ? new EventBound(null, until) : (EventBound?)null;
-            state = _finalStates[node] = (await history.StateAsync(at, source.Cancellation)).State;
+            state = _finalStates[node] = (await history.StateAtAsync(at, source.Cancellation)).State;
         }
-        return ends.Ask(state, PolicyDirection.Ingress) is { IsAllowed: false } denial ? denial : null;
+        return ends.EvaluatePolicies(state, PolicyDirection.Ingress) is { IsAllowed: false } denial ? denial : null;
     }
 
     private static Remedy? RemedyOf(RuleResult result, CauseChain? chain)
     {
         if (result.Flip is { } flip && Remedies.CommandFor(flip) is { } command)
             return new Remedy($"Run the agent with --drift repair, or delete the foreign flow on {flip.Node.Name}:", command);
-        return AdviceFor(result, chain) is { } advice ? new Remedy(Wording.Sentence(advice).TrimEnd('.')) : null;
+        return AdviceFor(result, chain) is { } advice ? new Remedy(DiagnosisText.Sentence(advice).TrimEnd('.')) : null;
     }
 
-    private static string? AdviceFor(RuleResult result, CauseChain? chain) => result.Flip is { } flip ? Remedies.Of(flip, chain ?? CauseChain.Empty)
+    private static string? AdviceFor(RuleResult result, CauseChain? chain) => result.Flip is { } flip ? Remedies.Suggest(flip, chain ?? CauseChain.Empty)
         : (result.Exchange.Fault as PacketOutcome.DroppedByHost)?.Remedy ?? (result.Exchange.Fault as PacketOutcome.Dropped)?.Explanation?.Remedy;
 }

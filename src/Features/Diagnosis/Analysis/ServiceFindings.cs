@@ -11,19 +11,19 @@ internal sealed class ServiceFindings(ServiceTimeline timeline)
     private string Key => timeline.Versions[^1].Service.Key;
 
     /// <summary>Describes a period in which the Service, or the requested address of it, did not exist.</summary>
-    public Finding Gone(Period gap, IpAddress? address) => timeline.Versions.Any(version => version.Period.Overlaps(gap))
-        ? Make(Cause.NoService, $"Service {Key} no longer has the address {address}", gap,
-            new Remedy("Let the client look up the Service's name again. Its addresses are:", $"kubectl get service {Wording.Object(Key)}"))
-        : Make(Cause.NoService, $"Service {Key} was deleted", gap, new Remedy("Create the Service again."));
+    public Finding ServiceMissing(Period gap, IpAddress? address) => timeline.Versions.Any(version => version.Period.Overlaps(gap))
+        ? Create(Cause.NoService, $"Service {Key} no longer has the address {address}", gap,
+            new Remedy("Let the client look up the Service's name again. Its addresses are:", $"kubectl get service {DiagnosisText.KubectlArgs(Key)}"))
+        : Create(Cause.NoService, $"Service {Key} was deleted", gap, new Remedy("Create the Service again."));
 
-    public Finding NoSuchPort(Route route, ServiceRecord service, Period period)
+    public Finding NoSuchPort(ClientRoute route, ServiceRecord service, Period period)
     {
-        var ports = Wording.List(service.Ports.Select(port => Wording.Port((PacketProtocol)port.Protocol, port.Port)));
+        var ports = DiagnosisText.List(service.Ports.Select(port => DiagnosisText.Port((PacketProtocol)port.Protocol, port.Port)));
         var reason = route.Protocol == PacketProtocol.Icmp
             ? $"Services don't forward pings, and {Key} has only {ports}"
             : $"Service {Key} has no port {route.PortName}, only {ports}";
-        return Make(Cause.WrongPort, reason, period,
-            new Remedy("Connect to one of its ports, or add this one:", $"kubectl edit service {Wording.Object(Key)}")) with
+        return Create(Cause.WrongPort, reason, period,
+            new Remedy("Connect to one of its ports, or add this one:", $"kubectl edit service {DiagnosisText.KubectlArgs(Key)}")) with
         {
             Evidence = [.. service.Ports.Where(port => port.TargetPort == $"{route.Port}" && port.Port != route.Port).Take(1)
                 .Select(port => $"{route.Port} is the targetPort of its port {port.Port}. Clients connect to the port, and pods listen on the targetPort.")],
@@ -31,69 +31,69 @@ internal sealed class ServiceFindings(ServiceTimeline timeline)
     }
 
     /// <returns>Null if the client is admitted.</returns>
-    public Finding? OutsideRanges(Route route, ServiceRecord service, Period period)
+    public Finding? CheckSourceRanges(ClientRoute route, ServiceRecord service, Period period)
     {
         if (service.SourceRanges is not { } ranges || ranges.Any(range => range.Contains(route.Source))
-            || !service.Addresses.Any(own => own.Kind == ServiceAddressKind.LoadBalancer && route.Frontends.Contains(own.Address)))
+            || !service.Addresses.Any(frontend => frontend.Kind == ServiceAddressKind.LoadBalancer && route.Frontends.Contains(frontend.Address)))
             return null;
         var patch = $$"""[{"op": "add", "path": "/spec/loadBalancerSourceRanges/-", "value": "{{new Cidr(route.Source, route.Source.Width)}}"}]""";
-        return Make(Cause.SourceRange, $"{route.Source} is in none of the loadBalancerSourceRanges of Service {Key}", period,
-            route.Client.Pod is null ? new Remedy("To admit the client:", Patch(Key, patch)) : new Remedy("Let the pod connect to the Service's ClusterIP."));
+        return Create(Cause.SourceRange, $"{route.Source} is in none of the loadBalancerSourceRanges of Service {Key}", period,
+            route.Client.Pod is null ? new Remedy("To admit the client:", PatchCommand(Key, patch)) : new Remedy("Let the pod connect to the Service's ClusterIP."));
     }
 
-    /// <param name="ofFamily">The endpoints in the client's IP family, for any port.</param>
-    public Finding NoEndpoint(Route route, ServiceRecord service, PortRecord? port, List<EndpointPeriod> ofFamily, List<EndpointPeriod> ofPort, Period gap)
+    /// <param name="familyEndpoints">The endpoints in the client's IP family, for any port.</param>
+    public Finding NoEndpoint(ClientRoute route, ServiceRecord service, PortRecord? port, List<EndpointPeriod> familyEndpoints, List<EndpointPeriod> portEndpoints, Period gap)
     {
-        if (ofPort.Exists(IsReady))
+        if (portEndpoints.Exists(IsReady))
         {
             var field = route.FrontendPacket is null ? "internalTrafficPolicy" : "externalTrafficPolicy";
-            return Make(Cause.NoEndpoint, $"Service {Key} has no ready endpoint on {route.Entry}, and its {field} is Local", gap, new Remedy(
-                "Run one of its pods on that node, or use the other nodes' too:", Patch(Key, $$"""[{"op": "add", "path": "/spec/{{field}}", "value": "Cluster"}]""")));
+            return Create(Cause.NoEndpoint, $"Service {Key} has no ready endpoint on {route.EntryNode}, and its {field} is Local", gap, new Remedy(
+                "Run one of its pods on that node, or use the other nodes' too:", PatchCommand(Key, $$"""[{"op": "add", "path": "/spec/{{field}}", "value": "Cluster"}]""")));
         }
-        var slices = ShowSlices(service, "See its EndpointSlices:");
-        if (!ofFamily.Exists(e => e.Period.Overlaps(gap)) && timeline.Endpoints.Any(e => IsReady(e) && e.Period.To >= gap.To))
+        var slices = SlicesRemedy(service, "See its EndpointSlices:");
+        if (!familyEndpoints.Exists(e => e.Period.Overlaps(gap)) && timeline.Endpoints.Any(e => IsReady(e) && e.Period.To >= gap.To))
         {
-            return Make(Cause.NoEndpoint, $"Service {Key} has no {route.Source.Family} endpoint", gap,
+            return Create(Cause.NoEndpoint, $"Service {Key} has no {route.Source.Family} endpoint", gap,
                 slices with { Text = $"Check that its pods have {route.Source.Family} addresses, and see its EndpointSlices:" }) with
             {
                 Evidence = ["It has ready endpoints in the other IP family."],
             };
         }
-        if (ofFamily.Exists(IsReady) && port?.TargetPort is { } target)
+        if (familyEndpoints.Exists(IsReady) && port?.TargetPort is { } target)
         {
-            return Make(Cause.WrongPort, $"no endpoint of Service {Key} has its targetPort {target}", gap,
+            return Create(Cause.WrongPort, $"no endpoint of Service {Key} has its targetPort {target}", gap,
                 slices with { Text = "A named targetPort must be the name of a container's port, and an EndpointSlice's port needs the Service's port name:" });
         }
-        var unready = ofPort.Where(e => e.Period.Overlaps(gap) && e.Period.To >= gap.To).Select(e => $"{e.Address}").Distinct().ToList();
-        var pods = $"-n {Wording.Quote(service.Namespace)}";
+        var unready = portEndpoints.Where(e => e.Period.Overlaps(gap) && e.Period.To >= gap.To).Select(e => $"{e.Address}").Distinct().ToList();
+        var namespaceFlag = $"-n {DiagnosisText.ShellQuote(service.Namespace)}";
         var (evidence, remedy) = (unready.Count, service.Selector) switch
         {
             (0, null) => ("It has no serving endpoints.", slices),
             (0, var selector) => ($"Its EndpointSlices list no pod for its selector {selector}.",
-                new Remedy("Compare it with the running pods' labels:", $"kubectl get pods {pods} --show-labels")),
-            (_, null) => ($"Not ready: {Wording.List(unready)}.", slices),
-            (_, var selector) => ($"Not ready: {Wording.List(unready)}.", new Remedy("See why:", $"kubectl describe pods {pods} -l {Wording.Quote(selector)}")),
+                new Remedy("Compare it with the running pods' labels:", $"kubectl get pods {namespaceFlag} --show-labels")),
+            (_, null) => ($"Not ready: {DiagnosisText.List(unready)}.", slices),
+            (_, var selector) => ($"Not ready: {DiagnosisText.List(unready)}.", new Remedy("See why:", $"kubectl describe pods {namespaceFlag} -l {DiagnosisText.ShellQuote(selector)}")),
         };
-        var last = ofPort.Where(e => e.State != EndpointState.Unready && e.Period.To == gap.From).Select(e => $"{e.Address}").ToList();
-        return Make(Cause.NoEndpoint, $"Service {Key} has no ready endpoint", gap, remedy) with
+        var last = portEndpoints.Where(e => e.State != EndpointState.Unready && e.Period.To == gap.From).Select(e => $"{e.Address}").ToList();
+        return Create(Cause.NoEndpoint, $"Service {Key} has no ready endpoint", gap, remedy) with
         {
-            Evidence = last.Count == 0 ? [evidence] : [evidence, $"{Wording.List(last)} served until {Wording.Time(gap.From)}."],
+            Evidence = last.Count == 0 ? [evidence] : [evidence, $"{DiagnosisText.List(last)} served until {DiagnosisText.Time(gap.From)}."],
         };
 
         bool IsReady(EndpointPeriod endpoint) => endpoint.State == EndpointState.Ready && endpoint.Period.Overlaps(gap);
     }
 
-    public static Remedy ShowSlices(ServiceRecord service, string text) => new(text,
-        $"kubectl get endpointslices -n {Wording.Quote(service.Namespace)} -l {Wording.Quote($"{EndpointSliceObject.ServiceName}={service.Name}")}");
+    public static Remedy SlicesRemedy(ServiceRecord service, string text) => new(text,
+        $"kubectl get endpointslices -n {DiagnosisText.ShellQuote(service.Namespace)} -l {DiagnosisText.ShellQuote($"{EndpointSliceObject.ServiceNameLabel}={service.Name}")}");
 
-    public static string Patch(string service, string operations) =>
-        $"kubectl patch service {Wording.Object(service)} --type json -p {Wording.Quote(operations)}";
+    public static string PatchCommand(string service, string operations) =>
+        $"kubectl patch service {DiagnosisText.KubectlArgs(service)} --type json -p {DiagnosisText.ShellQuote(operations)}";
 
-    private Finding Make(Cause cause, string reason, Period period, Remedy remedy)
+    private Finding Create(Cause cause, string reason, Period period, Remedy remedy)
     {
         // A Service's creation does not explain a failure after it has worked.
         var hasServed = timeline.Endpoints.Any(e => e.State == EndpointState.Ready && e.Period.From < period.From && e.Period.To >= period.From);
         var changes = timeline.Changes.Where(change => !hasServed || change.Action != ObjectChange.Created);
-        return new Finding(cause, reason, period) { Remedy = remedy, Changes = Finding.ChangesAt(period.From, changes) };
+        return new Finding(cause, reason, period) { Remedy = remedy, Changes = Finding.ChangesBefore(period.From, changes) };
     }
 }

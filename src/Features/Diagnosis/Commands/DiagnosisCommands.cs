@@ -17,7 +17,7 @@ internal sealed class DiagnosisCommands : ICommandSource, IKubectlCommand
     {
         var words = arguments.SkipWhile(word => word.StartsWith('-') || word is "json" or "table").ToArray();
         // Omit --default-namespace for a fully qualified source: older agents accept such sources, but not the option.
-        if (words is not [WhyCommand.Name, ..] || words is [_, var first, ..] && WhyCommand.IsComplete(first))
+        if (words is not [WhyCommand.Name, ..] || words is [_, var first, ..] && WhyCommand.IsQualified(first))
             return arguments;
         return await defaultNamespace() is not "default" and var ns ? [.. arguments, WhyCommand.ContextOption, ns] : arguments;
     }

@@ -6,40 +6,40 @@ internal static class DiagnosisView
     private const int MaxIncidents = 10;
 
     /// <param name="isSurvey">Whether the incidents are of different connections.</param>
-    public static void Write(DiagnosisAnswer answer, bool isSurvey, bool isVerbose, TextWriter output)
+    public static void Write(DiagnosisResult result, bool isSurvey, bool isVerbose, TextWriter output)
     {
         // Names and values come from the cluster's users, and must not control the terminal.
-        foreach (var line in Lines(answer, isSurvey, isVerbose ? int.MaxValue : MaxIncidents))
+        foreach (var line in Lines(result, isSurvey, isVerbose ? int.MaxValue : MaxIncidents))
             output.Write($"{string.Concat(line.Select(letter => char.IsControl(letter) ? ' ' : letter)).TrimEnd()}\n");
     }
 
-    private static IEnumerable<string> Lines(DiagnosisAnswer answer, bool isSurvey, int maxIncidents)
+    private static IEnumerable<string> Lines(DiagnosisResult result, bool isSurvey, int maxIncidents)
     {
-        yield return isSurvey && answer.Status == DiagnosisStatus.Allowed ? answer.Summary : $"{answer.Mark} {answer.Summary}";
-        foreach (var (index, incident) in answer.Incidents.Take(maxIncidents).Index())
+        yield return isSurvey && result.Status == DiagnosisStatus.Allowed ? result.Summary : $"{result.StatusSymbol} {result.Summary}";
+        foreach (var (index, incident) in result.Incidents.Take(maxIncidents).Index())
         {
             yield return "";
-            if (index > 0 || !answer.NamesFirstIncident)
-                yield return $"{(incident.To is not null ? "Earlier: " : isSurvey ? "" : "Also: ")}✗ {incident.When}: {incident.Reason}.";
+            if (index > 0 || !result.SummaryCoversFirstIncident)
+                yield return $"{(incident.To is not null ? "Earlier: " : isSurvey ? "" : "Also: ")}✗ {incident.PeriodText}: {incident.Reason}.";
             foreach (var line in (isSurvey ? incident.Connections : []).Concat(Details(incident)))
                 yield return $"  {line}";
         }
-        if (answer.Incidents.Length > maxIncidents)
+        if (result.Incidents.Length > maxIncidents)
         {
             yield return "";
-            yield return $"… and {answer.Incidents.Length - maxIncidents} more; --verbose shows all.";
+            yield return $"… and {result.Incidents.Length - maxIncidents} more; --verbose shows all.";
         }
         // A cause with few attempts, such as a blocked DNS lookup, may matter most.
-        foreach (var ongoing in answer.Incidents.Skip(maxIncidents).Where(incident => incident.To is null))
-            yield return $"✗ {ongoing.When}: {ongoing.Reason}.";
-        var limits = answer.Limits.ToList();
-        foreach (var line in limits.Count == 0 ? [] : limits.Select(note => $"! {note}").Prepend(""))
+        foreach (var ongoing in result.Incidents.Skip(maxIncidents).Where(incident => incident.To is null))
+            yield return $"✗ {ongoing.PeriodText}: {ongoing.Reason}.";
+        var caveats = result.Caveats.ToList();
+        foreach (var line in caveats.Count == 0 ? [] : caveats.Select(note => $"! {note}").Prepend(""))
             yield return line;
     }
 
     private static IEnumerable<string> Details(Incident incident) =>
     [
-        .. incident.Changes.SelectMany(change => change.Fields.Select(field => $"          {field}").Prepend($"{Wording.Time(change.At)}  {change}")),
+        .. incident.Changes.SelectMany(change => change.Fields.Select(field => $"          {field}").Prepend($"{DiagnosisText.Time(change.At)}  {change}")),
         .. incident.Evidence,
         .. incident.From is null && incident.Changes.IsEmpty ? ["An earlier --since shows when it began."] : Array.Empty<string>(),
         .. incident.Remedy is { } remedy ? ["", remedy.Text, .. remedy.Command?.Split('\n').Select(line => $"  {line}") ?? []] : Array.Empty<string>(),

@@ -32,7 +32,7 @@ internal sealed class WhyCommand(CommonOptions common)
         Description = "The namespace of unqualified names. Default: kubectl's current one, and for DST the source's", HelpName = "NAME",
     };
 
-    private readonly Option<bool> _all = new("--all-namespaces", "-A") { Description = "List what failed in the whole cluster" };
+    private readonly Option<bool> _allNamespaces = new("--all-namespaces", "-A") { Description = "List what failed in the whole cluster" };
     private readonly Option<string?> _context = new(ContextOption) { Hidden = true };
 
     private readonly Option<string?> _since = new("--since")
@@ -57,8 +57,8 @@ internal sealed class WhyCommand(CommonOptions common)
     };
 
     /// <summary>Whether a name is an address or NAMESPACE/NAME.</summary>
-    public static bool IsComplete(string name) =>
-        !name.StartsWith('-') && PacketEnd.TryParse(name, out _) && EndName.Parse(name, "") is { Prefix: null, Port: null };
+    public static bool IsQualified(string name) =>
+        !name.StartsWith('-') && PacketEndpoint.TryParse(name, out _) && EndpointName.Parse(name, "") is { KindPrefix: null, Port: null };
 
     public Command Make()
     {
@@ -66,7 +66,7 @@ internal sealed class WhyCommand(CommonOptions common)
             "Says why connections from SRC to DST work or fail, since when, and what to do. With one name or none, it lists what failed, by cause. "
             + "With an address alone, it shows that address's owner. Exit code 1: something fails at the end of the range.")
         {
-            _source, _target, _namespace, _all, _context, _since, _until, _port, _protocol, _new, _established, _history.Journals, _noConfirm,
+            _source, _target, _namespace, _allNamespaces, _context, _since, _until, _port, _protocol, _new, _established, _history.Journals, _noConfirm,
         };
         _protocol.AcceptOnlyFromAmong("tcp", "udp", "sctp", "icmp");
         command.SetAction(RunAsync);
@@ -79,42 +79,42 @@ internal sealed class WhyCommand(CommonOptions common)
         var isAddress = to is null && IpAddress.TryParse(from, null, out _) && parsed.GetValue(_port) is null && parsed.GetValue(_protocol) is null;
         if (isAddress && common.Team is null)
             return await ExplainAddressAsync(parsed, from!, cancellationToken);
-        Check(parsed);
+        Validate(parsed);
         var now = DateTimeOffset.UtcNow;
-        var (since, until) = (HistoryOptions.Bound(parsed.GetValue(_since), _since.Name, now), HistoryOptions.Bound(parsed.GetValue(_until), _until.Name, now));
+        var (since, until) = (HistoryOptions.ParseBound(parsed.GetValue(_since), _since.Name, now), HistoryOptions.ParseBound(parsed.GetValue(_until), _until.Name, now));
         using var session = new WhySession(parsed.GetValue(common.AdminSocket)!);
         await OpenAsync(session, parsed, since, until, cancellationToken);
-        var (source, packet) = (session.Source, PacketIn(parsed));
-        DiagnosisAnswer answer;
+        var (source, packet) = (session.Source, ParsePacket(parsed));
+        DiagnosisResult result;
         try
         {
-            answer = await DiagnoseAsync(source, parsed);
+            result = await DiagnoseAsync(source, parsed);
         }
         catch (UnknownNameException e)
         {
             // JSON output reports an unknown source or destination as hasPacket: false.
-            answer = common.IsJson(parsed) && packet is not null
-                ? new DiagnosisAnswer(DiagnosisStatus.Fails, e.Message, source.Range.Since, source.End, [], [], [])
-                : throw new CommandException(ExitCode.Wrong, e.Message, e);
+            result = common.IsJson(parsed) && packet is not null
+                ? new DiagnosisResult(DiagnosisStatus.Fails, e.Message, source.Range.Since, source.EndTime, [], [], [])
+                : throw new CommandException(ExitCode.Failure, e.Message, e);
         }
         // Journal events cover all namespaces, so a team (a namespace-scoped user) can't see them.
         var events = to is not null && common.Team is null && (common.IsJson(parsed) || parsed.GetValue(common.Verbose))
-            ? await EventsAsync(session, parsed, answer, since ?? new EventBound(null, source.Range.Since), until)
+            ? await ExplainEventsAsync(session, parsed, result, since ?? new EventBound(null, source.Range.Since), until)
             : null;
-        await WriteAsync(parsed, answer, events);
-        return answer.IsFailing || answer.Status == DiagnosisStatus.Gone ? ExitCode.Wrong
-            : source.IsLive && !answer.Missing.IsEmpty ? ExitCode.Unreachable : ExitCode.Ok;
+        await WriteAsync(parsed, result, events);
+        return result.IsFailing || result.Status == DiagnosisStatus.Gone ? ExitCode.Failure
+            : source.IsLive && !result.Missing.IsEmpty ? ExitCode.Unreachable : ExitCode.Ok;
     }
 
-    private void Check(ParseResult parsed)
+    private void Validate(ParseResult parsed)
     {
         foreach (var name in new[] { parsed.GetValue(_source), parsed.GetValue(_target) }.OfType<string>())
-            EndName.Parse(name, "");
+            EndpointName.Parse(name, "");
         var hasName = parsed.GetValue(_source) is not null;
         var problem = parsed.GetValue(_new) && parsed.GetValue(_established) ? "--new and --established exclude each other"
-            : parsed.GetValue(_all) && (hasName || parsed.GetValue(_namespace) is not null) ? "-A queries the whole cluster: omit the names and -n"
+            : parsed.GetValue(_allNamespaces) && (hasName || parsed.GetValue(_namespace) is not null) ? "-A queries the whole cluster: omit the names and -n"
             : !hasName && (parsed.GetValue(_port) is not null || parsed.GetValue(_protocol) is not null) ? "--port and --proto need a name, such as deploy/web"
-            : FetchedJournals.AreIn(parsed) && parsed.GetValue(_history.Journals) is [_, ..]
+            : FetchedJournals.AreRequested(parsed) && parsed.GetValue(_history.Journals) is [_, ..]
                 ? "--journal names the journals to read: leave out --node and --all-nodes"
             : null;
         if (problem is not null)
@@ -123,86 +123,86 @@ internal sealed class WhyCommand(CommonOptions common)
 
     private async Task OpenAsync(WhySession session, ParseResult parsed, EventBound? since, EventBound? until, CancellationToken cancellationToken)
     {
-        var (named, first, last) = (_history.NamedIn(parsed), since?.Time, until?.Time);
+        var (named, first, last) = (_history.GetExplicitPaths(parsed), since?.Time, until?.Time);
         var isByEvent = (since?.Ordering ?? until?.Ordering) is not null;
         if (isByEvent && common.Team is not null)
             throw new CommandException(ExitCode.Usage, "an event's number belongs to one node: give --since and --until a time");
         if (isByEvent)
         {
-            named = await _history.FindAsync(parsed, cancellationToken, PacketIn(parsed) is { } packet ? Subject.Of(packet) : []);
+            named = await _history.FindAsync(parsed, cancellationToken, ParsePacket(parsed) is { } packet ? QuerySubject.Of(packet) : []);
             await using var journals = await JournalSet.OpenAsync(named, cancellationToken);
             journals.RequireCommonTime(since);
             journals.RequireCommonTime(until);
-            first ??= since is null ? null : (await journals.Histories[0].MomentAsync(since, cancellationToken)).Time;
-            last ??= until is null ? null : (await journals.Histories[0].MomentAsync(until, cancellationToken)).Time;
+            first ??= since is null ? null : (await journals.Histories[0].FindMomentAsync(since, cancellationToken)).Time;
+            last ??= until is null ? null : (await journals.Histories[0].FindMomentAsync(until, cancellationToken)).Time;
         }
         if (last < first)
             throw new CommandException(ExitCode.Usage, $"the time range from {since} to {until} is empty: name a later end");
         await session.OpenAsync(named, !isByEvent && parsed.GetValue(_history.Journals) is not [_, ..], RangeUntil, cancellationToken);
         if (common.Team is { } team)
-            await session.Source.LimitToAsync(team);
+            await session.Source.RestrictToTeamAsync(team);
 
         EvidenceQuery RangeUntil(DateTimeOffset newest)
         {
             var start = first ?? (last ?? newest) - s_defaultRange;
-            return new EvidenceQuery(common.Team?.StartOf(start, last ?? newest) ?? start, last);
+            return new EvidenceQuery(common.Team?.ClampStart(start, last ?? newest) ?? start, last);
         }
     }
 
-    private Task<DiagnosisAnswer> DiagnoseAsync(EvidenceSource source, ParseResult parsed)
+    private Task<DiagnosisResult> DiagnoseAsync(EvidenceSource source, ParseResult parsed)
     {
         var ns = common.Team?.Namespace ?? parsed.GetValue(_namespace) ?? parsed.GetValue(_context) ?? "default";
-        var (protocol, port) = (parsed.GetValue(_protocol) is { } name ? PacketDescription.Kind(name) : (PacketProtocol?)null, parsed.GetValue(_port));
+        var (protocol, port) = (parsed.GetValue(_protocol) is { } name ? PacketDescription.ParseProtocol(name) : (PacketProtocol?)null, parsed.GetValue(_port));
         return (parsed.GetValue(_source), parsed.GetValue(_target)) switch
         {
-            (null, _) => parsed.GetValue(_all) ? FailureSurvey.OfClusterAsync(source) : FailureSurvey.OfNamespaceAsync(source, ns),
-            (var end, null) => FailureSurvey.OfEndAsync(source, EndName.Parse(end, ns), protocol, port),
-            var (from, to) => ConnectionDiagnosis.AskAsync(
+            (null, _) => parsed.GetValue(_allNamespaces) ? FailureSurvey.RunForClusterAsync(source) : FailureSurvey.RunForNamespaceAsync(source, ns),
+            (var end, null) => FailureSurvey.RunForNameAsync(source, EndpointName.Parse(end, ns), protocol, port),
+            var (from, to) => ConnectionDiagnosis.DiagnoseAsync(
                 source, from, to, (ns, (common.Team?.Namespace ?? parsed.GetValue(_namespace)) is not null), protocol, port, parsed.GetValue(_established)),
         };
     }
 
     /// <returns>Null unless the arguments name one packet, as those of <c>fabric trace</c> do.</returns>
-    private PacketQuery? PacketIn(ParseResult parsed)
+    private PacketQuery? ParsePacket(ParseResult parsed)
     {
-        if (parsed.GetValue(_source) is not { } from || parsed.GetValue(_target) is not { } to || !IsComplete(from))
+        if (parsed.GetValue(_source) is not { } from || parsed.GetValue(_target) is not { } to || !IsQualified(from))
             return null;
         var isLocalName = from.Contains('/', StringComparison.Ordinal) && parsed.GetValue(_namespace) is null
             && to.All(letter => char.IsAsciiLetterLower(letter) || char.IsAsciiDigit(letter) || letter == '-');
-        return IsComplete(to) || isLocalName
-            ? PacketDescription.Of(from, to, parsed.GetValue(_protocol), parsed.GetValue(_port), parsed.GetValue(_established))
+        return IsQualified(to) || isLocalName
+            ? PacketDescription.Parse(from, to, parsed.GetValue(_protocol), parsed.GetValue(_port), parsed.GetValue(_established))
             : null;
     }
 
     /// <summary>The causal chain for the specified packet or, if the flows alone can't trace that, for the most relevant one.</summary>
-    private async Task<WhyAnswer?> EventsAsync(WhySession session, ParseResult parsed, DiagnosisAnswer answer, EventBound since, EventBound? until)
+    private async Task<WhyResult?> ExplainEventsAsync(WhySession session, ParseResult parsed, DiagnosisResult result, EventBound since, EventBound? until)
     {
-        var (named, relevant, cancellationToken) = (PacketIn(parsed), answer.Trace.Packet, session.Source.Cancellation);
-        await using var journals = await JournalSet.OpenAsync(await session.JournalsAsync(answer.Trace.Nodes), cancellationToken);
+        var (named, relevant, cancellationToken) = (ParsePacket(parsed), result.Trace.Packet, session.Source.Cancellation);
+        await using var journals = await JournalSet.OpenAsync(await session.JournalsAsync(result.Trace.Nodes), cancellationToken);
         if ((named ?? relevant) is not { } packet || journals.Histories.Count == 0)
             return null;
-        var why = await WhyQuestion.AskAsync(journals, packet, since, until, cancellationToken);
+        var why = await WhyQuery.RunAsync(journals, packet, since, until, cancellationToken);
         if (relevant is not null && packet != relevant && !why.Reaches(relevant.Target.Address!.Value))
-            why = await WhyQuestion.AskAsync(journals, relevant, since, until, cancellationToken);
-        return parsed.GetValue(_noConfirm) ? await why.AnswerAsync(cancellationToken) : await why.ConfirmAsync(ProgressLine.Interrupt, cancellationToken);
+            why = await WhyQuery.RunAsync(journals, relevant, since, until, cancellationToken);
+        return parsed.GetValue(_noConfirm) ? await why.GetResultAsync(cancellationToken) : await why.ConfirmAsync(ProgressLine.WriteMessage, cancellationToken);
     }
 
-    private Task WriteAsync(ParseResult parsed, DiagnosisAnswer answer, WhyAnswer? events)
+    private Task WriteAsync(ParseResult parsed, DiagnosisResult result, WhyResult? events)
     {
         if (events is null)
-            return Answer.WriteAsync(common, parsed, new DiagnosisDocument(answer),
+            return ResultPrinter.WriteAsync(common, parsed, new DiagnosisDocument(result),
                 () => DiagnosisJson.Default.DiagnosisDocument, (_, output) => Write(output));
         // Judging by the flow rules alone, a refused connection would count as answered.
-        var corrected = events.IsAnswered && answer.IsFailing ? events with { IsAnswered = false, Now = answer.Summary } : events;
-        var property = new AnswerProperty<DiagnosisAnswer>("diagnosis", DiagnosisJson.Default.DiagnosisAnswer);
-        return Answer.WriteAsync(common, parsed, property.AddTo(corrected, answer), () => DiagnosisJson.Default.WhyAnswer, (_, output) =>
+        var corrected = events.IsAnswered && result.IsFailing ? events with { IsAnswered = false, Now = result.Summary } : events;
+        var property = new ResultProperty<DiagnosisResult>("diagnosis", DiagnosisJson.Default.DiagnosisResult);
+        return ResultPrinter.WriteAsync(common, parsed, property.AddTo(corrected, result), () => DiagnosisJson.Default.WhyResult, (_, output) =>
         {
             Write(output);
             output.Write("\nBy the rules alone: ");
             WhyView.Write(events, output);
         });
 
-        void Write(TextWriter output) => DiagnosisView.Write(answer, parsed.GetValue(_target) is null, parsed.GetValue(common.Verbose), output);
+        void Write(TextWriter output) => DiagnosisView.Write(result, parsed.GetValue(_target) is null, parsed.GetValue(common.Verbose), output);
     }
 
     private Task<int> ExplainAddressAsync(ParseResult parsed, string address, CancellationToken cancellationToken)

@@ -14,25 +14,25 @@ internal sealed class WhySession(string adminSocket) : IDisposable
 
     public EvidenceSource Source { get; private set; } = null!;
 
-    /// <param name="named">Null if the user has named no journal.</param>
+    /// <param name="journalPaths">Null if the user has named no journal.</param>
     /// <param name="mayBeLive">Whether the named journal's running agent may be queried instead, as in the agent's container.</param>
     /// <param name="range">Computes the time range, given the time of the newest evidence.</param>
-    public async Task OpenAsync(string[]? named, bool mayBeLive, Func<DateTimeOffset, EvidenceQuery> range, CancellationToken cancellationToken)
+    public async Task OpenAsync(string[]? journalPaths, bool mayBeLive, Func<DateTimeOffset, EvidenceQuery> range, CancellationToken cancellationToken)
     {
-        if (mayBeLive && await StatusAsync(cancellationToken) is { } status && (named is null || named.SequenceEqual([status.Journal.Path])))
+        if (mayBeLive && await TryGetStatusAsync(cancellationToken) is { } status && (journalPaths is null || journalPaths.SequenceEqual([status.Journal.Path])))
         {
-            Dictionary<NodeName, string> own = !_agent.IsRemote && File.Exists(status.Journal.Path) ? new() { [status.Node] = status.Journal.Path } : [];
-            Source = await AgentEvidence.ConnectAsync(_agent, own, range(DateTimeOffset.UtcNow), cancellationToken);
+            Dictionary<NodeName, string> localJournals = !_agent.IsRemote && File.Exists(status.Journal.Path) ? new() { [status.Node] = status.Journal.Path } : [];
+            Source = await AgentEvidence.ConnectAsync(_agent, localJournals, range(DateTimeOffset.UtcNow), cancellationToken);
             return;
         }
-        await _files.OpenAsync(named ?? [HistoryOptions.DefaultJournal], cancellationToken);
+        await _files.OpenAsync(journalPaths ?? [HistoryOptions.DefaultJournal], cancellationToken);
         Source = await FileEvidence.OpenAsync(_files.Nodes, range, cancellationToken);
     }
 
     /// <summary>All named journals, or those of these nodes.</summary>
     public async Task<IEnumerable<string>> JournalsAsync(IEnumerable<NodeName> nodes) => !Source.IsLive ? _files.Journals
-        : (await Source.JournalsAsync(nodes.Where(node => !Source.Missing.ContainsKey(node) || Source.EndOf(node) is not null)
-            .DefaultIfEmpty(Source.Home))).Values;
+        : (await Source.GetJournalsAsync(nodes.Where(node => !Source.MissingNodes.ContainsKey(node) || Source.EvidenceEndOf(node) is not null)
+            .DefaultIfEmpty(Source.LocalNode))).Values;
 
     public void Dispose()
     {
@@ -41,11 +41,11 @@ internal sealed class WhySession(string adminSocket) : IDisposable
         _agent.Dispose();
     }
 
-    private async Task<StatusAnswer?> StatusAsync(CancellationToken cancellationToken)
+    private async Task<StatusResult?> TryGetStatusAsync(CancellationToken cancellationToken)
     {
         try
         {
-            return (await _agent.GetAsync(AdminPaths.Status, AdminJson.Default.StatusAnswer, cancellationToken)).Answer;
+            return (await _agent.GetAsync(AdminPaths.Status, AdminJson.Default.StatusResult, cancellationToken)).Answer;
         }
         catch (CommandException) when (!_agent.IsRemote)
         {

@@ -35,7 +35,7 @@ public sealed record EvidenceQuery(DateTimeOffset Since, DateTimeOffset? Until)
             Name = valueOf("name"),
             Addresses = [.. (valueOf("address")?.Split(',') ?? []).Select(text => Read<IpAddress>("address", text, "an IP address"))],
             Port = valueOf("port") is { } port ? Read<ushort>("port", port, "a port number") : null,
-            OnlyFailed = common.Filter.IsFailed,
+            OnlyFailed = common.Filter.OnlyFailed,
         };
 
         static T Read<T>(string name, string text, string expected)

@@ -13,26 +13,26 @@ public static class EvidenceRoutes
     /// <summary>The pods of a namespace as the Kubernetes API has them now, also those of nodes that don't answer.</summary>
     public const string CurrentPodsPath = "/v1/evidence/current-pods";
 
-    public static EvidenceRoute<PodList> Pods => new("/v1/evidence/pods", EvidenceAnswerJson.Default.PodList, NodeEvidenceReader.ReadPodsAsync);
+    public static EvidenceRoute<PodList> Pods => new("/v1/evidence/pods", EvidenceResultJson.Default.PodList, NodeEvidenceReader.ReadPodsAsync);
 
-    public static EvidenceRoute<NodeEvidence> Node => new("/v1/evidence/node", EvidenceAnswerJson.Default.NodeEvidence, NodeEvidenceReader.ReadAsync);
+    public static EvidenceRoute<NodeEvidence> Node => new("/v1/evidence/node", EvidenceResultJson.Default.NodeEvidence, NodeEvidenceReader.ReadAsync);
 
     public static EvidenceRoute<AddressList> Addresses =>
-        new("/v1/evidence/addresses", EvidenceAnswerJson.Default.AddressList, NodeEvidenceReader.ReadAddressesAsync);
+        new("/v1/evidence/addresses", EvidenceResultJson.Default.AddressList, NodeEvidenceReader.ReadAddressesAsync);
 
     public static EvidenceRoute<PrefixList> Prefixes =>
-        new("/v1/evidence/prefixes", EvidenceAnswerJson.Default.PrefixList, NodeEvidenceReader.ReadPrefixesAsync);
+        new("/v1/evidence/prefixes", EvidenceResultJson.Default.PrefixList, NodeEvidenceReader.ReadPrefixesAsync);
 
     public static EvidenceRoute<ServiceTimeline> Service =>
-        new("/v1/evidence/service", EvidenceAnswerJson.Default.ServiceTimeline, ServiceTimelineReader.ReadAsync);
+        new("/v1/evidence/service", EvidenceResultJson.Default.ServiceTimeline, ServiceTimelineReader.ReadAsync);
 
     public static EvidenceRoute<NodeAttempts> Attempts =>
-        new("/v1/evidence/attempts", EvidenceAnswerJson.Default.NodeAttempts, NodeEvidenceReader.ReadAttemptsAsync);
+        new("/v1/evidence/attempts", EvidenceResultJson.Default.NodeAttempts, NodeEvidenceReader.ReadAttemptsAsync);
 
     public static EvidenceRoute<ContactList> Contacts =>
-        new("/v1/evidence/contacts", EvidenceAnswerJson.Default.ContactList, NodeEvidenceReader.ReadContactsAsync);
+        new("/v1/evidence/contacts", EvidenceResultJson.Default.ContactList, NodeEvidenceReader.ReadContactsAsync);
 
-    public static EvidenceRoute<ResolvedName> Name => new("/v1/evidence/name", EvidenceAnswerJson.Default.ResolvedName, NodeEvidenceReader.ReadNameAsync);
+    public static EvidenceRoute<ResolvedName> Name => new("/v1/evidence/name", EvidenceResultJson.Default.ResolvedName, NodeEvidenceReader.ReadNameAsync);
 }
 
 [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull)]
@@ -44,4 +44,4 @@ public static class EvidenceRoutes
 [JsonSerializable(typeof(NodeAttempts))]
 [JsonSerializable(typeof(ContactList))]
 [JsonSerializable(typeof(ResolvedName))]
-public sealed partial class EvidenceAnswerJson : JsonSerializerContext;
+public sealed partial class EvidenceResultJson : JsonSerializerContext;

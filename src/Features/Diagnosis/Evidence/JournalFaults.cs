@@ -11,8 +11,8 @@ internal static class JournalFaults
     private const int MaxEvents = 2000;
 
     private static readonly EventCriterion s_events = new EventCriterion.Any(
-        new EventCriterion.Named("switch-lost"), new EventCriterion.Named("switch-recovered"),
-        new EventCriterion.All(new EventCriterion.Named("cluster-event-observed"),
+        new EventCriterion.ManifestName("switch-lost"), new EventCriterion.ManifestName("switch-recovered"),
+        new EventCriterion.All(new EventCriterion.ManifestName("cluster-event-observed"),
             new EventCriterion.Any(new EventCriterion.PayloadContains("\"member-unreachable/1\""), new EventCriterion.PayloadContains("\"member-up/1\""))));
 
     public static async Task<IEnumerable<NodeFault>> ReadAsync(NodeHistory history, CancellationToken cancellationToken)
@@ -22,7 +22,7 @@ internal static class JournalFaults
         {
             switch (Unwrap(e))
             {
-                case NodeEvent.SwitchLost lost when !log.Has(""):
+                case NodeEvent.SwitchLost lost when !log.IsOpen(""):
                     log.Set("", envelope.Hlc.Time, new NodeFault(FaultKind.Switch, envelope.Hlc.Time, $"The agent reports: {lost.Reason}"));
                     break;
                 case NodeEvent.SwitchRecovered:
@@ -40,5 +40,5 @@ internal static class JournalFaults
     }
 
     private static IEvent Unwrap(IEvent e) =>
-        e is ClusterEventObserved copy && ClusterEvents.Catalog.TryDecode(copy.Manifest, JsonMarshal.GetRawUtf8Value(copy.Payload), out var known) ? known : e;
+        e is ClusterEventObserved copy && ClusterEvents.Catalog.TryDecode(copy.Manifest, JsonMarshal.GetRawUtf8Value(copy.Payload), out var decoded) ? decoded : e;
 }

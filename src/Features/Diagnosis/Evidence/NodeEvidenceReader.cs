@@ -16,12 +16,12 @@ internal static class NodeEvidenceReader
     private static readonly TimeSpan s_recordingDelay = TimeSpan.FromSeconds(30);
 
     /// <summary>Attempts and scans from before the range show whether a failure had already begun, and why.</summary>
-    private static readonly TimeSpan s_lookBack = OutcomeFindings.MaxPause;
+    private static readonly TimeSpan s_lookBack = OutcomeFindings.MaxGap;
 
     public static async Task<PodList> ReadPodsAsync(string journal, EvidenceQuery query, CancellationToken cancellationToken)
     {
         await using var history = await NodeHistory.OpenAsync(journal, cancellationToken);
-        var pods = await PodsAsync(history, query, cancellationToken);
+        var pods = await ReplayPodsAsync(history, query, cancellationToken);
         return new PodList([.. pods.Where(pod => query.Namespaces.IsEmpty || pod.Namespace is { } ns && query.Namespaces.Contains(ns))]);
     }
 
@@ -29,7 +29,7 @@ internal static class NodeEvidenceReader
     {
         await using var history = await NodeHistory.OpenAsync(journal, cancellationToken);
         var at = query.Until >= await history.FirstStateTimeAsync(cancellationToken) ? new EventBound(null, query.Until) : (EventBound?)null;
-        return new AddressList(OwnAddresses.Of((await history.StateAsync(at, cancellationToken)).State.Bridge.Configured));
+        return new AddressList(LocalNodeAddresses.Of((await history.StateAtAsync(at, cancellationToken)).State.Bridge.Configured));
     }
 
     public static async Task<PrefixList> ReadPrefixesAsync(string journal, EvidenceQuery query, CancellationToken cancellationToken)
@@ -41,10 +41,10 @@ internal static class NodeEvidenceReader
     public static async Task<NodeEvidence> ReadAsync(string journal, EvidenceQuery query, CancellationToken cancellationToken)
     {
         await using var history = await NodeHistory.OpenAsync(journal, cancellationToken);
-        var excerpt = await ExcerptAsync(journal, query, cancellationToken);
+        var excerpt = await ReadExcerptAsync(journal, query, cancellationToken);
         var events = excerpt.Events.Select(e => (EvidenceRecorded)e.Event).ToList();
-        var faults = await FaultsAsync(history, excerpt, query, cancellationToken);
-        return new NodeEvidence(await PodsAsync(history, query, cancellationToken), LabelsOf(journal, query), [.. faults],
+        var faults = await ReadFaultsAsync(history, excerpt, query, cancellationToken);
+        return new NodeEvidence(await ReplayPodsAsync(history, query, cancellationToken), ReadLabels(journal, query), [.. faults],
             [.. events.SelectMany(e => e.Changes)], [.. events.SelectMany(e => e.Scans)],
             excerpt.DroppedUntil is { } first ? [$"its probes and changes before {Rfc3339TimeConverter.Text(first)} are no longer kept"] : []);
     }
@@ -53,13 +53,13 @@ internal static class NodeEvidenceReader
     {
         try
         {
-            if (TrafficFile.Beside(journal) is var path && !File.Exists(path))
+            if (TrafficFile.PathForJournal(journal) is var path && !File.Exists(path))
                 return new NodeAttempts(false, [], ["it has no flow records"]);
             var attempts = ReadAttempts(path, query, cancellationToken);
             if (!query.OnlyFailed)
                 return attempts;
             await using var history = await NodeHistory.OpenAsync(journal, cancellationToken);
-            var faults = await FaultsAsync(history, await ExcerptAsync(journal, query, cancellationToken), query, cancellationToken);
+            var faults = await ReadFaultsAsync(history, await ReadExcerptAsync(journal, query, cancellationToken), query, cancellationToken);
             return attempts with { HasFaults = faults.Any(fault => fault.Kind != FaultKind.Member) };
         }
         catch (JournalException e)
@@ -73,8 +73,8 @@ internal static class NodeEvidenceReader
         var filter = new TrafficFilter { Namespace = query.Namespaces.FirstOrDefault() };
         try
         {
-            var wanted = new TrafficQuery(query.Since, query.Until, filter) { Limit = TrafficQuery.MaxLimit };
-            var records = TrafficReader.Read(TrafficFile.Beside(journal), new NodeName("it"), wanted, cancellationToken).Records;
+            var trafficQuery = new TrafficQuery(query.Since, query.Until, filter) { Limit = TrafficQuery.MaxLimit };
+            var records = TrafficReader.Read(TrafficFile.PathForJournal(journal), new NodeName("it"), trafficQuery, cancellationToken).Records;
             return Task.FromResult(new ContactList([.. records.Where(record => record.Flow.Source.Kind == TrafficEndKind.Pod && filter.Matches(record))]));
         }
         catch (JournalException)
@@ -87,19 +87,19 @@ internal static class NodeEvidenceReader
     public static async Task<ResolvedName> ReadNameAsync(string journal, EvidenceQuery query, CancellationToken cancellationToken)
     {
         var excerpt = await JournalExcerpt.ReadAsync(DnsHistory.Instance, journal, query.Since, query.Until, cancellationToken);
-        var answers = ((DnsState)excerpt.First).Pods.Values.SelectMany(pod => pod.All, (pod, answer) => (pod.Pod, Answer: answer))
+        var answers = ((DnsState)excerpt.InitialState).Pods.Values.SelectMany(pod => pod.All, (pod, answer) => (pod.Pod, Answer: answer))
             .Concat(excerpt.Events.SelectMany(e => ((DnsAnswersChanged)e.Event).Pods).SelectMany(pod => pod.Set, (pod, answer) => (pod.Pod, Answer: answer)));
         return new ResolvedName(
         [
             .. from pod in answers.Where(a => a.Answer.Names.Contains(query.Name)).GroupBy(a => (a.Pod, a.Answer.Address.IsV6), a => a.Answer)
                let newest = pod.Max(answer => answer.At)
-               from same in pod.GroupBy(answer => answer.Address)
-               let end = same.Any(answer => answer.At == newest) ? DateTimeOffset.MaxValue : same.Max(answer => answer.Expires)
-               select new ResolvedAddress(pod.Key.Pod, same.Key, new Period(same.Min(answer => answer.At), end)),
+               from byAddress in pod.GroupBy(answer => answer.Address)
+               let end = byAddress.Any(answer => answer.At == newest) ? DateTimeOffset.MaxValue : byAddress.Max(answer => answer.Expires)
+               select new ResolvedAddress(pod.Key.Pod, byAddress.Key, new Period(byAddress.Min(answer => answer.At), end)),
         ]);
     }
 
-    private static async Task<JournalExcerpt> ExcerptAsync(string journal, EvidenceQuery query, CancellationToken cancellationToken)
+    private static async Task<JournalExcerpt> ReadExcerptAsync(string journal, EvidenceQuery query, CancellationToken cancellationToken)
     {
         return await ReadSinceAsync(query.Since - s_lookBack) is { DroppedUntil: null } whole ? whole : await ReadSinceAsync(query.Since);
 
@@ -107,9 +107,9 @@ internal static class NodeEvidenceReader
             JournalExcerpt.ReadAsync(EvidenceJournal.Instance, journal, since, query.Until + s_recordingDelay, cancellationToken);
     }
 
-    private static async Task<IEnumerable<NodeFault>> FaultsAsync(
+    private static async Task<IEnumerable<NodeFault>> ReadFaultsAsync(
         NodeHistory history, JournalExcerpt excerpt, EvidenceQuery query, CancellationToken cancellationToken) =>
-        ((EvidenceState)excerpt.First).Faults.Values.Concat(excerpt.Events.SelectMany(e => ((EvidenceRecorded)e.Event).Faults))
+        ((EvidenceState)excerpt.InitialState).Faults.Values.Concat(excerpt.Events.SelectMany(e => ((EvidenceRecorded)e.Event).Faults))
             .GroupBy(fault => (fault.Key, fault.From), (_, versions) => versions.Last())
             .Concat(await JournalFaults.ReadAsync(history, cancellationToken))
             .Where(fault => !(fault.From > query.Until) && !(fault.To < query.Since))
@@ -117,23 +117,23 @@ internal static class NodeEvidenceReader
 
     private static NodeAttempts ReadAttempts(string path, EvidenceQuery query, CancellationToken cancellationToken)
     {
-        var (flows, cutAt) = AttemptReader.Read(path, query.Since - s_lookBack, query.Until ?? DateTimeOffset.MaxValue, query.OnlyFailed,
+        var (flows, truncatedAt) = AttemptReader.Read(path, query.Since - s_lookBack, query.Until ?? DateTimeOffset.MaxValue, query.OnlyFailed,
             flow => query.Addresses.IsEmpty || query.Addresses.Contains(flow.Source.Address), cancellationToken);
         var onlyLosses = new TrafficQuery(query.Since, query.Until, TrafficFilter.All) { Limit = 0 };
         var losses = TrafficReader.Read(path, new NodeName("it"), onlyLosses, cancellationToken).Losses
             .Select(loss => $"{loss.Description}, last at {Rfc3339TimeConverter.Text(loss.Last)}");
-        var cut = cutAt is { } at && at > query.Since
+        var truncationNote = truncatedAt is { } at && at > query.Since
             ? $"its attempts before {Rfc3339TimeConverter.Text(at)} were too many to read: choose a shorter time"
             : null;
-        return new NodeAttempts(true, flows, [.. losses.Append(cut).OfType<string>()]);
+        return new NodeAttempts(true, flows, [.. losses.Append(truncationNote).OfType<string>()]);
     }
 
-    private static ImmutableArray<RecordedPod> LabelsOf(string journal, EvidenceQuery query)
+    private static ImmutableArray<RecordedPod> ReadLabels(string journal, EvidenceQuery query)
     {
         try
         {
             // A pod is stored again once a minute.
-            return [.. TrafficReader.ReadPods(TrafficFile.Beside(journal), query.Since.AddMinutes(-2)).Pods];
+            return [.. TrafficReader.ReadPods(TrafficFile.PathForJournal(journal), query.Since.AddMinutes(-2)).Pods];
         }
         catch (JournalException)
         {
@@ -142,22 +142,22 @@ internal static class NodeEvidenceReader
         }
     }
 
-    private static async Task<ImmutableArray<ConnectionEnd>> PodsAsync(NodeHistory history, EvidenceQuery query, CancellationToken cancellationToken)
+    private static async Task<ImmutableArray<ConnectionEnd>> ReplayPodsAsync(NodeHistory history, EvidenceQuery query, CancellationToken cancellationToken)
     {
         var first = await history.FirstStateTimeAsync(cancellationToken);
         if (query.Until < first)
             return [];
-        var state = (await history.StateAsync(new EventBound(null, first > query.Since ? first : query.Since), cancellationToken)).State;
+        var state = (await history.StateAtAsync(new EventBound(null, first > query.Since ? first : query.Since), cancellationToken)).State;
         var (ports, log) = (state.Ports.ToDictionary(port => Port.Id(port.Key), port => port.Value), new PeriodLog<PersistenceId, PortState>());
         foreach (var (id, port) in ports.Where(port => port.Value.Stage == PortStage.Ready))
             log.Set(id, DateTimeOffset.MinValue, port);
-        var events = history.EventsAsync(state.Ordering + 1, history.Horizon.LastOrdering, cancellationToken);
+        var events = history.ReadEventsAsync(state.Ordering + 1, history.Extent.LastOrdering, cancellationToken);
         await foreach (var (envelope, e) in events.TakeWhile(e => !(e.Envelope.Hlc.Time > query.Until)))
         {
             if (e is not PortEvent change)
                 continue;
             var port = ports[envelope.Stream] = ports.GetValueOrDefault(envelope.Stream, PortState.Absent).Apply(change);
-            if (port.Stage == PortStage.Ready != log.Has(envelope.Stream))
+            if (port.Stage == PortStage.Ready != log.IsOpen(envelope.Stream))
                 log.Set(envelope.Stream, envelope.Hlc.Time, port.Stage == PortStage.Ready ? [port] : []);
         }
         return

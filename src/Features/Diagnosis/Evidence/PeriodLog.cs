@@ -12,15 +12,15 @@ internal sealed class PeriodLog<TKey, TValue>
         .Concat(_open.Values.SelectMany(values => values, (_, open) => (Period: Period.Since(open.Value), Value: open.Key)))
         .OrderBy(entry => entry.Period.From);
 
-    public bool Has(TKey key) => _open.ContainsKey(key);
+    public bool IsOpen(TKey key) => _open.ContainsKey(key);
 
     /// <param name="values">The key's values from now on. An unchanged value continues its period.</param>
     public void Set(TKey key, DateTimeOffset at, params IEnumerable<TValue> values)
     {
         _open.Remove(key, out var before);
-        var now = values.Distinct().ToDictionary(value => value, value => before is not null && before.Remove(value, out var since) ? since : at);
+        var current = values.Distinct().ToDictionary(value => value, value => before is not null && before.Remove(value, out var since) ? since : at);
         _closed.AddRange((before ?? []).Select(ended => (new Period(ended.Value, at), ended.Key)));
-        if (now.Count > 0)
-            _open[key] = now;
+        if (current.Count > 0)
+            _open[key] = current;
     }
 }

@@ -16,7 +16,7 @@ public sealed record ServiceTimeline(DateTimeOffset? RecordedSince, ImmutableArr
     {
         { Name: { } name } when name != version.Service.Key => false,
         { Address: null } => true,
-        _ => version.Service.Addresses.Any(own => own.Address == flow.RequestedAddress),
+        _ => version.Service.Addresses.Any(frontend => frontend.Address == flow.RequestedAddress),
     });
 }
 
@@ -28,6 +28,6 @@ public sealed record EndpointPeriod(Period Period, IpAddress Address, EndpointSt
 /// <summary>The nodes that record Services. In a large cluster they are few, because each watches all EndpointSlices.</summary>
 public static class ServiceRecorders
 {
-    /// <summary>Beyond this number of nodes, only the first <see cref="Count"/> by name record them.</summary>
-    public const int AllUpTo = 100, Count = 5;
+    /// <summary>Beyond this number of nodes, only the first <see cref="MaxRecorders"/> by name record them.</summary>
+    public const int SmallClusterMaxNodes = 100, MaxRecorders = 5;
 }

@@ -9,16 +9,16 @@ using Fabric.Messages;
 namespace Fabric.Diagnosis;
 
 /// <summary>Reads the evidence for <c>fabric why</c> from the running agents and the history server, through one admin socket.</summary>
-/// <param name="known">Journals that need not be fetched.</param>
+/// <param name="localJournals">Journals that need not be fetched.</param>
 internal sealed class AgentEvidence(AgentClient agent, ClusterHistory history, IEnumerable<KnownNode> departed,
-    IReadOnlyDictionary<NodeName, string> known, EvidenceQuery range, CancellationToken cancellationToken)
+    IReadOnlyDictionary<NodeName, string> localJournals, EvidenceQuery range, CancellationToken cancellationToken)
     : EvidenceSource(NodesOf(history.Members).AddRange(departed), range, history.Members.At, cancellationToken), IDisposable
 {
     /// <summary>The timeout for DNS lookups, and for a node that the cluster already lists as unreachable.</summary>
     private static readonly TimeSpan s_shortTimeout = TimeSpan.FromSeconds(2);
 
     private readonly ConcurrentDictionary<string, Task<ImmutableArray<ConnectionEnd>>> _currentPods = [];
-    private readonly Lazy<DirectoryInfo> _fetched = new(() => Directory.CreateTempSubdirectory("fabric-journals-"));
+    private readonly Lazy<DirectoryInfo> _downloadFolder = new(() => Directory.CreateTempSubdirectory("fabric-journals-"));
     private readonly Dictionary<NodeName, MemberEntry> _members =
         history.Members.Members.OrderBy(m => m.IsFormer).DistinctBy(m => m.Node).ToDictionary(m => m.Node);
 
@@ -27,19 +27,19 @@ internal sealed class AgentEvidence(AgentClient agent, ClusterHistory history, I
     public override bool IsLive => true;
 
     public override IEnumerable<string> Gaps => _restored.OrderBy(node => node.Key)
-        .SelectMany(node => node.Value.Gaps, (node, gap) => $"node {node.Key}: {gap}").Concat(history.Gaps).Select(Wording.Sentence);
+        .SelectMany(node => node.Value.Gaps, (node, gap) => $"node {node.Key}: {gap}").Concat(history.Gaps).Select(DiagnosisText.Sentence);
 
     /// <exception cref="CommandException">The agent does not answer.</exception>
     public static async Task<AgentEvidence> ConnectAsync(
-        AgentClient agent, IReadOnlyDictionary<NodeName, string> known, EvidenceQuery range, CancellationToken cancellationToken)
+        AgentClient agent, IReadOnlyDictionary<NodeName, string> localJournals, EvidenceQuery range, CancellationToken cancellationToken)
     {
         var history = await ClusterHistory.OpenAsync(agent, new HistoryRange(range.Since, range.Until), cancellationToken);
-        var departed = (await history.FindDepartedAsync())
+        var departed = (await history.FindDeletedNodesAsync())
             .Select(node => new KnownNode(node.Name, node.Addresses, node.PodCidrs) { LeftAt = history.LeftAt(node.Name) ?? node.To });
         // A reinstalled node may have had other addresses.
         var reinstalled = history.Members.Members.Where(m => m.IsFormer && m.Since >= range.Since && history.IsMember(m.Node))
             .Select(m => new KnownNode(m.Node, m.UnderlayAddresses, m.PodCidrs) { LeftAt = m.Since });
-        var source = new AgentEvidence(agent, history, departed.Concat(reinstalled), known, range, cancellationToken);
+        var source = new AgentEvidence(agent, history, departed.Concat(reinstalled), localJournals, range, cancellationToken);
         await source.ReadPrefixesAsync();
         return source;
     }
@@ -47,7 +47,7 @@ internal sealed class AgentEvidence(AgentClient agent, ClusterHistory history, I
     public override Task<ImmutableArray<ConnectionEnd>> CurrentPodsAsync(string ns) =>
         IsHidden(ns) ? base.CurrentPodsAsync(ns) : _currentPods.GetOrAdd(ns, ListPodsAsync);
 
-    public override async Task<IpAddress[]> LookUpAsync(string name)
+    public override async Task<IpAddress[]> ResolveDnsAsync(string name)
     {
         // The query of a team (a namespace-scoped user) runs in a pod, whose resolver and search list would find other namespaces' Services.
         if (Team is not null && name.Split('.').Contains("svc"))
@@ -65,26 +65,26 @@ internal sealed class AgentEvidence(AgentClient agent, ClusterHistory history, I
 
     public override ImmutableArray<RestoredPeriod> PeriodsOf(NodeName node) => _restored.GetValueOrDefault(node)?.Periods ?? [];
 
-    public override Task<NodeName?> FindAnnouncerAsync(IpAddress address) => Subject.FindAnnouncerAsync(agent, address, Cancellation);
+    public override Task<NodeName?> FindAnnouncerAsync(IpAddress address) => QuerySubject.FindAnnouncerAsync(agent, address, Cancellation);
 
     public void Dispose()
     {
         history.Dispose();
-        if (_fetched.IsValueCreated)
-            _fetched.Value.Delete(recursive: true);
+        if (_downloadFolder.IsValueCreated)
+            _downloadFolder.Value.Delete(recursive: true);
     }
 
     protected override async Task<T> ReadAsync<T>(NodeName node, EvidenceRoute<T> route, EvidenceQuery query)
     {
         if (await RestoreAsync(node) is not null)
         {
-            var restored = new RestoredEvidence(_restored[node], Nodes.Where(own => own.Name == node).Max(own => own.LeftAt), !history.IsMember(node));
+            var restored = new RestoredEvidence(_restored[node], Nodes.Where(n => n.Name == node).Max(n => n.LeftAt), !history.IsMember(node));
             return await Task.Run(() => restored.ReadAsync(route, query, Cancellation), Cancellation);
         }
 
         try
         {
-            return await AskAgentAsync(node, route, query);
+            return await QueryAgentAsync(node, route, query);
         }
         catch (CommandException e) when (e.IsNotFound)
         {
@@ -93,7 +93,7 @@ internal sealed class AgentEvidence(AgentClient agent, ClusterHistory history, I
         }
         catch (CommandException)
         {
-            if (await history.RestoreFailedAsync(node) is null)
+            if (await history.RestoreAfterFailureAsync(node) is null)
                 throw;
             return await ReadAsync(node, route, query);
         }
@@ -106,26 +106,26 @@ internal sealed class AgentEvidence(AgentClient agent, ClusterHistory history, I
     {
         try
         {
-            return await RestoreAsync(node) ?? known.GetValueOrDefault(node)
-                ?? await FetchedJournals.FetchAsync(agent, node, PathOn(node, AdminPaths.Journal), Range.Since, _fetched.Value.FullName, Cancellation);
+            return await RestoreAsync(node) ?? localJournals.GetValueOrDefault(node)
+                ?? await FetchedJournals.FetchAsync(agent, node, PathOn(node, AdminPaths.Journal), Range.Since, _downloadFolder.Value.FullName, Cancellation);
         }
         catch (CommandException)
         {
-            if (await history.RestoreFailedAsync(node) is null)
+            if (await history.RestoreAfterFailureAsync(node) is null)
                 throw;
             return (await RestoreAsync(node))!;
         }
     }
 
-    private static ImmutableArray<KnownNode> NodesOf(MembersAnswer members) =>
+    private static ImmutableArray<KnownNode> NodesOf(MembersResult members) =>
     [
         .. members.Members.Where(m => !m.IsFormer).Select(m => new KnownNode(m.Node, m.UnderlayAddresses, m.PodCidrs))
             .Append(new KnownNode(members.Node, [], [])).DistinctBy(node => node.Name).OrderBy(node => node.Name != members.Node),
     ];
 
-    private async Task<T> AskAgentAsync<T>(NodeName node, EvidenceRoute<T> route, EvidenceQuery query)
+    private async Task<T> QueryAgentAsync<T>(NodeName node, EvidenceRoute<T> route, EvidenceQuery query)
     {
-        var member = node == Home ? null : _members.GetValueOrDefault(node);
+        var member = node == LocalNode ? null : _members.GetValueOrDefault(node);
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(Cancellation);
         if (member is { State: "unreachable" or "down" })
             timeout.CancelAfter(s_shortTimeout);
@@ -144,7 +144,7 @@ internal sealed class AgentEvidence(AgentClient agent, ClusterHistory history, I
         try
         {
             var path = $"{EvidenceRoutes.CurrentPodsPath}?namespace={Uri.EscapeDataString(ns)}";
-            return (await agent.GetAsync(path, EvidenceAnswerJson.Default.PodList, Cancellation)).Answer.Pods;
+            return (await agent.GetAsync(path, EvidenceResultJson.Default.PodList, Cancellation)).Answer.Pods;
         }
         catch (CommandException)
         {
@@ -158,9 +158,9 @@ internal sealed class AgentEvidence(AgentClient agent, ClusterHistory history, I
         if (await history.RestoreAsync(node) is not { } restored)
             return null;
         if (restored.EndsAt is { } end)
-            SetEnd(node, end, history.IsMember(node));
+            SetEvidenceEnd(node, end, history.IsMember(node));
         return (_restored[node] = restored).Journal;
     }
 
-    private string PathOn(NodeName node, string path) => node == Home ? path : AgentClient.On(node, path);
+    private string PathOn(NodeName node, string path) => node == LocalNode ? path : AgentClient.ProxyPath(node, path);
 }

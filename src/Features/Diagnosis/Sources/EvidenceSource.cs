@@ -19,13 +19,13 @@ internal sealed record KnownNode(NodeName Name, ImmutableArray<IpAddress> Addres
     /// <summary>Reads a node and its peers from the final state of its journal.</summary>
     public static async Task<IEnumerable<KnownNode>> ReadAsync(NodeName node, NodeHistory history, CancellationToken cancellationToken)
     {
-        var state = (await history.StateAsync(at: null, cancellationToken)).State;
+        var state = (await history.StateAtAsync(at: null, cancellationToken)).State;
         return state.Tunnels.Values.Select(tunnel => new KnownNode(tunnel.Peer, tunnel.Vteps.AddRange(tunnel.Addresses ?? []), tunnel.PodCidrs))
-            .Prepend(new KnownNode(node, OwnAddresses.Of(state.Bridge.Configured), state.Bridge.Configured?.PodCidrs ?? state.PodCidrs));
+            .Prepend(new KnownNode(node, LocalNodeAddresses.Of(state.Bridge.Configured), state.Bridge.Configured?.PodCidrs ?? state.PodCidrs));
     }
 
     /// <summary>Whether the node itself has the address. The first two of a pod CIDR are its gateway's.</summary>
-    public bool Has(IpAddress address) =>
+    public bool HasAddress(IpAddress address) =>
         Addresses.Contains(address) || PodCidrs.Any(cidr => cidr.Size > 2 && (cidr.At(1) == address || cidr.At(2) == address));
 
     /// <summary>The address with which it masquerades the clients of Services.</summary>
@@ -43,19 +43,19 @@ internal abstract class EvidenceSource(ImmutableArray<KnownNode> nodes, Evidence
     /// <summary>Up to this number of nodes, all are asked for a name, which also finds the pods that a scale-down has removed.</summary>
     private const int MaxNodesSearched = 32;
 
-    private readonly ConcurrentDictionary<(NodeName Node, string Request), Task> _answers = [];
+    private readonly ConcurrentDictionary<(NodeName Node, string Request), Task> _responses = [];
     private readonly ConcurrentDictionary<NodeName, string> _missing = [], _failed = [];
-    private readonly ConcurrentDictionary<NodeName, DateTimeOffset> _ends = [];
+    private readonly ConcurrentDictionary<NodeName, DateTimeOffset> _evidenceEnds = [];
     private TeamEvidence? _team;
     private ImmutableArray<PrefixOwner> _prefixes = [];
 
     public ImmutableArray<KnownNode> Nodes => nodes;
 
-    public NodeName Home => nodes[0].Name;
+    public NodeName LocalNode => nodes[0].Name;
 
     public EvidenceQuery Range => range;
 
-    public DateTimeOffset End => range.Until ?? now;
+    public DateTimeOffset EndTime => range.Until ?? now;
 
     /// <summary>Whether the evidence comes from running agents.</summary>
     public virtual bool IsLive => false;
@@ -67,12 +67,12 @@ internal abstract class EvidenceSource(ImmutableArray<KnownNode> nodes, Evidence
     public TeamContacts? Contacts => _team?.Contacts;
 
     /// <summary>Whether there are too many nodes to ask all for a name.</summary>
-    public bool IsLarge => IsLive && nodes.Length > MaxNodesSearched;
+    public bool IsLargeCluster => IsLive && nodes.Length > MaxNodesSearched;
 
     public CancellationToken Cancellation => cancellationToken;
 
     /// <summary>The nodes that did not respond, or whose newest evidence is missing, each with the reason.</summary>
-    public IReadOnlyDictionary<NodeName, string> Missing => _missing;
+    public IReadOnlyDictionary<NodeName, string> MissingNodes => _missing;
 
     /// <summary>A warning for each gap in the history of a deleted, reinstalled or archived node.</summary>
     public virtual IEnumerable<string> Gaps => [];
@@ -81,7 +81,7 @@ internal abstract class EvidenceSource(ImmutableArray<KnownNode> nodes, Evidence
     public static KnownNode? OwnerAt(List<KnownNode> owners, DateTimeOffset time) => owners.Find(node => !(node.LeftAt < time)) ?? owners.LastOrDefault();
 
     /// <summary>The node whose own addresses or pod CIDRs include the address at the end of the range.</summary>
-    public KnownNode? OwnerOf(IpAddress address) => OwnerAt(OwnersOf(address), End);
+    public KnownNode? OwnerOf(IpAddress address) => OwnerAt(OwnersOf(address), EndTime);
 
     /// <summary>The nodes that have had an address, oldest first.</summary>
     public List<KnownNode> OwnersOf(IpAddress address) =>
@@ -92,13 +92,13 @@ internal abstract class EvidenceSource(ImmutableArray<KnownNode> nodes, Evidence
     ];
 
     /// <summary>Whether an address has its own host route, so that it follows its workload from node to node.</summary>
-    public bool IsFixed(IpAddress address) => _prefixes.Any(owner => owner.Prefix == new Cidr(address, address.Width));
+    public bool IsStaticAddress(IpAddress address) => _prefixes.Any(owner => owner.Prefix == new Cidr(address, address.Width));
 
     /// <summary>The journals of a node that was read from the archive, oldest first; none for other nodes.</summary>
     public virtual ImmutableArray<RestoredPeriod> PeriodsOf(NodeName node) => [];
 
     /// <summary>When a dead node's evidence ends; null for other nodes.</summary>
-    public DateTimeOffset? EndOf(NodeName node) => _ends.TryGetValue(node, out var end) ? end : null;
+    public DateTimeOffset? EvidenceEndOf(NodeName node) => _evidenceEnds.TryGetValue(node, out var end) ? end : null;
 
     /// <summary>The nodes that have had pods whose names begin with a prefix; null if there is no index, so that all nodes must be queried.</summary>
     public async Task<ImmutableArray<NodeName>?> FindPodsAsync(string ns, string prefix) =>
@@ -108,41 +108,41 @@ internal abstract class EvidenceSource(ImmutableArray<KnownNode> nodes, Evidence
     public bool IsHidden(string ns) => Team is { } team && team.Namespace != ns;
 
     /// <summary>Limits all evidence to what a namespace-scoped user may see. Call it before the first query.</summary>
-    public async Task LimitToAsync(TeamScope team)
+    public async Task RestrictToTeamAsync(TeamScope team)
     {
         _team = new TeamEvidence(team, new TeamContacts([]));
         var (query, flows) = (range with { Namespaces = [team.Namespace] }, new TeamFlows(team));
-        var answers = await NodeQuery.ForEachAsync(
+        var responses = await NodeQuery.ForEachAsync(
             await NodesOfAsync(team.Namespace), node => TryAsync(node, () => ReadAsync(node, EvidenceRoutes.Contacts, query)), Cancellation);
-        _team = new TeamEvidence(team, new TeamContacts([.. answers.SelectMany(answer => answer?.Records ?? []).Where(flows.Includes)]));
+        _team = new TeamEvidence(team, new TeamContacts([.. responses.SelectMany(response => response?.Records ?? []).Where(flows.Includes)]));
     }
 
     /// <summary>Asks every node for its addresses. Until then, only those of the underlay are sure to be known.</summary>
     public async Task ReadAllAddressesAsync()
     {
-        var answers = await AskAsync(nodes.Select(node => node.Name), EvidenceRoutes.Addresses, _ => range);
-        nodes = [.. nodes.Select(node => node with { Addresses = [.. node.Addresses.Union(answers.GetValueOrDefault(node.Name)?.Addresses ?? [])] })];
+        var responses = await QueryAsync(nodes.Select(node => node.Name), EvidenceRoutes.Addresses, _ => range);
+        nodes = [.. nodes.Select(node => node with { Addresses = [.. node.Addresses.Union(responses.GetValueOrDefault(node.Name)?.Addresses ?? [])] })];
     }
 
     /// <returns>Null if the node does not answer.</returns>
-    public Task<T?> AskAsync<T>(NodeName node, EvidenceRoute<T> route, EvidenceQuery query)
-        where T : class => Once(node, $"{route.Path}?{query.ToQueryString()}",
-            async () => _team is null ? await ReadAsync(node, route, query) : _team.Of(await ReadAsync(node, route, query), query));
+    public Task<T?> QueryAsync<T>(NodeName node, EvidenceRoute<T> route, EvidenceQuery query)
+        where T : class => GetCachedAsync(node, $"{route.Path}?{query.ToQueryString()}",
+            async () => _team is null ? await ReadAsync(node, route, query) : _team.Filter(await ReadAsync(node, route, query), query));
 
     /// <summary>Queries several nodes, and omits those that don't respond.</summary>
-    public async Task<Dictionary<NodeName, T>> AskAsync<T>(IEnumerable<NodeName> asked, EvidenceRoute<T> route, Func<NodeName, EvidenceQuery> query)
+    public async Task<Dictionary<NodeName, T>> QueryAsync<T>(IEnumerable<NodeName> nodeNames, EvidenceRoute<T> route, Func<NodeName, EvidenceQuery> query)
         where T : class
     {
-        var answers = await NodeQuery.ForEachAsync(asked.Distinct(), async node =>
-            (Node: node, Answer: await AskAsync(node, route, query(node))), Cancellation);
-        return answers.Where(a => a.Answer is not null).ToDictionary(a => a.Node, a => a.Answer!);
+        var responses = await NodeQuery.ForEachAsync(nodeNames.Distinct(), async node =>
+            (Node: node, Answer: await QueryAsync(node, route, query(node))), Cancellation);
+        return responses.Where(a => a.Answer is not null).ToDictionary(a => a.Node, a => a.Answer!);
     }
 
     /// <summary>The paths of the available journals.</summary>
-    public async Task<Dictionary<NodeName, string>> JournalsAsync(IEnumerable<NodeName> wanted)
+    public async Task<Dictionary<NodeName, string>> GetJournalsAsync(IEnumerable<NodeName> nodeNames)
     {
         var paths = await NodeQuery.ForEachAsync(
-            wanted.Distinct(), async node => (Node: node, Path: await Once(node, "", () => FindJournalAsync(node))), Cancellation);
+            nodeNames.Distinct(), async node => (Node: node, Path: await GetCachedAsync(node, "", () => FindJournalAsync(node))), Cancellation);
         return paths.Where(found => found.Path is not null).ToDictionary(found => found.Node, found => found.Path!);
     }
 
@@ -150,13 +150,13 @@ internal abstract class EvidenceSource(ImmutableArray<KnownNode> nodes, Evidence
     public virtual Task<ImmutableArray<ConnectionEnd>> CurrentPodsAsync(string ns) => Task.FromResult(ImmutableArray<ConnectionEnd>.Empty);
 
     /// <summary>The addresses that a name has now; none if that is not known.</summary>
-    public virtual Task<IpAddress[]> LookUpAsync(string name) => Task.FromResult<IpAddress[]>([]);
+    public virtual Task<IpAddress[]> ResolveDnsAsync(string name) => Task.FromResult<IpAddress[]>([]);
 
     /// <summary>The node that announces a virtual IP now.</summary>
     public virtual Task<NodeName?> FindAnnouncerAsync(IpAddress address) => Task.FromResult<NodeName?>(null);
 
     protected virtual async Task<T> ReadAsync<T>(NodeName node, EvidenceRoute<T> route, EvidenceQuery query) =>
-        (await JournalsAsync([node])).TryGetValue(node, out var journal)
+        (await GetJournalsAsync([node])).TryGetValue(node, out var journal)
             ? await Task.Run(() => route.ReadAsync(journal, query, Cancellation), Cancellation)
             : throw new HistoryException(_failed[node]);
 
@@ -168,35 +168,35 @@ internal abstract class EvidenceSource(ImmutableArray<KnownNode> nodes, Evidence
     {
         try
         {
-            _prefixes = (await ReadAsync(Home, EvidenceRoutes.Prefixes, range)).Owners;
+            _prefixes = (await ReadAsync(LocalNode, EvidenceRoutes.Prefixes, range)).Owners;
         }
         catch (Exception e) when (e is CommandException or HistoryException or JournalException)
         {
             // The error may name files, which a namespace-scoped user must not see.
-            _missing.TryAdd(Home, "its journal can't be read");
+            _missing.TryAdd(LocalNode, "its journal can't be read");
         }
     }
 
     protected abstract Task<string> FindJournalAsync(NodeName node);
 
     /// <param name="isMember">Whether its pods may still run, so that the time after the end counts as missing.</param>
-    protected void SetEnd(NodeName node, DateTimeOffset end, bool isMember)
+    protected void SetEvidenceEnd(NodeName node, DateTimeOffset end, bool isMember)
     {
-        _ends[node] = end;
+        _evidenceEnds[node] = end;
         if (isMember)
-            _missing.TryAdd(node, $"its agent does not answer, so only the time until {Wording.Time(end)} is known");
+            _missing.TryAdd(node, $"its agent does not answer, so only the time until {DiagnosisText.Time(end)} is known");
     }
 
     private async Task<IEnumerable<NodeName>> NodesOfAsync(string ns)
     {
         var all = nodes.Select(node => node.Name).Distinct();
-        return IsLarge && await SearchIndexAsync(ns, "") is { } indexed
+        return IsLargeCluster && await SearchIndexAsync(ns, "") is { } indexed
             ? all.Intersect(indexed.Concat((await CurrentPodsAsync(ns)).Select(pod => pod.Node).OfType<NodeName>()))
             : all;
     }
 
-    private Task<T?> Once<T>(NodeName node, string request, Func<Task<T>> read)
-        where T : class => (Task<T?>)_answers.GetOrAdd((node, request), _ => TryAsync(node, read));
+    private Task<T?> GetCachedAsync<T>(NodeName node, string request, Func<Task<T>> read)
+        where T : class => (Task<T?>)_responses.GetOrAdd((node, request), _ => TryAsync(node, read));
 
     private async Task<T?> TryAsync<T>(NodeName node, Func<Task<T>> read)
         where T : class

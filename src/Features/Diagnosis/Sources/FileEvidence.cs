@@ -18,12 +18,12 @@ internal sealed class FileEvidence(Dictionary<NodeName, string> journals, Immuta
         foreach (var (node, path) in journals)
         {
             await using var history = await NodeHistory.OpenAsync(path, cancellationToken);
-            newest = new[] { newest, history.Horizon.LastTime!.Value, RecordedUntil(path) }.Max();
+            newest = new[] { newest, history.Extent.LastTime!.Value, RecordedUntil(path) }.Max();
             // One node's tunnels usually describe all others.
             if (nodes.ContainsKey(node))
                 continue;
-            foreach (var known in await KnownNode.ReadAsync(node, history, cancellationToken))
-                nodes.TryAdd(known.Name, known);
+            foreach (var discovered in await KnownNode.ReadAsync(node, history, cancellationToken))
+                nodes.TryAdd(discovered.Name, discovered);
         }
         var source = new FileEvidence(journals.ToDictionary(), [.. nodes.Values], range(newest), newest, cancellationToken);
         await source.ReadPrefixesAsync();
@@ -37,7 +37,7 @@ internal sealed class FileEvidence(Dictionary<NodeName, string> journals, Immuta
     {
         try
         {
-            return TrafficFile.Beside(journal) is var path && File.Exists(path) ? AttemptReader.RecordedUntil(path) : default;
+            return TrafficFile.PathForJournal(journal) is var path && File.Exists(path) ? AttemptReader.RecordedUntil(path) : default;
         }
         catch (JournalException)
         {

@@ -5,56 +5,56 @@ namespace Fabric.Diagnosis;
 
 /// <summary>Merges an archived node's evidence across reinstallations and gaps.</summary>
 /// <param name="leftAt">When the node last left the cluster; null if it has not. Its journal does not say that its pods ended then.</param>
-/// <param name="isGone">Whether the node has not rejoined.</param>
-internal sealed class RestoredEvidence(RestoredNode node, DateTimeOffset? leftAt, bool isGone)
+/// <param name="isDeleted">Whether the node has not rejoined.</param>
+internal sealed class RestoredEvidence(RestoredNode node, DateTimeOffset? leftAt, bool isDeleted)
 {
     public async Task<T> ReadAsync<T>(EvidenceRoute<T> route, EvidenceQuery query, CancellationToken cancellationToken)
     {
-        var answer = await route.ReadAsync(node.Journal, query, cancellationToken);
+        var result = await route.ReadAsync(node.Journal, query, cancellationToken);
         // Flow records are in one file already, and other nodes have the Services.
-        if (answer is not (PodList or NodeEvidence or ResolvedName))
-            return answer;
+        if (result is not (PodList or NodeEvidence or ResolvedName))
+            return result;
         // A range may end before the node returned.
-        if (leftAt is not null && (isGone || leftAt >= node.Periods[^1].To) && !(leftAt > query.Until))
-            answer = End(answer, leftAt.Value);
+        if (leftAt is not null && (isDeleted || leftAt >= node.Periods[^1].To) && !(leftAt > query.Until))
+            result = CloseOpenPeriods(result, leftAt.Value);
         for (var i = node.Periods.Length - 2; i >= 0; i--)
         {
             var (period, next) = (node.Periods[i], node.Periods[i + 1].From);
             var end = leftAt > period.From && leftAt < next ? leftAt.Value : next;
-            answer = Join(End(await route.ReadAsync(period.Journal, query, cancellationToken), end), answer, next);
+            result = Merge(CloseOpenPeriods(await route.ReadAsync(period.Journal, query, cancellationToken), end), result, next);
         }
 
-        return answer;
+        return result;
     }
 
-    private static T End<T>(T answer, DateTimeOffset end)
+    private static T CloseOpenPeriods<T>(T result, DateTimeOffset end)
     {
-        return answer switch
+        return result switch
         {
-            PodList list => (T)(object)new PodList(Ended(list.Pods)),
+            PodList list => (T)(object)new PodList(ClosePods(list.Pods)),
             NodeEvidence evidence => (T)(object)(evidence with
             {
-                Pods = Ended(evidence.Pods), Faults = [.. evidence.Faults.Select(fault => fault with { To = fault.To ?? end })],
+                Pods = ClosePods(evidence.Pods), Faults = [.. evidence.Faults.Select(fault => fault with { To = fault.To ?? end })],
             }),
-            _ => answer,
+            _ => result,
         };
 
-        ImmutableArray<ConnectionEnd> Ended(ImmutableArray<ConnectionEnd> pods) =>
+        ImmutableArray<ConnectionEnd> ClosePods(ImmutableArray<ConnectionEnd> pods) =>
             [.. pods.Select(pod => pod.Period.IsOpen ? pod with { Period = pod.Period with { To = end } } : pod)];
     }
 
     /// <param name="start">The start of the later journal.</param>
-    private static T Join<T>(T earlier, T later, DateTimeOffset start) => (earlier, later) switch
+    private static T Merge<T>(T earlier, T later, DateTimeOffset start) => (earlier, later) switch
     {
-        (PodList first, PodList second) => (T)(object)new PodList(JoinPods(first.Pods, second.Pods, start)),
+        (PodList first, PodList second) => (T)(object)new PodList(MergePods(first.Pods, second.Pods, start)),
         (ResolvedName first, ResolvedName second) => (T)(object)new ResolvedName([.. first.Answers, .. second.Answers]),
-        (NodeEvidence first, NodeEvidence second) => (T)(object)new NodeEvidence(JoinPods(first.Pods, second.Pods, start), second.Labels,
+        (NodeEvidence first, NodeEvidence second) => (T)(object)new NodeEvidence(MergePods(first.Pods, second.Pods, start), second.Labels,
             [.. first.Faults, .. second.Faults], [.. first.Changes, .. second.Changes], [.. first.Scans, .. second.Scans], first.Gaps),
         _ => later,
     };
 
     /// <summary>Merges two journals' pods. A pod that appears in both also existed during the gap between them.</summary>
-    private static ImmutableArray<ConnectionEnd> JoinPods(ImmutableArray<ConnectionEnd> earlier, ImmutableArray<ConnectionEnd> later, DateTimeOffset start)
+    private static ImmutableArray<ConnectionEnd> MergePods(ImmutableArray<ConnectionEnd> earlier, ImmutableArray<ConnectionEnd> later, DateTimeOffset start)
     {
         var pods = earlier.ToList();
         foreach (var pod in later)

@@ -10,20 +10,20 @@ internal sealed class TeamContacts(IReadOnlyCollection<TrafficRecord> records)
 {
     private readonly ILookup<IpAddress, (TrafficEnd End, TrafficRecord Record)> _pods = records
         .SelectMany(record => new[] { record.Flow.Source, record.Flow.Target }, (record, end) => (End: end, Record: record))
-        .Where(seen => seen.End.Kind == TrafficEndKind.Pod).ToLookup(seen => seen.End.Address);
+        .Where(contact => contact.End.Kind == TrafficEndKind.Pod).ToLookup(contact => contact.End.Address);
 
-    public IEnumerable<NodeName> Nodes => _pods.SelectMany(same => same, (_, seen) => seen.End.Node).OfType<NodeName>().Distinct();
+    public IEnumerable<NodeName> Nodes => _pods.SelectMany(group => group, (_, contact) => contact.End.Node).OfType<NodeName>().Distinct();
 
-    public bool HasPod(ConnectionEnd pod, IpAddress address) => _pods[address].Any(seen => seen.End.IsUnnamed
-        ? seen.Record.Flow.Network == pod.Network && IsDuring(seen.Record, pod.Period)
-        : $"{seen.End}" == pod.Pod);
+    public bool HasPod(ConnectionEnd pod, IpAddress address) => _pods[address].Any(contact => contact.End.IsUnnamed
+        ? contact.Record.Flow.Network == pod.Network && IsDuring(contact.Record, pod.Period)
+        : $"{contact.End}" == pod.Pod);
 
     /// <summary>Whether the team's node has recorded the same connections as a node that did not know the pod's name.</summary>
-    public bool HasFlow(TrafficFlow flow, OutcomeCount attempts) => _pods[flow.Source.Address].Any(seen =>
-        KeyOf(seen.Record.Flow) == KeyOf(flow) && IsDuring(seen.Record, new Period(attempts.First, attempts.Last)));
+    public bool HasFlow(TrafficFlow flow, OutcomeCount attempts) => _pods[flow.Source.Address].Any(contact =>
+        KeyOf(contact.Record.Flow) == KeyOf(flow) && IsDuring(contact.Record, new Period(attempts.First, attempts.Last)));
 
-    public bool HasLeg(Route route, Leg leg) => _pods[route.Source].Any(seen =>
-        KeyOf(seen.Record.Flow) == (route.Client.Network, route.Source, leg.Address, (byte)route.Protocol, leg.Port) && IsDuring(seen.Record, leg.Period));
+    public bool HasLeg(ClientRoute route, Leg leg) => _pods[route.Source].Any(contact =>
+        KeyOf(contact.Record.Flow) == (route.Client.Network, route.Source, leg.Address, (byte)route.Protocol, leg.Port) && IsDuring(contact.Record, leg.Period));
 
     /// <summary>Whether a record involves the Service. For headless Services and denials behind kube-proxy, records have only the endpoint.</summary>
     public bool HasService(ServiceTimeline service)
@@ -37,7 +37,7 @@ internal sealed class TeamContacts(IReadOnlyCollection<TrafficRecord> records)
             flow is { Service: not null } or { Target.Kind: TrafficEndKind.Node } && nodePorts.Contains(flow.Service?.Port ?? flow.Port);
     }
 
-    private static bool IsDuring(TrafficRecord record, Period period) => period.Overlaps(new Period(record.First - Attempt.Skew, record.Last + Attempt.Skew));
+    private static bool IsDuring(TrafficRecord record, Period period) => period.Overlaps(new Period(record.First - Attempt.Tolerance, record.Last + Attempt.Tolerance));
 
     private static (NetworkName?, IpAddress, IpAddress, byte, ushort) KeyOf(TrafficFlow flow) =>
         (flow.Network, flow.Source.Address, flow.Target.Address, flow.Protocol, flow.Port);

@@ -15,21 +15,21 @@ internal sealed class TeamEvidence(TeamScope team, TeamContacts contacts)
 
     public TeamContacts Contacts => contacts;
 
-    public T Of<T>(T answer, EvidenceQuery query) => (T)(object)(answer switch
+    public T Filter<T>(T result, EvidenceQuery query) => (T)(object)(result switch
     {
         AddressList addresses => addresses,
-        PodList list => new PodList(PodsOf(list.Pods, query)),
-        NodeEvidence node => NodeOf(node, query),
-        NodeAttempts attempts => AttemptsOf(attempts),
+        PodList list => new PodList(FilterPods(list.Pods, query)),
+        NodeEvidence node => FilterNode(node, query),
+        NodeAttempts attempts => FilterAttempts(attempts),
         ResolvedName name => new ResolvedName([.. name.Answers.Where(found => team.Owns(found.Pod) && found.Period.From >= team.Since)]),
-        ServiceTimeline service => ServiceOf(service, query),
+        ServiceTimeline service => FilterService(service, query),
         _ => throw new UnreachableException($"{typeof(T).Name} has no view for teams"),
     });
 
     /// <summary>Reduces another namespace's Service to what route planning needs. Its name is kept only if the team's query used it.</summary>
-    private static ServiceTimeline PeerServiceOf(ServiceTimeline timeline, string? askedName)
+    private static ServiceTimeline RedactService(ServiceTimeline timeline, string? queriedName)
     {
-        var name = askedName ?? timeline.Versions[^1].Service.Addresses.Select(own => $"{own.Address}").FirstOrDefault("(headless)");
+        var name = queriedName ?? timeline.Versions[^1].Service.Addresses.Select(a => $"{a.Address}").FirstOrDefault("(headless)");
         var portNames = timeline.Versions.SelectMany(version => version.Service.Ports, (_, port) => port.Name).Distinct().ToList();
         var versions = from version in timeline.Versions
                        let service = version.Service
@@ -42,38 +42,38 @@ internal sealed class TeamEvidence(TeamScope team, TeamContacts contacts)
         PortRecord PortOf(PortRecord port) => new($"{portNames.IndexOf(port.Name)}", port.Protocol, port.Port, port.NodePort);
     }
 
-    private ImmutableArray<ConnectionEnd> PodsOf(ImmutableArray<ConnectionEnd> pods, EvidenceQuery query)
+    private ImmutableArray<ConnectionEnd> FilterPods(ImmutableArray<ConnectionEnd> pods, EvidenceQuery query)
     {
         // A pod that predates the namespace belongs to an earlier namespace with the same name.
-        var own = pods.Where(pod => team.Owns(pod.Pod) && (pod.Period.From >= team.Since || query.Since > team.Since));
+        var teamPods = pods.Where(pod => team.Owns(pod.Pod) && (pod.Period.From >= team.Since || query.Since > team.Since));
         var peers = from pod in pods
                     where pod.Pod is not null && !team.Owns(pod.Pod)
                     let addresses = pod.Addresses.RemoveAll(address => !contacts.HasPod(pod, address))
                     where !addresses.IsEmpty
-                    select new ConnectionEnd(pod.Node, Workloads.OfPodName(pod.Pod!), addresses, pod.Period, pod.Network);
-        return [.. own.Concat(peers).OrderBy(pod => pod.Period.From)];
+                    select new ConnectionEnd(pod.Node, Workloads.FromPodName(pod.Pod!), addresses, pod.Period, pod.Network);
+        return [.. teamPods.Concat(peers).OrderBy(pod => pod.Period.From)];
     }
 
-    private NodeEvidence NodeOf(NodeEvidence node, EvidenceQuery query)
+    private NodeEvidence FilterNode(NodeEvidence node, EvidenceQuery query)
     {
-        var pods = PodsOf(node.Pods, query);
+        var pods = FilterPods(node.Pods, query);
         var scans = node.Scans.Where(scan => pods.Any(pod => team.Owns(pod.Pod) && pod.Addresses.Contains(scan.Pod) && pod.Period.Contains(scan.At)));
         return new NodeEvidence(pods, [.. node.Labels.Where(pod => pod.Namespace == team.Namespace && pod.Last >= team.Since)], node.Faults,
-            ChangesOf(node.Changes), [.. scans], node.Gaps);
+            FilterChanges(node.Changes), [.. scans], node.Gaps);
     }
 
-    private ImmutableArray<ObjectChange> ChangesOf(ImmutableArray<ObjectChange> changes) =>
+    private ImmutableArray<ObjectChange> FilterChanges(ImmutableArray<ObjectChange> changes) =>
     [
         .. changes.Where(change => change.At >= team.Since && change.Object.Split(' ') is [var kind, var name]
             && (team.Owns(name) || kind == "Namespace" && name == team.Namespace)),
     ];
 
-    private NodeAttempts AttemptsOf(NodeAttempts node)
+    private NodeAttempts FilterAttempts(NodeAttempts node)
     {
         var flows = from flow in node.Flows
                     let buckets = flow.Buckets.RemoveAll(bucket => !IsVisible(flow.Flow, bucket.Attempts))
                     where !buckets.IsEmpty
-                    select new FlowAttempts(_flows.Of(flow.Flow), buckets);
+                    select new FlowAttempts(_flows.Restrict(flow.Flow), buckets);
         return new NodeAttempts(node.HasRecords, [.. flows], node.HasRecords ? node.Gaps : ["it has no readable flow records"]) { HasFaults = node.HasFaults };
     }
 
@@ -81,11 +81,11 @@ internal sealed class TeamEvidence(TeamScope team, TeamContacts contacts)
         && (_flows.Includes(flow) || flow.Lookup is null && (flow.Source.IsUnnamed || flow.Target.IsUnnamed) && contacts.HasFlow(flow, attempts));
 
     /// <summary>A Service that the team may not know gets the same answer as one that does not exist.</summary>
-    private ServiceTimeline ServiceOf(ServiceTimeline timeline, EvidenceQuery query) => timeline.Versions switch
+    private ServiceTimeline FilterService(ServiceTimeline timeline, EvidenceQuery query) => timeline.Versions switch
     {
         [.., var last] when team.Owns(last.Service.Key) =>
-            new ServiceTimeline(timeline.RecordedSince, timeline.Versions, timeline.Endpoints, ChangesOf(timeline.Changes), []),
-        [_, ..] when contacts.HasService(timeline) => PeerServiceOf(timeline, query.Name),
+            new ServiceTimeline(timeline.RecordedSince, timeline.Versions, timeline.Endpoints, FilterChanges(timeline.Changes), []),
+        [_, ..] when contacts.HasService(timeline) => RedactService(timeline, query.Name),
         _ => new ServiceTimeline(timeline.RecordedSince, [], [], [], query.Namespaces.Contains(team.Namespace) ? [.. timeline.Others.Where(team.Owns)] : []),
     };
 }

@@ -14,32 +14,32 @@ internal sealed class TeamRuleFindings(
     TeamScope team, PolicyFindings policies, IReadOnlyDictionary<NodeName, NodeHistory> histories, CancellationToken cancellationToken)
 {
     /// <param name="chain">Used only to select among the team's own changes.</param>
-    /// <param name="atTarget">The denial that would also apply at the target, if the source's policies dropped the packet first.</param>
+    /// <param name="targetDenial">The denial that would also apply at the target, if the source's policies dropped the packet first.</param>
     /// <param name="last">The last moment of the period.</param>
     public async Task<Finding> DescribeAsync(
-        Route route, Leg? leg, Period period, Exchange exchange, CauseChain? chain, PolicyVerdict? atTarget, DateTimeOffset last)
+        ClientRoute route, Leg? leg, Period period, Exchange exchange, CauseChain? chain, PolicyVerdict? targetDenial, DateTimeOffset last)
     {
-        if (exchange.Fault is not PacketOutcome.Dropped { Ruling: { } verdict } dropped)
+        if (exchange.Fault is not PacketOutcome.Dropped { PolicyVerdict: { } verdict } dropped)
         {
             var node = (exchange.Fault as PacketOutcome.Dropped)?.Node ?? (exchange.Fault as PacketOutcome.DroppedByHost)?.Node;
             var reason = node is null
                 ? "the pod network has no path to it"
                 : $"its {(exchange.HasArrived ? "replies" : "packets")} are dropped on {node.Name}, and not by a policy";
-            return new Finding(Cause.Dropped, reason, period, leg) { Remedy = TeamRoutes.AskAdministrators };
+            return new Finding(Cause.Dropped, reason, period, leg) { Remedy = TeamRouteFilter.AdminReferral };
         }
 
         if (verdict.Pod.Namespace != team.Namespace)
-            return new Finding(Cause.Policy, TeamFlows.DenialIn(verdict.Pod.Namespace), period, leg) { Remedy = TeamRoutes.AskTeamOf(verdict.Pod.Namespace) };
+            return new Finding(Cause.Policy, TeamFlows.DenialReason(verdict.Pod.Namespace), period, leg) { Remedy = TeamRouteFilter.TeamReferral(verdict.Pod.Namespace) };
 
         // Other features' remedies and notes are about the sender's DNS answers.
         var isSender = verdict.Direction == PolicyDirection.Egress && !exchange.HasArrived;
-        var own = isSender ? dropped : dropped with { Explanation = dropped.Explanation! with { Remedy = verdict.Remedy } };
-        var notes = isSender ? await ITraceStep.NotesAsync(exchange, histories, last, cancellationToken) : [];
-        var finding = policies.Describe(route, leg, period, own, chain, atTarget?.Pod.Namespace == team.Namespace ? atTarget : null);
+        var visibleDrop = isSender ? dropped : dropped with { Explanation = dropped.Explanation! with { Remedy = verdict.Remedy } };
+        var notes = isSender ? await ITraceStep.CollectNotesAsync(exchange, histories, last, cancellationToken) : [];
+        var finding = policies.Describe(route, leg, period, visibleDrop, chain, targetDenial?.Pod.Namespace == team.Namespace ? targetDenial : null);
         return finding with
         {
-            Evidence = [.. finding.Evidence, .. notes.Select(Wording.Sentence)],
-            Remedy = verdict.Outcome == PolicyOutcome.NoRule ? finding.Remedy : TeamRoutes.AskAdministrators,
+            Evidence = [.. finding.Evidence, .. notes.Select(DiagnosisText.Sentence)],
+            Remedy = verdict.Outcome == PolicyOutcome.NoRule ? finding.Remedy : TeamRouteFilter.AdminReferral,
         };
     }
 }

@@ -4,7 +4,7 @@ namespace Fabric.DomainNames.Agent;
 
 /// <summary>Reports each open connection of the node by its original addresses, from a single, unspecified thread.</summary>
 /// <returns>False if conntrack can't be read now.</returns>
-internal delegate Task<bool> ConnectionLister(Action<IpAddress, IpAddress> listed, CancellationToken cancellationToken);
+internal delegate Task<bool> ConnectionLister(Action<IpAddress, IpAddress> onConnection, CancellationToken cancellationToken);
 
 /// <summary>Finds out which expired DNS answers still have connections, so that only those keep their flows. Lives on the event loop.</summary>
 internal sealed class ConnectionScanner(AnswerLearner learner, ConnectionLister list, TimeProvider time)
@@ -14,28 +14,28 @@ internal sealed class ConnectionScanner(AnswerLearner learner, ConnectionLister 
 
     public async Task RunAsync(CancellationToken cancellationToken)
     {
-        long? scanned = null;
+        long? lastScanAt = null;
         while (true)
         {
-            var isDue = scanned is not { } at || time.GetElapsedTime(at) >= s_maxInterval;
+            var isDue = lastScanAt is not { } at || time.GetElapsedTime(at) >= s_maxInterval;
             if (learner.Pods.Any(pod => pod.Answers.HasManyExpired || isDue && pod.Answers.HasExpired) && await ScanAsync(cancellationToken))
-                scanned = time.GetTimestamp();
+                lastScanAt = time.GetTimestamp();
             await Task.Delay(s_minInterval, time, cancellationToken);
         }
     }
 
     private async Task<bool> ScanAsync(CancellationToken cancellationToken)
     {
-        var began = time.GetUtcNow();
+        var startedAt = time.GetUtcNow();
         var targets = learner.Pods.ToDictionary(pod => pod, _ => new HashSet<IpAddress>());
         var bySource = targets.SelectMany(pod => pod.Key.Addresses, (pod, source) => (source, pod.Value)).ToLookup(p => p.source, p => p.Value);
         var isComplete = await list((source, target) =>
         {
-            foreach (var ofPod in bySource[source])
-                ofPod.Add(target);
+            foreach (var podTargets in bySource[source])
+                podTargets.Add(target);
         }, cancellationToken);
         foreach (var (pod, connected) in targets)
-            pod.SetConnected(isComplete ? connected : null, began);
+            pod.SetConnected(isComplete ? connected : null, startedAt);
         return isComplete;
     }
 }

@@ -16,26 +16,26 @@ namespace Fabric.DomainNames.Agent;
 /// The bridge holds answers only while this loop renews a lease flow. So DNS keeps working if the agent dies or hangs (docs/decisions/0040).
 /// </remarks>
 internal sealed class DnsInterceptor(DnsOptions options, DnsConnector connect, AnswerLearner learner, DnsRecorder recorder, TrustedResolvers resolvers,
-    ConnectionScanner scanner, NodeFold fold, TimeProvider time, ILogger<DnsInterceptor> log) : IAgentPart, IAddStep
+    ConnectionScanner scanner, NodeProjection projection, TimeProvider time, ILogger<DnsInterceptor> log) : IAgentPart, IAddStep
 {
     /// <summary>The limit for packets that queue up while the event loop is busy. Further packets are dropped.</summary>
-    private const int MaxWaiting = 8192;
+    private const int MaxQueued = 8192;
 
-    private static readonly TimeSpan s_renewal = TimeSpan.FromMilliseconds(500), s_addTimeout = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan s_renewInterval = TimeSpan.FromMilliseconds(500), s_addTimeout = TimeSpan.FromSeconds(3);
 
     /// <summary>The delay between batches while a pod exceeds its rate limit for new addresses.</summary>
-    private static readonly TimeSpan s_throttled = TimeSpan.FromMilliseconds(5);
+    private static readonly TimeSpan s_throttleDelay = TimeSpan.FromMilliseconds(5);
 
     /// <summary>After the lease has ended, the datapath's cache holds answers until its next revalidation, which usually takes milliseconds.</summary>
-    private static readonly TimeSpan s_drain = TimeSpan.FromMilliseconds(300), s_stopTimeout = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan s_drainTime = TimeSpan.FromMilliseconds(300), s_stopTimeout = TimeSpan.FromSeconds(2);
 
     private readonly SynchronizationContext _loop = SynchronizationContext.Current
         ?? throw new InvalidOperationException("the DNS interceptor must be created on the event loop that it runs on");
 
-    private readonly ConcurrentQueue<ReceivedPacket> _waiting = [];
-    private readonly LossMonitor _losses = new(learner.Lost, time);
+    private readonly ConcurrentQueue<ReceivedPacket> _queue = [];
+    private readonly LossMonitor _losses = new(learner.RecordLoss, time);
     private readonly AsyncSignal _wake = new();
-    private readonly ChangeSignal _leased = new();
+    private readonly ChangeSignal _leaseRenewed = new();
     private (object? Rules, bool HasDomains) _rules;
     private PolicyState _programmed = PolicyState.Empty;
     private long? _renewedAt;
@@ -52,7 +52,7 @@ internal sealed class DnsInterceptor(DnsOptions options, DnsConnector connect, A
     {
         get
         {
-            if (fold.State.Policies is var policies && !ReferenceEquals(policies.Rules, _rules.Rules))
+            if (projection.State.Policies is var policies && !ReferenceEquals(policies.Rules, _rules.Rules))
                 _rules = (policies.Rules, policies.HasDomains);
             return _rules.HasDomains;
         }
@@ -60,20 +60,20 @@ internal sealed class DnsInterceptor(DnsOptions options, DnsConnector connect, A
 
     private TimeSpan Elapsed => time.GetElapsedTime(0);
 
-    private bool IsNeeded => fold.State.Bridge.Configured is not null && (options.RecordsAll || HasDomains || !learner.IsEmpty || _isResyncDue);
+    private bool IsNeeded => projection.State.Bridge.Configured is not null && (options.RecordsAll || HasDomains || !learner.IsEmpty || _isResyncDue);
 
     /// <summary>Reports the journal position up to which the planned flows are on the bridge.</summary>
-    public void Reconciled(long ordering)
+    public void OnReconciled(long ordering)
     {
-        if (ordering < fold.State.Ordering)
+        if (ordering < projection.State.Ordering)
             return;
 
-        _programmed = fold.State.Policies;
+        _programmed = projection.State.Policies;
         WakeIfNeeded();
     }
 
     /// <summary>Reports how many flows for resolved addresses the reconciler has found on the bridge.</summary>
-    public void Dumped(int flows)
+    public void OnFlowsDumped(int flows)
     {
         _isResyncDue |= flows != learner.Pods.Sum(pod => pod.FlowCount);
         WakeIfNeeded();
@@ -82,22 +82,22 @@ internal sealed class DnsInterceptor(DnsOptions options, DnsConnector connect, A
     /// <summary>Delays a CNI ADD until interception is active, so that the first pod with domain rules does not start before it.</summary>
     public async ValueTask<CniError?> PrepareAsync(CniRequest request, CancellationToken cancellationToken)
     {
-        await fold.WhenFoldedAsync(fold.Journal.LastOrdering, cancellationToken);
+        await projection.WhenAppliedAsync(projection.Journal.LastOrdering, cancellationToken);
         if ((HasDomains || options.RecordsAll) && _renewedAt is null)
-            await _leased.UntilAsync(() => _renewedAt is not null, s_addTimeout, time, cancellationToken);
+            await _leaseRenewed.UntilAsync(() => _renewedAt is not null, s_addTimeout, time, cancellationToken);
         return null;
     }
 
     public async Task RunAsync(CancellationToken cancellationToken)
     {
-        fold.Changed += WakeIfNeeded;
+        projection.Changed += WakeIfNeeded;
         try
         {
             await TaskGroup.RunAsync(token => [ReconcileAsync(token), recorder.RunAsync(token)], cancellationToken);
         }
         finally
         {
-            fold.Changed -= WakeIfNeeded;
+            projection.Changed -= WakeIfNeeded;
             await recorder.CloseAsync();
         }
     }
@@ -120,7 +120,7 @@ internal sealed class DnsInterceptor(DnsOptions options, DnsConnector connect, A
 
             try
             {
-                await using var channel = await connect(fold.State.Bridge.Configured!.Bridge, Receive, cancellationToken);
+                await using var channel = await connect(projection.State.Bridge.Configured!.Bridge, Receive, cancellationToken);
                 backoff.Reset();
                 await ServeAsync(channel, cancellationToken);
             }
@@ -135,7 +135,7 @@ internal sealed class DnsInterceptor(DnsOptions options, DnsConnector connect, A
     private async Task LoadAsync(bool hasMissedAnswers, CancellationToken cancellationToken)
     {
         await recorder.LoadAsync(cancellationToken);
-        learner.Restore(fold.State, hasMissedAnswers, time.GetUtcNow());
+        learner.Restore(projection.State, hasMissedAnswers, time.GetUtcNow());
         _isLoaded = true;
         await resolvers.StartAsync(
             recorder.State.Pods.Values.SelectMany(pod => pod.All).Where(a => a.Status == DnsAnswerStatus.Valid).Select(a => a.Resolver).OfType<IpAddress>(),
@@ -164,29 +164,29 @@ internal sealed class DnsInterceptor(DnsOptions options, DnsConnector connect, A
             if (_isResyncDue)
                 await ResynchronizeAsync(channel, cancellationToken);
 
-            var renews = _renewedAt is not { } at || time.GetElapsedTime(at) >= s_renewal;
+            var renews = _renewedAt is not { } at || time.GetElapsedTime(at) >= s_renewInterval;
             var batch = await ProcessBatchAsync(channel, renews, cancellationToken);
             if (renews)
             {
                 _renewedAt = time.GetTimestamp();
-                _leased.Raise();
+                _leaseRenewed.Raise();
             }
 
-            if (!batch.HasMore && s_renewal - time.GetElapsedTime(_renewedAt!.Value) is { Ticks: > 0 } rest)
-                await _wake.WaitAsync(batch.HasWaiting ? s_throttled : rest, time, cancellationToken);
+            if (!batch.HasMore && s_renewInterval - time.GetElapsedTime(_renewedAt!.Value) is { Ticks: > 0 } remaining)
+                await _wake.WaitAsync(batch.HasQueuedPackets ? s_throttleDelay : remaining, time, cancellationToken);
         }
     }
 
     private async Task<DnsBatch> ProcessBatchAsync(IDnsChannel channel, bool renewsLease, CancellationToken cancellationToken)
     {
         var now = time.GetUtcNow();
-        learner.Follow(fold.State, _programmed, now);
+        learner.Update(projection.State, _programmed, now);
         learner.Statistics.Unread += Interlocked.Exchange(ref _lost, 0);
         Volatile.Write(ref _isWoken, 0);
-        for (var count = _waiting.Count; count > 0 && _waiting.TryDequeue(out var received); count--)
+        for (var count = _queue.Count; count > 0 && _queue.TryDequeue(out var received); count--)
             learner.Receive(received);
 
-        var batch = learner.Turn(now, Elapsed);
+        var batch = learner.NextBatch(now, Elapsed);
         if (renewsLease)
             batch.Packets.Add(DnsFlows.RenewLease(resolvers.All));
 
@@ -200,7 +200,7 @@ internal sealed class DnsInterceptor(DnsOptions options, DnsConnector connect, A
     {
         var flows = await channel.DumpAsync(cancellationToken);
         var now = time.GetUtcNow();
-        learner.Follow(fold.State, _programmed, now);
+        learner.Update(projection.State, _programmed, now);
         if (!_hasRecovered)
             learner.Recover(flows, now);
 
@@ -231,13 +231,13 @@ internal sealed class DnsInterceptor(DnsOptions options, DnsConnector connect, A
         try
         {
             await channel.SendAsync([DnsFlows.EndLease], [], timeout.Token);
-            for (var lastHeld = time.GetTimestamp(); ; await _wake.WaitAsync(s_drain / 10, time, timeout.Token))
+            for (var lastHeld = time.GetTimestamp(); ; await _wake.WaitAsync(s_drainTime / 10, time, timeout.Token))
             {
                 var batch = await ProcessBatchAsync(channel, renewsLease: false, timeout.Token);
                 lastHeld = batch.HeldSince.Count > 0 ? time.GetTimestamp() : lastHeld;
                 if (batch.HasMore)
                     _wake.Set();
-                else if (time.GetElapsedTime(lastHeld) >= s_drain && _waiting.IsEmpty && !batch.HasWaiting)
+                else if (time.GetElapsedTime(lastHeld) >= s_drainTime && _queue.IsEmpty && !batch.HasQueuedPackets)
                     return;
             }
         }
@@ -250,13 +250,13 @@ internal sealed class DnsInterceptor(DnsOptions options, DnsConnector connect, A
     /// <summary>Runs on the connection's thread.</summary>
     private void Receive(PacketIn packet)
     {
-        if (_waiting.Count >= MaxWaiting)
+        if (_queue.Count >= MaxQueued)
         {
             Interlocked.Increment(ref _lost);
             return;
         }
-        _losses.Received(packet);
-        _waiting.Enqueue(new ReceivedPacket(packet, Elapsed));
+        _losses.OnPacketReceived(packet);
+        _queue.Enqueue(new ReceivedPacket(packet, Elapsed));
 
         if (Interlocked.Exchange(ref _isWoken, 1) == 0)
             _loop.Post(static wake => ((AsyncSignal)wake!).Set(), _wake);

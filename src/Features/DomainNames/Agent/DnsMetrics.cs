@@ -9,7 +9,7 @@ internal sealed class DnsMetrics(NodeReader reader, AnswerLearner learner) : IMe
     public static Action<TimeSpan> HoldObserver(NodeMetrics metrics)
     {
         Histogram? histogram = null;
-        return took => (histogram ??= HoldSeconds(metrics)).Observe(took.TotalSeconds);
+        return elapsed => (histogram ??= HoldSeconds(metrics)).Observe(elapsed.TotalSeconds);
     }
 
     public Task CollectAsync(NodeMetrics metrics, AgentStatus status, CancellationToken cancellationToken) => reader.OnLoopAsync(() =>
@@ -25,7 +25,7 @@ internal sealed class DnsMetrics(NodeReader reader, AnswerLearner learner) : IMe
     private void Collect(NodeMetrics metrics)
     {
         var (counts, pods) = (learner.Statistics, learner.Pods.Where(pod => pod.Watched is not null).ToArray());
-        var (held, allowed) = (pods.Count(pod => pod.Watched!.IsHeld), pods.Sum(pod => pod.Answers.AllowedCount));
+        var (held, allowed) = (pods.Count(pod => pod.Watched!.HoldsAnswers), pods.Sum(pod => pod.Answers.AllowedCount));
         HoldSeconds(metrics).Publish();
         metrics.Set("fabric_dns_pods", "Pods of this node whose DNS answers are held until their flows are installed, or only recorded.", "mode",
             [("held", held), ("recorded", pods.Length - held)]);

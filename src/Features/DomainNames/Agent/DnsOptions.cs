@@ -48,6 +48,6 @@ public static class DnsOptionsAccess
 {
     extension(NodeOptions options)
     {
-        public DnsOptions Dns => options.Of<DnsOptions>();
+        public DnsOptions Dns => options.Get<DnsOptions>();
     }
 }

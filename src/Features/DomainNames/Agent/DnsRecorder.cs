@@ -15,14 +15,14 @@ public sealed class DnsRecorder(Func<CancellationToken, Task<FeatureJournalWrite
     private const int ChangesPerEvent = 256;
 
     /// <summary>The first change is written at once, and further ones after this pause.</summary>
-    private static readonly TimeSpan s_pause = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan s_batchInterval = TimeSpan.FromMilliseconds(100);
 
-    private static readonly TimeSpan s_retry = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan s_retryDelay = TimeSpan.FromSeconds(5);
 
     private readonly AsyncSignal _wake = new();
     private FeatureJournalWriter? _journal;
     private OrderedDictionary<(AttachmentId Attachment, DnsAnswerKey Key), Change> _pending = [];
-    private bool _isDue;
+    private bool _isDirty;
 
     /// <summary>The current state, including changes that are not journalled yet.</summary>
     public DnsState State { get; private set; } = DnsState.Empty;
@@ -45,13 +45,13 @@ public sealed class DnsRecorder(Func<CancellationToken, Task<FeatureJournalWrite
         var change = new Change(pod, answer, kind);
         State = State.Apply(EventOf(attachment, [change]));
         _pending[(attachment, answer.Key)] = change;
-        Schedule();
+        ScheduleWrite();
     }
 
     internal void Forget(AttachmentId attachment)
     {
         State = new DnsState(State.Pods.Remove(attachment));
-        Schedule();
+        ScheduleWrite();
     }
 
     internal async Task RunAsync(CancellationToken cancellationToken)
@@ -60,7 +60,7 @@ public sealed class DnsRecorder(Func<CancellationToken, Task<FeatureJournalWrite
         {
             await _wake.WaitAsync(cancellationToken);
             await WriteAsync(cancellationToken);
-            await Task.Delay(Fault is null ? s_pause : s_retry, time, cancellationToken);
+            await Task.Delay(Fault is null ? s_batchInterval : s_retryDelay, time, cancellationToken);
         }
     }
 
@@ -83,19 +83,19 @@ public sealed class DnsRecorder(Func<CancellationToken, Task<FeatureJournalWrite
     private static Dictionary<(AttachmentId, DnsAnswerKey), Change> Entries(DnsState state) => state.Pods
         .SelectMany(pod => pod.Value.All.Select(answer => ((pod.Key, answer.Key), new Change(pod.Value.Pod, answer, AnswerChange.Set)))).ToDictionary();
 
-    private void Schedule()
+    private void ScheduleWrite()
     {
-        _isDue = true;
+        _isDirty = true;
         _wake.Set();
     }
 
     private async Task WriteAsync(CancellationToken cancellationToken)
     {
-        if (!_isDue)
+        if (!_isDirty)
             return;
 
         var (changes, state, isBehind) = (_pending, State, Fault is not null);
-        (_pending, _isDue) = ([], false);
+        (_pending, _isDirty) = ([], false);
         // A write that is cancelled may be incomplete too.
         var fault = (string?)"the agent stopped";
         try
@@ -108,26 +108,26 @@ public sealed class DnsRecorder(Func<CancellationToken, Task<FeatureJournalWrite
         {
             Fault = fault;
             if (fault is not null)
-                Schedule();
+                ScheduleWrite();
         }
     }
 
     /// <summary>After a failed write, the difference from the journal replaces the queued changes, which would otherwise grow without bound.</summary>
-    private static IEnumerable<KeyValuePair<(AttachmentId Attachment, DnsAnswerKey Key), Change>> Difference(DnsState recorded, DnsState wanted)
+    private static IEnumerable<KeyValuePair<(AttachmentId Attachment, DnsAnswerKey Key), Change>> Difference(DnsState recorded, DnsState current)
     {
-        var (old, @new) = (Entries(recorded), Entries(wanted));
+        var (old, @new) = (Entries(recorded), Entries(current));
         return old.Where(e => !@new.ContainsKey(e.Key)).Select(e => KeyValuePair.Create(e.Key, e.Value with { Kind = AnswerChange.Forgotten }))
             .Concat(@new.Where(e => old.GetValueOrDefault(e.Key) != e.Value));
     }
 
     private static IEnumerable<IEvent> EventsOf(
-        DnsState recorded, DnsState wanted, IEnumerable<KeyValuePair<(AttachmentId Attachment, DnsAnswerKey Key), Change>> changes)
+        DnsState recorded, DnsState current, IEnumerable<KeyValuePair<(AttachmentId Attachment, DnsAnswerKey Key), Change>> changes)
     {
-        foreach (var chunk in changes.Where(change => wanted.Pods.ContainsKey(change.Key.Attachment)).Chunk(ChangesPerEvent))
+        foreach (var chunk in changes.Where(change => current.Pods.ContainsKey(change.Key.Attachment)).Chunk(ChangesPerEvent))
             yield return new DnsAnswersChanged([.. chunk.GroupBy(c => c.Key.Attachment, c => c.Value).Select(pod => EventOf(pod.Key, [.. pod]))], []);
 
-        if (recorded.Pods.Keys.Where(attachment => !wanted.Pods.ContainsKey(attachment)).ToArray() is { Length: > 0 } gone)
-            yield return new DnsAnswersChanged([], [.. gone]);
+        if (recorded.Pods.Keys.Where(attachment => !current.Pods.ContainsKey(attachment)).ToArray() is { Length: > 0 } removed)
+            yield return new DnsAnswersChanged([], [.. removed]);
     }
 
     private async Task<string?> OpenAsync(CancellationToken cancellationToken)

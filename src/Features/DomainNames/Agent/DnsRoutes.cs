@@ -9,32 +9,32 @@ internal sealed class DnsRoutes(NodeReader reader, AnswerLearner learner, DnsRec
 {
     public IEnumerable<AdminRoute> Routes =>
     [
-        new(DomainNamesFeature.Path, DomainsAsync, "at"),
-        new(AdminPaths.Events, EventsAsync)
+        new(DomainNamesFeature.Path, GetDomainsAsync, "at"),
+        new(AdminPaths.Events, GetEventsAsync)
         {
             When = request => JournalRoutes.EventQueryOf(request, time.GetUtcNow()).IsForJournalOf(DnsHistory.Instance.Events),
             ChecksParameters = true,
         },
     ];
 
-    private async Task DomainsAsync(AdminRequest request)
+    private async Task GetDomainsAsync(AdminRequest request)
     {
-        var answer = request["at"] is { } at
-            ? await reader.ReadPastAsync(at, past => DomainsAnswer.OfAsync(past, request.Aborted), request.Aborted)
-            : await PresentAsync(request.Aborted);
-        await request.WriteAsync(answer, DomainsAnswerJson.Default.DomainsAnswer);
+        var result = request["at"] is { } at
+            ? await reader.ReadPastAsync(at, past => DomainsResult.ReadAsync(past, request.Aborted), request.Aborted)
+            : await ReadCurrentAsync(request.Aborted);
+        await request.WriteAsync(result, DomainsResultJson.Default.DomainsResult);
     }
 
     /// <summary>Reads the current answers from the learner, because renewed answers reach the recorder with a delay.</summary>
-    private async Task<DomainsAnswer> PresentAsync(CancellationToken cancellationToken)
+    private async Task<DomainsResult> ReadCurrentAsync(CancellationToken cancellationToken)
     {
         var (pods, trusted) = await reader.OnLoopAsync(() => Task.FromResult((
             learner.Pods.Select(pod => new PodAnswersChanged(pod.Attachment, pod.Pod, [.. pod.Answers.All], [], [])).ToArray(), resolvers.All)),
             cancellationToken);
-        return DomainsAnswer.Of((await reader.ReadAsync(cancellationToken)).Now, DnsState.Empty.Apply(new DnsAnswersChanged([.. pods], [])), trusted);
+        return DomainsResult.Of((await reader.ReadAsync(cancellationToken)).CurrentState, DnsState.Empty.Apply(new DnsAnswersChanged([.. pods], [])), trusted);
     }
 
-    private Task EventsAsync(AdminRequest request)
+    private Task GetEventsAsync(AdminRequest request)
     {
         var query = JournalRoutes.EventQueryOf(request, time.GetUtcNow());
         var events = recorder.Events

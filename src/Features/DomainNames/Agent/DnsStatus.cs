@@ -6,7 +6,7 @@ namespace Fabric.DomainNames.Agent;
 internal sealed class DnsStatus(DnsInterceptor interceptor, AnswerLearner learner, DnsRecorder recorder, TrustedResolvers resolvers) : IStatusSource
 {
     /// <summary>An eviction, or an untrusted, unread or lost answer, is reported for this long.</summary>
-    private static readonly TimeSpan s_recent = TimeSpan.FromMinutes(10);
+    private static readonly TimeSpan s_reportDuration = TimeSpan.FromMinutes(10);
 
     public AgentStatus AddTo(AgentStatus status)
     {
@@ -30,32 +30,32 @@ internal sealed class DnsStatus(DnsInterceptor interceptor, AnswerLearner learne
                 "no DNS resolver is trusted, because no Service in kube-system has the label k8s-app=kube-dns: name the resolvers with --dns-resolvers");
         }
 
-        if (learner.Statistics.LastUntrusted is var (at, pod, resolver) && now - at < s_recent && !resolvers.Contains(resolver))
+        if (learner.Statistics.LastUntrusted is var (at, pod, resolver) && now - at < s_reportDuration && !resolvers.Contains(resolver))
         {
             yield return ("UntrustedResolver",
                 $"pod {pod} resolves allowed names with {resolver}, which is not a trusted resolver: use the cluster's DNS, or add it to --dns-resolvers");
         }
 
-        if (learner.Statistics.LastEviction is var (evictedAt, full, limit) && now - evictedAt < s_recent)
+        if (learner.Statistics.LastEviction is var (evictedAt, evictingPod, limit) && now - evictedAt < s_reportDuration)
         {
             yield return ("Evicting",
-                $"pod {full} has lost allowed addresses before they expired: raise --dns-max-{(limit == AnswerChange.EvictedByNames ? "names" : "addresses")}");
+                $"pod {evictingPod} has lost allowed addresses before they expired: raise --dns-max-{(limit == AnswerChange.EvictedByNames ? "names" : "addresses")}");
         }
 
-        if (learner.Statistics.LastUnread is var (unreadAt, fast) && now - unreadAt < s_recent)
+        if (learner.Statistics.LastUnread is var (unreadAt, throttledPod) && now - unreadAt < s_reportDuration)
         {
             yield return ("RateLimited",
-                $"answers to pod {fast} were not read, and allow nothing: it must resolve fewer than {AddressBudget.PerSecond} new addresses a second");
+                $"answers to pod {throttledPod} were not read, and allow nothing: it must resolve fewer than {AddressBudget.PerSecond} new addresses a second");
         }
 
-        if (learner.Statistics.LastLoss is var (lostAt, receiver, cause, packets) && now - lostAt < s_recent)
+        if (learner.Statistics.LastLoss is var (lostAt, receiver, cause, packets) && now - lostAt < s_reportDuration)
         {
-            var why = cause == DnsLoss.Rate
+            var reason = cause == DnsLoss.Rate
                 ? "they exceeded the pod's rate limit: let it cache answers"
                 : "a queue was full: give the agent and ovs-vswitchd more processor time";
-            yield return ("AnswersLost", $"DNS answers to pod {receiver} were lost on the way to the agent (most recently {packets}), because {why}");
+            yield return ("AnswersLost", $"DNS answers to pod {receiver} were lost on the way to the agent (most recently {packets}), because {reason}");
         }
-        if (recorder.Fault is { } unwritten)
-            yield return ("JournalFault", $"DNS answers can't be journalled: {unwritten}");
+        if (recorder.Fault is { } journalFault)
+            yield return ("JournalFault", $"DNS answers can't be journalled: {journalFault}");
     }
 }

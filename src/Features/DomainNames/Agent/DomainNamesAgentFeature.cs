@@ -37,19 +37,19 @@ public sealed class DomainNamesAgentFeature : AgentFeature
     public override IFlowSource NewFlowSource(NodeOptions options) => new DnsFlowSource(options.Dns.RecordsAll);
 
     public override void AddHostServices(IServiceCollection services, NodeOptions options) => services
-        .AddPart(s => s.Make<TrustedResolvers>(options.Dns, (Func<IEnumerable<IpAddress>>)TrustedResolvers.OfNodeLocalCache))
+        .AddPart(s => s.Create<TrustedResolvers>(options.Dns, (Func<IEnumerable<IpAddress>>)TrustedResolvers.ReadNodeLocalDnsAddresses))
         .AddSingleton(s => new DnsRecorder(token => OpenJournalAsync(s, token), s.GetRequiredService<TimeProvider>(), s.GetLogger<DnsRecorder>()))
         .AddSingleton(s => new AnswerLearner(options.Dns, s.GetRequiredService<DnsRecorder>(), s.GetRequiredService<TrustedResolvers>().Contains))
         .AddSingleton(s => s.GetRequiredService<AnswerLearner>().Failures)
-        .AddSingleton(s => s.Make<ConnectionScanner>((ConnectionLister)new OpenConnections(options.DatapathType, options.OvsRunDir).ListAsync))
+        .AddSingleton(s => s.Create<ConnectionScanner>((ConnectionLister)new OpenConnections(options.DatapathType, options.OvsRunDir).ListAsync))
         .AddPart(s =>
         {
             var (ovs, time) = (s.GetRequiredService<OvsSwitch>(), s.GetRequiredService<TimeProvider>());
-            var interceptor = s.Make<DnsInterceptor>(options.Dns,
+            var interceptor = s.Create<DnsInterceptor>(options.Dns,
                 (DnsConnector)((bridge, received, token) => OvsDnsChannel.ConnectAsync(options.OvsRunDir, bridge, received, ovs.SchedulePurge, time, token)));
             var reconciler = s.GetRequiredService<Reconciler>();
-            reconciler.Reconciled += () => interceptor.Reconciled(reconciler.ReconciledOrdering);
-            s.GetRequiredService<FlowPlan>().Sources.OfType<DnsFlowSource>().Single().Dumped += interceptor.Dumped;
+            reconciler.Reconciled += () => interceptor.OnReconciled(reconciler.ReconciledOrdering);
+            s.GetRequiredService<FlowPlan>().Sources.OfType<DnsFlowSource>().Single().FlowsDumped += interceptor.OnFlowsDumped;
             interceptor.Delivered = s.GetService<NodeMetrics>() is { } metrics ? DnsMetrics.HoldObserver(metrics) : null;
             return interceptor;
         })
@@ -63,7 +63,7 @@ public sealed class DomainNamesAgentFeature : AgentFeature
         var options = s.GetRequiredService<NodeOptions>();
         return FeatureJournalWriter.OpenAsync(DnsHistory.Instance, s.GetRequiredService<StateDirectory>(),
             file => FeatureJournalWriter.ReadAsync(DnsHistory.Instance, file, options.NodeName, options.Dns.Retention, s.GetRequiredService<EntityHost>(),
-                s.GetRequiredService<NodeFold>().Clock, cancellationToken),
+                s.GetRequiredService<NodeProjection>().Clock, cancellationToken),
             s.GetRequiredService<TimeProvider>(), s.GetLogger<DnsRecorder>());
     }
 }

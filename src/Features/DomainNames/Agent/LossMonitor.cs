@@ -5,18 +5,18 @@ using Fabric.Ovs.OpenFlow;
 namespace Fabric.DomainNames.Agent;
 
 /// <summary>Counts the answers that never reach the agent. Open vSwitch does not report them, so it compares each pod's meter with what arrived.</summary>
-/// <param name="lost">Called on the event loop with a pod's port and the number of packets.</param>
-internal sealed class LossMonitor(Action<uint, DnsLoss, long> lost, TimeProvider time)
+/// <param name="onLoss">Called on the event loop with a pod's port and the number of packets.</param>
+internal sealed class LossMonitor(Action<uint, DnsLoss, long> onLoss, TimeProvider time)
 {
     private static readonly TimeSpan s_interval = TimeSpan.FromSeconds(4);
 
     /// <summary>The time that a packet may take from its meter to the connection's queue.</summary>
-    private static readonly TimeSpan s_transit = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan s_maxTransitTime = TimeSpan.FromSeconds(1);
 
     private readonly ConcurrentDictionary<uint, long> _received = [];
 
     /// <summary>Can be called on any thread.</summary>
-    public void Received(PacketIn packet)
+    public void OnPacketReceived(PacketIn packet)
     {
         if (packet.Table == (byte)DnsLayout.AnswerTable && packet.Metadata.Find(RegisterLayout.OutPort.Field) is { } port)
             _received.AddOrUpdate((uint)port.Value, 1, (_, count) => count + 1);
@@ -24,12 +24,12 @@ internal sealed class LossMonitor(Action<uint, DnsLoss, long> lost, TimeProvider
 
     public async Task RunAsync(IDnsChannel channel, CancellationToken cancellationToken)
     {
-        Dictionary<uint, Losses>? known = null;
+        Dictionary<uint, Losses>? previous = null;
         while (true)
         {
             var before = _received.ToArray().ToDictionary();
             var meters = await channel.ReadMetersAsync(cancellationToken);
-            await Task.Delay(s_transit, time, cancellationToken);
+            await Task.Delay(s_maxTransitTime, time, cancellationToken);
             await channel.DrainAsync(cancellationToken);
             // A port without a meter may get a new one, which counts from zero.
             var current = before.ToDictionary(port => port.Key, port => new Losses(0, -port.Value));
@@ -37,24 +37,24 @@ internal sealed class LossMonitor(Action<uint, DnsLoss, long> lost, TimeProvider
             {
                 if (DnsFlows.PortOfAnswerMeter(meter.Id) is not { } port)
                     continue;
-                var atMost = new Losses((long)meter.Dropped, (long)(meter.Packets - meter.Dropped) - before.GetValueOrDefault(port));
+                var upperBound = new Losses((long)meter.Dropped, (long)(meter.Packets - meter.Dropped) - before.GetValueOrDefault(port));
                 var inTransit = _received.GetValueOrDefault(port) - before.GetValueOrDefault(port);
-                current[port] = known is null ? atMost : Report(port, known.GetValueOrDefault(port), atMost, inTransit);
+                current[port] = previous is null ? upperBound : Report(port, previous.GetValueOrDefault(port), upperBound, inTransit);
             }
-            known = current;
+            previous = current;
             await Task.Delay(s_interval, time, cancellationToken);
         }
     }
 
     /// <param name="inTransit">The packets that arrived after the meter was read. It may have counted them.</param>
-    private Losses Report(uint port, Losses known, Losses atMost, long inTransit)
+    private Losses Report(uint port, Losses previous, Losses upperBound, long inTransit)
     {
-        var now = atMost with { InQueues = Math.Clamp(known.InQueues, atMost.InQueues - inTransit, atMost.InQueues) };
-        if (now.ByMeter > known.ByMeter)
-            lost(port, DnsLoss.Rate, now.ByMeter - known.ByMeter);
-        if (now.InQueues > known.InQueues)
-            lost(port, DnsLoss.Queue, now.InQueues - known.InQueues);
-        return now;
+        var current = upperBound with { InQueues = Math.Clamp(previous.InQueues, upperBound.InQueues - inTransit, upperBound.InQueues) };
+        if (current.ByMeter > previous.ByMeter)
+            onLoss(port, DnsLoss.Rate, current.ByMeter - previous.ByMeter);
+        if (current.InQueues > previous.InQueues)
+            onLoss(port, DnsLoss.Queue, current.InQueues - previous.InQueues);
+        return current;
     }
 
     private readonly record struct Losses(long ByMeter, long InQueues);

@@ -18,30 +18,30 @@ internal sealed class TrustedResolvers : IAgentPart
     private static readonly TimeSpan s_listTimeout = TimeSpan.FromSeconds(2), s_hostInterval = TimeSpan.FromSeconds(5);
 
     private readonly DnsOptions _options;
-    private readonly Func<IEnumerable<IpAddress>> _ofHost;
+    private readonly Func<IEnumerable<IpAddress>> _readHostResolvers;
     private readonly TimeProvider _time;
     private readonly Informer<ServiceObject, IpAddress[]>? _services;
-    private readonly ChangeSignal _needed = new();
-    private ImmutableArray<IpAddress> _remembered = [];
-    private (ImmutableArray<IpAddress> Addresses, long? At) _onHost = ([], null);
+    private readonly ChangeSignal _startRequested = new();
+    private ImmutableArray<IpAddress> _fromJournal = [];
+    private (ImmutableArray<IpAddress> Addresses, long? At) _hostResolvers = ([], null);
 
-    /// <param name="ofHost">Reads the addresses of a resolver on this node.</param>
+    /// <param name="readHostResolvers">Reads the addresses of a resolver on this node.</param>
     /// <param name="api">Null without Kubernetes.</param>
     public TrustedResolvers(
-        DnsOptions options, Func<IEnumerable<IpAddress>> ofHost, TimeProvider time, ILogger<TrustedResolvers> log, Func<double> jitter,
+        DnsOptions options, Func<IEnumerable<IpAddress>> readHostResolvers, TimeProvider time, ILogger<TrustedResolvers> log, Func<double> jitter,
         IKubernetesApi? api = null)
     {
-        (_options, _ofHost, _time) = (options, ofHost, time);
+        (_options, _readHostResolvers, _time) = (options, readHostResolvers, time);
         if (api is not null && options.DetectsResolvers)
             _services = new(api, ServiceObject.Resource, s_clusterDns, ClusterIpsOf, time, log, jitter) { ListsFromCache = true };
     }
 
-    public ImmutableArray<IpAddress> All => _needed.Count == 0 ? _options.Resolvers : [.. _options.Resolvers.Concat(OfCluster).Concat(OnHost()).Distinct()];
+    public ImmutableArray<IpAddress> All => _startRequested.Count == 0 ? _options.Resolvers : [.. _options.Resolvers.Concat(ClusterResolvers).Concat(HostResolvers()).Distinct()];
 
-    private IEnumerable<IpAddress> OfCluster => _services is null ? [] : _services.HasSynced ? _services.Objects.Values.SelectMany(a => a) : _remembered;
+    private IEnumerable<IpAddress> ClusterResolvers => _services is null ? [] : _services.HasSynced ? _services.Objects.Values.SelectMany(a => a) : _fromJournal;
 
     /// <summary>NodeLocal DNSCache puts its addresses on a dummy interface, whose name differs between versions.</summary>
-    public static IEnumerable<IpAddress> OfNodeLocalCache()
+    public static IEnumerable<IpAddress> ReadNodeLocalDnsAddresses()
     {
         try
         {
@@ -56,31 +56,31 @@ internal sealed class TrustedResolvers : IAgentPart
         }
     }
 
-    public bool Contains(IpAddress resolver) => _options.Resolvers.Contains(resolver) || OfCluster.Contains(resolver) || OnHost().Contains(resolver);
+    public bool Contains(IpAddress resolver) => _options.Resolvers.Contains(resolver) || ClusterResolvers.Contains(resolver) || HostResolvers().Contains(resolver);
 
     public async Task RunAsync(CancellationToken cancellationToken)
     {
-        await _needed.WaitAsync(0, cancellationToken);
-        await (_services?.RunAsync(cancellationToken) ?? _needed.WaitAsync(_needed.Count, cancellationToken));
+        await _startRequested.WaitAsync(0, cancellationToken);
+        await (_services?.RunAsync(cancellationToken) ?? _startRequested.WaitAsync(_startRequested.Count, cancellationToken));
     }
 
     /// <summary>Starts the watch, and waits briefly for its list. Call it once.</summary>
-    /// <param name="remembered">The resolvers of the journal's valid answers. They replace the Service's addresses while the API server is unavailable.</param>
-    public async Task StartAsync(IEnumerable<IpAddress> remembered, CancellationToken cancellationToken)
+    /// <param name="fromJournal">The resolvers of the journal's valid answers. They replace the Service's addresses while the API server is unavailable.</param>
+    public async Task StartAsync(IEnumerable<IpAddress> fromJournal, CancellationToken cancellationToken)
     {
-        _remembered = [.. remembered.Distinct()];
-        _needed.Raise();
-        if (_services is not null && _remembered.IsEmpty)
+        _fromJournal = [.. fromJournal.Distinct()];
+        _startRequested.Raise();
+        if (_services is not null && _fromJournal.IsEmpty)
             await _services.Changed.UntilAsync(() => _services.HasSynced, s_listTimeout, _time, cancellationToken);
     }
 
     private static IpAddress[] ClusterIpsOf(ServiceObject service) =>
         [.. (service.Spec?.ClusterIPs ?? []).Select(text => IpAddress.TryParse(text, null, out var address) ? address : (IpAddress?)null).OfType<IpAddress>()];
 
-    private ImmutableArray<IpAddress> OnHost()
+    private ImmutableArray<IpAddress> HostResolvers()
     {
-        if (_options.DetectsResolvers && (_onHost.At is not { } at || _time.GetElapsedTime(at) >= s_hostInterval))
-            _onHost = ([.. _ofHost()], _time.GetTimestamp());
-        return _onHost.Addresses;
+        if (_options.DetectsResolvers && (_hostResolvers.At is not { } at || _time.GetElapsedTime(at) >= s_hostInterval))
+            _hostResolvers = ([.. _readHostResolvers()], _time.GetTimestamp());
+        return _hostResolvers.Addresses;
     }
 }

@@ -18,8 +18,8 @@ public sealed class DnsEvents : FeatureEvents
 
     public override string StreamKind => Kind;
 
-    public override EventCatalog OwnCatalog => Catalog;
+    public override EventCatalog SeparateCatalog => Catalog;
 
     public override IEnumerable<(string Manifest, JsonTypeInfo Json)> Snapshots =>
-        [(SnapshotManifest, DnsJson.Default.DnsAnswersChanged), new FeatureRecorder(Kind).StoredState()];
+        [(SnapshotManifest, DnsJson.Default.DnsAnswersChanged), new FeatureRecorder(Kind).SnapshotContract()];
 }

@@ -16,21 +16,21 @@ internal sealed class DnsTrace : ITraceStep
         if (state.Dns.Pods.IsEmpty || !state.Policies.HasDomains)
             return [];
 
-        var all = DomainClauses.In(recorded.All, state.Policies);
+        var all = DomainClauses.FromFlows(recorded.All, state.Policies);
         var policies = new PolicyEvaluator(state.Policies);
-        return state.Dns.Pods.Where(pod => state.Ports.GetValueOrDefault(pod.Key) is { IsWanted: true }).SelectMany(pod => FlowsOf(pod.Key, pod.Value));
+        return state.Dns.Pods.Where(pod => state.Ports.GetValueOrDefault(pod.Key) is { IsDesired: true }).SelectMany(pod => FlowsOf(pod.Key, pod.Value));
 
         IEnumerable<Flow> FlowsOf(AttachmentId attachment, PodAnswers answers)
         {
-            var clauses = DomainClauses.Of(answers.Pod, state.Policies, all);
+            var clauses = DomainClauses.ForPod(answers.Pod, state.Policies, all);
             var flows = new AddressFlows([.. state.Ports[attachment].Addresses.Select(a => a.Address)],
                 (address, status) => answers.Find(address).Where(a => a.Status == status).SelectMany(clauses.Matching));
-            return answers.ByAddress.Keys.SelectMany(address => flows.To(address)).Concat(flows.ToEndpoints(policies.LoadBalancers, policies, answers.Pod));
+            return answers.ByAddress.Keys.SelectMany(address => flows.ForAddress(address)).Concat(flows.ForEndpoints(policies.LoadBalancers, policies, answers.Pod));
         }
     }
 
     /// <summary>Corrects a trace that ends at the agent: a held DNS answer counts as delivered, and a denied packet ends at its policy's flow.</summary>
-    public PacketTrace Complete(PacketTrace trace)
+    public PacketTrace AdjustTrace(PacketTrace trace)
     {
         if (trace.Steps is [.., { Flow: { } verdict }, { Table: (byte)PolicyLayout.EgressDeniedTable }])
             return new PacketTrace(trace.Steps[..^1], new TraceVerdict.Dropped(DropReason.ByFlow, verdict.Table, verdict));
@@ -42,21 +42,21 @@ internal sealed class DnsTrace : ITraceStep
         return trace with { Verdict = new TraceVerdict.Sent([new TraceOutput(port, last.After, hold)]) };
     }
 
-    public PacketOutcome Explain(PacketOutcome end, Packet packet, TracedEnds ends) =>
-        end is PacketOutcome.Dropped { Ruling: not null, Explanation: { } explanation } dropped && TracedName.Of(dropped.Node, ends)?.Remedy is { } remedy
+    public PacketOutcome Explain(PacketOutcome end, Packet packet, TracedEndpoints ends) =>
+        end is PacketOutcome.Dropped { PolicyVerdict: not null, Explanation: { } explanation } dropped && DnsExplanation.Of(dropped.Node, ends)?.Remedy is { } remedy
             ? dropped with { Explanation = explanation with { Remedy = remedy } } : end;
 
-    public string? Describe(Flow flow, PastNode node, TracedEnds? ends) => flow.Cookie == DnsLayout.Cookie ? "the running agent" : null;
+    public string? Describe(Flow flow, PastNode node, TracedEndpoints? ends) => flow.Cookie == DnsLayout.Cookie ? "the running agent" : null;
 
-    public async Task<string?> NoteAsync(
+    public async Task<string?> GetNoteAsync(
         Exchange exchange, IReadOnlyDictionary<NodeName, NodeHistory> histories, DateTimeOffset at, CancellationToken cancellationToken) =>
-        exchange is { Ends: { } ends, Packet.Hops: [{ Node: var node }, ..] } && TracedName.Of(node, ends) is { } name
+        exchange is { Ends: { } ends, Packet.Hops: [{ Node: var node }, ..] } && DnsExplanation.Of(node, ends) is { } name
             ? await name.DescribeAsync(histories[node.Name], at, cancellationToken) : null;
 
-    public bool IsChangedBy(IEvent e, PastNode before, PastNode after, Exchange last, PacketQuery question) =>
+    public bool IsAffectedBy(IEvent e, PastNode before, PastNode after, Exchange last, PacketQuery query) =>
         e is DnsAnswersChanged change && last.Ends is { Source: { } source } ends
         && (change.Gone.Contains(source)
-            || change.Pods.Any(pod => pod.Attachment == source && TracedName.AddressesOf(after, ends.Connection).Any(pod.Has)));
+            || change.Pods.Any(pod => pod.Attachment == source && DnsExplanation.AddressesOf(after, ends.Connection).Any(pod.Has)));
 
     /// <summary>One event has many answers, so the cause names only those of the packet.</summary>
     public CauseChain? CauseOf(VerdictFlip flip)
@@ -65,7 +65,7 @@ internal sealed class DnsTrace : ITraceStep
             return null;
 
         var pods = change.Pods.Where(pod => pod.Attachment == ends.Source).ToArray();
-        var targets = flip.After.Packet is { Hops: [{ Node: var node }, ..] } ? TracedName.AddressesOf(node, ends.Connection) : [ends.Connection.Target];
+        var targets = flip.After.Packet is { Hops: [{ Node: var node }, ..] } ? DnsExplanation.AddressesOf(node, ends.Connection) : [ends.Connection.Target];
         string[] facts =
         [
             .. pods.SelectMany(pod => pod.Set).Where(answer => targets.Contains(answer.Address)).Select(answer => $"{answer}"),

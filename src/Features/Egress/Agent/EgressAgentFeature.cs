@@ -27,7 +27,7 @@ public sealed class EgressAgentFeature : AgentFeature
 
     public override IFlowSource NewFlowSource(NodeOptions options) => new EgressPlan(options.NoMasqueradeCidrs);
 
-    public override HostFeature NewHostSetup(NodeOptions options) => EgressHostSetup.Of;
+    public override HostSetupFactory NewHostSetup(NodeOptions options) => EgressHostSetup.Of;
 
     public override void AddServices(IServiceCollection services, NodeOptions options)
     {

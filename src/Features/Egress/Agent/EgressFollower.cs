@@ -12,14 +12,14 @@ namespace Fabric.Egress.Agent;
 /// The flows are derived from the journal, so the last known state stays in effect without the cluster store or the API, and after a restart. While the cluster
 /// has no egress object, this costs nothing. Lives on the event loop.
 /// </remarks>
-/// <param name="fold">Must be loaded.</param>
+/// <param name="projection">Must be loaded.</param>
 public sealed class EgressFollower(
-    IEgressSource cluster, PodLabels pods, NodeFold fold, IEntityHost host, NodeName node, TimeProvider time, ILogger<EgressFollower> log) : IAgentPart
+    IEgressSource cluster, PodLabels pods, NodeProjection projection, IEntityHost host, NodeName node, TimeProvider time, ILogger<EgressFollower> log) : IAgentPart
 {
     private static readonly TimeSpan RetryAfter = TimeSpan.FromSeconds(1);
 
     private readonly SliceWriter<EgressState, EgressChanged> _journal =
-        new(host, fold, EgressChanged.Stream(node), (e, source, number) => e with { Source = source, SequenceNr = number });
+        new(host, projection, EgressChanged.Stream(node), (e, source, number) => e with { Source = source, SequenceNr = number });
 
     private readonly AsyncSignal _wake = new();
 
@@ -33,21 +33,21 @@ public sealed class EgressFollower(
 
     /// <summary>Receives the addresses of pods whose outbound conntrack entries must be deleted.</summary>
     /// <remarks>The host translates a connection only once. If its entry were deleted before the flows change, the next packet would recreate it.</remarks>
-    public Action<ImmutableArray<IpAddress>> Moved { get; init; } = _ => { };
+    public Action<ImmutableArray<IpAddress>> OnPodsMoved { get; init; } = _ => { };
 
     /// <summary>Receives each selected pod that has no route out of the cluster, with a message for the user.</summary>
-    public Action<PodRef, string> Confined { get; init; } = (_, _) => { };
+    public Action<PodRef, string> OnNoEgressRoute { get; init; } = (_, _) => { };
 
     /// <summary>Reports the journal position up to which ports and flows have been reconciled.</summary>
-    public void Reconciled(long ordering)
+    public void OnReconciled(long ordering)
     {
         while (_moved.TryPeek(out var next) && next.Ordering <= ordering)
-            Moved(_moved.Dequeue().Addresses);
+            OnPodsMoved(_moved.Dequeue().Addresses);
     }
 
     public async Task RunAsync(CancellationToken cancellationToken)
     {
-        fold.Changed += _wake.Set;
+        projection.Changed += _wake.Set;
         try
         {
             await TaskGroup.RunAsync(
@@ -55,7 +55,7 @@ public sealed class EgressFollower(
         }
         finally
         {
-            fold.Changed -= _wake.Set;
+            projection.Changed -= _wake.Set;
         }
     }
 
@@ -70,16 +70,16 @@ public sealed class EgressFollower(
             // Every node event reaches this point, including those of a CNI ADD. An append with an unknown outcome is resolved first.
             if (objects.All.IsEmpty && _journal.State.IsEmpty && _fault is null)
             {
-                pods.Need([]);
+                pods.SetNeededPods([]);
                 continue;
             }
-            var (before, attached, confined) = (_journal.State, Attached(), ConfinedPods());
-            pods.Need(objects.All.IsEmpty ? [] : [.. attached, .. confined]);
-            WarnConfinedPods(confined, objects.All);
+            var (before, attached, virtualOnly) = (_journal.State, DefaultNetworkPods(), VirtualNetworkOnlyPods());
+            pods.SetNeededPods(objects.All.IsEmpty ? [] : [.. attached, .. virtualOnly]);
+            WarnPodsWithoutRoute(virtualOnly, objects.All);
             // The first object would cut off pods with unknown labels. All pods have used this node's address so far, and keep it until the labels are known.
-            if (_journal.State.IsEmpty && !objects.All.IsEmpty && !pods.Know(attached))
+            if (_journal.State.IsEmpty && !objects.All.IsEmpty && !pods.HasLabelsFor(attached))
                 continue;
-            var fault = await _journal.WriteAsync(state => EgressChange.From(state, objects, attached, pods) is { IsEmpty: false } change ? [change] : []);
+            var fault = await _journal.WriteAsync(state => EgressEvaluator.ComputeChange(state, objects, attached, pods) is { IsEmpty: false } change ? [change] : []);
             if (fault is not null && _fault is null)
                 log.LogWarning("the egress IPs of this node's pods can't be journalled, so the previous ones stay in effect: {Reason}", fault);
             _fault = fault;
@@ -92,25 +92,25 @@ public sealed class EgressFollower(
     }
 
     /// <summary>The pods on the default network.</summary>
-    private ImmutableArray<PodRef> Attached() =>
+    private ImmutableArray<PodRef> DefaultNetworkPods() =>
     [
-        .. fold.State.Ports.Values.Where(p => p.Request is { Virtual: null, UserBridge: null }).Select(p => p.Request!.Pod).OfType<PodRef>().Distinct(),
+        .. projection.State.Ports.Values.Where(p => p.Request is { Virtual: null, UserBridge: null }).Select(p => p.Request!.Pod).OfType<PodRef>().Distinct(),
     ];
 
     /// <summary>The pods that are only on virtual networks.</summary>
-    private ImmutableArray<PodRef> ConfinedPods() =>
+    private ImmutableArray<PodRef> VirtualNetworkOnlyPods() =>
     [
-        .. fold.State.Ports.Values.Where(p => p.Request?.Pod is not null).GroupBy(p => p.Request!.Pod!)
+        .. projection.State.Ports.Values.Where(p => p.Request?.Pod is not null).GroupBy(p => p.Request!.Pod!)
             .Where(ports => ports.All(p => p.Request is { Virtual: not null, UserBridge: null })).Select(ports => ports.Key),
     ];
 
-    private void WarnConfinedPods(ImmutableArray<PodRef> confined, ImmutableArray<EgressObject> objects)
+    private void WarnPodsWithoutRoute(ImmutableArray<PodRef> virtualOnly, ImmutableArray<EgressObject> objects)
     {
-        _warnedPods.RemoveWhere(t => !confined.Contains(t.Pod));
-        foreach (var pod in confined.Select(p => EgressChange.Evaluate(p, objects, pods)).OfType<PodEgress>()
+        _warnedPods.RemoveWhere(t => !virtualOnly.Contains(t.Pod));
+        foreach (var pod in virtualOnly.Select(p => EgressEvaluator.Evaluate(p, objects, pods)).OfType<PodEgress>()
             .Where(p => p.Number is not null && _warnedPods.Add(p)))
         {
-            Confined(pod.Pod, $"EgressAddress {objects.First(o => o.Way.Number == pod.Number).Way.Name} selects this pod, whose network has no route out of the "
+            OnNoEgressRoute(pod.Pod, $"EgressAddress {objects.First(o => o.Path.Number == pod.Number).Path.Name} selects this pod, whose network has no route out of the "
                 + "cluster: attach the pod to the default network too, or change the object's selectors");
         }
     }
@@ -119,11 +119,11 @@ public sealed class EgressFollower(
     {
         if (ReferenceEquals(before.Pods, now.Pods))
             return;
-        var moved = now.Pods.Values.SelectMany(p => p.Flatten()).Where(p => before.Of(p.Pod)?.Number != p.Number).Select(p => p.Pod).ToHashSet();
+        var moved = now.Pods.Values.SelectMany(p => p.Flatten()).Where(p => before.FindPod(p.Pod)?.Number != p.Number).Select(p => p.Pod).ToHashSet();
         if (moved.Count > 0)
         {
-            _moved.Enqueue((fold.Journal.LastOrdering,
-                [.. fold.State.Ports.Values.Where(p => p.Request?.Pod is { } pod && moved.Contains(pod)).SelectMany(p => p.Addresses).Select(a => a.Address)]));
+            _moved.Enqueue((projection.Journal.LastOrdering,
+                [.. projection.State.Ports.Values.Where(p => p.Request?.Pod is { } pod && moved.Contains(pod)).SelectMany(p => p.Addresses).Select(a => a.Address)]));
         }
     }
 }

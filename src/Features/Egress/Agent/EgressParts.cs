@@ -15,27 +15,27 @@ namespace Fabric.Egress.Agent;
 internal static class EgressParts
 {
     /// <summary>The Event reason for a pod on which an egress object has no effect.</summary>
-    private const string PodConfined = "FabricNoEgress";
+    private const string NoEgressReason = "FabricNoEgress";
 
     /// <summary>Manages the egress IPs of this node's pods.</summary>
     public static IServiceCollection AddEgress(this IServiceCollection services) => services
         .AddClusterStream(Egresses.Stream)
-        .AddSingleton<Func<SingletonTerm, IAddressClaimSource>>(s => term =>
+        .AddSingleton<Func<LeaderTerm, IAddressClaimSource>>(s => term =>
             new EgressClaimSource(term, s.GetRequiredService<IKubernetesApi>(), s.GetLogger<EgressClaimSource>()))
-        .AddPart(s => s.Make<EgressRedirector>(s.GetRequiredService<NodeOptions>().NodeName, s.Make<ClusterEgress>()))
+        .AddPart(s => s.Create<EgressRedirector>(s.GetRequiredService<NodeOptions>().NodeName, s.Create<ClusterEgress>()))
         .AddPart(CreateFollower);
 
     private static EgressFollower CreateFollower(IServiceProvider s)
     {
         var reconciler = s.GetRequiredService<Reconciler>();
-        var egress = new EgressFollower(s.Make<ClusterEgress>(), s.Make<PodLabels>(), s.GetRequiredService<NodeFold>(),
+        var egress = new EgressFollower(s.Create<ClusterEgress>(), s.Create<PodLabels>(), s.GetRequiredService<NodeProjection>(),
             s.GetRequiredService<IEntityHost>(), s.GetRequiredService<NodeOptions>().NodeName, s.GetRequiredService<TimeProvider>(),
             s.GetLogger<EgressFollower>())
         {
-            Moved = s.GetRequiredService<IKernel>().FlushOutboundConnections,
-            Confined = (pod, message) => s.GetRequiredService<KubernetesLink>().Report(pod, PodConfined, message),
+            OnPodsMoved = s.GetRequiredService<IKernel>().FlushOutboundConnections,
+            OnNoEgressRoute = (pod, message) => s.GetRequiredService<KubernetesLink>().Report(pod, NoEgressReason, message),
         };
-        reconciler.Reconciled += () => egress.Reconciled(reconciler.ReconciledOrdering);
+        reconciler.Reconciled += () => egress.OnReconciled(reconciler.ReconciledOrdering);
         return egress;
     }
 }

@@ -11,33 +11,33 @@ namespace Fabric.Egress.Agent;
 
 /// <summary>Sends <see cref="EgressRedirects"/> for this node's egress IPs to the nodes whose agents are absent.</summary>
 /// <remarks>Lives on the event loop.</remarks>
-internal sealed class EgressRedirector(NodeName self, IEgressSource cluster, ClusterLink link, NodeFold fold, ISwitch ovs, TimeProvider time) : IAgentPart
+internal sealed class EgressRedirector(NodeName self, IEgressSource cluster, ClusterLink link, NodeProjection projection, ISwitch ovs, TimeProvider time) : IAgentPart
 {
     public async Task RunAsync(CancellationToken cancellationToken)
     {
         while (true)
         {
-            var seen = cluster.Changes.Count;
-            var held = (cluster.Read()?.All ?? []).SelectMany(o => o.Way.Exits.Where(e => e.Node == self).Select(e => (o.Way.Number, e.Address.IsV6))).ToList();
-            var absent = held.Count == 0 ? [] : link.AbsentMembers.ToList();
+            var version = cluster.Changes.Count;
+            var localIps = (cluster.Read()?.All ?? []).SelectMany(o => o.Path.Exits.Where(e => e.Node == self).Select(e => (o.Path.Number, e.Address.IsV6))).ToList();
+            var absent = localIps.Count == 0 ? [] : link.AbsentMembers.ToList();
             if (absent.Count == 0)
             {
-                await cluster.Changes.WaitAsync(seen, cancellationToken);
+                await cluster.Changes.WaitAsync(version, cancellationToken);
                 continue;
             }
-            await SendAsync(Redirects(fold.State, held, absent), cancellationToken);
+            await SendAsync(Redirects(projection.State, localIps, absent), cancellationToken);
             await Task.Delay(EgressRedirects.Interval, time, cancellationToken);
         }
     }
 
-    private static IEnumerable<PacketOut> Redirects(NodeState state, List<(EgressNumber Number, bool IsV6)> held, List<NodeName> nodes)
+    private static IEnumerable<PacketOut> Redirects(NodeState state, List<(EgressNumber Number, bool IsV6)> localIps, List<NodeName> nodes)
     {
         if (state.Bridge.Configured is not { } bridge)
             return [];
         var network = FlowPlan.NetworkOf(bridge);
         return nodes.Select(state.Tunnels.GetValueOrDefault).OfType<TunnelEvent.TunnelOpened>().Where(tunnel => tunnel.Key is null)
             .Select(tunnel => new Peer { Vteps = tunnel.Vteps, PodCidrs = tunnel.PodCidrs })
-            .SelectMany(peer => held.Select(ip => EgressRedirects.To(network, peer, ip.Number, ip.IsV6))).OfType<PacketOut>();
+            .SelectMany(peer => localIps.Select(ip => EgressRedirects.CreatePacket(network, peer, ip.Number, ip.IsV6))).OfType<PacketOut>();
     }
 
     private async Task SendAsync(IEnumerable<PacketOut> redirects, CancellationToken cancellationToken)

@@ -9,18 +9,18 @@ namespace Fabric.Egress.Agent;
 
 /// <summary>The labels of this node's pods and of namespaces, from the Kubernetes API. Lives on the event loop.</summary>
 /// <remarks>The API is not queried until labels are needed. The pods come from the agent's existing watch.</remarks>
-public sealed class PodLabels(IKubernetesApi api, KnownPods known, KnownNamespaces namespaces, TimeProvider time) : IPodLabels
+public sealed class PodLabels(IKubernetesApi api, KnownPods knownPods, KnownNamespaces namespaces, TimeProvider time) : IPodLabels
 {
-    private static readonly TimeSpan MaxPause = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan MaxBackoff = TimeSpan.FromSeconds(5);
 
     /// <summary>The last known version of each needed pod. A sandbox can outlive its Pod, and must keep its egress IP.</summary>
     private readonly Dictionary<PodRef, PodSummary> _lastKnown = [];
 
-    private readonly ChangeSignal _needs = new();
+    private readonly ChangeSignal _neededChanged = new();
     private ImmutableHashSet<PodRef> _needed = [];
 
     /// <summary>Sets the pods whose labels are needed.</summary>
-    public void Need(ImmutableArray<PodRef> pods)
+    public void SetNeededPods(ImmutableArray<PodRef> pods)
     {
         if (_needed.SetEquals(pods))
             return;
@@ -28,15 +28,15 @@ public sealed class PodLabels(IKubernetesApi api, KnownPods known, KnownNamespac
         foreach (var gone in _lastKnown.Keys.Where(p => !_needed.Contains(p)).ToList())
             _lastKnown.Remove(gone);
         namespaces.Start();
-        _needs.Raise();
+        _neededChanged.Raise();
     }
 
     /// <summary>Whether the labels of all these pods are known.</summary>
-    public bool Know(ImmutableArray<PodRef> pods) => pods.IsEmpty || namespaces.AreListed && pods.All(p => Find(p) is not null);
+    public bool HasLabelsFor(ImmutableArray<PodRef> pods) => pods.IsEmpty || namespaces.IsCacheSynced && pods.All(p => Find(p) is not null);
 
-    (ImmutableSortedDictionary<string, string> Pod, ImmutableSortedDictionary<string, string> Namespace)? IPodLabels.Of(PodRef pod)
+    (ImmutableSortedDictionary<string, string> Pod, ImmutableSortedDictionary<string, string> Namespace)? IPodLabels.LabelsOf(PodRef pod)
     {
-        return namespaces.AreListed && Find(pod)?.Seen is { } seen
+        return namespaces.IsCacheSynced && Find(pod)?.PolicyInfo is { } seen
             ? (seen.Labels, namespaces.LabelsOf(pod.Namespace) ?? NamespaceLabels.Of(pod.Namespace))
             : null;
     }
@@ -45,14 +45,14 @@ public sealed class PodLabels(IKubernetesApi api, KnownPods known, KnownNamespac
     /// <param name="changed">Called when labels may have become known or changed.</param>
     public async Task RunAsync(Action changed, CancellationToken cancellationToken)
     {
-        known.Changed += OnPodChanged;
+        knownPods.Changed += OnPodChanged;
         try
         {
             await TaskGroup.RunAsync(token => [namespaces.Changed.SubscribeAsync(changed, token), FetchAsync(changed, token)], cancellationToken);
         }
         finally
         {
-            known.Changed -= OnPodChanged;
+            knownPods.Changed -= OnPodChanged;
         }
 
         void OnPodChanged(PodSummary summary) => changed();
@@ -60,7 +60,7 @@ public sealed class PodLabels(IKubernetesApi api, KnownPods known, KnownNamespac
 
     private PodSummary? Find(PodRef pod)
     {
-        if (known.Find(pod.Namespace, pod.Name) is { } watched && watched.IsFor(pod))
+        if (knownPods.Find(pod.Namespace, pod.Name) is { } watched && watched.IsFor(pod))
             _lastKnown[pod] = watched;
         return _lastKnown.GetValueOrDefault(pod);
     }
@@ -68,19 +68,19 @@ public sealed class PodLabels(IKubernetesApi api, KnownPods known, KnownNamespac
     /// <summary>Fetches the pods that the watch does not deliver, until they are known. A container may have no Pod.</summary>
     private async Task FetchAsync(Action changed, CancellationToken cancellationToken)
     {
-        var backoff = new Backoff(MaxPause);
+        var backoff = new Backoff(MaxBackoff);
         while (true)
         {
-            var (seen, synced) = (_needs.Count, known.Synced.Count);
-            if (known.All is null)
+            var (seen, synced) = (_neededChanged.Count, knownPods.CacheChanged.Count);
+            if (knownPods.All is null)
             {
-                await known.Synced.WaitAsync(synced, cancellationToken);
+                await knownPods.CacheChanged.WaitAsync(synced, cancellationToken);
                 continue;
             }
             var unknown = _needed.Where(p => Find(p) is null).ToList();
             if (unknown.Count == 0)
             {
-                await _needs.WaitAsync(seen, cancellationToken);
+                await _neededChanged.WaitAsync(seen, cancellationToken);
                 continue;
             }
             TimeSpan wait;
@@ -105,11 +105,11 @@ public sealed class PodLabels(IKubernetesApi api, KnownPods known, KnownNamespac
         try
         {
             var summary = PodSummary.Of(await api.GetAsync(PodObject.Resource, pod.Namespace, pod.Name, cancellationToken));
-            return summary.IsFor(pod) ? summary : PodSummary.Without(pod);
+            return summary.IsFor(pod) ? summary : PodSummary.Placeholder(pod);
         }
         catch (KubernetesException e) when (e.Fault == ApiFault.NotFound)
         {
-            return PodSummary.Without(pod);
+            return PodSummary.Placeholder(pod);
         }
     }
 }

@@ -35,14 +35,14 @@ public sealed record EgressChanged(
     /// <summary>The cause texts that flow cookies refer to by id. These events carry them, because the flows are derived directly from them.</summary>
     [JsonIgnore]
     public ImmutableArray<(long Id, string Text)> Texts =>
-        [.. Ways.Select(w => w.Owner).Append(Source).Select(CauseSet.Of).Select(cause => (cause.Id, cause.Text))];
+        [.. Ways.Select(w => w.Owner).Append(Source).Select(CookieCause.Of).Select(cause => (cause.Id, cause.Text))];
 
     public override string Summarize()
     {
-        var what = Ways.Select(w => w.ToString()).ToList();
+        var details = Ways.Select(w => w.ToString()).ToList();
         if (Pods.Length + FreedPods.Length is > 0 and var pods)
-            what.Add(string.Create(CultureInfo.InvariantCulture, $"{pods} pod{(pods == 1 ? "" : "s")}"));
-        return what.Count == 0 ? Because : $"{Because}: {string.Join("; ", what)}";
+            details.Add(string.Create(CultureInfo.InvariantCulture, $"{pods} pod{(pods == 1 ? "" : "s")}"));
+        return details.Count == 0 ? Because : $"{Because}: {string.Join("; ", details)}";
     }
 
     public bool IsAbout(string pod) => Pods.Any(p => p.Key == pod) || FreedPods.Contains(pod);
@@ -51,7 +51,7 @@ public sealed record EgressChanged(
 /// <summary>Where the pods of an egress object leave the cluster.</summary>
 /// <param name="Name">The object's name.</param>
 /// <param name="Exits">The egress IPs and their nodes, at most one per IP family. Its pods' egress traffic of another family is dropped.</param>
-public sealed record EgressPath(EgressNumber Number, [property: Redact(Sensitive.Identifier)] string Name, ImmutableArray<EgressExit> Exits)
+public sealed record EgressPath(EgressNumber Number, [property: Redact(Sensitive.Identifier)] string Name, ImmutableArray<EgressIpAssignment> Exits)
 {
     /// <summary>The kind of <see cref="Owner"/>.</summary>
     public const string OwnerKind = "egress-address";
@@ -60,7 +60,7 @@ public sealed record EgressPath(EgressNumber Number, [property: Redact(Sensitive
     [JsonIgnore]
     public PersistenceId Owner => new(OwnerKind, Name);
 
-    public EgressExit? ExitOf(bool isV6) => Exits.FirstOrDefault(e => e.Address.IsV6 == isV6);
+    public EgressIpAssignment? EgressIpOf(bool isV6) => Exits.FirstOrDefault(e => e.Address.IsV6 == isV6);
 
     // An ImmutableArray compares by reference, and this is a value.
     public bool Equals(EgressPath? other) => other is not null && (Number, Name) == (other.Number, other.Name) && Exits.SequenceEqual(other.Exits);
@@ -73,7 +73,7 @@ public sealed record EgressPath(EgressNumber Number, [property: Redact(Sensitive
 
 /// <summary>An egress IP and its node.</summary>
 /// <param name="Node">The node that holds it now; null: none, so the pods' egress traffic is dropped.</param>
-public sealed record EgressExit(
+public sealed record EgressIpAssignment(
     IpAddress Address, [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] NodeName? Node)
 {
     public override string ToString() => $"{Address} {(Node is { } node ? $"at node {node}" : "at no node")}";

@@ -30,7 +30,7 @@ public abstract record EgressEvent : IEvent
     }
 
     /// <summary>These numbers have left quarantine, and are free for any object.</summary>
-    public sealed record EgressNumbersRested(ImmutableArray<EgressNumber> Numbers) : EgressEvent
+    public sealed record EgressQuarantineEnded(ImmutableArray<EgressNumber> Numbers) : EgressEvent
     {
         public override string Describe() => $"egress numbers {string.Join(", ", Numbers)} left quarantine";
     }

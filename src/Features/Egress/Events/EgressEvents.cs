@@ -12,12 +12,12 @@ internal sealed class EgressEvents : FeatureEvents
     public override void AddClusterEvents(EventCatalog.Builder events) => events
         .Add("egress-set/1", EgressEventJson.Default.EgressSet, level: 2)
         .Add("egress-removed/1", EgressEventJson.Default.EgressRemoved, level: 2)
-        .Add("egress-numbers-rested/1", EgressEventJson.Default.EgressNumbersRested, level: 2);
+        .Add("egress-numbers-rested/1", EgressEventJson.Default.EgressQuarantineEnded, level: 2);
 }
 
 [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,
     RespectNullableAnnotations = true, RespectRequiredConstructorParameters = true)]
 [JsonSerializable(typeof(EgressEvent.EgressSet))]
 [JsonSerializable(typeof(EgressEvent.EgressRemoved))]
-[JsonSerializable(typeof(EgressEvent.EgressNumbersRested))]
+[JsonSerializable(typeof(EgressEvent.EgressQuarantineEnded))]
 internal sealed partial class EgressEventJson : JsonSerializerContext;

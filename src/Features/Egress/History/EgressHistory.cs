@@ -22,7 +22,7 @@ internal sealed class EgressHistory : IFlowOwner, IDiffSource, IPortDetails
     // An EgressAddress has no stream of its own on a node: the node's stream records all of them.
     public async Task<IEnumerable<PersistenceId>> StreamsOfAsync(NodeHistory history, PersistenceId owner, CancellationToken cancellationToken) =>
         owner.Kind == EgressChanged.StreamKind ? [ClusterObserver.Id(owner)]
-        : await history.StreamsAsync($"{ClusterObserver.PersistenceKind}/{EgressChanged.StreamKind}/", cancellationToken);
+        : await history.ListStreamsAsync($"{ClusterObserver.PersistenceKind}/{EgressChanged.StreamKind}/", cancellationToken);
 
     public IEnumerable<StateItem> Items(NodeState state, NodeName node)
     {
@@ -40,18 +40,18 @@ internal sealed class EgressHistory : IFlowOwner, IDiffSource, IPortDetails
     public bool? IsAbout(IEvent e, string subject) => e is not EgressChanged change ? null
         : change.Ways.Select(w => w.Name).Concat(change.Pods.Select(p => p.Key)).Concat(change.FreedPods).Contains(subject);
 
-    public PortEntry AddTo(PortEntry entry, PortState port, NodeState state) => EgressProperties.OfPort.AddTo(entry,
-        port.Request is { Virtual: null, UserBridge: null, Pod: { } pod } && state.Egress.Of(pod)?.Number is { } number
+    public PortEntry AddTo(PortEntry entry, PortState port, NodeState state) => EgressProperties.PortProperty.AddTo(entry,
+        port.Request is { Virtual: null, UserBridge: null, Pod: { } pod } && state.Egress.FindPod(pod)?.Number is { } number
             ? state.Egress.Ways.GetValueOrDefault(number) : null);
 }
 
 public static class EgressProperties
 {
-    internal static AnswerProperty<EgressPath> OfPort => new("egress", EgressJson.Default.EgressPath);
+    internal static ResultProperty<EgressPath> PortProperty => new("egress", EgressJson.Default.EgressPath);
 
     extension(PortEntry port)
     {
         /// <summary>The EgressAddress that applies to the pod; null: the pod uses its node's address.</summary>
-        public EgressPath? Egress => OfPort.Of(port);
+        public EgressPath? Egress => PortProperty.ReadFrom(port);
     }
 }

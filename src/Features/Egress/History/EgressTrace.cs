@@ -9,32 +9,32 @@ namespace Fabric.Egress;
 /// <summary>Explains egress IPs in <c>fabric trace</c>.</summary>
 internal sealed class EgressTrace : ITraceStep
 {
-    public PacketOutcome Explain(PacketOutcome end, Packet packet, TracedEnds ends) => end switch
+    public PacketOutcome Explain(PacketOutcome end, Packet packet, TracedEndpoints ends) => end switch
     {
         PacketOutcome.Dropped dropped when DropReasonOf(dropped.Node, dropped.Verdict, packet) is { } reason =>
             dropped with { Explanation = new(reason, "kubectl describe egressaddresses shows the reason") },
-        PacketOutcome.ToHost host when ToHost(host.Node, packet) is { } onward => host with { NextAction = onward },
-        PacketOutcome.SentToPeer left when ToPeer(left.Node, packet) is { } onward => left with { NextAction = onward },
+        PacketOutcome.ToHost host when DescribeSentToHost(host.Node, packet) is { } nextAction => host with { NextAction = nextAction },
+        PacketOutcome.SentToPeer sent when DescribeSentToPeer(sent.Node, packet) is { } nextAction => sent with { NextAction = nextAction },
         _ => end,
     };
 
-    public Packet Reply(PacketOutcome end, Packet sent, Packet reply) => end switch
+    public Packet AdjustReply(PacketOutcome end, Packet sent, Packet reply) => end switch
     {
         // The sender's MAC was only a mark for the host, which replies to the virtual router.
-        PacketOutcome.ToHost host when ToHost(host.Node, sent) is not null => reply.With(OxmField.EthDst, VirtualMac.Value.Bits),
+        PacketOutcome.ToHost host when DescribeSentToHost(host.Node, sent) is not null => reply.With(OxmField.EthDst, VirtualMac.Value.Bits),
         PacketOutcome.SentToPeer when new Vni((uint)sent[OxmField.TunId]).IsReserved => reply.With(OxmField.TunId, EgressLayout.ReplyKey.Value),
         _ => reply,
     };
 
     /// <summary>Describes the egress IP of a packet that a node passes to its host; null: it has none.</summary>
-    private static string? ToHost(PastNode node, Packet packet)
+    private static string? DescribeSentToHost(PastNode node, Packet packet)
     {
         var sender = (ulong)packet[OxmField.EthSrc];
         return (sender & ~(ulong)EgressNumber.Max) == EgressLayout.BaseMac.Bits ? DescribeEgressIp(node, (ushort)(sender & EgressNumber.Max), packet) : null;
     }
 
     /// <summary>The same for a packet that a node sends to the node that holds the egress IP.</summary>
-    private static string? ToPeer(PastNode node, Packet packet)
+    private static string? DescribeSentToPeer(PastNode node, Packet packet)
     {
         var key = (uint)packet[OxmField.TunId];
         return key is >= Vni.Min and <= Vni.Max && new Vni(key).IsReserved ? DescribeEgressIp(node, (ushort)(key & EgressNumber.Max), packet) : null;
@@ -50,13 +50,13 @@ internal sealed class EgressTrace : ITraceStep
         if (flow.Match.Find(EgressLayout.Number.Field) is not { } number || PathOf(node, (ushort)number.Value) is not { } path)
             return null;
         var isV6 = IsV6(packet);
-        return path.ExitOf(isV6) is not { } exit ? $"EgressAddress {path.Name} has no {(isV6 ? "IPv6" : "IPv4")} address"
+        return path.EgressIpOf(isV6) is not { } exit ? $"EgressAddress {path.Name} has no {(isV6 ? "IPv6" : "IPv4")} address"
             : exit.Node is null ? $"no node has {exit.Address} of EgressAddress {path.Name}"
             : $"{node.Name} can't reach node {exit.Node}, which has {exit.Address} of EgressAddress {path.Name}";
     }
 
     private static string? DescribeEgressIp(PastNode node, ushort number, Packet packet) =>
-        PathOf(node, number) is { } path && path.ExitOf(IsV6(packet)) is { } exit ? $"leaves the cluster with the source address {exit.Address} of EgressAddress {path.Name}" : null;
+        PathOf(node, number) is { } path && path.EgressIpOf(IsV6(packet)) is { } exit ? $"leaves the cluster with the source address {exit.Address} of EgressAddress {path.Name}" : null;
 
     private static EgressPath? PathOf(PastNode node, ushort number) =>
         number is >= EgressNumber.Min and <= EgressNumber.Max ? node.State.Egress.Ways.GetValueOrDefault(new EgressNumber(number)) : null;

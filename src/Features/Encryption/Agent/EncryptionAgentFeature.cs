@@ -36,7 +36,7 @@ public sealed class EncryptionAgentFeature : AgentFeature
     public override void AddServices(IServiceCollection services, NodeOptions options) => services
         .AddClusterStream(ClusterKeys.Stream, inUse: KeysInUse.Of)
         .AddSingletonController((_, term) => new ClusterKeysController(term))
-        .AddSingleton<SessionWatch>().AddSingleton<FirewallWatch>().AddSingleton<KeyRing>().AddSingleton<ModeSelector>().AddSingleton<EncryptionJournal>()
+        .AddSingleton<HandshakeTracker>().AddSingleton<FirewallMonitor>().AddSingleton<KeyRing>().AddSingleton<ModeSelector>().AddSingleton<EncryptionJournal>()
         .AddPart<EncryptionController>().AddPart<KeyPublisher>().AddPart<EncryptionMtuReconciler>()
         .AddSingleton<EncryptionStatus>().AddStatus<EncryptionStatus>()
         .AddSingleton<IMetricSource>(s => s.GetRequiredService<EncryptionStatus>());

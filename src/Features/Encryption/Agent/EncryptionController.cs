@@ -13,19 +13,19 @@ namespace Fabric.Encryption.Agent;
 
 /// <summary>Reconciles the kernel's WireGuard state with the options, the cluster's keys and the observed handshakes.</summary>
 /// <remarks>Each pass reads the kernel, plans, applies, and journals the result. Lives on the event loop.</remarks>
-internal sealed class EncryptionController(NodeParameters node, NodeFold fold, ClusterLink cluster, StreamFollower<ClusterKeys.State> published,
-    IWireGuard wireGuard, KeyRing keys, SessionWatch sessions, FirewallWatch firewall, ModeSelector modes, EncryptionJournal journal,
+internal sealed class EncryptionController(NodeParameters node, NodeProjection projection, ClusterLink cluster, StreamFollower<ClusterKeys.State> published,
+    IWireGuard wireGuard, KeyRing keys, HandshakeTracker sessions, FirewallMonitor firewall, ModeSelector modes, EncryptionJournal journal,
     HostNetworkWatch hostNetwork, TimeProvider time, ILogger<EncryptionController> log) : IAgentPart
 {
     /// <summary>The kernel does not report handshakes, so passes are frequent for a while after each change.</summary>
-    private static readonly TimeSpan BusyInterval = TimeSpan.FromMilliseconds(500), BusyTime = TimeSpan.FromSeconds(15), IdleInterval = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan BusyInterval = TimeSpan.FromMilliseconds(500), BusyDuration = TimeSpan.FromSeconds(15), IdleInterval = TimeSpan.FromSeconds(5);
 
     private static readonly TimeSpan MinInterval = TimeSpan.FromMilliseconds(50);
 
     private readonly AsyncSignal _wake = new();
 
     // When the kernel's state last matched Applied. After a boot the kernel has no such state, and no packet has been sent.
-    private DateTimeOffset? _checkedAt = fold.State.Agent?.BootId == node.BootId ? fold.PreviousRunEnd : null;
+    private DateTimeOffset? _checkedAt = projection.State.Agent?.BootId == node.BootId ? projection.PreviousRunEnd : null;
     private long _changedAt = time.GetTimestamp();
     private (object? Tunnels, object? Keys) _inputs;
 
@@ -35,7 +35,7 @@ internal sealed class EncryptionController(NodeParameters node, NodeFold fold, C
     public WireGuardStatus Status { get; private set; } = WireGuardStatus.None;
 
     /// <summary>The plaintext packets that were dropped since this agent started.</summary>
-    public (long Received, long Sent) Refused { get; private set; }
+    public (long Received, long Sent) PlaintextDrops { get; private set; }
 
     public ImmutableArray<PeerSession> Sessions { get; private set; } = [];
 
@@ -43,15 +43,15 @@ internal sealed class EncryptionController(NodeParameters node, NodeFold fold, C
     public ImmutableSortedSet<NodeName> Misrouted { get; private set; } = [];
 
     /// <summary>The keys that peers may send to; null before the first complete pass.</summary>
-    public ImmutableArray<WireGuardKey>? Offered { get; private set; }
+    public ImmutableArray<WireGuardKey>? AcceptedKeys { get; private set; }
 
     /// <summary>Why the last pass failed; null if it did not.</summary>
     public string? Fault { get; private set; }
 
     /// <summary>Raised after each pass.</summary>
-    public event Action? Passed;
+    public event Action? Reconciled;
 
-    private bool IsUnused => !node.Options.Encryption.IsOn && !Applied.IsInUse && Fault is null && Offered is not null;
+    private bool IsUnused => !node.Options.Encryption.IsOn && !Applied.IsInUse && Fault is null && AcceptedKeys is not null;
 
     /// <summary>Restores the peers and strict mode before the bridge gets any flow.</summary>
     /// <exception cref="AgentException">Strict mode can't be set up.</exception>
@@ -60,43 +60,43 @@ internal sealed class EncryptionController(NodeParameters node, NodeFold fold, C
         keys.Load();
         if (!node.Options.Encryption.IsOn && !Applied.IsInUse)
             return;
-        sessions.TrustedAfter = await journal.ReadOnSinceAsync(cancellationToken);
-        await TryPassAsync(isStarting: true, cancellationToken);
-        if (node.Options.Encryption.Mode == EncryptionMode.Strict && modes.Delay is null && !Status.IsStrict && Fault is not null)
+        sessions.TrustedAfter = await journal.ReadEnabledSinceAsync(cancellationToken);
+        await TryReconcileAsync(isStarting: true, cancellationToken);
+        if (node.Options.Encryption.Mode == EncryptionMode.Strict && modes.DelayReason is null && !Status.IsStrict && Fault is not null)
             throw new AgentException($"--encryption-strict: plaintext can't be refused: {Fault}");
     }
 
     public Task RunAsync(CancellationToken cancellationToken)
     {
-        fold.Changed += WakeIfOutdated;
+        projection.Changed += WakeIfOutdated;
         hostNetwork.Changed += _wake.Set;
-        return TaskGroup.RunAsync(token => [cluster.Changes.SubscribeAsync(WakeIfOutdated, token), PassRepeatedlyAsync(token)], cancellationToken);
+        return TaskGroup.RunAsync(token => [cluster.Changes.SubscribeAsync(WakeIfOutdated, token), ReconcileLoopAsync(token)], cancellationToken);
     }
 
     private void WakeIfOutdated()
     {
-        if (!ReferenceEquals(_inputs.Tunnels, fold.State.Tunnels) || !ReferenceEquals(_inputs.Keys, published.State))
+        if (!ReferenceEquals(_inputs.Tunnels, projection.State.Tunnels) || !ReferenceEquals(_inputs.Keys, published.State))
             _wake.Set();
     }
 
-    private async Task PassRepeatedlyAsync(CancellationToken cancellationToken)
+    private async Task ReconcileLoopAsync(CancellationToken cancellationToken)
     {
         while (!IsUnused)
         {
-            await TryPassAsync(isStarting: false, cancellationToken);
-            Passed?.Invoke();
-            await _wake.WaitAsync(time.GetElapsedTime(_changedAt) < BusyTime ? BusyInterval : IdleInterval, time, cancellationToken);
+            await TryReconcileAsync(isStarting: false, cancellationToken);
+            Reconciled?.Invoke();
+            await _wake.WaitAsync(time.GetElapsedTime(_changedAt) < BusyDuration ? BusyInterval : IdleInterval, time, cancellationToken);
             await Task.Delay(MinInterval, time, cancellationToken);
         }
         await Task.Delay(Timeout.InfiniteTimeSpan, time, cancellationToken);
     }
 
-    private async Task TryPassAsync(bool isStarting, CancellationToken cancellationToken)
+    private async Task TryReconcileAsync(bool isStarting, CancellationToken cancellationToken)
     {
         string? fault;
         try
         {
-            fault = await PassAsync(isStarting, cancellationToken);
+            fault = await ReconcileAsync(isStarting, cancellationToken);
         }
         catch (KernelException e)
         {
@@ -108,30 +108,30 @@ internal sealed class EncryptionController(NodeParameters node, NodeFold fold, C
     }
 
     /// <param name="isStarting">The journal can't be written yet, so protection must not be reduced.</param>
-    private async Task<string?> PassAsync(bool isStarting, CancellationToken cancellationToken)
+    private async Task<string?> ReconcileAsync(bool isStarting, CancellationToken cancellationToken)
     {
         await ReadAsync(cancellationToken);
-        var (tunnels, clusterKeys) = (fold.State.Tunnels, published.State);
+        var (tunnels, clusterKeys) = (projection.State.Tunnels, published.State);
         _inputs = (tunnels, clusterKeys);
         // A new journal does not know the peers that the kernel still has.
         if (Applied.Keys.IsEmpty && !Status.Sessions.IsEmpty && (clusterKeys is null || !cluster.HasSynced))
             return null;
         var planner = new EncryptionPlanner(node.Vteps, tunnels, sessions);
-        NoteInterruption(planner);
+        DetectInterruption(planner);
         var mode = modes.Select(Applied, Status, !keys.Keys.IsEmpty, clusterKeys);
         mode = isStarting && Applied.Mode > mode ? Applied.Mode : mode;
         if (mode == EncryptionMode.Off)
-            sessions.Distrust();
+            sessions.InvalidateHandshakes();
         await keys.UpdateAsync(mode, clusterKeys, cancellationToken);
         var plan = planner.Plan(Applied, mode, [.. keys.Keys.Select(key => key.Key)], clusterKeys, Status);
-        if (!isStarting && await journal.WriteLossesAsync(plan) is { } refused)
-            return $"an encryption change can't be journalled, so the previous state stays in effect: {refused}";
+        if (!isStarting && await journal.WriteDowngradesAsync(plan) is { } writeFault)
+            return $"an encryption change can't be journalled, so the previous state stays in effect: {writeFault}";
         var fault = await ApplyAsync(plan, planner, cancellationToken);
         if (isStarting)
             return fault;
-        Offered = mode == EncryptionMode.Off ? [] : [.. plan.Keys.Where(key => Status.Keys.Contains(key.PublicKey))];
-        var unwritten = await journal.WriteAsync(Applied);
-        return fault ?? keys.Fault ?? (unwritten is null ? null : $"an encryption change can't be journalled: {unwritten}");
+        AcceptedKeys = mode == EncryptionMode.Off ? [] : [.. plan.Keys.Where(key => Status.Keys.Contains(key.PublicKey))];
+        var journalFault = await journal.WriteAsync(Applied);
+        return fault ?? keys.Fault ?? (journalFault is null ? null : $"an encryption change can't be journalled: {journalFault}");
     }
 
     private async Task ReadAsync(CancellationToken cancellationToken)
@@ -141,23 +141,23 @@ internal sealed class EncryptionController(NodeParameters node, NodeFold fold, C
         // The kernel's counters begin again whenever the rules are replaced, as each new agent does.
         if (!ReferenceEquals(before, WireGuardStatus.None))
         {
-            Refused = (Refused.Received + Growth(before.Refused.Received, Status.Refused.Received),
-                Refused.Sent + Growth(before.Refused.Sent, Status.Refused.Sent));
+            PlaintextDrops = (PlaintextDrops.Received + Increase(before.PlaintextDrops.Received, Status.PlaintextDrops.Received),
+                PlaintextDrops.Sent + Increase(before.PlaintextDrops.Sent, Status.PlaintextDrops.Sent));
         }
         sessions.Observe(Status);
         firewall.Observe(Status.Firewall);
 
-        static long Growth(long from, long to) => to >= from ? to - from : to;
+        static long Increase(long from, long to) => to >= from ? to - from : to;
     }
 
-    private void NoteInterruption(EncryptionPlanner planner)
+    private void DetectInterruption(EncryptionPlanner planner)
     {
         if (_checkedAt is not { } since)
             return;
         NodeName[] exposed = [.. Applied.ByPeer.Values.Where(p => p.Session is not null && !planner.IsProtected(p.Peer, Status)).Select(p => p.Peer)];
         if (Applied.Mode == EncryptionMode.Strict && !Status.IsStrict)
         {
-            journal.NoteInterruption(Status switch
+            journal.QueueInterruption(Status switch
             {
                 { HasStrictRules: true } => "the routes of strict mode were missing, and only nftables kept plaintext from leaving",
                 { HasStrictRoutes: true } => "the nftables rules of strict mode were missing, and only the routes and the bridge refused plaintext",
@@ -165,14 +165,14 @@ internal sealed class EncryptionController(NodeParameters node, NodeFold fold, C
             }, since, []);
         }
         if (exposed.Length > 0 && !Status.HasStrictRules && (Applied.Mode != EncryptionMode.Strict || Status.HasStrictRoutes))
-            journal.NoteInterruption("tunnel packets were routed past WireGuard, so plaintext could leave", since, exposed);
+            journal.QueueInterruption("tunnel packets were routed past WireGuard, so plaintext could leave", since, exposed);
     }
 
     private async Task<string?> ApplyAsync(EncryptionState plan, EncryptionPlanner planner, CancellationToken cancellationToken)
     {
         var (fault, began) = ((string?)null, time.GetUtcNow());
         Sessions = planner.SessionsOf(plan);
-        var pods = fold.State.Bridge.Configured?.ClusterCidrs ?? node.Options.ClusterCidrs;
+        var pods = projection.State.Bridge.Configured?.ClusterCidrs ?? node.Options.ClusterCidrs;
         ImmutableArray<string> changes = [];
         try
         {
@@ -194,9 +194,9 @@ internal sealed class EncryptionController(NodeParameters node, NodeFold fold, C
         var mode = plan.Mode == EncryptionMode.Strict && !Status.IsStrict ? EncryptionMode.On : plan.Mode;
         (Applied, _checkedAt) = (plan.WithoutSessions(peer => !planner.IsProtected(peer, Status)) with { Mode = mode }, began);
         Misrouted = [.. Applied.ByPeer.Values.Where(p => p.Session is not null && !planner.IsRouted(p.Peer, Status)).Select(p => p.Peer)];
-        journal.NoteMode(mode);
+        journal.TrackMode(mode);
         if (mode != previous.Mode)
-            log.LogInformation("encryption is {Mode} now", Names.Of(mode));
+            log.LogInformation("encryption is {Mode} now", EnumNames.Of(mode));
         return fault;
     }
 }

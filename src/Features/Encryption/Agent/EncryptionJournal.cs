@@ -9,12 +9,12 @@ namespace Fabric.Encryption.Agent;
 
 /// <summary>Writes the evidence for <c>fabric encryption report</c>. The journal never claims more protection than the kernel gives.</summary>
 /// <remarks>Lives on the event loop. The methods return why they could not write, or null.</remarks>
-internal sealed class EncryptionJournal(NodeOptions options, IEntityHost host, NodeFold fold, TimeProvider time, ILogger<EncryptionJournal> log)
+internal sealed class EncryptionJournal(NodeOptions options, IEntityHost host, NodeProjection projection, TimeProvider time, ILogger<EncryptionJournal> log)
 {
     private const int MaxAffectedPeers = 100, MaxEventsReadBack = 64;
 
     private readonly SliceWriter<EncryptionState, EncryptionEvent> _writer =
-        new(host, fold, EncryptionEvent.Stream(options.NodeName), (e, source, number) => e with { Source = source, SequenceNr = number });
+        new(host, projection, EncryptionEvent.Stream(options.NodeName), (e, source, number) => e with { Source = source, SequenceNr = number });
 
     private readonly List<EncryptionInterrupted> _unwritten = [];
     private DateTimeOffset? _strictSince;
@@ -25,12 +25,12 @@ internal sealed class EncryptionJournal(NodeOptions options, IEntityHost host, N
     public int Interruptions { get; private set; }
 
     /// <summary>A time by the wall clock since which encryption has been on without a break; null if it is off.</summary>
-    public async Task<DateTimeOffset?> ReadOnSinceAsync(CancellationToken cancellationToken)
+    public async Task<DateTimeOffset?> ReadEnabledSinceAsync(CancellationToken cancellationToken)
     {
         var stream = ClusterObserver.Id(EncryptionEvent.Stream(options.NodeName));
-        var head = await fold.Journal.ReadHeadAsync(stream, cancellationToken);
+        var head = await projection.Journal.ReadHeadAsync(stream, cancellationToken);
         DateTimeOffset? since = null;
-        await foreach (var stored in fold.Journal.ReadAsync(stream, Math.Max(1, head.LastSequenceNr - MaxEventsReadBack), cancellationToken))
+        await foreach (var stored in projection.Journal.ReadAsync(stream, Math.Max(1, head.LastSequenceNr - MaxEventsReadBack), cancellationToken))
         {
             if (NodeEvents.Catalog.TryDecode(stored.Manifest, stored.Payload.Span, out var e) && e is EncryptionChanged change)
                 since = change.Mode == EncryptionMode.Off ? null : since ?? stored.WallTime;
@@ -40,7 +40,7 @@ internal sealed class EncryptionJournal(NodeOptions options, IEntityHost host, N
 
     /// <summary>Queues an interruption for the next write, so that the repair does not wait for the disk.</summary>
     /// <param name="peers">The affected peers; empty for all.</param>
-    public void NoteInterruption(string finding, DateTimeOffset since, NodeName[] peers)
+    public void QueueInterruption(string finding, DateTimeOffset since, NodeName[] peers)
     {
         var interruption = new EncryptionInterrupted(finding, since, peers.Length > MaxAffectedPeers ? [] : [.. peers]);
         // While the journal can't be written, repeated interruptions are merged into one that has the earliest start and affects all peers.
@@ -53,11 +53,11 @@ internal sealed class EncryptionJournal(NodeOptions options, IEntityHost host, N
     }
 
     /// <summary>Tracks when strict mode took effect in the kernel, for the next write.</summary>
-    public void NoteMode(EncryptionMode mode) => _strictSince = mode == EncryptionMode.Strict ? _strictSince ?? time.GetUtcNow() : null;
+    public void TrackMode(EncryptionMode mode) => _strictSince = mode == EncryptionMode.Strict ? _strictSince ?? time.GetUtcNow() : null;
 
     /// <summary>Journals any protection that a plan removes. Call it before the plan is applied.</summary>
-    public Task<string?> WriteLossesAsync(EncryptionState plan) => plan.Mode == EncryptionMode.Strict ? Task.FromResult<string?>(null)
-        : WriteAsync(state => state.WithoutSessions(peer => plan.SessionWith(peer) is null && fold.State.Tunnels.ContainsKey(peer)) with
+    public Task<string?> WriteDowngradesAsync(EncryptionState plan) => plan.Mode == EncryptionMode.Strict ? Task.FromResult<string?>(null)
+        : WriteAsync(state => state.WithoutSessions(peer => plan.SessionWith(peer) is null && projection.State.Tunnels.ContainsKey(peer)) with
         {
             Mode = state.Mode == EncryptionMode.Strict ? plan.Mode : state.Mode,
         });

@@ -15,7 +15,7 @@ namespace Fabric.Encryption.Agent;
 /// Lowers the MTU of the gateway and the pods by WireGuard's overhead when the leader decides so. Until then, WireGuard packets are fragmented.
 /// </summary>
 /// <remarks>Lives on the event loop.</remarks>
-internal sealed class EncryptionMtuReconciler(NodeParameters node, NodeFold fold, IEntityHost host, ClusterLink cluster,
+internal sealed class EncryptionMtuReconciler(NodeParameters node, NodeProjection projection, IEntityHost host, ClusterLink cluster,
     StreamFollower<ClusterKeys.State> published, PodMtuReconciler pods, TimeProvider time, ILogger<EncryptionMtuReconciler> log) : IAgentPart
 {
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(1), WriteTimeout = TimeSpan.FromSeconds(10);
@@ -24,33 +24,33 @@ internal sealed class EncryptionMtuReconciler(NodeParameters node, NodeFold fold
 
     public Task RunAsync(CancellationToken cancellationToken)
     {
-        fold.Changed += WakeIfDue;
-        return TaskGroup.RunAsync(token => [cluster.Changes.SubscribeAsync(WakeIfDue, token), FollowAsync(token)], cancellationToken);
+        projection.Changed += WakeIfPending;
+        return TaskGroup.RunAsync(token => [cluster.Changes.SubscribeAsync(WakeIfPending, token), ReconcileLoopAsync(token)], cancellationToken);
     }
 
-    private void WakeIfDue()
+    private void WakeIfPending()
     {
-        if (Due() is not null)
+        if (PendingChange() is not null)
             _wake.Set();
     }
 
     /// <summary>The bridge and the overhead to reserve, if that differs from its current reservation.</summary>
-    private (BridgeEvent.BridgeConfigured Bridge, int Bytes)? Due()
+    private (BridgeEvent.BridgeConfigured Bridge, int Bytes)? PendingChange()
     {
-        if (published.State is not { } state || fold.State.Bridge.Configured is not { } bridge)
+        if (published.State is not { } state || projection.State.Bridge.Configured is not { } bridge)
             return null;
-        var bytes = state.IsMtuReduced ? node.Mtu.ReserveFor(node.Options.Encryption, node.MtuBytes, bridge.PodCidrs.Any(cidr => cidr.IsV6)) : 0;
+        var bytes = state.IsMtuReduced ? node.Mtu.ReservedBytesFor(node.Options.Encryption, node.MtuBytes, bridge.PodCidrs.Any(cidr => cidr.IsV6)) : 0;
         // A node that is switching from direct routing to tunnels finishes that MTU change first.
-        var isReturning = !node.Options.RoutesDirectly && bridge.DirectMtuBytes is not null;
-        return bytes == bridge.ReservedBytes || isReturning ? null : (bridge, bytes);
+        var isLeavingDirectRouting = !node.Options.RoutesDirectly && bridge.DirectMtuBytes is not null;
+        return bytes == bridge.ReservedBytes || isLeavingDirectRouting ? null : (bridge, bytes);
     }
 
-    private async Task FollowAsync(CancellationToken cancellationToken)
+    private async Task ReconcileLoopAsync(CancellationToken cancellationToken)
     {
         string? lastFault = null;
         while (true)
         {
-            if (Due() is not var (bridge, bytes))
+            if (PendingChange() is not var (bridge, bytes))
             {
                 await _wake.WaitAsync(cancellationToken);
                 continue;
@@ -75,7 +75,7 @@ internal sealed class EncryptionMtuReconciler(NodeParameters node, NodeFold fold
         var (from, to) = (bridge.MtuBytes, bridge.MtuBytes + bridge.ReservedBytes - bytes);
         var context = new AskContext(CorrelationId.None, WriteTimeout, published.CauseOf());
         if (!await pods.ChangeAsync(from, to, IsTunneled, cancellationToken)
-            || await host.AskAsync(Bridge.Id(bridge.Bridge), new Bridge.Command.ReserveBytes(bytes), context) is not AskResult.Replied)
+            || await host.AskAsync(Bridge.Id(bridge.Bridge), new Bridge.Command.ReserveMtuBytes(bytes), context) is not AskResult.Replied)
             return;
         log.LogInformation("the pods' MTU is now {Mtu}, which {Overhead} WireGuard's overhead", to, bytes > 0 ? "allows for" : "no longer allows for");
         // An ADD that had begun before still has the previous MTU.
@@ -86,5 +86,5 @@ internal sealed class EncryptionMtuReconciler(NodeParameters node, NodeFold fold
 
     /// <summary>Pods on a provider network have the MTU of the underlay. On a node that routes directly, some may still have the tunnel's.</summary>
     private bool IsTunneled(PortEvent.AttachmentRequested request) =>
-        request.Virtual is not { } attachment || fold.State.Networks.GetValueOrDefault(attachment.Network)?.Uplink is null;
+        request.Virtual is not { } attachment || projection.State.Networks.GetValueOrDefault(attachment.Network)?.Uplink is null;
 }

@@ -78,6 +78,6 @@ public static class EncryptionOptionsAccess
 {
     extension(NodeOptions options)
     {
-        public EncryptionOptions Encryption => options.Of<EncryptionOptions>();
+        public EncryptionOptions Encryption => options.Get<EncryptionOptions>();
     }
 }

@@ -7,7 +7,7 @@ namespace Fabric.Encryption.Agent;
 /// <remarks>A node accepts every pair of keys, and sends with a newer one only after a handshake has shown that it works.</remarks>
 /// <param name="vteps">This node's tunnel endpoint addresses.</param>
 internal sealed class EncryptionPlanner(
-    ImmutableArray<IpAddress> vteps, ImmutableSortedDictionary<NodeName, TunnelEvent.TunnelOpened> tunnels, SessionWatch sessions)
+    ImmutableArray<IpAddress> vteps, ImmutableSortedDictionary<NodeName, TunnelEvent.TunnelOpened> tunnels, HandshakeTracker sessions)
 {
     /// <param name="cluster">Null while the cluster store has not been read. The peers of <paramref name="current"/> stay then.</param>
     public EncryptionState Plan(
@@ -18,7 +18,7 @@ internal sealed class EncryptionPlanner(
             where !keys.IsEmpty && !VtepsOf(tunnel.Peer).IsEmpty
             let peer = cluster is null ? current.ByPeer.GetValueOrDefault(tunnel.Peer) : PeerOf(cluster.Members.GetValueOrDefault(tunnel.Peer)?.Published)
             where peer?.PeerUid == tunnel.PeerUid
-            select peer with { Session = mode == EncryptionMode.Off ? null : Choose(peer, keys, current.SessionWith(peer.Peer), mode, status) };
+            select peer with { Session = mode == EncryptionMode.Off ? null : ChooseSession(peer, keys, current.SessionWith(peer.Peer), mode, status) };
         return new EncryptionState(mode, keys, peers.ToImmutableSortedDictionary(peer => peer.Peer, peer => peer));
     }
 
@@ -26,11 +26,11 @@ internal sealed class EncryptionPlanner(
     public ImmutableArray<PeerSession> SessionsOf(EncryptionState plan) =>
     [
         .. from peer in plan.ByPeer.Values
-           let newest = NewestOf(plan.Keys, peer)
-           from pair in Pairs(plan.Keys, peer)
+           let newest = NewestKeyPair(plan.Keys, peer)
+           from pair in KeyPairs(plan.Keys, peer)
            let keys = new SessionKeys(pair.Own.PublicKey, pair.Peer.PublicKey)
-           select new PeerSession(peer.Peer, pair.Own, pair.Peer, VtepsOf(peer.Peer), peer.Port, Sends: keys == peer.Session,
-               KeepsAlive: plan.Mode != EncryptionMode.Off && (keys == peer.Session || keys == newest)),
+           select new PeerSession(peer.Peer, pair.Own, pair.Peer, VtepsOf(peer.Peer), peer.Port, IsActive: keys == peer.Session,
+               HasKeepalive: plan.Mode != EncryptionMode.Off && (keys == peer.Session || keys == newest)),
     ];
 
     /// <summary>Whether the kernel routes all tunnel packets for a peer through WireGuard.</summary>
@@ -40,21 +40,21 @@ internal sealed class EncryptionPlanner(
     public bool IsProtected(NodeName peer, WireGuardStatus status) =>
         VtepsOf(peer).All(vtep => status.RoutedVteps.Contains(vtep) || status.GuardedVteps.Contains(vtep));
 
-    private static SessionKeys NewestOf(ImmutableArray<WireGuardKey> keys, EncryptionPeer peer) => new(keys[^1].PublicKey, peer.Keys[^1].PublicKey);
+    private static SessionKeys NewestKeyPair(ImmutableArray<WireGuardKey> keys, EncryptionPeer peer) => new(keys[^1].PublicKey, peer.Keys[^1].PublicKey);
 
     private static EncryptionPeer? PeerOf(ClusterKeyEvent.KeysPublished? keys) =>
         keys is not null && WireGuardLayout.IsValid(keys.Port, keys.Keys) ? new(keys.Node, keys.NodeUid, keys.Port, keys.Keys, null) : null;
 
     /// <summary>All combinations of a local key and a peer's key, newest first.</summary>
-    private static IEnumerable<(WireGuardKey Own, WireGuardKey Peer)> Pairs(ImmutableArray<WireGuardKey> keys, EncryptionPeer peer) =>
+    private static IEnumerable<(WireGuardKey Own, WireGuardKey Peer)> KeyPairs(ImmutableArray<WireGuardKey> keys, EncryptionPeer peer) =>
         keys.Reverse().SelectMany(_ => peer.Keys.Reverse(), (own, other) => (own, other));
 
-    private SessionKeys? Choose(EncryptionPeer peer, ImmutableArray<WireGuardKey> keys, SessionKeys? current, EncryptionMode mode, WireGuardStatus status)
+    private SessionKeys? ChooseSession(EncryptionPeer peer, ImmutableArray<WireGuardKey> keys, SessionKeys? current, EncryptionMode mode, WireGuardStatus status)
     {
-        var candidates = Pairs(keys, peer).Select(pair => new SessionKeys(pair.Own.PublicKey, pair.Peer.PublicKey));
+        var candidates = KeyPairs(keys, peer).Select(pair => new SessionKeys(pair.Own.PublicKey, pair.Peer.PublicKey));
         // Packets that are encrypted never fall back to plaintext, or blocking a port would be enough to read them.
         return mode == EncryptionMode.Strict || current is not null || IsProtected(peer.Peer, status)
-            ? candidates.FirstOrDefault(pair => pair == current || sessions.HasHandshake(pair)) ?? NewestOf(keys, peer)
+            ? candidates.FirstOrDefault(pair => pair == current || sessions.HasHandshake(pair)) ?? NewestKeyPair(keys, peer)
             : candidates.FirstOrDefault(sessions.HasRecentHandshake);
     }
 

@@ -24,21 +24,21 @@ internal sealed class EncryptionCommand(CommandTree tree)
         Description = "The period's end. Default: now, or the end of the --journal files", HelpName = "WHEN",
     };
 
-    public Command Make()
+    public Command Create()
     {
         var command = new Command("encryption", "Rotates WireGuard keys, and reports what was encrypted. fabric mesh shows the present state.")
         {
-            Rotate(), Report(),
+            CreateRotateCommand(), CreateReportCommand(),
         };
         tree.SetExamples(command, ["fabric encryption rotate --all", "fabric encryption report --since 7d"]);
         return command;
     }
 
-    private Command Rotate()
+    private Command CreateRotateCommand()
     {
         var node = new Argument<string?>("NAME") { Description = "The node's name, as in fabric members", Arity = ArgumentArity.ZeroOrOne };
         var all = new Option<bool>("--all") { Description = "Rotate the keys of all nodes" };
-        var rotate = OperationCommand.Make(tree, "rotate", "Replaces a node's WireGuard key. No packet is lost.", EncryptionFeature.RotatePath,
+        var rotate = OperationCommand.Create(tree, "rotate", "Replaces a node's WireGuard key. No packet is lost.", EncryptionFeature.RotatePath,
             parsed => parsed.GetValue(node) is null != parsed.GetValue(all)
                 ? throw new CommandException(ExitCode.Usage, "name either a node or --all")
                 : [("node", parsed.GetValue(node)), ("all", parsed.GetValue(all) ? "true" : null)],
@@ -48,11 +48,11 @@ internal sealed class EncryptionCommand(CommandTree tree)
         return rotate;
     }
 
-    private Command Report()
+    private Command CreateReportCommand()
     {
         var report = new Command("report",
             "Reads all nodes' journals, and says which pairs of nodes refused plaintext, with which keys. "
-            + $"Exit code {ExitCode.Wrong}: there are gaps, or no pairs.")
+            + $"Exit code {ExitCode.Failure}: there are gaps, or no pairs.")
         {
             _since, _until, _history.Journals,
         };
@@ -66,22 +66,22 @@ internal sealed class EncryptionCommand(CommandTree tree)
     {
         var now = DateTimeOffset.UtcNow;
         var (from, until) = (TimeOf(parsed.GetValue(_since), _since.Name, now)!.Value, TimeOf(parsed.GetValue(_until), _until.Name, now));
-        var files = parsed.GetValue(_history.Journals) is { Length: > 0 };
-        await using var journals = await JournalSet.OpenAsync(await PathsAsync(parsed, files, from, cancellationToken), cancellationToken);
-        var to = until < now ? until.Value : files ? journals.Histories.Max(history => history.Horizon.LastTime!.Value) : now;
+        var hasFiles = parsed.GetValue(_history.Journals) is { Length: > 0 };
+        await using var journals = await JournalSet.OpenAsync(await PathsAsync(parsed, hasFiles, from, cancellationToken), cancellationToken);
+        var to = until < now ? until.Value : hasFiles ? journals.Histories.Max(history => history.Extent.LastTime!.Value) : now;
         if (from >= to)
-            throw new CommandException(ExitCode.Usage, $"the period is empty: it ends at {Words.Time(to, now)}, so give an earlier {_since.Name}");
+            throw new CommandException(ExitCode.Usage, $"the period is empty: it ends at {Humanize.Time(to, now)}, so give an earlier {_since.Name}");
         var evidence = new List<EncryptionEvidence>();
         foreach (var history in journals.Histories)
         {
-            var next = await EncryptionEvidence.ReadAsync(history, from, to, isCurrent: !files, cancellationToken);
+            var next = await EncryptionEvidence.ReadAsync(history, from, to, isCurrent: !hasFiles, cancellationToken);
             evidence.Add(evidence.Exists(other => other.Node == next.Node)
                 ? throw new CommandException(ExitCode.Usage, $"{history.Path} is a second journal of {next.Node}: give one for each node") : next);
         }
         var report = EncryptionReport.Of(evidence, from, to);
-        await Answer.WriteAsync(tree.Common, parsed, report, () => EncryptionAnswerJson.Default.EncryptionReport,
+        await ResultPrinter.WriteAsync(tree.Common, parsed, report, () => EncryptionResultJson.Default.EncryptionReport,
             (r, output) => EncryptionView.Write(r, parsed.GetValue(tree.Common.Verbose), now, output));
-        return report.IsComplete ? ExitCode.Ok : ExitCode.Wrong;
+        return report.IsComplete ? ExitCode.Ok : ExitCode.Failure;
     }
 
     private async Task<string[]> PathsAsync(ParseResult parsed, bool hasFiles, DateTimeOffset since, CancellationToken cancellationToken)
@@ -90,9 +90,9 @@ internal sealed class EncryptionCommand(CommandTree tree)
             return await _history.FindAsync(parsed, since, cancellationToken);
         using var agent = new AgentClient(parsed.GetValue(tree.Common.AdminSocket)!);
         // The report assumes that a fetched journal is complete up to now, which is false for a dead node's archived journal.
-        return await FetchedJournals.FetchAsync(agent, FetchedJournals.NodesIn(parsed), new HistoryRange(since) { UsesArchive = false }, cancellationToken);
+        return await FetchedJournals.FetchAsync(agent, FetchedJournals.SelectedNodes(parsed), new HistoryRange(since) { UsesArchive = false }, cancellationToken);
     }
 
-    private static DateTimeOffset? TimeOf(string? text, string option, DateTimeOffset now) => HistoryOptions.Bound(text, option, now) is not { } bound ? null
+    private static DateTimeOffset? TimeOf(string? text, string option, DateTimeOffset now) => HistoryOptions.ParseBound(text, option, now) is not { } bound ? null
         : bound.Time ?? throw new CommandException(ExitCode.Usage, $"{option} {text} is the number of an event in one journal: give a time");
 }

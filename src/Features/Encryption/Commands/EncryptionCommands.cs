@@ -10,22 +10,22 @@ internal sealed class EncryptionCommands : ICommandSource, IMeshView, ICondition
 {
     public string ConditionType => EncryptionFeature.Condition;
 
-    public void AddTo(CommandTree tree) => tree.Add(CommandGroup.Administration, new EncryptionCommand(tree).Make());
+    public void AddTo(CommandTree tree) => tree.Add(CommandGroup.Administration, new EncryptionCommand(tree).Create());
 
     public CheckResult Evaluate(string node, bool isTrue, string message) =>
         isTrue ? CheckResult.Pass("encryption", message) : CheckResult.Fail("encryption", message, $"kubectl fabric --node {node} mesh");
 
-    public void WriteDetails(MeshAnswer mesh, TextWriter output)
+    public void WriteDetails(MeshResult mesh, TextWriter output)
     {
-        if (mesh.Encryption is not { } own)
+        if (mesh.Encryption is not { } local)
             return;
-        output.Write($"\nencryption: {Names.Of(own.Mode)}, {(own.Keys.IsEmpty ? "no key" : $"public key {string.Join(" and ", own.Keys)}")}\n");
+        output.Write($"\nencryption: {EnumNames.Of(local.Mode)}, {(local.Keys.IsEmpty ? "no key" : $"public key {string.Join(" and ", local.Keys)}")}\n");
         var table = new Table("PEER", "PACKETS", "PUBLIC KEY", "HANDSHAKE", "RECEIVED", "SENT");
         foreach (var (peer, encryption) in mesh.Peers.Select(p => (p.Peer, p.Encryption!)))
         {
             string?[] session = encryption.Statistics is not { } s ? [null, null, null]
-                : [s.LastHandshake is { } at ? Words.Time(at, mesh.At) : "never", Words.Bytes(s.ReceivedBytes), Words.Bytes(s.SentBytes)];
-            table.Add([peer.Value, Names.Of(encryption.Protection), encryption.PublicKey?.ToString(), .. session]);
+                : [s.LastHandshake is { } at ? Humanize.Time(at, mesh.At) : "never", Humanize.Bytes(s.ReceivedBytes), Humanize.Bytes(s.SentBytes)];
+            table.Add([peer.Value, EnumNames.Of(encryption.Protection), encryption.PublicKey?.ToString(), .. session]);
         }
         if (!mesh.Peers.IsEmpty)
             table.Write(output);

@@ -14,7 +14,7 @@ internal static class EncryptionView
     {
         var pairs = report.Spans.GroupBy(span => (span.Node, span.Peer)).ToList();
         var source = report.Nodes is [var only] ? $"the journal of {only}" : $"the journals of {report.Nodes.Length} nodes";
-        output.Write($"From {Words.Time(report.From, now)} to {Words.Time(report.To, now)}, by {source}:\n");
+        output.Write($"From {Humanize.Time(report.From, now)} to {Humanize.Time(report.To, now)}, by {source}:\n");
         output.Write(pairs.Count == 0 ? "no node had a tunnel to another, so the period proves nothing.\n"
             : $"{pairs.Count(pair => pair.All(span => span.Protection == PairProtection.Refused))} of {pairs.Count} pairs refused plaintext all the time.\n");
         var limit = isVerbose ? int.MaxValue : MaxRows;
@@ -26,15 +26,15 @@ internal static class EncryptionView
         [
             // The worst come first, because the list may be cut.
             .. report.Spans.Where(span => span.Protection != PairProtection.Refused).OrderBy(span => span.Protection == PairProtection.Encrypted)
-                .Select(span => Row(span, Words.Duration(span.To - span.From), Names.Of(span.Protection), span.Reason)),
+                .Select(span => Row(span, Humanize.Duration(span.To - span.From), EnumNames.Of(span.Protection), span.Reason)),
         ]);
         output.Write($"\n{report.Scope}\n");
 
         string?[] Row(PairSpan span, params string?[] rest) =>
-            [span.Node.Value, span.Peer.Value, Words.Time(span.From, now), Words.Time(span.To, now), .. rest];
+            [span.Node.Value, span.Peer.Value, Humanize.Time(span.From, now), Humanize.Time(span.To, now), .. rest];
 
         string? KeysOf(IEnumerable<PublicKey> keys) =>
-            Words.List(keys.Select(key => isVerbose ? $"{key}" : $"{$"{key}"[..ShortKeyLength]}…")) is { Length: > 0 } text ? text : null;
+            Humanize.List(keys.Select(key => isVerbose ? $"{key}" : $"{$"{key}"[..ShortKeyLength]}…")) is { Length: > 0 } text ? text : null;
     }
 
     private static void WriteRows(string title, string[] columns, int limit, TextWriter output, string?[][] rows)

@@ -24,9 +24,9 @@ public sealed record EncryptionChanged(
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public DateTimeOffset? StrictSince { get; init; }
 
-    public override string Summarize() => !Peers.IsEmpty ? Some(Peers, "; ")
-        : !RemovedPeers.IsEmpty ? $"no WireGuard key is accepted from {Some(RemovedPeers, ", ")}"
-        : $"encryption is {Names.Of(Mode)}, with {(Keys.IsEmpty ? "no key" : $"the key {string.Join(" and ", Keys)}")}";
+    public override string Summarize() => !Peers.IsEmpty ? JoinTruncated(Peers, "; ")
+        : !RemovedPeers.IsEmpty ? $"no WireGuard key is accepted from {JoinTruncated(RemovedPeers, ", ")}"
+        : $"encryption is {EnumNames.Of(Mode)}, with {(Keys.IsEmpty ? "no key" : $"the key {string.Join(" and ", Keys)}")}";
 }
 
 /// <summary>Routes or rules that the journal records were missing from the kernel.</summary>
@@ -34,7 +34,7 @@ public sealed record EncryptionChanged(
 /// <param name="AffectedPeers">Empty: all.</param>
 public sealed record EncryptionInterrupted(string Finding, DateTimeOffset Since, ImmutableArray<NodeName> AffectedPeers) : EncryptionEvent
 {
-    public override string Summarize() => $"{Finding}{(AffectedPeers.IsEmpty ? "" : $" for {Some(AffectedPeers, ", ")}")}";
+    public override string Summarize() => $"{Finding}{(AffectedPeers.IsEmpty ? "" : $" for {JoinTruncated(AffectedPeers, ", ")}")}";
 }
 
 /// <summary>Another node whose keys this one accepts.</summary>

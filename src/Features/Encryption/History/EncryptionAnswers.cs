@@ -4,11 +4,11 @@ using Fabric.Messages;
 
 namespace Fabric.Encryption;
 
-/// <summary>This node's encryption in <see cref="MeshAnswer"/>.</summary>
+/// <summary>This node's encryption in <see cref="MeshResult"/>.</summary>
 /// <param name="Keys">Its public keys, the newest last.</param>
 public sealed record NodeEncryption(EncryptionMode Mode, ImmutableArray<PublicKey> Keys);
 
-/// <summary>A peer's encryption in <see cref="MeshAnswer"/>.</summary>
+/// <summary>A peer's encryption in <see cref="MeshResult"/>.</summary>
 /// <param name="PublicKey">The peer's key that is in use, else its newest; null if it has none.</param>
 /// <param name="Statistics">Null if the query is for a past time.</param>
 public sealed record PeerEncryption(PeerProtection Protection, PublicKey? PublicKey, SessionStatistics? Statistics);
@@ -36,4 +36,4 @@ public enum PeerProtection
 [JsonSerializable(typeof(NodeEncryption))]
 [JsonSerializable(typeof(PeerEncryption))]
 [JsonSerializable(typeof(EncryptionReport))]
-internal sealed partial class EncryptionAnswerJson : JsonSerializerContext;
+internal sealed partial class EncryptionResultJson : JsonSerializerContext;

@@ -10,10 +10,10 @@ namespace Fabric.Encryption;
 public sealed class EncryptionEvidence
 {
     private readonly Dictionary<NodeName, List<(DateTimeOffset From, NodeProtection? Protection)>> _byPeer = [];
-    private readonly List<(DateTimeOffset From, DateTimeOffset To, string Reason, ImmutableArray<NodeName> Peers)> _doubts = [];
+    private readonly List<(DateTimeOffset From, DateTimeOffset To, string Reason, ImmutableArray<NodeName> Peers)> _gaps = [];
 
     // The time that the journal covers.
-    private DateTimeOffset _begins, _ends = DateTimeOffset.MaxValue;
+    private DateTimeOffset _start, _end = DateTimeOffset.MaxValue;
 
     private EncryptionEvidence(NodeName node) => Node = node;
 
@@ -23,7 +23,7 @@ public sealed class EncryptionEvidence
     public IEnumerable<NodeName> Peers => _byPeer.Keys;
 
     /// <summary>Before this time the node may have had tunnels that its journal no longer shows.</summary>
-    public DateTimeOffset ForgottenUntil { get; private set; }
+    public DateTimeOffset TruncatedUntil { get; private set; }
 
     /// <param name="isCurrent">Whether the journal is known to be complete until now. Otherwise it proves nothing after its last event.</param>
     /// <exception cref="HistoryException">The journal has no state, or does not identify its node.</exception>
@@ -31,21 +31,21 @@ public sealed class EncryptionEvidence
         NodeHistory history, DateTimeOffset from, DateTimeOffset to, bool isCurrent, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(history);
-        var last = await history.StateAsync(at: null, cancellationToken);
+        var last = await history.StateAtAsync(at: null, cancellationToken);
         var evidence = new EncryptionEvidence(last.State.Agent?.Node ?? throw new HistoryException($"the journal at {history.Path} names no node"));
-        var begins = evidence._begins = await history.FirstStateTimeAsync(cancellationToken);
-        var first = await history.StateAsync(new EventBound(null, from > begins ? from : begins), cancellationToken);
-        var isReplaced = !(await history.FindAsync(new EventSearch(new EventCriterion.Named("journal-replaced"), Limit: 1), cancellationToken)).IsEmpty;
-        evidence.ForgottenUntil = isReplaced || history.Horizon.DroppedThrough > 0 ? begins : DateTimeOffset.MinValue;
-        evidence._doubts.Add((DateTimeOffset.MinValue, begins, $"the journal of {evidence.Node} does not reach back that far", []));
-        if (!isCurrent || last.StoppedAt is not null)
+        var start = evidence._start = await history.FirstStateTimeAsync(cancellationToken);
+        var first = await history.StateAtAsync(new EventBound(null, from > start ? from : start), cancellationToken);
+        var isReplaced = !(await history.FindAsync(new EventSearch(new EventCriterion.ManifestName("journal-replaced"), Limit: 1), cancellationToken)).IsEmpty;
+        evidence.TruncatedUntil = isReplaced || history.Extent.DroppedThrough > 0 ? start : DateTimeOffset.MinValue;
+        evidence._gaps.Add((DateTimeOffset.MinValue, start, $"the journal of {evidence.Node} does not reach back that far", []));
+        if (!isCurrent || last.StopReason is not null)
         {
-            evidence._ends = last.State.Hlc.Time;
-            evidence._doubts.Add((evidence._ends, DateTimeOffset.MaxValue, $"the journal of {evidence.Node} ends before that time", []));
+            evidence._end = last.State.Hlc.Time;
+            evidence._gaps.Add((evidence._end, DateTimeOffset.MaxValue, $"the journal of {evidence.Node} ends before that time", []));
         }
-        foreach (var gap in await history.GapsAsync(cancellationToken))
-            evidence._doubts.Add((gap.From, gap.To, $"the journal of {evidence.Node} could not be written", []));
-        evidence.Fold(first.State, await EventsAfterAsync(history, evidence.Node, first.Moment.Ordering, cancellationToken), to);
+        foreach (var gap in await history.ListGapsAsync(cancellationToken))
+            evidence._gaps.Add((gap.From, gap.To, $"the journal of {evidence.Node} could not be written", []));
+        evidence.Replay(first.State, await EventsAfterAsync(history, evidence.Node, first.Moment.Ordering, cancellationToken), to);
         return evidence;
     }
 
@@ -55,26 +55,26 @@ public sealed class EncryptionEvidence
     {
         var others = journals.Where(other => other != this).ToList();
         var lastTunnel = others.Select(other => other.EndOfTunnelTo(Node)).DefaultIfEmpty().Max();
-        var later = others.FindAll(other => other._ends > lastTunnel);
-        return later.Count == 0 ? null : new[] { _ends, lastTunnel, later.Min(other => other._begins) }.Max();
+        var later = others.FindAll(other => other._end > lastTunnel);
+        return later.Count == 0 ? null : new[] { _end, lastTunnel, later.Min(other => other._start) }.Max();
     }
 
     /// <summary>The times at which the protection of a peer may change.</summary>
-    internal IEnumerable<DateTimeOffset> ChangesWith(NodeName peer) =>
-        (_byPeer.GetValueOrDefault(peer) ?? []).Select(step => step.From).Concat(DoubtsOf(peer).SelectMany(doubt => new[] { doubt.From, doubt.To }));
+    internal IEnumerable<DateTimeOffset> ChangeTimesFor(NodeName peer) =>
+        (_byPeer.GetValueOrDefault(peer) ?? []).Select(step => step.From).Concat(GapsFor(peer).SelectMany(gap => new[] { gap.From, gap.To }));
 
     /// <summary>Null if the node had no tunnel to the peer then.</summary>
-    internal NodeProtection? With(NodeName peer, DateTimeOffset at) =>
+    internal NodeProtection? ProtectionAt(NodeName peer, DateTimeOffset at) =>
         _byPeer.GetValueOrDefault(peer)?.FindLast(step => step.From <= at).Protection;
 
     /// <summary>Why the journal is inconclusive for that time; null if it is conclusive.</summary>
-    internal string? WhyInconclusive(NodeName peer, DateTimeOffset at) => DoubtsOf(peer).FirstOrDefault(doubt => doubt.From <= at && at < doubt.To).Reason;
+    internal string? WhyInconclusive(NodeName peer, DateTimeOffset at) => GapsFor(peer).FirstOrDefault(gap => gap.From <= at && at < gap.To).Reason;
 
-    private IEnumerable<(DateTimeOffset From, DateTimeOffset To, string Reason, ImmutableArray<NodeName> Peers)> DoubtsOf(NodeName peer) =>
-        _doubts.Where(doubt => doubt.Peers.IsEmpty || doubt.Peers.Contains(peer));
+    private IEnumerable<(DateTimeOffset From, DateTimeOffset To, string Reason, ImmutableArray<NodeName> Peers)> GapsFor(NodeName peer) =>
+        _gaps.Where(gap => gap.Peers.IsEmpty || gap.Peers.Contains(peer));
 
     private DateTimeOffset EndOfTunnelTo(NodeName peer) =>
-        _byPeer.GetValueOrDefault(peer) is not [.., var last] ? DateTimeOffset.MinValue : last.Protection is null ? last.From : _ends;
+        _byPeer.GetValueOrDefault(peer) is not [.., var last] ? DateTimeOffset.MinValue : last.Protection is null ? last.From : _end;
 
     /// <summary>Reads to the journal's end, because a later event may report an interruption within the period.</summary>
     private static async Task<List<RecordedEvent>> EventsAfterAsync(NodeHistory history, NodeName node, long ordering, CancellationToken cancellationToken)
@@ -83,7 +83,7 @@ public sealed class EncryptionEvidence
         PersistenceId[] streams =
         [
             ClusterObserver.Id(EncryptionEvent.Stream(node)), .. PeerPath.StreamsOf(node),
-            .. await history.StreamsAsync($"{Tunnel.PersistenceKind}/", cancellationToken),
+            .. await history.ListStreamsAsync($"{Tunnel.PersistenceKind}/", cancellationToken),
         ];
         foreach (var stream in streams)
         {
@@ -94,20 +94,20 @@ public sealed class EncryptionEvidence
         return events;
     }
 
-    private void Fold(NodeState state, List<RecordedEvent> events, DateTimeOffset to)
+    private void Replay(NodeState state, List<RecordedEvent> events, DateTimeOffset to)
     {
-        Note(state, state.Tunnels.Keys, DateTimeOffset.MinValue);
+        RecordProtection(state, state.Tunnels.Keys, DateTimeOffset.MinValue);
         foreach (var (envelope, e) in events)
         {
             var (at, before) = (envelope.Hlc.Time, state);
             if (e is EncryptionInterrupted interruption)
-                _doubts.Add((interruption.Since, at, $"on {Node} {interruption.Finding}", interruption.AffectedPeers));
+                _gaps.Add((interruption.Since, at, $"on {Node} {interruption.Finding}", interruption.AffectedPeers));
             if (e is EncryptionChanged { StrictSince: { } since } && since < at)
                 at = since;
             if (at > to)
                 continue;
             state = state.Apply(envelope, e);
-            Note(state, e switch
+            RecordProtection(state, e switch
             {
                 EncryptionChanged change when change.Mode == before.Encryption.Mode => change.Peers.Select(peer => peer.Peer).Concat(change.RemovedPeers),
                 IPeerPathEvent change => change.AffectedPeers() ?? state.Tunnels.Keys,
@@ -119,7 +119,7 @@ public sealed class EncryptionEvidence
         }
     }
 
-    private void Note(NodeState state, IEnumerable<NodeName> peers, DateTimeOffset at)
+    private void RecordProtection(NodeState state, IEnumerable<NodeName> peers, DateTimeOffset at)
     {
         foreach (var peer in peers)
         {

@@ -20,16 +20,16 @@ internal sealed class EncryptionHistory : ITraceStep, IFlowOwner, IDiffSource
     public Task<IEnumerable<PersistenceId>> StreamsOfAsync(NodeHistory history, PersistenceId owner, CancellationToken cancellationToken) =>
         Task.FromResult<IEnumerable<PersistenceId>>([ClusterObserver.Id(owner)]);
 
-    public Packet Arrive(Packet packet, PeerPath path, PastNode node, PastNode? sender) => !path.IsTunneled ? packet
+    public Packet AdjustArrival(Packet packet, PeerPath path, PastNode node, PastNode? sender) => !path.IsTunneled ? packet
         : node.State.Encryption.IsInUse && sender?.State.Encryption.ProtectionOf(node.Name) != PeerProtection.Plaintext
             ? packet.With(OxmField.PktMark, DecryptedMark.Value) : packet.With(OxmField.PktMark, 0);
 
-    public PacketOutcome Explain(PacketOutcome end, Packet packet, TracedEnds ends) => end switch
+    public PacketOutcome Explain(PacketOutcome end, Packet packet, TracedEndpoints ends) => end switch
     {
-        PacketOutcome.SentToPeer { Peer: { } peer, Path.IsTunneled: true } left => left.Node.State.Encryption.ProtectionOf(peer) switch
+        PacketOutcome.SentToPeer { Peer: { } peer, Path.IsTunneled: true } sent => sent.Node.State.Encryption.ProtectionOf(peer) switch
         {
-            PeerProtection.Encrypted => left with { Path = s_encrypted },
-            PeerProtection.Dropped => new PacketOutcome.DroppedByHost(left.Node, $"strict encryption has no WireGuard session with {peer}",
+            PeerProtection.Encrypted => sent with { Path = s_encrypted },
+            PeerProtection.Dropped => new PacketOutcome.DroppedByHost(sent.Node, $"strict encryption has no WireGuard session with {peer}",
                 "switch encryption on at both nodes: fabric mesh shows which has no key"),
             _ => end,
         },
@@ -43,12 +43,12 @@ internal sealed class EncryptionHistory : ITraceStep, IFlowOwner, IDiffSource
         var (encryption, stream) = (state.Encryption, ClusterObserver.Id(EncryptionEvent.Stream(node)));
         if (!encryption.IsInUse)
             yield break;
-        yield return new StateItem("encryption", "", "of this node", [("mode", Names.Of(encryption.Mode)), ("keys", string.Join(", ", encryption.Keys))],
+        yield return new StateItem("encryption", "", "of this node", [("mode", EnumNames.Of(encryption.Mode)), ("keys", string.Join(", ", encryption.Keys))],
             new CauseSelector(stream));
         foreach (var peer in encryption.ByPeer.Values)
         {
             yield return new StateItem("encryption", peer.Peer.Value, $"to {peer.Peer}",
-                [("packets", Names.Of(encryption.ProtectionOf(peer.Peer))), ("peer's keys", string.Join(", ", peer.Keys))],
+                [("packets", EnumNames.Of(encryption.ProtectionOf(peer.Peer))), ("peer's keys", string.Join(", ", peer.Keys))],
                     new CauseSelector(stream, peer.Peer.Value));
         }
     }

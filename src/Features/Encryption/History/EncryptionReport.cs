@@ -25,12 +25,12 @@ public sealed record EncryptionReport(DateTimeOffset From, DateTimeOffset To, Im
             from peer in evidence.Peers
             select evidence.Node.CompareTo(peer) < 0 ? (A: evidence.Node, B: peer) : (A: peer, B: evidence.Node);
         return new EncryptionReport(from, to, [.. byNode.Keys.Order()],
-            [.. pairs.Distinct().Order().SelectMany(pair => SpansOf(EndOf(pair.A, pair.B), EndOf(pair.B, pair.A), from, to))]);
+            [.. pairs.Distinct().Order().SelectMany(pair => SpansOf(SideOf(pair.A, pair.B), SideOf(pair.B, pair.A), from, to))]);
 
-        End EndOf(NodeName node, NodeName peer) => new(node, peer, byNode.GetValueOrDefault(node), removals.GetValueOrDefault(node));
+        PairSide SideOf(NodeName node, NodeName peer) => new(node, peer, byNode.GetValueOrDefault(node), removals.GetValueOrDefault(node));
     }
 
-    private static List<PairSpan> SpansOf(End a, End b, DateTimeOffset from, DateTimeOffset to)
+    private static List<PairSpan> SpansOf(PairSide a, PairSide b, DateTimeOffset from, DateTimeOffset to)
     {
         to = new[] { to, a.RemovedAt ?? to, b.RemovedAt ?? to }.Min();
         if (to <= from)
@@ -49,35 +49,35 @@ public sealed record EncryptionReport(DateTimeOffset From, DateTimeOffset To, Im
     }
 
     /// <summary>A pair's protection during an interval. A node without a tunnel to the other is ignored, because it exchanges no traffic.</summary>
-    private static PairSpan? SpanOf(End a, End b, DateTimeOffset from, DateTimeOffset to)
+    private static PairSpan? SpanOf(PairSide a, PairSide b, DateTimeOffset from, DateTimeOffset to)
     {
-        var (ofA, ofB) = (a.At(from), b.At(from));
-        if (ofA is null && ofB is null && !a.HasForgotten(from) && !b.HasForgotten(from))
+        var (stateA, stateB) = (a.ProtectionAt(from), b.ProtectionAt(from));
+        if (stateA is null && stateB is null && !a.IsTruncatedAt(from) && !b.IsTruncatedAt(from))
             return null;
-        (NodeName Node, NodeProtection? Protection)[] ends = [(a.Node, ofA), (b.Node, ofB)];
-        var (protection, reason) = (a.DoubtAt(from) ?? b.DoubtAt(from)) is { } doubt ? (PairProtection.Unknown, doubt)
-            : Named(p => p is { IsStrict: false, Session: null }) is { } plain ? (PairProtection.Plaintext, $"{plain} did not encrypt")
-            : Named(p => !p.IsStrict) is { } open ? (PairProtection.Encrypted, $"{open} would have accepted plaintext")
+        (NodeName Node, NodeProtection? Protection)[] ends = [(a.Node, stateA), (b.Node, stateB)];
+        var (protection, reason) = (a.GapReasonAt(from) ?? b.GapReasonAt(from)) is { } gap ? (PairProtection.Unknown, gap)
+            : NodesWhere(p => p is { IsStrict: false, Session: null }) is { } plain ? (PairProtection.Plaintext, $"{plain} did not encrypt")
+            : NodesWhere(p => !p.IsStrict) is { } nonStrict ? (PairProtection.Encrypted, $"{nonStrict} would have accepted plaintext")
             : (PairProtection.Refused, null);
         return new PairSpan(a.Node, b.Node, from, to, protection,
-            Keys(ofA?.Session?.OwnKey, ofB?.Session?.PeerKey), Keys(ofB?.Session?.OwnKey, ofA?.Session?.PeerKey), reason);
+            Keys(stateA?.Session?.OwnKey, stateB?.Session?.PeerKey), Keys(stateB?.Session?.OwnKey, stateA?.Session?.PeerKey), reason);
 
-        string? Named(Func<NodeProtection, bool> matches) =>
+        string? NodesWhere(Func<NodeProtection, bool> matches) =>
             string.Join(" and ", ends.Where(end => end.Protection is { } p && matches(p)).Select(end => end.Node)) is { Length: > 0 } names ? names : null;
 
         static ImmutableArray<PublicKey> Keys(params PublicKey?[] keys) => [.. keys.OfType<PublicKey>().Distinct()];
     }
 
     /// <param name="Evidence">Null if the node's journal is missing.</param>
-    private sealed record End(NodeName Node, NodeName Peer, EncryptionEvidence? Evidence, DateTimeOffset? RemovedAt)
+    private sealed record PairSide(NodeName Node, NodeName Peer, EncryptionEvidence? Evidence, DateTimeOffset? RemovedAt)
     {
-        public IEnumerable<DateTimeOffset> Changes => Evidence?.ChangesWith(Peer) ?? [];
+        public IEnumerable<DateTimeOffset> Changes => Evidence?.ChangeTimesFor(Peer) ?? [];
 
-        public NodeProtection? At(DateTimeOffset time) => Evidence?.With(Peer, time);
+        public NodeProtection? ProtectionAt(DateTimeOffset time) => Evidence?.ProtectionAt(Peer, time);
 
-        public bool HasForgotten(DateTimeOffset time) => time < Evidence?.ForgottenUntil;
+        public bool IsTruncatedAt(DateTimeOffset time) => time < Evidence?.TruncatedUntil;
 
-        public string? DoubtAt(DateTimeOffset time) => Evidence is null ? $"the journal of {Node} is missing" : Evidence.WhyInconclusive(Peer, time);
+        public string? GapReasonAt(DateTimeOffset time) => Evidence is null ? $"the journal of {Node} is missing" : Evidence.WhyInconclusive(Peer, time);
     }
 }
 

@@ -21,7 +21,7 @@ internal sealed class ConnectionCollector(KernelConnections kernel, UserspaceCon
     /// <returns>The number of conntrack events.</returns>
     public async Task<int> CollectAsync(NodeState state, bool isQuery, CancellationToken cancellationToken)
     {
-        denied.Read();
+        denied.ProcessQueue();
         var isUserspace = state.Bridge.Configured?.DatapathType is not (null or "system");
         var events = 0;
         try
@@ -34,7 +34,7 @@ internal sealed class ConnectionCollector(KernelConnections kernel, UserspaceCon
             // The userspace datapath needs the kernel's table only for the endpoints of kube-proxy's Services.
             Fault = isUserspace ? Fault : $"the kernel's connections can't be read; load nf_conntrack_netlink: {e.Message}";
         }
-        if (IsDue(_userspaceListed, hasEvents: false, isQuery))
+        if (IsDumpDue(_userspaceListed, hasEvents: false, isQuery))
         {
             var began = time.GetTimestamp();
             _listedAt.Userspace = time.GetUtcNow();
@@ -48,11 +48,11 @@ internal sealed class ConnectionCollector(KernelConnections kernel, UserspaceCon
     private int ReadKernel(NodeState state, bool isQuery)
     {
         var events = kernel.ReadEvents();
-        if (!IsDue(_kernelListed, kernel.HasEvents, isQuery))
+        if (!IsDumpDue(_kernelListed, kernel.HasEvents, isQuery))
             return events;
         var (began, isBaseline) = (time.GetTimestamp(), _kernelListed is null && !state.Ports.IsEmpty);
         (_kernelListed, _listedAt.Kernel) = ((began, TimeSpan.Zero), time.GetUtcNow());
-        kernel.List(isBaseline);
+        kernel.Dump(isBaseline);
         _kernelListed = (began, time.GetElapsedTime(began));
         return events;
     }
@@ -62,7 +62,7 @@ internal sealed class ConnectionCollector(KernelConnections kernel, UserspaceCon
         try
         {
             var isBaseline = _userspaceListed is null && !state.Ports.IsEmpty;
-            Fault = await userspace.ListAsync(state.Bridge.Configured!.DatapathType, isBaseline, cancellationToken) ? null
+            Fault = await userspace.DumpAsync(state.Bridge.Configured!.DatapathType, isBaseline, cancellationToken) ? null
                 : $"the userspace datapath has more than {ConntrackDump.MaxUserspaceEntries} connections, too many to list; use the kernel datapath";
         }
         catch (UnixctlException e)
@@ -72,6 +72,6 @@ internal sealed class ConnectionCollector(KernelConnections kernel, UserspaceCon
         }
     }
 
-    private bool IsDue((long At, TimeSpan Took)? last, bool hasEvents, bool isQuery) =>
-        last is not var (at, took) || time.GetElapsedTime(at) >= ListingSchedule.Interval(took, hasEvents, isQuery);
+    private bool IsDumpDue((long At, TimeSpan Took)? last, bool hasEvents, bool isQuery) =>
+        last is not var (at, duration) || time.GetElapsedTime(at) >= ConntrackDumpSchedule.Interval(duration, hasEvents, isQuery);
 }

@@ -19,7 +19,7 @@ internal readonly record struct ConnectionKey(ushort Zone, byte Protocol, IpAddr
     public uint Mark { get; init; }
 
     /// <summary>The direction whose policies dropped the packets; null for a conntrack entry.</summary>
-    public PolicyDirection? DroppedAt { get; init; }
+    public PolicyDirection? DropDirection { get; init; }
 
     /// <summary>For dropped packets, the number of the Service frontend that translated them; otherwise 0.</summary>
     public uint Frontend { get; init; }

@@ -22,7 +22,7 @@ internal sealed class ConnectionSums(NodeName node, TimeProvider time)
     public int DefaultZone { get; set; }
 
     /// <summary>The pod and Service CIDRs.</summary>
-    public ImmutableArray<Cidr> Inside { get; set; } = [];
+    public ImmutableArray<Cidr> InternalCidrs { get; set; } = [];
 
     public bool IsEmpty => _sums.Count == 0;
 
@@ -37,25 +37,25 @@ internal sealed class ConnectionSums(NodeName node, TimeProvider time)
     public void Add(ConnectionKey key, TrafficCounts counts, DateTimeOffset at)
     {
         if (key.Zone == DefaultZone || key.Zone is 0 or ServiceLayout.ServiceZone)
-            key = key with { Source = Admit(key.Source, at), Target = Admit(key.Target, at) };
+            key = key with { Source = LimitExternalAddress(key.Source, at), Target = LimitExternalAddress(key.Target, at) };
         if (_sums.Count >= MaxKeys && !_sums.ContainsKey(key))
         {
-            Lose(TrafficLossKind.Flows, Math.Max(1, counts.Connections));
+            RecordLoss(TrafficLossKind.Flows, Math.Max(1, counts.Connections));
             return;
         }
         ref var sum = ref CollectionsMarshal.GetValueRefOrAddDefault(_sums, key, out var isKnown);
-        sum = new ConnectionSum(isKnown && sum.First < at ? sum.First : at, sum.Last > at ? sum.Last : at, sum.Counts.And(counts));
+        sum = new ConnectionSum(isKnown && sum.First < at ? sum.First : at, sum.Last > at ? sum.Last : at, sum.Counts.PlusConcurrent(counts));
     }
 
     /// <param name="since">The beginning of the loss; null if it is now.</param>
-    public void Lose(TrafficLossKind kind, long count, DateTimeOffset? since = null)
+    public void RecordLoss(TrafficLossKind kind, long count, DateTimeOffset? since = null)
     {
         var now = time.GetUtcNow();
         var loss = new TrafficLoss(node, kind, since ?? now, now, count);
         _losses[kind] = _losses.TryGetValue(kind, out var earlier) ? earlier.Plus(loss) : loss;
     }
 
-    public Dictionary<ConnectionKey, ConnectionSum> Take() => Interlocked.Exchange(ref _sums, []);
+    public Dictionary<ConnectionKey, ConnectionSum> Drain() => Interlocked.Exchange(ref _sums, []);
 
     public TrafficLoss[] TakeLosses()
     {
@@ -64,9 +64,9 @@ internal sealed class ConnectionSums(NodeName node, TimeProvider time)
         return losses;
     }
 
-    private IpAddress Admit(IpAddress address, DateTimeOffset at)
+    private IpAddress LimitExternalAddress(IpAddress address, DateTimeOffset at)
     {
-        foreach (var cidr in Inside)
+        foreach (var cidr in InternalCidrs)
         {
             if (cidr.Contains(address))
                 return address;

@@ -6,40 +6,40 @@ using Fabric.Policy.Agent;
 namespace Fabric.FlowRecords.Agent;
 
 /// <summary>Counts the packets that policies drop. Conntrack never has their connections.</summary>
-/// <remarks><see cref="Take"/> may be called on any thread, the rest on one at a time.</remarks>
+/// <remarks><see cref="Enqueue"/> may be called on any thread, the rest on one at a time.</remarks>
 /// <param name="meterDrops">Reads how many copies the datapath's meter has dropped; null if that fails.</param>
 internal sealed class DeniedPackets(ConnectionSums sums, Func<CancellationToken, Task<ulong?>> meterDrops, TimeProvider time)
 {
-    private const int MaxWaiting = 4096, MaxAttempts = 16_384;
+    private const int MaxQueued = 4096, MaxAttempts = 16_384;
 
     /// <summary>Packets from the same source port within this time are one attempt. Linux retransmits a SYN after at most 64 s.</summary>
-    private static readonly TimeSpan s_attempt = TimeSpan.FromSeconds(70);
+    private static readonly TimeSpan s_attemptWindow = TimeSpan.FromSeconds(70);
 
-    private readonly Channel<(PacketIn Packet, DateTimeOffset At)> _waiting = Channel.CreateBounded<(PacketIn, DateTimeOffset)>(MaxWaiting);
+    private readonly Channel<(PacketIn Packet, DateTimeOffset At)> _queue = Channel.CreateBounded<(PacketIn, DateTimeOffset)>(MaxQueued);
     private HashSet<(ushort, ConnectionTuple, ushort)> _attempts = [], _earlierAttempts = [];
     private DateTimeOffset _attemptsSince;
     private ulong? _meterDrops;
     private bool _isMeterDue = true;
     private int _overflow;
 
-    public void Take(PacketIn packet)
+    public void Enqueue(PacketIn packet)
     {
-        if (!_waiting.Writer.TryWrite((packet, time.GetUtcNow())))
+        if (!_queue.Writer.TryWrite((packet, time.GetUtcNow())))
             Interlocked.Increment(ref _overflow);
     }
 
-    public void Read()
+    public void ProcessQueue()
     {
-        while (_waiting.Reader.TryRead(out var copy))
+        while (_queue.Reader.TryRead(out var copy))
         {
             if (DroppedPacket.Of(copy.Packet) is not { Connection: var c } dropped)
                 continue;
-            var key = new ConnectionKey(dropped.Zone, c.Protocol, c.Source, c.Target, c.Port) { DroppedAt = dropped.Direction, Frontend = dropped.Frontend };
+            var key = new ConnectionKey(dropped.Zone, c.Protocol, c.Source, c.Target, c.Port) { DropDirection = dropped.Direction, Frontend = dropped.Frontend };
             sums.Add(key, new TrafficCounts(IsNewAttempt(dropped, copy.At) ? 1 : 0, 0, 1, dropped.Bytes), copy.At);
             _isMeterDue = true;
         }
         if (Interlocked.Exchange(ref _overflow, 0) is > 0 and var lost)
-            sums.Lose(TrafficLossKind.Denied, lost);
+            sums.RecordLoss(TrafficLossKind.Denied, lost);
     }
 
     /// <summary>Adds the copies that the meter has dropped to the losses. It is read only after copies arrived, because it drops none otherwise.</summary>
@@ -50,14 +50,14 @@ internal sealed class DeniedPackets(ConnectionSums sums, Func<CancellationToken,
         // A reconfigured meter restarts at 0.
         var lost = _meterDrops is not { } before ? 0 : dropped >= before ? dropped - before : dropped;
         if (lost > 0)
-            sums.Lose(TrafficLossKind.Denied, (long)lost);
+            sums.RecordLoss(TrafficLossKind.Denied, (long)lost);
         (_meterDrops, _isMeterDue) = (dropped, lost > 0);
     }
 
     private bool IsNewAttempt(DroppedPacket packet, DateTimeOffset at)
     {
-        if (at - _attemptsSince > s_attempt || _attempts.Count == MaxAttempts)
-            (_earlierAttempts, _attempts, _attemptsSince) = (at - _attemptsSince > 2 * s_attempt ? [] : _attempts, [], at);
+        if (at - _attemptsSince > s_attemptWindow || _attempts.Count == MaxAttempts)
+            (_earlierAttempts, _attempts, _attemptsSince) = (at - _attemptsSince > 2 * s_attemptWindow ? [] : _attempts, [], at);
         var attempt = (packet.Zone, packet.Connection, packet.SourcePort);
         return _attempts.Add(attempt) && !_earlierAttempts.Contains(attempt);
     }

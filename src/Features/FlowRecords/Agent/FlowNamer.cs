@@ -8,24 +8,24 @@ namespace Fabric.FlowRecords.Agent;
 /// <param name="services">Null without Kubernetes.</param>
 internal sealed class FlowNamer(RemotePodNames pods, ServiceNames? services = null)
 {
-    public async Task<TrafficRecord[]> NameAsync(NodeName node, IReadOnlyCollection<TrafficRecord> records, CancellationToken cancellationToken)
+    public async Task<TrafficRecord[]> ResolveNamesAsync(NodeName node, IReadOnlyCollection<TrafficRecord> records, CancellationToken cancellationToken)
     {
         await pods.FetchAsync(from record in records
                               from end in new[] { record.Flow.Source, record.Flow.Target }
                               where end.IsUnnamed && end.Node != node
                               select (record.Flow.Network, end, record.Last), cancellationToken);
         if (services is not null && records.Any(r => r.Flow.Service is { Name: null }) && !cancellationToken.IsCancellationRequested)
-            await services.PrepareAsync(cancellationToken);
-        return [.. records.Select(record => record with { Flow = Name(record.Flow, record) })];
+            await services.EnsureStartedAsync(cancellationToken);
+        return [.. records.Select(record => record with { Flow = WithNames(record.Flow, record) })];
     }
 
-    private TrafficFlow Name(TrafficFlow flow, TrafficRecord record) => flow with
+    private TrafficFlow WithNames(TrafficFlow flow, TrafficRecord record) => flow with
     {
-        Source = Name(flow.Source, record),
-        Target = Name(flow.Target, record).WithDomainsOf(flow.Target),
+        Source = WithNames(flow.Source, record),
+        Target = WithNames(flow.Target, record).WithDomainsOf(flow.Target),
         Service = flow.Service is { Name: null, Address: { } address } service ? service with { Name = services?.Find(address, service.Port) } : flow.Service,
     };
 
-    private TrafficEnd Name(TrafficEnd end, TrafficRecord record) =>
+    private TrafficEnd WithNames(TrafficEnd end, TrafficRecord record) =>
         (end.IsUnnamed ? pods.Find(record.Flow.Network, end.Address, record.First, record.Last) : null) ?? end;
 }

@@ -43,6 +43,6 @@ public static class FlowRecordOptionsAccess
     extension(NodeOptions options)
     {
         /// <summary>Null if flow records are off.</summary>
-        public FlowRecordOptions? FlowRecords => options.Of<FlowRecordOptions>() is { IsOn: true } records ? records : null;
+        public FlowRecordOptions? FlowRecords => options.Get<FlowRecordOptions>() is { IsOn: true } records ? records : null;
     }
 }

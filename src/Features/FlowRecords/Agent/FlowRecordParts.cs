@@ -28,7 +28,7 @@ internal static class FlowRecordParts
         }
         if (!records.Exports.IsEmpty)
             services.AddExports(options.NodeName, records);
-        return services.AddSingleton<FlowNamer>().AddPart(s => s.Make<TrafficRecorder>(SnapshotOf(s))).AddStatus<TrafficRecorder>()
+        return services.AddSingleton<FlowNamer>().AddPart(s => s.Create<TrafficRecorder>(SnapshotOf(s))).AddStatus<TrafficRecorder>()
             .AddSingleton<ITrafficFile>(s => s.GetRequiredService<TrafficRecorder>())
             .AddSingleton<IConnectionRecords>(s => s.GetRequiredService<TrafficRecorder>());
     }
@@ -55,7 +55,7 @@ internal static class FlowRecordParts
         var (state, pods, policies) =
             (services.GetRequiredService<Func<NodeState>>(), services.GetRequiredService<PodDirectory>(), services.GetService<IPolicyView>());
         var dns = services.GetService<DnsRecorder>();
-        return () => new NodeSnapshot(state(), pods.Read(), policies?.Audited() ?? AuditedPolicies.None)
+        return () => new NodeSnapshot(state(), pods.Read(), policies?.GetAuditedPolicies() ?? AuditedPolicies.None)
         {
             PolicyPods = [.. policies?.Pods ?? []],
             Dns = dns?.State ?? DnsState.Empty,

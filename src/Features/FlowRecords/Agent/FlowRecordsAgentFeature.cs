@@ -26,7 +26,7 @@ public sealed class FlowRecordsAgentFeature : AgentFeature
 
     public override IFlowSource? NewFlowSource(NodeOptions options) => options.FlowRecords is null ? null : new IcmpErrorFlows();
 
-    public override HostFeature NewHostSetup(NodeOptions options) => _ => new TrafficHostSetup(options.FlowRecords is not null);
+    public override HostSetupFactory NewHostSetup(NodeOptions options) => _ => new TrafficHostSetup(options.FlowRecords is not null);
 
     public override void AddHostServices(IServiceCollection services, NodeOptions options) => services.AddFlowRecords(options);
 }

@@ -31,7 +31,7 @@ internal sealed class FlowResolver(NodeName node, ImmutableArray<Cidr> notMasque
     private static readonly uint s_fromGateway = 1u << ConntrackLayout.FromGateway.Offset, s_toService = 1u << ServiceLayout.CtToService.Offset;
 
     /// <summary>Longer than the interval between two conntrack dumps of a long-lived connection.</summary>
-    private static readonly TimeSpan s_translated = TimeSpan.FromMinutes(5);
+    private static readonly TimeSpan s_natEntryLifetime = TimeSpan.FromMinutes(5);
 
     private readonly FrontendIndex _frontends = new();
     private readonly FlowVerdicts _verdicts = new();
@@ -40,29 +40,29 @@ internal sealed class FlowResolver(NodeName node, ImmutableArray<Cidr> notMasque
     /// <summary>Connections that the host masquerades towards a pod, as the bridge sees them. Only the host's entry has their client.</summary>
     private readonly Dictionary<ConnectionTuple, DateTimeOffset> _masqueradedByHost = [];
 
-    private NodeSnapshot _now = new(NodeState.Initial, ImmutableDictionary<(NetworkName?, IpAddress), TrafficEnd>.Empty, AuditedPolicies.None);
+    private NodeSnapshot _snapshot = new(NodeState.Initial, ImmutableDictionary<(NetworkName?, IpAddress), TrafficEnd>.Empty, AuditedPolicies.None);
     private AddressMap _addresses = AddressMap.Of(NodeState.Initial, null);
 
-    public IEnumerable<TrafficRecord> Resolve(IReadOnlyDictionary<ConnectionKey, ConnectionSum> sums, NodeSnapshot now)
+    public IEnumerable<TrafficRecord> Resolve(IReadOnlyDictionary<ConnectionKey, ConnectionSum> sums, NodeSnapshot snapshot)
     {
-        if (now.State.Bridge.Configured is not { } bridge)
+        if (snapshot.State.Bridge.Configured is not { } bridge)
             yield break;
-        (_now, _addresses) = (now, AddressMap.Of(now.State, _addresses));
-        _frontends.Follow(now.State.Services);
-        _verdicts.Follow(now.State, now.Audited, now.Dns);
+        (_snapshot, _addresses) = (snapshot, AddressMap.Of(snapshot.State, _addresses));
+        _frontends.Update(snapshot.State.Services);
+        _verdicts.Update(snapshot.State, snapshot.Audited, snapshot.Dns);
         // The host's conntrack entries come first, because they decide which others are skipped.
         foreach (var (key, sum) in sums.OrderBy(s => s.Key.Zone != 0))
         {
             var outcomes = key.Outcome is { } outcome ? TrafficOutcomes.Of(outcome, new OutcomeCount(sum.Counts.Connections, sum.First, sum.Last)) : default;
             var counts = key.Outcome is null ? sum.Counts : default;
             if (Resolve(key, sum with { Counts = counts }, bridge) is { } flow && sum.Counts != default)
-                yield return new TrafficRecord(sum.First, sum.Last, node, now.State.Ordering, flow, counts) { Outcomes = outcomes };
+                yield return new TrafficRecord(sum.First, sum.Last, node, snapshot.State.Ordering, flow, counts) { Outcomes = outcomes };
         }
     }
 
     /// <summary>Whether a flow has turned out to be only the leg to kube-proxy. The host's entry for it may be read after the bridge's.</summary>
     public bool IsTranslatedByHost(TrafficFlow flow) => flow.Verdict != TrafficVerdict.Denied && (flow.Service is null || !flow.HasEndpoint)
-        && IsOwnPod(flow.Source) && _translatedByHost.ContainsKey((flow.Target.Address, flow.Protocol, flow.Port));
+        && IsLocalPod(flow.Source) && _translatedByHost.ContainsKey((flow.Target.Address, flow.Protocol, flow.Port));
 
     /// <summary>For a leg to kube-proxy, keeps only the attempts that got no endpoint. The host's entries have the others.</summary>
     /// <returns>Null if nothing remains.</returns>
@@ -77,7 +77,7 @@ internal sealed class FlowResolver(NodeName node, ImmutableArray<Cidr> notMasque
             : null;
     }
 
-    public void Forget(DateTimeOffset now)
+    public void RemoveExpired(DateTimeOffset now)
     {
         RemoveOld(_translatedByHost);
         RemoveOld(_masqueradedByHost);
@@ -85,9 +85,9 @@ internal sealed class FlowResolver(NodeName node, ImmutableArray<Cidr> notMasque
         void RemoveOld<T>(Dictionary<T, DateTimeOffset> entries)
             where T : notnull
         {
-            foreach (var (key, seen) in entries)
+            foreach (var (key, lastSeen) in entries)
             {
-                if (now - seen > s_translated)
+                if (now - lastSeen > s_natEntryLifetime)
                     entries.Remove(key);
             }
         }
@@ -104,7 +104,7 @@ internal sealed class FlowResolver(NodeName node, ImmutableArray<Cidr> notMasque
         var flow = new TrafficFlow(Find(from, key.Source), Find(to, key.Target), key.Protocol, key.Port) { Network = to };
         if (key.Lookup is { } lookup)
             return flow with { Lookup = lookup };
-        if (!IsRecorded(key, sum, flow))
+        if (!ShouldRecord(key, sum, flow))
             return null;
         flow = flow with
         {
@@ -113,40 +113,40 @@ internal sealed class FlowResolver(NodeName node, ImmutableArray<Cidr> notMasque
                 : _frontends.Find(key.Frontend),
             TranslatedSource = key.TranslatedSource ?? MasqueradeOf(key, flow, bridge),
         };
-        flow = flow with { OutboundSource = isDefault && key.DroppedAt is null && flow.HasEndpoint ? OutboundSourceOf(flow) : null };
-        return WithVerdicts(isDefault && IsOwnPod(flow.Source) ? _verdicts.WithDomain(flow) : flow, key, sum.Counts, from);
+        flow = flow with { OutboundSource = isDefault && key.DropDirection is null && flow.HasEndpoint ? OutboundSourceOf(flow) : null };
+        return WithVerdicts(isDefault && IsLocalPod(flow.Source) ? _verdicts.WithDomain(flow) : flow, key, sum.Counts, from);
     }
 
-    private bool IsRecorded(ConnectionKey key, ConnectionSum sum, TrafficFlow flow)
+    private bool ShouldRecord(ConnectionKey key, ConnectionSum sum, TrafficFlow flow)
     {
-        if (key.DroppedAt is not null || key.Zone == ServiceLayout.ServiceZone)
+        if (key.DropDirection is not null || key.Zone == ServiceLayout.ServiceZone)
             return true;
         if (key is { Zone: 0, OriginalTarget: var (address, port) })
         {
-            if (IsOwnPod(flow.Source))
+            if (IsLocalPod(flow.Source))
                 _translatedByHost[(address, key.Protocol, port)] = sum.Last;
             if (key.TranslatedSource is not { } masqueraded || flow.Target.Kind != TrafficEndKind.Pod)
-                return IsOwnPod(flow.Source);
+                return IsLocalPod(flow.Source);
             _masqueradedByHost[TupleOf(flow) with { Source = masqueraded }] = sum.Last;
             return true;
         }
         // The legs from the pod to kube-proxy, and from kube-proxy back to the bridge.
-        var isHostLeg = IsOwnPod(flow.Source) && ((key.Mark & s_fromGateway) != 0
+        var isHostLeg = IsLocalPod(flow.Source) && ((key.Mark & s_fromGateway) != 0
             || !key.IsUntranslated && _translatedByHost.ContainsKey((key.Target, key.Protocol, key.Port)));
         return (key.Mark & s_toService) == 0 && !isHostLeg
-            && (IsOwnPod(flow.Source) || IsOwnPod(flow.Target) || flow.Source.Node == node && flow.Target.Kind == TrafficEndKind.Pod);
+            && (IsLocalPod(flow.Source) || IsLocalPod(flow.Target) || flow.Source.Node == node && flow.Target.Kind == TrafficEndKind.Pod);
     }
 
     private TrafficFlow? WithVerdicts(TrafficFlow flow, ConnectionKey key, TrafficCounts counts, NetworkName? from)
     {
         // The target's policies see the address after the host's NAT.
-        var arriving = key is { Zone: 0, TranslatedSource: { } masqueraded } && !flow.IsExempt ? flow with { Source = Find(from, masqueraded) } : flow;
+        var arriving = key is { Zone: 0, TranslatedSource: { } masqueraded } && !flow.IsPolicyExempt ? flow with { Source = Find(from, masqueraded) } : flow;
         flow = flow with
         {
-            Egress = Ruling(flow, flow.Source, from, PolicyDirection.Egress),
-            Ingress = key.DroppedAt == PolicyDirection.Egress ? null : Ruling(arriving, flow.Target, flow.Network, PolicyDirection.Ingress),
+            Egress = Decide(flow, flow.Source, from, PolicyDirection.Egress),
+            Ingress = key.DropDirection == PolicyDirection.Egress ? null : Decide(arriving, flow.Target, flow.Network, PolicyDirection.Ingress),
         };
-        if (key.DroppedAt is not null || flow.Verdict != TrafficVerdict.Denied)
+        if (key.DropDirection is not null || flow.Verdict != TrafficVerdict.Denied)
             return flow;
         // A Service's entry is created before policies see the packet, and a blocked connection keeps its entry. Their dropped packets are recorded instead.
         if (counts.ReplyPackets == 0 && (key.OriginalTarget is not null || counts.Connections == 0))
@@ -154,9 +154,9 @@ internal sealed class FlowResolver(NodeName node, ImmutableArray<Cidr> notMasque
         // The connection was allowed before the policies changed.
         return flow with { Egress = null, Ingress = null };
 
-        TrafficDecision? Ruling(TrafficFlow seen, TrafficEnd end, NetworkName? network, PolicyDirection direction) =>
-            key.DroppedAt == direction ? _verdicts.OfDropped(end, network, direction, TupleOf(seen))
-            : IsOwnPod(end) && !seen.IsExempt ? _verdicts.Of(end, network, direction, TupleOf(seen)) : null;
+        TrafficDecision? Decide(TrafficFlow evaluated, TrafficEnd end, NetworkName? network, PolicyDirection direction) =>
+            key.DropDirection == direction ? _verdicts.DecideDropped(end, network, direction, TupleOf(evaluated))
+            : IsLocalPod(end) && !evaluated.IsPolicyExempt ? _verdicts.DecideAllowed(end, network, direction, TupleOf(evaluated)) : null;
     }
 
     /// <summary>The bridge gives an external client the gateway's address if the endpoint is a pod on another node.</summary>
@@ -165,15 +165,15 @@ internal sealed class FlowResolver(NodeName node, ImmutableArray<Cidr> notMasque
             ? bridge.PodCidrs.Where(cidr => cidr.IsV6 == key.Source.IsV6).Select(cidr => (IpAddress?)GatewayEndpoint.GatewayOf(cidr)).FirstOrDefault() : null;
 
     private IpAddress? OutboundSourceOf(TrafficFlow flow) =>
-        IsOwnPod(flow.Source) && flow.Target is { Kind: TrafficEndKind.External, Address: var target } && !notMasqueraded.Any(cidr => cidr.Contains(target))
-            ? _now.State.Outbound?.AddressOf(flow.Source.ToString(), target.IsV6) : null;
+        IsLocalPod(flow.Source) && flow.Target is { Kind: TrafficEndKind.External, Address: var target } && !notMasqueraded.Any(cidr => cidr.Contains(target))
+            ? _snapshot.State.EgressIps?.AddressOf(flow.Source.ToString(), target.IsV6) : null;
 
-    private TrafficEnd Find(NetworkName? network, IpAddress address) => _now.Pods.GetValueOrDefault((network, address)) ?? _addresses.Find(network, address);
+    private TrafficEnd Find(NetworkName? network, IpAddress address) => _snapshot.Pods.GetValueOrDefault((network, address)) ?? _addresses.Find(network, address);
 
-    private bool IsOwnPod(TrafficEnd end) => end.Kind == TrafficEndKind.Pod && end.Node == node;
+    private bool IsLocalPod(TrafficEnd end) => end.Kind == TrafficEndKind.Pod && end.Node == node;
 
     /// <summary>Routed networks share a zone, and have no address in common.</summary>
     /// <returns>Null if no network of this node has the zone.</returns>
-    private NetworkName? NetworkOf(ushort zone, IpAddress address) => _now.State.Networks.Values.Where(n => n.ConntrackZone == zone)
+    private NetworkName? NetworkOf(ushort zone, IpAddress address) => _snapshot.State.Networks.Values.Where(n => n.ConntrackZone == zone)
         .OrderByDescending(n => n.Subnets.Any(s => s.Cidr.Contains(address))).FirstOrDefault()?.Network;
 }

@@ -17,7 +17,7 @@ internal sealed class FlowVerdicts
     private DnsIndex _dns = new(DnsState.Empty, NodeState.Initial);
     private object? _ports;
 
-    public void Follow(NodeState state, AuditedPolicies audited, DnsState dns)
+    public void Update(NodeState state, AuditedPolicies audited, DnsState dns)
     {
         if (!ReferenceEquals(dns, _dns.State) || !ReferenceEquals(state.Ports, _ports))
             (_dns, _ports) = (new DnsIndex(dns, state), state.Ports);
@@ -36,28 +36,28 @@ internal sealed class FlowVerdicts
         if (answers.Length == 0)
             return flow;
         var first = answers is [var only] ? only : answers.FirstOrDefault(a => Allows(pod, connection, a)) ?? answers[0];
-        return flow.WithNames(first, answers.Where(a => a != first && a.Status == answers[0].Status));
+        return flow.WithDomainNames(first, answers.Where(a => a != first && a.Status == answers[0].Status));
     }
 
     /// <summary>The decision for a connection that passed. It outlives its DNS answer, so expired answers count too.</summary>
     /// <returns>Null if no policy selects the pod in this direction.</returns>
-    public TrafficDecision? Of(TrafficEnd pod, NetworkName? network, PolicyDirection direction, ConnectionTuple connection) =>
+    public TrafficDecision? DecideAllowed(TrafficEnd pod, NetworkName? network, PolicyDirection direction, ConnectionTuple connection) =>
         Evaluate(pod, network, direction, connection, c => TrustedAnswers(pod, c.Target).SelectMany(answer => answer.Names));
 
     /// <summary>The decision for a dropped packet. The policies may have changed since, or its address may have been aggregated with others.</summary>
-    public TrafficDecision OfDropped(TrafficEnd pod, NetworkName? network, PolicyDirection direction, ConnectionTuple connection)
+    public TrafficDecision DecideDropped(TrafficEnd pod, NetworkName? network, PolicyDirection direction, ConnectionTuple connection)
     {
-        if (Evaluate(pod, network, direction, connection, null) is not { Verdict: TrafficVerdict.Denied } ruling)
+        if (Evaluate(pod, network, direction, connection, null) is not { Verdict: TrafficVerdict.Denied } denial)
             return s_unexplained;
 
         var answers = network is null && direction == PolicyDirection.Egress
             ? _evaluator.LoadBalancers.OriginsOf(connection).Prepend(connection).SelectMany(c => _dns.Find(pod, c.Target)) : [];
         return answers.FirstOrDefault(answer => Allows(pod, connection, answer)) switch
         {
-            { Status: DnsAnswerStatus.Expired } answer => ruling with { Reason = $"the DNS answer for {answer.Name} had expired" },
-            { Status: DnsAnswerStatus.Untrusted } answer => ruling with { Reason = $"{answer.Name} was resolved by the untrusted resolver {answer.Resolver}" },
-            { } answer => ruling with { Reason = $"the pod had no valid DNS answer for {answer.Name} yet" },
-            null => ruling,
+            { Status: DnsAnswerStatus.Expired } answer => denial with { Reason = $"the DNS answer for {answer.Name} had expired" },
+            { Status: DnsAnswerStatus.Untrusted } answer => denial with { Reason = $"{answer.Name} was resolved by the untrusted resolver {answer.Resolver}" },
+            { } answer => denial with { Reason = $"the pod had no valid DNS answer for {answer.Name} yet" },
+            null => denial,
         };
     }
 
@@ -82,7 +82,7 @@ internal sealed class FlowVerdicts
             : (audited ?? enforced) is { Outcome: PolicyOutcome.Accepted } accepted ? Describe(TrafficVerdict.Allowed, accepted) : null;
     }
 
-    private static TrafficDecision Describe(TrafficVerdict verdict, PolicyVerdict ruling) =>
-        new(verdict, ruling.Reason, ruling.Rule?.Policy.ToString() ?? (ruling.Isolating.IsEmpty ? null : string.Join(", ", ruling.Isolating)),
-            ruling.Rule?.Part);
+    private static TrafficDecision Describe(TrafficVerdict verdict, PolicyVerdict result) =>
+        new(verdict, result.Reason, result.Rule?.Policy.ToString() ?? (result.IsolatingPolicies.IsEmpty ? null : string.Join(", ", result.IsolatingPolicies)),
+            result.Rule?.Part);
 }

@@ -11,11 +11,11 @@ internal sealed class FrontendIndex
     private readonly Dictionary<(IpAddress, byte, ushort), uint> _frontends = [];
     private ServiceState _state = ServiceState.Empty;
 
-    public void Follow(ServiceState state)
+    public void Update(ServiceState state)
     {
         if (ReferenceEquals(state, _state))
             return;
-        var changes = state.ChangesSince(_state).Where(change => change.Old?.IsSameButEndpoints(change.New) != true).ToArray();
+        var changes = state.ChangesSince(_state).Where(change => change.Old?.EqualsExceptEndpoints(change.New) != true).ToArray();
         foreach (var key in changes.Select(change => change.Old).OfType<ServiceFrontend>().SelectMany(KeysOf))
             _frontends.Remove(key);
         foreach (var frontend in changes.Select(change => change.New).OfType<ServiceFrontend>())
@@ -34,7 +34,7 @@ internal sealed class FrontendIndex
         if (!_frontends.TryGetValue((address, protocol, port), out var id) && !_frontends.TryGetValue((Unspecified(address.IsV6), protocol, port), out id))
             return new TrafficService(null, address, port);
         // Omit a portal address: the host uses it internally to pass Service traffic to the bridge, and the client never sees it.
-        return ServicePortal.Link(address.IsV6).Contains(address) ? Find(id)! : new TrafficService(NameOf(_state.Find(id)!), address, port);
+        return ServicePortal.Subnet(address.IsV6).Contains(address) ? Find(id)! : new TrafficService(NameOf(_state.Find(id)!), address, port);
     }
 
     private static IEnumerable<(IpAddress, byte, ushort)> KeysOf(ServiceFrontend frontend)

@@ -18,16 +18,16 @@ namespace Fabric.FlowRecords.Agent;
 internal sealed class KernelConnections(ConnectionSums sums, OutcomeHints hints, Sysctl settings, int maxEvents, TimeProvider time) : IDisposable
 {
     /// <summary>The limit of connections with tracked counters; about 5 MB. Further connections get their packets and bytes when they end.</summary>
-    private const int MaxFollowed = 65_536;
+    private const int MaxTracked = 65_536;
 
     private const string EventsSetting = "net/netfilter/nf_conntrack_events";
 
-    private readonly Dictionary<ulong, (TrafficCounts Counts, int Listing)> _followed = [];
+    private readonly Dictionary<ulong, (TrafficCounts Counts, int Listing)> _tracked = [];
     private readonly PendingAttempts _attempts = new(sums, hints);
     private ConntrackEvents? _events;
     private HostConnections? _table;
     private DateTimeOffset _now;
-    private int _listing;
+    private int _dumpNumber;
     private uint _dropped;
     private (long Since, long Events) _rate;
 
@@ -44,31 +44,31 @@ internal sealed class KernelConnections(ConnectionSums sums, OutcomeHints hints,
             (_events, _rate) = (ConntrackEvents.Open(), (time.GetTimestamp(), 0));
         _now = time.GetUtcNow();
         hints.SeesAllTranslations = HasEvents && Sampling == 1;
-        var count = _events.Read(Created, Destroyed, max: 200_000);
+        var count = _events.Read(OnCreated, OnDestroyed, max: 200_000);
         var dropped = count == 0 ? 0 : _events.Dropped - _dropped;
         _dropped += dropped;
         if (dropped > 0)
-            sums.Lose(TrafficLossKind.Events, dropped);
+            sums.RecordLoss(TrafficLossKind.Events, dropped);
         if (Sampling > 1 && count > 0)
-            sums.Lose(TrafficLossKind.Sampled, Sampling);
+            sums.RecordLoss(TrafficLossKind.Sampled, Sampling);
         AdjustSampling(_events, count + dropped);
         return count;
     }
 
     /// <param name="isBaseline">True if an earlier agent has counted these connections so far.</param>
-    public void List(bool isBaseline)
+    public void Dump(bool isBaseline)
     {
         _table ??= HostConnections.Open();
-        (_now, _listing) = (time.GetUtcNow(), _listing + 1);
-        _table.List(report => Listed(report, isBaseline));
-        _attempts.EndListing();
+        (_now, _dumpNumber) = (time.GetUtcNow(), _dumpNumber + 1);
+        _table.List(report => OnDumped(report, isBaseline));
+        _attempts.EndDump();
         // The dump has loaded the kernel module, which provides the sysctl.
         HasEvents = settings.Exists(EventsSetting) && settings.Read(EventsSetting) != "0";
         // The event of a connection that ended during the last dump has been read by now.
-        foreach (var (id, followed) in _followed)
+        foreach (var (id, tracked) in _tracked)
         {
-            if (followed.Listing < _listing - 1)
-                _followed.Remove(id);
+            if (tracked.Listing < _dumpNumber - 1)
+                _tracked.Remove(id);
         }
     }
 
@@ -88,13 +88,13 @@ internal sealed class KernelConnections(ConnectionSums sums, OutcomeHints hints,
         var seconds = time.GetElapsedTime(_rate.Since).TotalSeconds;
         if (seconds < 1)
             return;
-        var wanted = SamplingFor(_rate.Events / seconds, maxEvents);
+        var desired = SamplingFor(_rate.Events / seconds, maxEvents);
         _rate = (time.GetTimestamp(), 0);
-        if (wanted != Sampling)
-            events.Sample(Sampling = wanted);
+        if (desired != Sampling)
+            events.Sample(Sampling = desired);
     }
 
-    private void Created(ConntrackReport report)
+    private void OnCreated(ConntrackReport report)
     {
         if (KeyOf(report) is not { } key)
             return;
@@ -105,41 +105,41 @@ internal sealed class KernelConnections(ConnectionSums sums, OutcomeHints hints,
             _attempts.Begin(IdOf(report), Sampling, _now);
     }
 
-    private void Destroyed(ConntrackReport report)
+    private void OnDestroyed(ConntrackReport report)
     {
         if (KeyOf(report) is not { } key)
             return;
         if (IsAnswered(report))
-            _attempts.Answered(IdOf(report), key, _now);
+            _attempts.OnReplied(IdOf(report), key, _now);
         else if (!report.IsEstablished)
-            _attempts.Ended(IdOf(report), key, report.Entry.Original.SourcePort, isReset: report.Replied.Packets > 0, Sampling, _now);
-        _followed.Remove(IdOf(report), out var listed);
-        if (CountsOf(report).Since(listed.Counts) is { TotalPackets: > 0 } rest)
+            _attempts.OnDestroyed(IdOf(report), key, report.Entry.Original.SourcePort, isReset: report.Replied.Packets > 0, Sampling, _now);
+        _tracked.Remove(IdOf(report), out var listed);
+        if (CountsOf(report).IncreaseSince(listed.Counts) is { TotalPackets: > 0 } rest)
             sums.Add(key, new TrafficCounts(
                 0, 0, rest.Packets * Sampling, rest.Bytes * Sampling, rest.ReplyPackets * Sampling, rest.ReplyBytes * Sampling), _now);
     }
 
-    private void Listed(ConntrackReport report, bool isBaseline)
+    private void OnDumped(ConntrackReport report, bool isBaseline)
     {
         if (KeyOf(report) is not { } key)
             return;
         var (id, counts) = (IdOf(report), new TrafficCounts(0, report.IsEstablished ? 1 : 0));
         // Closed connections may use only half of the capacity, to leave space for long-lived ones.
-        if (_followed.TryGetValue(id, out var listed) || _followed.Count < (report.IsEstablished ? MaxFollowed : MaxFollowed / 2))
+        if (_tracked.TryGetValue(id, out var listed) || _tracked.Count < (report.IsEstablished ? MaxTracked : MaxTracked / 2))
         {
             var isNew = listed.Listing == 0 && !HasEvents;
             if (isNew && !isBaseline)
                 _attempts.Begin(id, 1, _now);
-            _followed[id] = (CountsOf(report), _listing);
+            _tracked[id] = (CountsOf(report), _dumpNumber);
             if (!isBaseline)
-                counts = CountsOf(report).Since(listed.Counts) with { Connections = isNew ? 1 : 0, Open = counts.Open };
+                counts = CountsOf(report).IncreaseSince(listed.Counts) with { Connections = isNew ? 1 : 0, Open = counts.Open };
         }
         if (IsAnswered(report))
-            _attempts.Answered(id, key, _now);
+            _attempts.OnReplied(id, key, _now);
         else if (isBaseline)
             _attempts.Skip(id);
         else if (!report.IsEstablished)
-            _attempts.Waiting(id, key, report.Entry.Original.SourcePort, isReset: report.Replied.Packets > 0, _now);
+            _attempts.OnUnreplied(id, key, report.Entry.Original.SourcePort, isReset: report.Replied.Packets > 0, _now);
         // Even an idle host entry identifies which of the bridge's entries are for a Service.
         if (counts != default || key.Zone == 0)
             sums.Add(key, counts, _now);

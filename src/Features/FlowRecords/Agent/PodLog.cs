@@ -6,21 +6,21 @@ namespace Fabric.FlowRecords.Agent;
 /// <summary>Decides when a pod is stored beside the flow records, so that a policy test can evaluate it after it is gone. One thread at a time.</summary>
 internal sealed class PodLog
 {
-    private static readonly TimeSpan s_renewal = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan s_refreshInterval = TimeSpan.FromMinutes(1);
 
     private Dictionary<PodInfo, DateTimeOffset> _stored = new(ReferenceEqualityComparer.Instance);
-    private Dictionary<string, RecordedPod> _due = [];
+    private Dictionary<string, RecordedPod> _pending = [];
 
     public void Observe(IEnumerable<PodInfo> pods, DateTimeOffset now)
     {
         var stored = new Dictionary<PodInfo, DateTimeOffset>(_stored.Count, ReferenceEqualityComparer.Instance);
         foreach (var pod in pods.Where(pod => !pod.Addresses.IsEmpty || !pod.Networks.IsEmpty))
         {
-            if (!_stored.TryGetValue(pod, out var at) || now - at >= s_renewal)
+            if (!_stored.TryGetValue(pod, out var at) || now - at >= s_refreshInterval)
             {
-                var seen = new RecordedPod(pod.Namespace, pod.Name, pod.Labels, pod.Addresses, pod.Networks,
+                var record = new RecordedPod(pod.Namespace, pod.Name, pod.Labels, pod.Addresses, pod.Networks,
                     [.. pod.Ports.Select(port => new RecordedPort(port.Name, port.Port))], now, at = now);
-                _due[RecordedConnections.KeyOf(seen)] = seen;
+                _pending[RecordedConnections.KeyOf(record)] = record;
             }
             stored[pod] = at;
         }
@@ -28,5 +28,5 @@ internal sealed class PodLog
     }
 
     /// <summary>The pods that are new, have changed, or were last stored a minute ago.</summary>
-    public IReadOnlyCollection<RecordedPod> TakeDue() => Interlocked.Exchange(ref _due, []).Values;
+    public IReadOnlyCollection<RecordedPod> TakePending() => Interlocked.Exchange(ref _pending, []).Values;
 }

@@ -12,29 +12,29 @@ internal sealed class ServiceNames : IAgentPart
 {
     private static readonly TimeSpan s_timeout = TimeSpan.FromSeconds(2);
 
-    private readonly Informer<ServiceObject, Places> _services;
+    private readonly Informer<ServiceObject, ServiceIpsAndPorts> _services;
     private readonly TimeProvider _time;
-    private readonly ChangeSignal _needed = new();
+    private readonly ChangeSignal _startRequested = new();
     private (long Version, Dictionary<IpAddress, string> Addresses, Dictionary<int, string> NodePorts) _index = (-1, [], []);
 
     public ServiceNames(IKubernetesApi api, TimeProvider time, ILogger<ServiceNames> log, Func<double> jitter)
     {
         _time = time;
-        _services = new(api, ServiceObject.Resource, ObjectQuery.All, Places.Of, time, log, jitter) { ListsFromCache = true };
+        _services = new(api, ServiceObject.Resource, ObjectQuery.All, ServiceIpsAndPorts.Of, time, log, jitter) { ListsFromCache = true };
     }
 
     public async Task RunAsync(CancellationToken cancellationToken)
     {
-        await _needed.WaitAsync(0, cancellationToken);
+        await _startRequested.WaitAsync(0, cancellationToken);
         await _services.RunAsync(cancellationToken);
     }
 
     /// <summary>The first call starts the watch, and waits two seconds at most for its list.</summary>
-    public async Task PrepareAsync(CancellationToken cancellationToken)
+    public async Task EnsureStartedAsync(CancellationToken cancellationToken)
     {
-        if (_needed.Count > 0)
+        if (_startRequested.Count > 0)
             return;
-        _needed.Raise();
+        _startRequested.Raise();
         await _services.Changed.UntilAsync(() => _services.HasSynced, s_timeout, _time, cancellationToken);
     }
 
@@ -43,24 +43,24 @@ internal sealed class ServiceNames : IAgentPart
         if (_index.Version != _services.Changed.Count)
         {
             _index = (_services.Changed.Count, [], []);
-            foreach (var (key, places) in _services.Objects)
+            foreach (var (key, service) in _services.Objects)
             {
-                foreach (var own in places.Addresses)
-                    _index.Addresses[own] = $"{key}";
-                foreach (var nodePort in places.NodePorts)
+                foreach (var serviceIp in service.Addresses)
+                    _index.Addresses[serviceIp] = $"{key}";
+                foreach (var nodePort in service.NodePorts)
                     _index.NodePorts[nodePort] = $"{key}";
             }
         }
         return _index.Addresses.GetValueOrDefault(address) ?? _index.NodePorts.GetValueOrDefault(port);
     }
 
-    private sealed record Places(ImmutableArray<IpAddress> Addresses, ImmutableArray<int> NodePorts)
+    private sealed record ServiceIpsAndPorts(ImmutableArray<IpAddress> Addresses, ImmutableArray<int> NodePorts)
     {
-        public static Places Of(ServiceObject service)
+        public static ServiceIpsAndPorts Of(ServiceObject service)
         {
             string?[] texts =
                 [.. service.Spec?.ClusterIPs ?? [], .. service.Spec?.ExternalIPs ?? [], .. (service.Status?.LoadBalancer?.Ingress ?? []).Select(i => i.Ip)];
-            return new Places([.. texts.Select(text => IpAddress.TryParse(text, null, out var address) ? address : (IpAddress?)null).OfType<IpAddress>()],
+            return new ServiceIpsAndPorts([.. texts.Select(text => IpAddress.TryParse(text, null, out var address) ? address : (IpAddress?)null).OfType<IpAddress>()],
                 [.. (service.Spec?.Ports ?? []).Select(p => p.NodePort).OfType<int>()]);
         }
     }

@@ -11,18 +11,18 @@ public sealed record TrafficHostSetup(bool IsOn) : IHostSetup
 
     public NodeRulesetSpec AddRules(NodeRulesetSpec spec) => spec;
 
-    public void Apply(HostNetwork host, IHostSetup? before)
+    public void Apply(HostNetwork host, IHostSetup? previous)
     {
         if (!IsOn)
             return;
         try
         {
-            host.Settings.Set(Accounting, "1", host.Changes);
+            host.Sysctls.Set(Accounting, "1", host.Changes);
         }
         catch (SystemCallException e)
         {
             // Pods work without it. Report it once.
-            if (before is null)
+            if (previous is null)
                 host.Changes.Add($"flow records have no packets and bytes: {e.Message}");
         }
     }

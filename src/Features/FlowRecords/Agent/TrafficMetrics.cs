@@ -29,26 +29,26 @@ internal sealed class TrafficMetrics(NodeMetrics metrics) : ITrafficListener, IM
 
     public void Add(IReadOnlyCollection<TrafficRecord> records, IReadOnlyCollection<TrafficLoss> losses)
     {
-        foreach (var same in records.GroupBy(r => (DirectionOf(r), NamespaceOf(r.Flow.Source), NamespaceOf(r.Flow.Target), r.Flow.Verdict)))
+        foreach (var group in records.GroupBy(r => (DirectionOf(r), NamespaceOf(r.Flow.Source), NamespaceOf(r.Flow.Target), r.Flow.Verdict)))
         {
-            var (direction, source, target, verdict) = same.Key;
+            var (direction, source, target, verdict) = group.Key;
             if (_series.Count < MaxSeries)
-                _series.Add(same.Key);
-            string[] labels = _series.Contains(same.Key) ? [direction, source, target, Names.Of(verdict)] : [direction, Other, Other, Names.Of(verdict)];
-            Connections.WithLabels(labels).Inc(same.Sum(r => r.Counts.Connections));
-            Bytes.WithLabels(labels).Inc(same.Sum(r => r.Counts.TotalBytes));
-            foreach (var outcome in same.SelectMany(r => r.Outcomes.Present()).GroupBy(o => o.Outcome, o => o.Attempts.Count))
+                _series.Add(group.Key);
+            string[] labels = _series.Contains(group.Key) ? [direction, source, target, EnumNames.Of(verdict)] : [direction, Other, Other, EnumNames.Of(verdict)];
+            Connections.WithLabels(labels).Inc(group.Sum(r => r.Counts.Connections));
+            Bytes.WithLabels(labels).Inc(group.Sum(r => r.Counts.TotalBytes));
+            foreach (var outcome in group.SelectMany(r => r.Outcomes.Entries()).GroupBy(o => o.Outcome, o => o.Attempts.Count))
                 Outcomes.WithLabels(labels[0], labels[1], labels[2], TrafficOutcomes.NameOf(outcome.Key)).Inc(outcome.Sum());
         }
         foreach (var loss in losses.Where(loss => loss.Kind is TrafficLossKind.Events or TrafficLossKind.Denied or TrafficLossKind.Flows))
-            Lost.WithLabels(Names.Of(loss.Kind)).Inc(loss.Count);
+            Lost.WithLabels(EnumNames.Of(loss.Kind)).Inc(loss.Count);
     }
 
     public Task CollectAsync(NodeMetrics all, AgentStatus status, CancellationToken cancellationToken)
     {
         // A rate needs a first sample.
         foreach (var kind in (TrafficLossKind[])[TrafficLossKind.Events, TrafficLossKind.Denied, TrafficLossKind.Flows])
-            Lost.WithLabels(Names.Of(kind)).Publish();
+            Lost.WithLabels(EnumNames.Of(kind)).Publish();
         _ = (Connections, Bytes, Outcomes);
         return Task.CompletedTask;
     }
@@ -57,5 +57,5 @@ internal sealed class TrafficMetrics(NodeMetrics metrics) : ITrafficListener, IM
     private static string DirectionOf(TrafficRecord record) =>
         record.Flow.Source.Node != record.Node ? "ingress" : record.Flow.Target.Node != record.Node ? "egress" : "local";
 
-    private static string NamespaceOf(TrafficEnd end) => end.Namespace ?? $"({Names.Of(end.Kind)})";
+    private static string NamespaceOf(TrafficEnd end) => end.Namespace ?? $"({EnumNames.Of(end.Kind)})";
 }

@@ -39,7 +39,7 @@ internal sealed class TrafficRecorder : IAgentPart, IStatusSource, IConnectionRe
     /// <summary>With more events in one read, the next read comes sooner, before the socket's buffer fills.</summary>
     private const int BusyEvents = 200;
 
-    private static readonly TimeSpan s_idle = TimeSpan.FromSeconds(1), s_busy = TimeSpan.FromMilliseconds(200), s_flush = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan s_idleInterval = TimeSpan.FromSeconds(1), s_busyInterval = TimeSpan.FromMilliseconds(200), s_flushInterval = TimeSpan.FromSeconds(10);
 
     private readonly NodeName _node;
     private readonly Func<NodeState> _state;
@@ -60,7 +60,7 @@ internal sealed class TrafficRecorder : IAgentPart, IStatusSource, IConnectionRe
     private readonly Dictionary<OpenKey, DateTimeOffset> _seenOpen = [];
     private Dictionary<TrafficFlow, TrafficRecord> _pending = [];
     private HashSet<OpenKey> _open = [];
-    private long? _flushed;
+    private long? _flushedAt;
     private bool _isRunning;
 
     public TrafficRecorder(NodeOptions options, Func<NodeState> state, Func<NodeSnapshot> snapshot, OvsSwitch ovs, FlowNamer namer,
@@ -73,7 +73,7 @@ internal sealed class TrafficRecorder : IAgentPart, IStatusSource, IConnectionRe
         _collector = new ConnectionCollector(_kernel, new UserspaceConnections(_sums, _hints, options.OvsRunDir, time), _denied, time);
         _resolver = new FlowResolver(_node, options.NoMasqueradeCidrs);
         _store = new TrafficStore(Path.Combine(options.StateDir, TrafficFile.Name), _node, options.FlowRecords!.Retention, time, log);
-        ovs.PacketReceived += _denied.Take;
+        ovs.PacketReceived += _denied.Enqueue;
         ovs.PacketReceived += _hints.Enqueue;
     }
 
@@ -92,7 +92,7 @@ internal sealed class TrafficRecorder : IAgentPart, IStatusSource, IConnectionRe
             while (true)
             {
                 var events = await StepAsync(isQuery: false, cancellationToken);
-                await Task.Delay(events > BusyEvents ? s_busy : s_idle, _time, cancellationToken);
+                await Task.Delay(events > BusyEvents ? s_busyInterval : s_idleInterval, _time, cancellationToken);
             }
         }
         finally
@@ -113,26 +113,26 @@ internal sealed class TrafficRecorder : IAgentPart, IStatusSource, IConnectionRe
 
     public Task StoreAsync(CancellationToken cancellationToken)
     {
-        _flushed = null;
+        _flushedAt = null;
         return StepAsync(isQuery: false, CancellationToken.None).WaitAsync(cancellationToken);
     }
 
     /// <summary>Stores everything up to now, and reads the last day's connections off the event loop.</summary>
-    /// <param name="isWanted">Selects the pods whose connections are wanted. Called on any thread.</param>
-    public async Task<ConnectionsAnswer> ReadConnectionsAsync(Func<RecordedPod, bool>? isWanted, int limit, CancellationToken cancellationToken)
+    /// <param name="podFilter">Selects the pods whose connections are wanted. Called on any thread.</param>
+    public async Task<ConnectionsResult> ReadConnectionsAsync(Func<RecordedPod, bool>? podFilter, int limit, CancellationToken cancellationToken)
     {
         var path = await FlushAsync(cancellationToken);
         var (now, open, fault) = (_time.GetUtcNow(), _open, _collector.Fault ?? _store.Fault);
-        var live = new AgentKnowledge(new DnsIndex(_snapshot().Dns, _state()), HasServiceProxy: _state().ProxyScope != ServiceScope.Off);
+        var live = new LiveAgentState(new DnsIndex(_snapshot().Dns, _state()), HasServiceProxy: _state().ProxyScope != ServiceScope.Off);
         try
         {
             return await Task.Run(
-                () => RecordedConnections.Read(path, _node, now, flow => open.Contains(OpenKey.Of(flow)), isWanted, live, limit, cancellationToken),
+                () => RecordedConnections.Read(path, _node, now, flow => open.Contains(OpenKey.Of(flow)), podFilter, live, limit, cancellationToken),
                 cancellationToken) with { Fault = fault };
         }
         catch (JournalException e)
         {
-            return new ConnectionsAnswer(now, _node, null, fault ?? e.Message, 0, [], []);
+            return new ConnectionsResult(now, _node, null, fault ?? e.Message, 0, [], []);
         }
     }
 
@@ -153,19 +153,19 @@ internal sealed class TrafficRecorder : IAgentPart, IStatusSource, IConnectionRe
             if (state.Bridge.Configured is { } bridge)
             {
                 _sums.DefaultZone = bridge.ConntrackZone;
-                _sums.Inside = [.. bridge.ClusterCidrs, .. bridge.ServiceCidrs ?? [], ServicePortal.Link(false), ServicePortal.Link(true)];
+                _sums.InternalCidrs = [.. bridge.ClusterCidrs, .. bridge.ServiceCidrs ?? [], ServicePortal.Subnet(false), ServicePortal.Subnet(true)];
             }
             _hints.ProcessQueue(_time.GetUtcNow());
             CountLookupFailures();
             // A client that disconnects must not abort a listing, because its first part would then be counted twice.
-            var working = isQuery ? CancellationToken.None : cancellationToken;
-            var events = await Task.Run(() => _collector.CollectAsync(state, isQuery, working), working);
-            if (!_sums.IsEmpty && _snapshot() is var now)
-                await Task.Run(() => Resolve(now), CancellationToken.None);
-            if (isQuery || _flushed is not { } flushed || _time.GetElapsedTime(flushed) >= s_flush)
+            var stepToken = isQuery ? CancellationToken.None : cancellationToken;
+            var events = await Task.Run(() => _collector.CollectAsync(state, isQuery, stepToken), stepToken);
+            if (!_sums.IsEmpty && _snapshot() is var snapshot)
+                await Task.Run(() => Resolve(snapshot), CancellationToken.None);
+            if (isQuery || _flushedAt is not { } flushed || _time.GetElapsedTime(flushed) >= s_flushInterval)
             {
-                await _denied.CountLossesAsync(working);
-                await FlushAsync(isLast: false, working);
+                await _denied.CountLossesAsync(stepToken);
+                await FlushAsync(isLast: false, stepToken);
             }
             return events;
         }
@@ -177,7 +177,7 @@ internal sealed class TrafficRecorder : IAgentPart, IStatusSource, IConnectionRe
 
     private void CountLookupFailures()
     {
-        foreach (var failure in _lookups.TakeFinal(_time.GetUtcNow()))
+        foreach (var failure in _lookups.TakeConfirmed(_time.GetUtcNow()))
         {
             var query = failure.Query;
             var key = new ConnectionKey((ushort)_sums.DefaultZone, query.Protocol, query.Source, query.Target, query.Port) { Lookup = failure.Lookup };
@@ -185,12 +185,12 @@ internal sealed class TrafficRecorder : IAgentPart, IStatusSource, IConnectionRe
         }
     }
 
-    private void Resolve(NodeSnapshot now)
+    private void Resolve(NodeSnapshot snapshot)
     {
-        _pods.Observe(now.PolicyPods, _time.GetUtcNow());
+        _pods.Observe(snapshot.PolicyPods, _time.GetUtcNow());
         // Several keys may be one flow, and their connections were open at the same time.
-        var records = _resolver.Resolve(_sums.Take(), now).GroupBy(r => r.Flow)
-            .Select(same => same.Aggregate((a, b) => a.Plus(b) with { Counts = a.Counts.And(b.Counts) }));
+        var records = _resolver.Resolve(_sums.Drain(), snapshot).GroupBy(r => r.Flow)
+            .Select(group => group.Aggregate((a, b) => a.Plus(b) with { Counts = a.Counts.PlusConcurrent(b.Counts) }));
         foreach (var record in records)
         {
             if (record.Counts.Open > 0)
@@ -198,27 +198,27 @@ internal sealed class TrafficRecorder : IAgentPart, IStatusSource, IConnectionRe
             if (_pending.TryGetValue(record.Flow, out var earlier) || _pending.Count < ConnectionSums.MaxKeys)
                 _pending[record.Flow] = earlier?.Plus(record) ?? record;
             else
-                _sums.Lose(TrafficLossKind.Flows, Math.Max(1, record.Counts.Connections));
+                _sums.RecordLoss(TrafficLossKind.Flows, Math.Max(1, record.Counts.Connections));
         }
     }
 
     private async Task FlushAsync(bool isLast, CancellationToken cancellationToken)
     {
-        _flushed = _time.GetTimestamp();
+        _flushedAt = _time.GetTimestamp();
         var now = _time.GetUtcNow();
         // Hold back recent records without an endpoint: the next conntrack read may show which one kube-proxy chose.
         var pending = _pending.Values.Select(_resolver.WithoutTranslated).OfType<TrafficRecord>()
-            .ToLookup(record => isLast || record.Flow.HasEndpoint || record.Flow.Verdict == TrafficVerdict.Denied || now - record.First > 2 * s_idle);
-        var (records, losses) = (await _namer.NameAsync(_node, [.. pending[true]], cancellationToken), _sums.TakeLosses());
+            .ToLookup(record => isLast || record.Flow.HasEndpoint || record.Flow.Verdict == TrafficVerdict.Denied || now - record.First > 2 * s_idleInterval);
+        var (records, losses) = (await _namer.ResolveNamesAsync(_node, [.. pending[true]], cancellationToken), _sums.TakeLosses());
         _pending = pending[false].ToDictionary(record => record.Flow);
         foreach (var listener in _listeners)
             listener.Add(records, losses);
-        _resolver.Forget(now);
+        _resolver.RemoveExpired(now);
         foreach (var (closed, _) in _seenOpen.Where(seen => seen.Value < _collector.ListedSince).ToList())
             _seenOpen.Remove(closed);
         _open = [.. _seenOpen.Keys];
         _pods.Observe(_snapshot().PolicyPods, now);
-        var pods = _pods.TakeDue();
+        var pods = _pods.TakePending();
         await Task.Run(() => _store.Write(records, losses, isLast, pods), CancellationToken.None);
     }
 

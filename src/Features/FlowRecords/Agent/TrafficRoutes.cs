@@ -11,9 +11,9 @@ internal sealed class TrafficRoutes(NodeOptions options, EventLoop loop, TimePro
     /// <summary>Limits concurrent queries, because each holds all flows of its time range in memory.</summary>
     private readonly SemaphoreSlim _queries = new(2);
 
-    public IEnumerable<AdminRoute> Routes => [new(TrafficAnswer.Path, AnswerAsync, TrafficQuery.Parameters)];
+    public IEnumerable<AdminRoute> Routes => [new(TrafficResult.Path, HandleAsync, TrafficQuery.Parameters)];
 
-    private async Task AnswerAsync(AdminRequest request)
+    private async Task HandleAsync(AdminRequest request)
     {
         var query = Parse(request);
         if (recorder is null)
@@ -22,10 +22,10 @@ internal sealed class TrafficRoutes(NodeOptions options, EventLoop loop, TimePro
         try
         {
             var path = await loop.RunAsync(() => recorder.FlushAsync(request.Aborted));
-            var answer = await Task.Run(() => TrafficReader.Read(path, options.NodeName, query, request.Aborted), request.Aborted);
-            if (query.Filter.IsFailed)
-                answer = answer with { Records = answer.Records.RemoveAll(record => !record.HasFailed) };
-            await request.WriteAsync(answer, TrafficJson.Default.TrafficAnswer);
+            var result = await Task.Run(() => TrafficReader.Read(path, options.NodeName, query, request.Aborted), request.Aborted);
+            if (query.Filter.OnlyFailed)
+                result = result with { Records = result.Records.RemoveAll(record => !record.HasFailed) };
+            await request.WriteAsync(result, TrafficJson.Default.TrafficResult);
         }
         finally
         {

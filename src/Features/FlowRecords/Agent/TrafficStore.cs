@@ -12,8 +12,8 @@ internal sealed class TrafficStore(string path, NodeName node, Retention retenti
     private static readonly TimeSpan s_heartbeat = TimeSpan.FromMinutes(1);
 
     private TrafficWriter? _writer;
-    private TrafficLoss? _unwritten;
-    private DateTimeOffset? _written;
+    private TrafficLoss? _pendingLoss;
+    private DateTimeOffset? _writtenAt;
 
     public string Path => path;
 
@@ -25,21 +25,21 @@ internal sealed class TrafficStore(string path, NodeName node, Retention retenti
         params IReadOnlyCollection<RecordedPod> pods)
     {
         var now = time.GetUtcNow();
-        if (records.Count == 0 && losses.Count == 0 && pods.Count == 0 && !isLast && Fault is null && now - _written < s_heartbeat)
+        if (records.Count == 0 && losses.Count == 0 && pods.Count == 0 && !isLast && Fault is null && now - _writtenAt < s_heartbeat)
             return;
         try
         {
             _writer ??= TrafficWriter.Open(path);
-            var gap = _written is null && _writer.RecordedUntil is { } until && until < now
+            var gap = _writtenAt is null && _writer.RecordedUntil is { } until && until < now
                 ? new TrafficLoss(node, TrafficLossKind.Gap, until, now, (long)Math.Ceiling((now - until).TotalSeconds)) : null;
             _writer.Trim(retention, now);
-            _writer.Write(records, losses.Append(gap).Append(_unwritten).OfType<TrafficLoss>(), now, pods);
-            (_written, _unwritten, Fault) = (now, null, null);
+            _writer.Write(records, losses.Append(gap).Append(_pendingLoss).OfType<TrafficLoss>(), now, pods);
+            (_writtenAt, _pendingLoss, Fault) = (now, null, null);
         }
         catch (JournalException e)
         {
             var loss = new TrafficLoss(node, TrafficLossKind.Store, now, now, records.Count);
-            _unwritten = records.Count == 0 ? _unwritten : _unwritten?.Plus(loss) ?? loss;
+            _pendingLoss = records.Count == 0 ? _pendingLoss : _pendingLoss?.Plus(loss) ?? loss;
             Fail(e);
         }
     }

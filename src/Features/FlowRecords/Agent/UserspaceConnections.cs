@@ -12,25 +12,25 @@ internal sealed class UserspaceConnections(ConnectionSums sums, OutcomeHints hin
     private const int RepliedSeconds = 30;
 
     /// <summary>Up to this age, an unreplied entry's remaining timeout exceeds that of a replied one. Dumps must be at most this far apart.</summary>
-    private static readonly TimeSpan s_young = TimeSpan.FromSeconds(14);
+    private static readonly TimeSpan s_maxDecidableAge = TimeSpan.FromSeconds(14);
 
     /// <summary>How long Open vSwitch keeps a closed connection. Dumps at longer intervals miss some connections.</summary>
-    private static readonly TimeSpan s_remembered = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan s_closedEntryLifetime = TimeSpan.FromSeconds(30);
 
     private readonly PendingAttempts _attempts = new(sums, hints);
-    private HashSet<long> _known = [];
-    private DateTimeOffset? _listed;
+    private HashSet<long> _previousIds = [];
+    private DateTimeOffset? _dumpedAt;
 
     /// <param name="isBaseline">True if an earlier agent has counted these connections.</param>
     /// <returns>False if there are too many to list.</returns>
     /// <exception cref="UnixctlException">ovs-vswitchd does not answer.</exception>
-    public async Task<bool> ListAsync(string datapathType, bool isBaseline, CancellationToken cancellationToken)
+    public async Task<bool> DumpAsync(string datapathType, bool isBaseline, CancellationToken cancellationToken)
     {
         var now = time.GetUtcNow();
-        if (now - s_remembered > _listed)
+        if (now - s_closedEntryLifetime > _dumpedAt)
         {
-            sums.Lose(TrafficLossKind.Gap, (long)Math.Ceiling((now - s_remembered - _listed.Value).TotalSeconds), _listed);
-            _listed = now - s_remembered;
+            sums.RecordLoss(TrafficLossKind.Gap, (long)Math.Ceiling((now - s_closedEntryLifetime - _dumpedAt.Value).TotalSeconds), _dumpedAt);
+            _dumpedAt = now - s_closedEntryLifetime;
         }
         var vswitchd = UnixctlClient.Find(runDirectory);
         var count = await ConntrackDump.CountAsync(vswitchd, datapathType, cancellationToken);
@@ -42,8 +42,8 @@ internal sealed class UserspaceConnections(ConnectionSums sums, OutcomeHints hin
             await foreach (var entry in ConntrackDump.ReadDetailsAsync(vswitchd, datapathType, cancellationToken))
                 Count(entry, present, isBaseline, now);
         }
-        _attempts.EndListing();
-        (_known, _listed) = (present, now);
+        _attempts.EndDump();
+        (_previousIds, _dumpedAt) = (present, now);
         return true;
     }
 
@@ -52,33 +52,33 @@ internal sealed class UserspaceConnections(ConnectionSums sums, OutcomeHints hin
         var c = entry.Connection;
         if (c.Zone is 0 or ServiceLayout.MasqueradeZone)
             return;
-        var (source, asked, target) = (IpAddress.From(c.Source), IpAddress.From(c.Target), IpAddress.From(entry.Responder));
-        var id = (long)HashCode.Combine(c.Zone, c.Protocol, source, asked) << 32 | (long)entry.SourcePort << 16 | c.TargetPort;
-        var isNew = present.Add(id) && !_known.Contains(id) && !isBaseline;
+        var (source, requested, target) = (IpAddress.From(c.Source), IpAddress.From(c.Target), IpAddress.From(entry.Responder));
+        var id = (long)HashCode.Combine(c.Zone, c.Protocol, source, requested) << 32 | (long)entry.SourcePort << 16 | c.TargetPort;
+        var isNew = present.Add(id) && !_previousIds.Contains(id) && !isBaseline;
         // Without counters, a long-lived UDP flow is visible only as an open connection.
         var isOpen = entry.State == "ESTABLISHED" || c.Protocol == PortRange.Udp;
         var key = new ConnectionKey((ushort)c.Zone, c.Protocol, source, target, entry.ResponderPort)
         {
-            OriginalTarget = asked != target || c.TargetPort != entry.ResponderPort ? (asked, c.TargetPort) : null,
+            OriginalTarget = requested != target || c.TargetPort != entry.ResponderPort ? (requested, c.TargetPort) : null,
             Mark = entry.Mark,
         };
         if (isNew || isOpen)
             sums.Add(key, new TrafficCounts(isNew ? 1 : 0, isOpen ? 1 : 0), now);
-        if (isNew && (c.Protocol == PortRange.Tcp || !(now - _listed > s_young)))
+        if (isNew && (c.Protocol == PortRange.Tcp || !(now - _dumpedAt > s_maxDecidableAge)))
             _attempts.Begin((ulong)id, 1, now);
-        FindOutcome((ulong)id, key, entry, isBaseline, now);
+        RecordOutcome((ulong)id, key, entry, isBaseline, now);
     }
 
-    private void FindOutcome(ulong id, in ConnectionKey key, in TrackedEntry entry, bool isBaseline, DateTimeOffset now)
+    private void RecordOutcome(ulong id, in ConnectionKey key, in TrackedEntry entry, bool isBaseline, DateTimeOffset now)
     {
         // This datapath does not follow SCTP's handshake.
-        var isYoungDatagram = key.Protocol is not (PortRange.Tcp or PortRange.Sctp) && now - _attempts.StartOf(id) < s_young;
-        var isWaiting = entry.Handshake is TcpHandshake.Pending or TcpHandshake.Reset || isYoungDatagram && entry.TimeoutSeconds > RepliedSeconds;
+        var isRecentDatagram = key.Protocol is not (PortRange.Tcp or PortRange.Sctp) && now - _attempts.StartOf(id) < s_maxDecidableAge;
+        var isWaiting = entry.Handshake is TcpHandshake.Pending or TcpHandshake.Reset || isRecentDatagram && entry.TimeoutSeconds > RepliedSeconds;
         if (isWaiting && isBaseline)
             _attempts.Skip(id);
         else if (isWaiting)
-            _attempts.Waiting(id, key, entry.SourcePort, entry.Handshake == TcpHandshake.Reset, now);
-        else if (entry.Handshake == TcpHandshake.Accepted || isYoungDatagram)
-            _attempts.Answered(id, key, now);
+            _attempts.OnUnreplied(id, key, entry.SourcePort, entry.Handshake == TcpHandshake.Reset, now);
+        else if (entry.Handshake == TcpHandshake.Accepted || isRecentDatagram)
+            _attempts.OnReplied(id, key, now);
     }
 }

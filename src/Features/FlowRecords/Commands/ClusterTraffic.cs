@@ -9,10 +9,10 @@ namespace Fabric.FlowRecords;
 
 /// <summary>The flow records of several nodes, merged and filtered.</summary>
 /// <param name="Records">Oldest first.</param>
-/// <param name="LeftOut">The number of flows omitted because of the nodes' limits; some of them may match the filter.</param>
-/// <param name="Silent">The nodes whose records are missing.</param>
+/// <param name="Omitted">The number of flows omitted because of the nodes' limits; some of them may match the filter.</param>
+/// <param name="Unresponsive">The nodes whose records are missing.</param>
 internal sealed record ClusterTraffic(
-    ImmutableArray<TrafficRecord> Records, int LeftOut, ImmutableArray<TrafficLoss> Losses, ImmutableArray<UnresponsiveNode> Silent)
+    ImmutableArray<TrafficRecord> Records, int Omitted, ImmutableArray<TrafficLoss> Losses, ImmutableArray<UnresponsiveNode> Unresponsive)
 {
     public ImmutableArray<(NodeName Node, DeniedMinute Minute)> Denials { get; private init; } = [];
 
@@ -20,69 +20,69 @@ internal sealed record ClusterTraffic(
     public ImmutableArray<string> Gaps { get; private init; } = [];
 
     /// <summary>How many nodes have answered.</summary>
-    public int Answered { get; private init; }
+    public int RespondingNodes { get; private init; }
 
-    public static ClusterTraffic Of(IReadOnlyCollection<TrafficAnswer> answers, IEnumerable<UnresponsiveNode> silent, TrafficFilter filter) => new(
-        [.. TrafficMerge.Of(TrafficEnds.Correct([.. answers.SelectMany(a => a.Records)])).Where(filter.Matches)],
+    public static ClusterTraffic Of(IReadOnlyCollection<TrafficResult> answers, IEnumerable<UnresponsiveNode> unresponsive, TrafficFilter filter) => new(
+        [.. TrafficMerge.Merge(TrafficEndpointCorrector.Correct([.. answers.SelectMany(a => a.Records)])).Where(filter.Matches)],
         answers.Sum(a => a.LeftOut),
-        [.. answers.SelectMany(a => a.Losses)], [.. silent])
+        [.. answers.SelectMany(a => a.Losses)], [.. unresponsive])
     {
         Denials = [.. answers.SelectMany(a => a.Denials.Select(minute => (a.Node, minute)))],
-        Answered = answers.Count,
+        RespondingNodes = answers.Count,
     };
 
     /// <summary>Queries the records that a namespace-scoped user (a team) may see, or all records if the team is null.</summary>
-    /// <inheritdoc cref="AskAsync"/>
-    public static async Task<ClusterTraffic> AskForAsync(
-        TeamScope? team, AgentClient agent, NodeName? only, TrafficQuery query, CancellationToken cancellationToken, bool isLive = false)
+    /// <inheritdoc cref="QueryAsync"/>
+    public static async Task<ClusterTraffic> QueryForTeamAsync(
+        TeamScope? team, AgentClient agent, NodeName? onlyNode, TrafficQuery query, CancellationToken cancellationToken, bool isLive = false)
     {
         if (team is null)
-            return await AskAsync(agent, only, query, cancellationToken, isLive);
+            return await QueryAsync(agent, onlyNode, query, cancellationToken, isLive);
         // Whether a filter matches must not depend on hidden fields, so it applies to the team's own records.
-        var ofNamespace = query with
+        var namespaceQuery = query with
         {
-            Since = team.StartOf(query.Since, query.Until ?? DateTimeOffset.UtcNow),
+            Since = team.ClampStart(query.Since, query.Until ?? DateTimeOffset.UtcNow),
             Filter = new TrafficFilter { Namespace = team.Namespace, Protocol = query.Filter.Protocol, Port = query.Filter.Port },
         };
-        var all = await AskAsync(agent, only, ofNamespace, cancellationToken, isLive);
-        var records = new TeamFlows(team).Of(all.Records).Where((query.Filter with { Namespace = null }).Matches);
-        return new ClusterTraffic([.. records], all.LeftOut, all.Losses, all.Silent) { Gaps = all.Gaps, Answered = all.Answered };
+        var all = await QueryAsync(agent, onlyNode, namespaceQuery, cancellationToken, isLive);
+        var records = new TeamFlows(team).Restrict(all.Records).Where((query.Filter with { Namespace = null }).Matches);
+        return new ClusterTraffic([.. records], all.Omitted, all.Losses, all.Unresponsive) { Gaps = all.Gaps, RespondingNodes = all.RespondingNodes };
     }
 
     /// <summary>Queries all nodes, or the named one, through an agent.</summary>
     /// <param name="isLive">Whether only new traffic is wanted, which only running agents have.</param>
     /// <exception cref="CommandException">The agent does not answer, or no node does.</exception>
-    public static async Task<ClusterTraffic> AskAsync(
-        AgentClient agent, NodeName? only, TrafficQuery query, CancellationToken cancellationToken, bool isLive = false)
+    public static async Task<ClusterTraffic> QueryAsync(
+        AgentClient agent, NodeName? onlyNode, TrafficQuery query, CancellationToken cancellationToken, bool isLive = false)
     {
         var range = new HistoryRange(query.Since, query.Until, TrafficFile.Name) { UsesArchive = !isLive };
         using var history = await ClusterHistory.OpenAsync(agent, range, cancellationToken);
-        var nodes = only is { } named ? [named] : isLive ? NodeQuery.NodesOf(history.Members) : await history.ListNodesAsync();
-        var results = await NodeQuery.ForEachAsync(nodes.OrderBy(node => node != history.Members.Node), AskNodeAsync, cancellationToken);
-        var silent = results.Select(result => result.Silent).OfType<UnresponsiveNode>().ToList();
-        return results.Select(result => result.Answer).OfType<TrafficAnswer>().ToList() is [_, ..] answers
-            ? Of(answers, silent, query.Filter) with { Gaps = [.. history.Gaps, .. results.SelectMany(result => result.Gaps)] }
-            : throw new CommandException(ExitCode.Unreachable, $"no flow records of node {silent[0].Node}: {silent[0].Error}");
+        var nodes = onlyNode is { } named ? [named] : isLive ? NodeQuery.ActiveNodes(history.Members) : await history.ListNodesAsync();
+        var results = await NodeQuery.ForEachAsync(nodes.OrderBy(node => node != history.Members.Node), QueryNodeAsync, cancellationToken);
+        var unresponsive = results.Select(result => result.Silent).OfType<UnresponsiveNode>().ToList();
+        return results.Select(result => result.Answer).OfType<TrafficResult>().ToList() is [_, ..] answers
+            ? Of(answers, unresponsive, query.Filter) with { Gaps = [.. history.Gaps, .. results.SelectMany(result => result.Gaps)] }
+            : throw new CommandException(ExitCode.Unreachable, $"no flow records of node {unresponsive[0].Node}: {unresponsive[0].Error}");
 
-        async Task<(TrafficAnswer? Answer, UnresponsiveNode? Silent, IEnumerable<string> Gaps)> AskNodeAsync(NodeName node)
+        async Task<(TrafficResult? Answer, UnresponsiveNode? Silent, IEnumerable<string> Gaps)> QueryNodeAsync(NodeName node)
         {
             // Without remoting, an agent answers only for itself.
-            var isHome = node == history.Members.Node;
+            var isLocal = node == history.Members.Node;
             try
             {
                 if (ReadRestored(await history.RestoreAsync(node)) is { } archived)
                     return archived;
-                var path = isHome ? query.ToPath() : AgentClient.On(node, query.ToPath());
-                return ((await agent.GetAsync(path, TrafficJson.Default.TrafficAnswer, cancellationToken)).Answer, null, []);
+                var path = isLocal ? query.ToPath() : AgentClient.ProxyPath(node, query.ToPath());
+                return ((await agent.GetAsync(path, TrafficJson.Default.TrafficResult, cancellationToken)).Answer, null, []);
             }
-            catch (CommandException e) when (!isHome || e.ExitCode != ExitCode.Usage)
+            catch (CommandException e) when (!isLocal || e.ExitCode != ExitCode.Usage)
             {
-                return ReadRestored(await history.RestoreFailedAsync(node)) ?? (null, new UnresponsiveNode(node, e.Message), []);
+                return ReadRestored(await history.RestoreAfterFailureAsync(node)) ?? (null, new UnresponsiveNode(node, e.Message), []);
             }
         }
 
-        (TrafficAnswer?, UnresponsiveNode?, IEnumerable<string>)? ReadRestored(RestoredNode? restored) =>
-            restored is { Node: var node } && TrafficFile.Beside(restored.Journal) is var file && File.Exists(file)
+        (TrafficResult?, UnresponsiveNode?, IEnumerable<string>)? ReadRestored(RestoredNode? restored) =>
+            restored is { Node: var node } && TrafficFile.PathForJournal(restored.Journal) is var file && File.Exists(file)
                 ? (TrafficReader.Read(file, node, query, cancellationToken), null, restored.Gaps.Select(gap => $"node {node}: {gap}"))
                 : null;
     }
@@ -90,31 +90,31 @@ internal sealed record ClusterTraffic(
     /// <summary>Reads the files of flow records beside journals. A node without one is skipped.</summary>
     public static ClusterTraffic Read(IEnumerable<(NodeName Node, string Journal)> nodes, TrafficQuery query, CancellationToken cancellationToken)
     {
-        var (answers, silent) = (new List<TrafficAnswer>(), new List<UnresponsiveNode>());
-        foreach (var beside in nodes.GroupBy(n => TrafficFile.Beside(n.Journal), n => n.Node).Where(file => File.Exists(file.Key)))
+        var (answers, unresponsive) = (new List<TrafficResult>(), new List<UnresponsiveNode>());
+        foreach (var fileNodes in nodes.GroupBy(n => TrafficFile.PathForJournal(n.Journal), n => n.Node).Where(file => File.Exists(file.Key)))
         {
             try
             {
-                if (beside.Count() == 1)
-                    answers.Add(TrafficReader.Read(beside.Key, beside.First(), query, cancellationToken));
+                if (fileNodes.Count() == 1)
+                    answers.Add(TrafficReader.Read(fileNodes.Key, fileNodes.First(), query, cancellationToken));
                 else
-                    silent.AddRange(beside.Select(node => new UnresponsiveNode(node, $"{beside.Key} is beside several journals: give each node a folder")));
+                    unresponsive.AddRange(fileNodes.Select(node => new UnresponsiveNode(node, $"{fileNodes.Key} is beside several journals: give each node a folder")));
             }
             catch (JournalException e)
             {
-                silent.Add(new UnresponsiveNode(beside.First(), e.Message));
+                unresponsive.Add(new UnresponsiveNode(fileNodes.First(), e.Message));
             }
         }
-        return Of(answers, silent, query.Filter);
+        return Of(answers, unresponsive, query.Filter);
     }
 
     /// <summary>Warnings about missing records.</summary>
     public IEnumerable<string> Warnings(Func<DateTimeOffset, string> time) =>
     [
-        .. Silent.Select(s => $"the records of node {s.Node} are missing: {s.Error}"),
+        .. Unresponsive.Select(s => $"the records of node {s.Node} are missing: {s.Error}"),
         .. Gaps,
         .. Losses.Select(loss => $"between {time(loss.First)} and {time(loss.Last)}, {loss.Description}"),
-        .. LeftOut > 0 ? [$"{LeftOut} smaller flows were not read: choose a shorter time or a narrower filter"] : Array.Empty<string>(),
+        .. Omitted > 0 ? [$"{Omitted} smaller flows were not read: choose a shorter time or a narrower filter"] : Array.Empty<string>(),
     ];
 }
 

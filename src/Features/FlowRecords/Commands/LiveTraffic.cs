@@ -5,7 +5,7 @@ namespace Fabric.FlowRecords;
 /// <summary>
 /// Follows traffic by repeating one query and reporting the increase in its sums. So a connection counts once, whichever node reports it first.
 /// </summary>
-internal sealed class LiveTraffic(Func<DateTimeOffset, CancellationToken, Task<ClusterTraffic>> askSince, TimeProvider time)
+internal sealed class LiveTraffic(Func<DateTimeOffset, CancellationToken, Task<ClusterTraffic>> querySince, TimeProvider time)
 {
     private static readonly TimeSpan s_interval = TimeSpan.FromSeconds(2);
 
@@ -16,38 +16,38 @@ internal sealed class LiveTraffic(Func<DateTimeOffset, CancellationToken, Task<C
     public async IAsyncEnumerable<ClusterTraffic> FollowAsync([EnumeratorCancellation] CancellationToken cancellationToken)
     {
         var since = StartOfWindow();
-        var before = await askSince(since, cancellationToken);
+        var before = await querySince(since, cancellationToken);
         yield return before with { Records = [], Losses = [] };
         var pause = s_interval;
         while (true)
         {
             await Task.Delay(pause, time, cancellationToken);
             var (began, next) = (time.GetTimestamp(), time.GetUtcNow() - since > s_window ? StartOfWindow() : since);
-            var baseline = next == since ? null : await askSince(next, cancellationToken);
-            var now = await askSince(since, cancellationToken);
-            yield return Growth(before, now);
+            var baseline = next == since ? null : await querySince(next, cancellationToken);
+            var current = await querySince(since, cancellationToken);
+            yield return Delta(before, current);
             // Keep an unresponsive node's records, so that they do not count as new when it responds again.
-            var missing = before.Records.Where(r => now.Silent.Any(s => s.Node == r.Node)).ExceptBy(now.Records.Select(r => r.Flow), r => r.Flow);
-            (since, before) = (next, baseline ?? now with { Records = [.. now.Records, .. missing] });
+            var missing = before.Records.Where(r => current.Unresponsive.Any(s => s.Node == r.Node)).ExceptBy(current.Records.Select(r => r.Flow), r => r.Flow);
+            (since, before) = (next, baseline ?? current with { Records = [.. current.Records, .. missing] });
             // In a large cluster, the agents spend at most a fifth of the time on these queries.
             pause = TimeSpan.FromTicks(Math.Max(s_interval.Ticks, 4 * time.GetElapsedTime(began).Ticks));
         }
     }
 
-    internal static ClusterTraffic Growth(ClusterTraffic before, ClusterTraffic now)
+    internal static ClusterTraffic Delta(ClusterTraffic before, ClusterTraffic current)
     {
-        var known = before.Records.ToDictionary(r => r.Flow);
-        return now with
+        var previous = before.Records.ToDictionary(r => r.Flow);
+        return current with
         {
             Records =
             [
-                .. now.Records.Select(r => known.TryGetValue(r.Flow, out var old)
-                        ? r with { First = old.Last, Counts = r.Counts.Since(old.Counts), Outcomes = r.Outcomes.Since(old.Outcomes) } : r)
+                .. current.Records.Select(r => previous.TryGetValue(r.Flow, out var old)
+                        ? r with { First = old.Last, Counts = r.Counts.IncreaseSince(old.Counts), Outcomes = r.Outcomes.IncreaseSince(old.Outcomes) } : r)
                     .Where(r => r.Counts.Connections > 0 || r.Counts.TotalPackets > 0 || r.Outcomes.Failed > 0),
             ],
-            Losses = [.. now.Losses.Except(before.Losses)],
-            Silent = [.. now.Silent.ExceptBy(before.Silent.Select(s => s.Node), s => s.Node)],
-            LeftOut = before.LeftOut > 0 ? 0 : now.LeftOut,
+            Losses = [.. current.Losses.Except(before.Losses)],
+            Unresponsive = [.. current.Unresponsive.ExceptBy(before.Unresponsive.Select(s => s.Node), s => s.Node)],
+            Omitted = before.Omitted > 0 ? 0 : current.Omitted,
         };
     }
 

@@ -53,7 +53,7 @@ internal sealed class ObserveCommand(CommonOptions common)
         "fabric observe --since 1d --domain '*.amazonaws.com'",
     ];
 
-    public Command Make()
+    public Command Create()
     {
         var command = new Command("observe",
             $"Shows the cluster's connections and their verdicts, live or summed over a time range. Exit code {ExitCode.Unreachable}: a node did not answer.");
@@ -65,20 +65,20 @@ internal sealed class ObserveCommand(CommonOptions common)
     }
 
     /// <exception cref="CommandException">The text is not a valid time.</exception>
-    public static DateTimeOffset? TimeOf(ParseResult parsed, Option<string?> option) =>
-        HistoryOptions.Bound(parsed.GetValue(option), option.Name, DateTimeOffset.UtcNow) is not { } bound ? null
+    public static DateTimeOffset? ParseTime(ParseResult parsed, Option<string?> option) =>
+        HistoryOptions.ParseBound(parsed.GetValue(option), option.Name, DateTimeOffset.UtcNow) is not { } bound ? null
         : bound.Time ?? throw new CommandException(ExitCode.Usage, $"{option.Name} {bound} is the number of an event in one journal: give a time");
 
     public static async Task WarnAsync(ClusterTraffic traffic)
     {
         ProgressLine.End();
-        foreach (var warning in traffic.Warnings(time => Words.Time(time, DateTimeOffset.UtcNow)))
+        foreach (var warning in traffic.Warnings(time => Humanize.Time(time, DateTimeOffset.UtcNow)))
             await Console.Error.WriteLineAsync($"fabric: {warning}");
     }
 
     private async Task<int> RunAsync(ParseResult parsed, CancellationToken cancellationToken)
     {
-        var (filter, since, until) = (FilterIn(parsed), TimeOf(parsed, _since), TimeOf(parsed, _until));
+        var (filter, since, until) = (ParseFilter(parsed), ParseTime(parsed, _since), ParseTime(parsed, _until));
         if (until < since)
             throw new CommandException(ExitCode.Usage, "the time range is empty: --until must be later than --since");
         if (parsed.GetValue(_limit) < 1)
@@ -89,7 +89,7 @@ internal sealed class ObserveCommand(CommonOptions common)
         if (files.Length == 0 && since is null && until is null && parsed.GetValue(_top) is null && !parsed.GetValue(_why))
         {
             await FollowAsync(parsed, (from, token) =>
-                ClusterTraffic.AskForAsync(common.Team, agent, node, new TrafficQuery(from, null, filter), token, isLive: true), cancellationToken);
+                ClusterTraffic.QueryForTeamAsync(common.Team, agent, node, new TrafficQuery(from, null, filter), token, isLive: true), cancellationToken);
             return ExitCode.Ok;
         }
         var query = new TrafficQuery(since ?? (files.Length > 0 ? DateTimeOffset.UnixEpoch : (until ?? DateTimeOffset.UtcNow).AddHours(-1)), until, filter);
@@ -97,13 +97,13 @@ internal sealed class ObserveCommand(CommonOptions common)
         await offline.OpenAsync(files, cancellationToken);
         var traffic = files.Length > 0
             ? offline.Read(node, query, cancellationToken)
-            : await ClusterTraffic.AskForAsync(common.Team, agent, node, query, cancellationToken);
+            : await ClusterTraffic.QueryForTeamAsync(common.Team, agent, node, query, cancellationToken);
         if (parsed.GetValue(_why))
             return await ExplainAsync(parsed, traffic, [.. offline.Journals], cancellationToken);
-        await using (var output = AnswerStream.Buffered())
+        await using (var output = StdoutStream.Buffered())
             Write(parsed, traffic, output);
         await WarnAsync(traffic);
-        return traffic.Silent.IsEmpty ? ExitCode.Ok : ExitCode.Unreachable;
+        return traffic.Unresponsive.IsEmpty ? ExitCode.Ok : ExitCode.Unreachable;
     }
 
     private void Write(ParseResult parsed, ClusterTraffic traffic, TextWriter output)
@@ -112,7 +112,7 @@ internal sealed class ObserveCommand(CommonOptions common)
         var limit = parsed.GetValue(_limit) ?? (isJson ? int.MaxValue : DefaultRows);
         var top = parsed.GetValue(_top) is { } groups ? TrafficSummary.Of(records, GroupOf(groups)) : default;
         if (isJson && !top.IsDefault)
-            output.Write($"{JsonSerializer.Serialize(new TopTalkers([.. top.Take(limit)], traffic.LeftOut, traffic.Losses, traffic.Silent), TopTalkersJson.Default.TopTalkers)}\n");
+            output.Write($"{JsonSerializer.Serialize(new TopTalkers([.. top.Take(limit)], traffic.Omitted, traffic.Losses, traffic.Unresponsive), TopTalkersJson.Default.TopTalkers)}\n");
         else if (isJson)
             WriteJson(records.TakeLast(limit), output);
         else if (records.IsEmpty)
@@ -128,11 +128,11 @@ internal sealed class ObserveCommand(CommonOptions common)
     }
 
     private async Task FollowAsync(
-        ParseResult parsed, Func<DateTimeOffset, CancellationToken, Task<ClusterTraffic>> askSince, CancellationToken cancellationToken)
+        ParseResult parsed, Func<DateTimeOffset, CancellationToken, Task<ClusterTraffic>> querySince, CancellationToken cancellationToken)
     {
-        await using var output = AnswerStream.Buffered();
+        await using var output = StdoutStream.Buffered();
         var isFirst = true;
-        await foreach (var traffic in new LiveTraffic(askSince, TimeProvider.System).FollowAsync(cancellationToken))
+        await foreach (var traffic in new LiveTraffic(querySince, TimeProvider.System).FollowAsync(cancellationToken))
         {
             await WarnAsync(traffic);
             if (isFirst)
@@ -141,7 +141,7 @@ internal sealed class ObserveCommand(CommonOptions common)
             if (common.IsJson(parsed))
                 WriteJson(traffic.Records, output);
             else
-                output.Write(string.Concat(traffic.Records.Select(record => $"{TrafficView.Line(record, DateTimeOffset.UtcNow)}\n")));
+                output.Write(string.Concat(traffic.Records.Select(record => $"{TrafficView.FormatLine(record, DateTimeOffset.UtcNow)}\n")));
             await output.FlushAsync(cancellationToken);
         }
     }
@@ -151,27 +151,27 @@ internal sealed class ObserveCommand(CommonOptions common)
     {
         await WarnAsync(traffic);
         var record = traffic.Records.LastOrDefault()
-            ?? throw new CommandException(ExitCode.Wrong, "no flow record matches in that time range: look further back with --since");
+            ?? throw new CommandException(ExitCode.Failure, "no flow record matches in that time range: look further back with --since");
         if (!common.IsJson(parsed))
         {
-            await using var output = AnswerStream.Buffered();
-            output.Write($"{TrafficView.Line(record, DateTimeOffset.UtcNow)}\n\n");
-            if (TrafficWords.MasqueradedAs(record.Flow) is { } address)
+            await using var output = StdoutStream.Buffered();
+            output.Write($"{TrafficView.FormatLine(record, DateTimeOffset.UtcNow)}\n\n");
+            if (TrafficFormat.MasqueradeAddress(record.Flow) is { } address)
                 output.Write($"A node has masqueraded this client, so the target's policies see it as {address}.\n\n");
         }
         return await parsed.RootCommandResult.Command
-            .Parse([.. TrafficWords.Why(record, common.Team?.MaxRange), "-o", parsed.GetValue(common.Output)!,
+            .Parse([.. TrafficFormat.WhyArguments(record, common.Team?.MaxRange), "-o", parsed.GetValue(common.Output)!,
                 .. parsed.GetValue(common.Verbose) ? ["-v"] : Array.Empty<string>(),
                 "--admin-socket", parsed.GetValue(common.AdminSocket)!, .. journals.SelectMany(path => new[] { "--journal", path })])
             .InvokeAsync(new InvocationConfiguration { EnableDefaultExceptionHandler = false, ProcessTerminationTimeout = null }, cancellationToken);
     }
 
-    private TrafficFilter FilterIn(ParseResult parsed)
+    private TrafficFilter ParseFilter(ParseResult parsed)
     {
         try
         {
             return TrafficFilter.Parse(name => Array.Find(_filter, option => option.Name == $"--{name}") is { } given ? parsed.GetValue(given) : null)
-                with { IsFailed = parsed.GetValue(_failed) };
+                with { OnlyFailed = parsed.GetValue(_failed) };
         }
         catch (TrafficFilterException e)
         {
@@ -188,7 +188,7 @@ internal sealed class ObserveCommand(CommonOptions common)
     private static Func<TrafficEnd, string> GroupOf(string groups) => groups switch
     {
         "pods" => end => $"{end}",
-        "namespaces" => end => end.Namespace ?? $"({Names.Of(end.Kind)})",
+        "namespaces" => end => end.Namespace ?? $"({EnumNames.Of(end.Kind)})",
         "nodes" => end => end.Node?.Value ?? "(external)",
         _ => end => end.WorkloadName,
     };

@@ -27,7 +27,7 @@ public sealed class OfflineTraffic : IDisposable
                 ? await SupportBundle.UnpackJournalsAsync(path, Path.Combine(_unpacked.Value.FullName, $"{index}"), cancellationToken) : [path])
             {
                 await using var history = await NodeHistory.OpenAsync(journal, cancellationToken);
-                var node = (await history.StateAsync(at: null, cancellationToken)).State.Agent?.Node ?? throw new HistoryException($"{path} names no node");
+                var node = (await history.StateAtAsync(at: null, cancellationToken)).State.Agent?.Node ?? throw new HistoryException($"{path} names no node");
                 _nodes.Add(_nodes.Exists(other => other.Node == node)
                     ? throw new CommandException(ExitCode.Usage, $"{path} has a second journal of {node}: give one for each node") : (node, journal));
             }
@@ -35,15 +35,15 @@ public sealed class OfflineTraffic : IDisposable
     }
 
     /// <exception cref="CommandException">No node has records that can be read.</exception>
-    internal ClusterTraffic Read(NodeName? only, TrafficQuery query, CancellationToken cancellationToken)
+    internal ClusterTraffic Read(NodeName? onlyNode, TrafficQuery query, CancellationToken cancellationToken)
     {
-        var nodes = _nodes.FindAll(node => only is null || node.Node == only);
+        var nodes = _nodes.FindAll(node => onlyNode is null || node.Node == onlyNode);
         var traffic = ClusterTraffic.Read(nodes, query, cancellationToken);
-        var silent = traffic.Silent.AddRange(nodes.Where(node => !File.Exists(TrafficFile.Beside(node.Journal)))
+        var missing = traffic.Unresponsive.AddRange(nodes.Where(node => !File.Exists(TrafficFile.PathForJournal(node.Journal)))
             .Select(node => new UnresponsiveNode(node.Node, $"there is no {TrafficFile.Name} beside its journal")));
-        return traffic.Answered > 0 ? traffic with { Silent = silent }
-            : throw new CommandException(ExitCode.Wrong, silent is [var first, ..] ? $"no flow records of node {first.Node}: {first.Error}"
-                : $"none of the journals belongs to node {only}");
+        return traffic.RespondingNodes > 0 ? traffic with { Unresponsive = missing }
+            : throw new CommandException(ExitCode.Failure, missing is [var first, ..] ? $"no flow records of node {first.Node}: {first.Error}"
+                : $"none of the journals belongs to node {onlyNode}");
     }
 
     public void Dispose()

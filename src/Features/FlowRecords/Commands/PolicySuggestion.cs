@@ -10,7 +10,7 @@ namespace Fabric.FlowRecords;
 internal sealed record PolicySuggestion(ImmutableArray<JsonObject> Policies, ImmutableArray<string> Notes)
 {
     /// <summary>With more external peers on one port, a note warns that others may follow.</summary>
-    public const int FewAddresses = 16;
+    public const int AddressWarningThreshold = 16;
 
     /// <summary>If more external clients use one port, it counts as public, and the rule allows all addresses.</summary>
     public const int MaxAddresses = 1000;
@@ -25,9 +25,9 @@ internal sealed record PolicySuggestion(ImmutableArray<JsonObject> Policies, Imm
     {
         var notes = new SortedSet<string>(StringComparer.Ordinal);
         var selectors = new WorkloadSelectors(records.SelectMany(r => new[] { r.Flow.Source, r.Flow.Target }), pods);
-        var sides = new List<Side>();
+        var sides = new List<PodFlow>();
         var flows = records.Select(r => r.Flow).Where(flow => flow.Lookup is null).Distinct();
-        foreach (var side in flows.SelectMany(flow => SidesOf(flow, translation)).Where(side => side.Pod.Namespace == ns))
+        foreach (var side in flows.SelectMany(flow => PodFlowsOf(flow, translation)).Where(side => side.Pod.Namespace == ns))
         {
             if (side.Flow.Verdict == TrafficVerdict.Denied)
                 notes.Add($"denied traffic is omitted. To record what the workloads need, first switch to audit mode: {AuditCommand(ns)}");
@@ -44,7 +44,7 @@ internal sealed record PolicySuggestion(ImmutableArray<JsonObject> Policies, Imm
         ImmutableArray<JsonObject> policies =
         [
             .. sides.GroupBy(s => s.Pod.Labels!).OrderBy(workload => workload.Key, StringComparer.Ordinal)
-                .Select(workload => Policy(NameOf(workload, names), ns, workload, isAudited, selectors, notes)),
+                .Select(workload => BuildPolicy(NameOf(workload, names), ns, workload, isAudited, selectors, notes)),
         ];
         return new PolicySuggestion(policies, [.. notes]);
 
@@ -53,17 +53,17 @@ internal sealed record PolicySuggestion(ImmutableArray<JsonObject> Policies, Imm
 
     public static string AuditCommand(string ns) => $"kubectl annotate namespace {ns} {Fabric.Policy.PolicyReader.Audit}=true";
 
-    private static IEnumerable<Side> SidesOf(TrafficFlow flow, ServiceTranslation translation)
+    private static IEnumerable<PodFlow> PodFlowsOf(TrafficFlow flow, ServiceTranslation translation)
     {
-        var egress = new Side(flow.Source, flow.Target, PolicyDirection.Egress, flow);
+        var egress = new PodFlow(flow.Source, flow.Target, PolicyDirection.Egress, flow);
         yield return egress;
         // With kube-proxy, and at another node's node port, egress rules see the requested address.
-        if (flow.HasEndpoint && translation.IsToExternalAddress(flow) && !HasName(egress))
+        if (flow.HasEndpoint && translation.IsToExternalAddress(flow) && !HasDomainName(egress))
         {
             var requested = new TrafficEnd(flow.RequestedAddress, TrafficEndKind.External);
             yield return egress with { Peer = requested, Flow = flow with { Target = requested, Port = flow.Service!.Port, Service = null } };
         }
-        var ingress = new Side(flow.Target, flow.Source, PolicyDirection.Ingress, flow);
+        var ingress = new PodFlow(flow.Target, flow.Source, PolicyDirection.Ingress, flow);
         if (!translation.Gateways.Contains(flow.Source.Address))
             yield return ingress;
         // A pod reaches itself through its own Service, whichever address it is given on the way.
@@ -80,21 +80,21 @@ internal sealed record PolicySuggestion(ImmutableArray<JsonObject> Policies, Imm
             yield return ingress with { Peer = new TrafficEnd(gateway, TrafficEndKind.External), IsMasqueraded = true };
     }
 
-    private static string NameOf(IEnumerable<Side> workload, HashSet<string> taken)
+    private static string NameOf(IEnumerable<PodFlow> workload, HashSet<string> taken)
     {
         var name = workload.Select(s => s.Pod.Workload!).Min(StringComparer.Ordinal)!;
         name = $"{name[..Math.Min(name.Length, 200)].TrimEnd('-', '.')}-observed";
         return Enumerable.Range(1, int.MaxValue - 1).Select(n => n == 1 ? name : $"{name}-{n}").First(taken.Add);
     }
 
-    private static JsonObject Policy(
-        string name, string ns, IGrouping<string, Side> workload, bool isAudited, WorkloadSelectors selectors, SortedSet<string> notes)
+    private static JsonObject BuildPolicy(
+        string name, string ns, IGrouping<string, PodFlow> workload, bool isAudited, WorkloadSelectors selectors, SortedSet<string> notes)
     {
         var metadata = new JsonObject { ["name"] = name, ["namespace"] = ns };
         var annotations = new JsonObject();
         if (isAudited)
             annotations[Fabric.Policy.PolicyReader.Audit] = "true";
-        if (DomainsOf(workload.Where(s => IsByName(s) || s.Flow.Service is not null && HasName(s)), note => notes.Add($"{name}: {note}")) is { Length: > 0 } domains)
+        if (DomainsOf(workload.Where(s => IsDomainOnly(s) || s.Flow.Service is not null && HasDomainName(s)), note => notes.Add($"{name}: {note}")) is { Length: > 0 } domains)
             annotations[Fabric.Policy.PolicyReader.EgressDomains] = domains;
         if (annotations.Count > 0)
             metadata["annotations"] = annotations;
@@ -105,8 +105,8 @@ internal sealed record PolicySuggestion(ImmutableArray<JsonObject> Policies, Imm
         foreach (var side in needed.Where(s => s.Flow.Port == 0))
             notes.Add($"{name}: {side.Flow.PortName} with {side.Peer.WorkloadName} is omitted, because only a rule for all ports would allow it");
         needed.RemoveAll(s => s.Flow.Port == 0);
-        foreach (var direction in needed.Where(s => !IsByName(s)).GroupBy(s => s.Direction).OrderBy(d => d.Key))
-            spec[Names.Of(direction.Key)] = new JsonArray([.. Rules([.. direction], ns, Select, note => notes.Add($"{name}: {note}"))]);
+        foreach (var direction in needed.Where(s => !IsDomainOnly(s)).GroupBy(s => s.Direction).OrderBy(d => d.Key))
+            spec[EnumNames.Of(direction.Key)] = new JsonArray([.. BuildRules([.. direction], ns, Select, note => notes.Add($"{name}: {note}"))]);
         return new JsonObject { ["apiVersion"] = "networking.k8s.io/v1", ["kind"] = "NetworkPolicy", ["metadata"] = metadata, ["spec"] = spec };
 
         JsonObject Select(string inNamespace, string labels) => selectors.Select(inNamespace, labels, note => notes.Add(note));
@@ -116,27 +116,27 @@ internal sealed record PolicySuggestion(ImmutableArray<JsonObject> Policies, Imm
     /// Whether only a domain name is allowed. A Service gets both its name and a rule for the recorded endpoints, because the name also covers the
     /// others.
     /// </summary>
-    private static bool IsByName(Side side) => side is { Flow.Service: null, Peer.Kind: TrafficEndKind.External } && HasName(side);
+    private static bool IsDomainOnly(PodFlow side) => side is { Flow.Service: null, Peer.Kind: TrafficEndKind.External } && HasDomainName(side);
 
-    private static bool HasName(Side side) => side is { Direction: PolicyDirection.Egress, Flow.Port: > 0 } && side.Peer.Questions.Any(DomainPattern.IsName);
+    private static bool HasDomainName(PodFlow side) => side is { Direction: PolicyDirection.Egress, Flow.Port: > 0 } && side.Peer.QueriedNames.Any(DomainPattern.IsName);
 
     /// <summary>The value of the annotation that allows domain names.</summary>
-    private static string DomainsOf(IEnumerable<Side> sides, Action<string> note)
+    private static string DomainsOf(IEnumerable<PodFlow> sides, Action<string> note)
     {
         var entries = new SortedSet<string>(StringComparer.Ordinal);
         foreach (var side in sides)
         {
-            var names = side.Peer.Questions.Where(DomainPattern.IsName).Order(StringComparer.Ordinal).ToArray();
+            var names = side.Peer.QueriedNames.Where(DomainPattern.IsName).Order(StringComparer.Ordinal).ToArray();
             if (names.Length > 1)
                 note($"{string.Join(", ", names)} share an address, so each is allowed on all its recorded ports. Remove what is not needed");
-            entries.UnionWith(names.Select(name => PolicyRemedy.EntryOf(name, side.Flow.Protocol, side.Flow.Service?.Port ?? side.Flow.Port)));
+            entries.UnionWith(names.Select(name => PolicyRemedy.DomainEntry(name, side.Flow.Protocol, side.Flow.Service?.Port ?? side.Flow.Port)));
         }
 
         return string.Join(", ", entries);
     }
 
     /// <summary>One rule for each set of ports, with all peers that use exactly these.</summary>
-    private static IEnumerable<JsonObject> Rules(Side[] sides, string ns, Func<string, string, JsonObject> select, Action<string> note)
+    private static IEnumerable<JsonObject> BuildRules(PodFlow[] sides, string ns, Func<string, string, JsonObject> select, Action<string> note)
     {
         var portsOfPeers = sides.GroupBy(s => (s.Flow.Protocol, s.Flow.Port))
             .SelectMany(port => PeersOf([.. port], note).Select(peer => (Peer: peer, Port: port.Key))).GroupBy(p => p.Peer, p => p.Port)
@@ -153,7 +153,7 @@ internal sealed record PolicySuggestion(ImmutableArray<JsonObject> Policies, Imm
         }
     }
 
-    private static IEnumerable<Peer> PeersOf(Side[] sides, Action<string> note)
+    private static IEnumerable<Peer> PeersOf(PodFlow[] sides, Action<string> note)
     {
         foreach (var pod in sides.Select(s => s.Peer).Where(end => end.Kind == TrafficEndKind.Pod))
         {
@@ -168,19 +168,19 @@ internal sealed record PolicySuggestion(ImmutableArray<JsonObject> Policies, Imm
             .Select(end => new Peer(end.Namespace, end.Labels, null));
         var addresses = sides.Select(s => s.Peer).Where(end => end.Kind != TrafficEndKind.Pod).Select(end => end.Address).Distinct().ToArray();
         // A node aggregates addresses beyond its limit under the unspecified address.
-        var areSummed = addresses.Any(address => address.Bits == 0);
-        var (isIngress, areMany) = (sides[0].Direction == PolicyDirection.Ingress, areSummed || addresses.Length > FewAddresses);
-        var isOpen = isIngress && (areSummed || addresses.Length > MaxAddresses);
+        var areAggregated = addresses.Any(address => address.Bits == 0);
+        var (isIngress, areMany) = (sides[0].Direction == PolicyDirection.Ingress, areAggregated || addresses.Length > AddressWarningThreshold);
+        var isPublic = isIngress && (areAggregated || addresses.Length > MaxAddresses);
         if (sides.Where(side => side.IsMasqueraded).ToArray() is [_, ..] masqueraded)
         {
             var remedy = masqueraded.All(side => side.Flow.Source.Kind == TrafficEndKind.Pod)
                 ? "Only pods used it that way. If they use the ClusterIP instead, a policy can select them"
                 : "With externalTrafficPolicy: Local, a policy can name the clients";
             note($"{sides[0].Flow.PortName} is open to every client of a node port or load balancer, because nodes masquerade them. The rule allows "
-                + (isOpen ? "all addresses" : "today's nodes, and must be extended for a new one")
+                + (isPublic ? "all addresses" : "today's nodes, and must be extended for a new one")
                 + $". {remedy}");
         }
-        else if (isOpen)
+        else if (isPublic)
         {
             note($"{sides[0].Flow.PortName} is open to all addresses, because its clients are too many to list");
         }
@@ -192,14 +192,14 @@ internal sealed record PolicySuggestion(ImmutableArray<JsonObject> Policies, Imm
         {
             note($"{sides[0].Flow.PortName} is allowed only to the recorded addresses, which may change. With --dns-records on, names are suggested instead");
         }
-        var blocks = addresses.Where(address => isOpen || address.Bits != 0).Select(address => new Cidr(address, isOpen ? 0 : address.Width));
+        var blocks = addresses.Where(address => isPublic || address.Bits != 0).Select(address => new Cidr(address, isPublic ? 0 : address.Width));
         return pods.Concat(blocks.Select(block => new Peer(null, null, block))).Distinct();
     }
 
     private static string ProtocolOf(byte protocol) => protocol switch { PortRange.Tcp => "TCP", PortRange.Udp => "UDP", _ => "SCTP" };
 
     /// <summary>A flow from the perspective of one of its pods.</summary>
-    private sealed record Side(TrafficEnd Pod, TrafficEnd Peer, PolicyDirection Direction, TrafficFlow Flow, bool IsMasqueraded = false);
+    private sealed record PodFlow(TrafficEnd Pod, TrafficEnd Peer, PolicyDirection Direction, TrafficFlow Flow, bool IsMasqueraded = false);
 
     private sealed record Peer(string? Namespace, string? Labels, Cidr? Block)
     {

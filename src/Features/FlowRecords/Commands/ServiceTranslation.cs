@@ -12,7 +12,7 @@ internal sealed record ServiceTranslation(ImmutableArray<IpAddress> Gateways)
     public ImmutableArray<Cidr> ServiceCidrs { get; init; } = [];
 
     /// <summary>NAMESPACE/NAME of the Services that Fabric's proxy serves with <c>externalTrafficPolicy: Cluster</c>.</summary>
-    public ImmutableHashSet<string> ClusterWide { get; init; } = [];
+    public ImmutableHashSet<string> ClusterPolicyServices { get; init; } = [];
 
     /// <summary>Whether the client used a LoadBalancer IP, an external IP or a node port.</summary>
     public bool IsToExternalAddress(TrafficFlow flow) =>
@@ -20,7 +20,7 @@ internal sealed record ServiceTranslation(ImmutableArray<IpAddress> Gateways)
 
     /// <summary>Whether the client was masqueraded like an external one, or will be once it arrives at a node without the endpoint.</summary>
     public bool MayMasquerade(TrafficFlow flow) => Gateways.Contains(flow.TranslatedSource ?? flow.Source.Address)
-        || flow is { Source.Kind: TrafficEndKind.External, Service.Name: { } service } && ClusterWide.Contains(service) && !IsToClusterIp(flow);
+        || flow is { Source.Kind: TrafficEndKind.External, Service.Name: { } service } && ClusterPolicyServices.Contains(service) && !IsToClusterIp(flow);
 
     private bool IsToClusterIp(TrafficFlow flow) => flow.Service?.Address is { } address && ServiceCidrs.Any(cidr => cidr.Contains(address));
 }

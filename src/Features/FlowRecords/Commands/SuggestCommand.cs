@@ -28,7 +28,7 @@ internal sealed class SuggestCommand(CommonOptions common)
     public static string[] Examples { get; } =
         ["fabric policy suggest -n shop >policies.yaml", "fabric policy suggest -n shop | fabric policy test -f -", "fabric policy suggest -n shop --audit | kubectl apply -f -"];
 
-    public Command Make()
+    public Command Create()
     {
         var command = new Command("suggest", "Writes NetworkPolicies that allow a namespace's recorded traffic and nothing else. It changes nothing.")
         {
@@ -41,17 +41,17 @@ internal sealed class SuggestCommand(CommonOptions common)
     private async Task<int> RunAsync(ParseResult parsed, CancellationToken cancellationToken)
     {
         var ns = common.Team?.Namespace ?? parsed.GetValue(_namespace)!;
-        var query = new TrafficQuery(ObserveCommand.TimeOf(parsed, _since)!.Value, null, new TrafficFilter { Namespace = ns })
+        var query = new TrafficQuery(ObserveCommand.ParseTime(parsed, _since)!.Value, null, new TrafficFilter { Namespace = ns })
             { Limit = TrafficQuery.MaxLimit };
         using var agent = new AgentClient(parsed.GetValue(common.AdminSocket)!);
-        var traffic = await ClusterTraffic.AskForAsync(common.Team, agent, null, query, cancellationToken);
-        var (_, members) = await agent.GetAsync(AdminPaths.Members, AdminJson.Default.MembersAnswer, cancellationToken);
-        var nodes = await AskNodesAsync(agent, members, cancellationToken);
+        var traffic = await ClusterTraffic.QueryForTeamAsync(common.Team, agent, null, query, cancellationToken);
+        var (_, members) = await agent.GetAsync(AdminPaths.Members, AdminJson.Default.MembersResult, cancellationToken);
+        var nodes = await QueryNodesAsync(agent, members, cancellationToken);
         var gateways = members.Members.Where(m => !m.IsFormer).SelectMany(m => m.PodCidrs).Where(cidr => cidr.Size > 2).Select(cidr => cidr.At(1));
         var translation = new ServiceTranslation([.. gateways])
         {
             ServiceCidrs = [.. nodes.SelectMany(node => node.ServiceCidrs ?? []).Distinct()],
-            ClusterWide = traffic.Records.Any(record => record.Flow is { Source.Kind: TrafficEndKind.External, Service: not null })
+            ClusterPolicyServices = traffic.Records.Any(record => record.Flow is { Source.Kind: TrafficEndKind.External, Service: not null })
                 ? await ClusterWideServicesAsync(agent, cancellationToken)
                 : [],
         };
@@ -62,26 +62,26 @@ internal sealed class SuggestCommand(CommonOptions common)
             await Console.Error.WriteLineAsync($"fabric: {note}");
         if (suggestion.Policies.IsEmpty)
         {
-            throw new CommandException(ExitCode.Wrong, traffic.Records.Any(record => record.Flow.Verdict == TrafficVerdict.Denied)
+            throw new CommandException(ExitCode.Failure, traffic.Records.Any(record => record.Flow.Verdict == TrafficVerdict.Denied)
                 ? $"policies deny the traffic of namespace {ns}: run its workloads in audit mode, and then this command again"
                 : $"no labelled pod of namespace {ns} has recorded traffic: check -n and --since");
         }
-        await using var output = AnswerStream.Buffered();
-        output.Write(ManifestText.Of(suggestion.Policies, common.IsJson(parsed)));
-        return traffic.Silent.IsEmpty ? ExitCode.Ok : ExitCode.Unreachable;
+        await using var output = StdoutStream.Buffered();
+        output.Write(ManifestText.Format(suggestion.Policies, common.IsJson(parsed)));
+        return traffic.Unresponsive.IsEmpty ? ExitCode.Ok : ExitCode.Unreachable;
     }
 
     private static async Task<ImmutableHashSet<string>> ClusterWideServicesAsync(AgentClient agent, CancellationToken cancellationToken)
     {
-        var (_, services) = await agent.GetAsync(ServicesFeature.Path, ServiceAnswerJson.Default.ServicesAnswer, cancellationToken);
+        var (_, services) = await agent.GetAsync(ServicesFeature.Path, ServiceResultJson.Default.ServicesResult, cancellationToken);
         return [.. services.Frontends.Where(f => f.ExternalTrafficPolicy == TrafficPolicy.Cluster).Select(f => $"{f.Namespace}/{f.Name}")];
     }
 
     /// <summary>Fetches the last day's pods. An agent that does not watch policies does not know them, so only the flow records are used then.</summary>
-    private static async Task<List<ConnectionsAnswer>> AskNodesAsync(AgentClient agent, MembersAnswer members, CancellationToken cancellationToken)
+    private static async Task<List<ConnectionsResult>> QueryNodesAsync(AgentClient agent, MembersResult members, CancellationToken cancellationToken)
     {
-        var (path, json, answers) = ($"{PolicyPaths.Connections}?most=0", PolicyAnswerJson.Default.ConnectionsAnswer, new List<ConnectionsAnswer>());
-        var others = NodeQuery.AskEach(agent, NodeQuery.NodesOf(members).Where(node => node != members.Node), path, json, cancellationToken);
+        var (path, json, answers) = ($"{PolicyPaths.Connections}?most=0", PolicyResultJson.Default.ConnectionsResult, new List<ConnectionsResult>());
+        var others = NodeQuery.QueryEach(agent, NodeQuery.ActiveNodes(members).Where(node => node != members.Node), path, json, cancellationToken);
         try
         {
             answers.Add((await agent.GetAsync(path, json, cancellationToken)).Answer);

@@ -7,29 +7,29 @@ internal static class TrafficView
 {
     public static void Write(IEnumerable<TrafficRecord> records, bool isVerbose, DateTimeOffset now, TextWriter output)
     {
-        string[] more = isVerbose ? ["FIRST", "FROM", "TO", OutboundSourceName.Column, "NETWORK", "PACKETS", "NODE", "EVENT"] : [];
+        string[] extraColumns = isVerbose ? ["FIRST", "FROM", "TO", OutboundSourceName.Column, "NETWORK", "PACKETS", "NODE", "EVENT"] : [];
         // The reason comes last: a terminal may cut it.
-        var table = new Table(["LAST", "SOURCE", "TARGET", "SERVICE", "PORT", "CONNECTIONS", "BYTES", .. more, "VERDICT", "BECAUSE"]);
+        var table = new Table(["LAST", "SOURCE", "TARGET", "SERVICE", "PORT", "CONNECTIONS", "BYTES", .. extraColumns, "VERDICT", "BECAUSE"]);
         foreach (var r in records)
         {
             var f = r.Flow;
             string?[] details = !isVerbose ? [] :
             [
-                Words.Time(r.First, now), $"{f.Source.Address}", $"{f.Target.Address}", f.OutboundSource?.ToString(), f.Network?.Value,
-                r.Counts.TotalPackets == 0 ? null : TrafficWords.Number(r.Counts.TotalPackets), r.Node.Value, $"#{r.Event}",
+                Humanize.Time(r.First, now), $"{f.Source.Address}", $"{f.Target.Address}", f.OutboundSource?.ToString(), f.Network?.Value,
+                r.Counts.TotalPackets == 0 ? null : TrafficFormat.Number(r.Counts.TotalPackets), r.Node.Value, $"#{r.Event}",
             ];
-            table.Add([Words.Time(r.Last, now), $"{f.Source}", TrafficWords.Target(f), f.Service?.ToString(), PortOf(f), TrafficWords.Connections(r.Counts),
-                TrafficWords.Bytes(r.Counts), .. details, TrafficWords.Verdict(r), TrafficWords.Reason(r)]);
+            table.Add([Humanize.Time(r.Last, now), $"{f.Source}", TrafficFormat.Target(f), f.Service?.ToString(), PortOf(f), TrafficFormat.Connections(r.Counts),
+                TrafficFormat.Bytes(r.Counts), .. details, TrafficFormat.Verdict(r), TrafficFormat.Reason(r)]);
         }
         table.Write(output, Terminal.Columns(isVerbose));
     }
 
     /// <summary>One line for a stream, in which columns can't be aligned.</summary>
-    public static string Line(TrafficRecord r, DateTimeOffset now) => string.Join("  ", new[]
+    public static string FormatLine(TrafficRecord r, DateTimeOffset now) => string.Join("  ", new[]
     {
-        Words.Time(r.Last, now), TrafficWords.Verdict(r).PadRight(7),
-        $"{r.Flow.Source} → {(r.Flow.Service is { } service ? $"Service {service} → " : "")}{TrafficWords.Target(r.Flow)} {PortOf(r.Flow)}",
-        r.Counts.Connections > 0 ? $"{r.Counts.Connections} new" : null, TrafficWords.Bytes(r.Counts), TrafficWords.Reason(r),
+        Humanize.Time(r.Last, now), TrafficFormat.Verdict(r).PadRight(7),
+        $"{r.Flow.Source} → {(r.Flow.Service is { } service ? $"Service {service} → " : "")}{TrafficFormat.Target(r.Flow)} {PortOf(r.Flow)}",
+        r.Counts.Connections > 0 ? $"{r.Counts.Connections} new" : null, TrafficFormat.Bytes(r.Counts), TrafficFormat.Reason(r),
     }.OfType<string>());
 
     public static void WriteTop(IEnumerable<TrafficSummary> top, TextWriter output)
@@ -37,8 +37,8 @@ internal static class TrafficView
         var table = new Table("SOURCE", "TARGET", "SERVICE", "PORTS", "CONNECTIONS", "DENIED", "PACKETS", "BYTES");
         foreach (var s in top)
         {
-            table.Add(s.Source, s.Target, s.Service, s.Ports.Length > 4 ? $"{s.Ports.Length} ports" : Words.List(s.Ports), TrafficWords.Connections(s.Counts),
-                TrafficWords.Number(s.Denied), s.Counts.TotalPackets == 0 ? null : TrafficWords.Number(s.Counts.TotalPackets), TrafficWords.Bytes(s.Counts));
+            table.Add(s.Source, s.Target, s.Service, s.Ports.Length > 4 ? $"{s.Ports.Length} ports" : Humanize.List(s.Ports), TrafficFormat.Connections(s.Counts),
+                TrafficFormat.Number(s.Denied), s.Counts.TotalPackets == 0 ? null : TrafficFormat.Number(s.Counts.TotalPackets), TrafficFormat.Bytes(s.Counts));
         }
         table.Write(output);
     }

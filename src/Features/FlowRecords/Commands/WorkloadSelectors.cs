@@ -9,17 +9,17 @@ namespace Fabric.FlowRecords;
 internal sealed class WorkloadSelectors
 {
     private readonly Dictionary<(string? Namespace, string? Workload), string?> _stableLabels;
-    private readonly ILookup<string?, Member> _byNamespace;
+    private readonly ILookup<string?, WorkloadPod> _byNamespace;
 
     /// <param name="recorded">The named pods in flow records. They have only their identifying labels.</param>
-    /// <param name="known">Pods with all their labels, also those without traffic.</param>
-    public WorkloadSelectors(IEnumerable<TrafficEnd> recorded, IEnumerable<RecordedPod> known)
+    /// <param name="knownPods">Pods with all their labels, also those without traffic.</param>
+    public WorkloadSelectors(IEnumerable<TrafficEnd> recorded, IEnumerable<RecordedPod> knownPods)
     {
         // A label that differs between the pods of one workload, such as role=primary, can't select all of them.
         var ends = recorded.Where(end => end.Namespace is not null).Distinct().ToList();
-        _stableLabels = ends.GroupBy(end => (end.Namespace, end.Workload)).ToDictionary(same => same.Key, same => Common(same.Select(end => end.Labels)));
-        _byNamespace = known.Select(pod => MemberOf(pod.Namespace, pod.Name, Workloads.NameOf(pod.Name, pod.Labels), pod.Labels))
-            .Concat(ends.Select(end => MemberOf(end.Namespace!, end.Pod!, end.Workload!, Workloads.Parse(end.Labels))))
+        _stableLabels = ends.GroupBy(end => (end.Namespace, end.Workload)).ToDictionary(same => same.Key, same => CommonLabels(same.Select(end => end.Labels)));
+        _byNamespace = knownPods.Select(pod => CreatePod(pod.Namespace, pod.Name, Workloads.NameOf(pod.Name, pod.Labels), pod.Labels))
+            .Concat(ends.Select(end => CreatePod(end.Namespace!, end.Pod!, end.Workload!, Workloads.ParseSelector(end.Labels))))
             .DistinctBy(pod => (pod.Namespace, pod.Name)).ToLookup(pod => (string?)pod.Namespace);
     }
 
@@ -28,23 +28,23 @@ internal sealed class WorkloadSelectors
 
     public static JsonObject MatchLabels(string labels) => new()
     {
-        ["matchLabels"] = new JsonObject(Workloads.Parse(labels).Select(label => KeyValuePair.Create(label.Key, (JsonNode?)label.Value))),
+        ["matchLabels"] = new JsonObject(Workloads.ParseSelector(labels).Select(label => KeyValuePair.Create(label.Key, (JsonNode?)label.Value))),
     };
 
     /// <summary>Selects by labels, excluding other workloads that have the same labels.</summary>
     /// <param name="note">Receives a note for each workload that the labels alone would select by mistake.</param>
     public JsonObject Select(string ns, string labels, Action<string> note)
     {
-        var wanted = Workloads.Parse(labels);
-        var matching = _byNamespace[ns].Where(pod => wanted.All(pod.Labels.Contains)).ToLookup(pod => pod.Identity == labels);
-        var own = matching[true].SelectMany(pod => pod.Labels).ToHashSet();
+        var required = Workloads.ParseSelector(labels);
+        var matching = _byNamespace[ns].Where(pod => required.All(pod.Labels.Contains)).ToLookup(pod => pod.Identity == labels);
+        var ownLabels = matching[true].SelectMany(pod => pod.Labels).ToHashSet();
         // Pods without a controller are named like their workload, and equal labels make them replicas.
         if (matching[true].Where(pod => pod.Workload != pod.Name).Select(pod => pod.Workload).Distinct().Order().ToArray() is { Length: > 1 } same)
-            note($"{Words.List(same)} in namespace {ns} have the same labels {labels}, so each is allowed the traffic of all");
+            note($"{Humanize.List(same)} in namespace {ns} have the same labels {labels}, so each is allowed the traffic of all");
         var excluded = new List<KeyValuePair<string, string>>();
         foreach (var other in matching[false].DistinctBy(pod => (pod.Workload, pod.Identity)).OrderBy(pod => pod.Workload, StringComparer.Ordinal))
         {
-            if (Workloads.Parse(other.Identity).FirstOrDefault(label => !own.Contains(label)) is { Key: not null } unique)
+            if (Workloads.ParseSelector(other.Identity).FirstOrDefault(label => !ownLabels.Contains(label)) is { Key: not null } unique)
             {
                 excluded.Add(unique);
                 note($"{ns}/{other.Workload} has the label {labels} too, and is excluded by {unique.Key}={unique.Value}; a new workload would not be");
@@ -64,13 +64,13 @@ internal sealed class WorkloadSelectors
     }
 
     /// <summary>Records from earlier versions may have labels specific to one run, and a pod's first records may have no labels.</summary>
-    private static string? Common(IEnumerable<string?> selectors) => string.Join(',', selectors.OfType<string>().DefaultIfEmpty("")
-        .Select(selector => Workloads.Parse(selector).AsEnumerable()).Aggregate((a, b) => a.Intersect(b))
-        .Where(label => !Workloads.IsOfOneRun(label.Key, label.Value)).Select(label => $"{label.Key}={label.Value}")) is { Length: > 0 } text ? text : null;
+    private static string? CommonLabels(IEnumerable<string?> selectors) => string.Join(',', selectors.OfType<string>().DefaultIfEmpty("")
+        .Select(selector => Workloads.ParseSelector(selector).AsEnumerable()).Aggregate((a, b) => a.Intersect(b))
+        .Where(label => !Workloads.IsPerRunLabel(label.Key, label.Value)).Select(label => $"{label.Key}={label.Value}")) is { Length: > 0 } text ? text : null;
 
-    private Member MemberOf(string ns, string name, string workload, ImmutableSortedDictionary<string, string> labels) =>
+    private WorkloadPod CreatePod(string ns, string name, string workload, ImmutableSortedDictionary<string, string> labels) =>
         new(ns, name, workload, labels, _stableLabels.TryGetValue((ns, workload), out var identity) ? identity : Workloads.SelectorOf(labels));
 
     /// <param name="Identity">The labels that its own workload is selected by.</param>
-    private sealed record Member(string Namespace, string Name, string Workload, ImmutableSortedDictionary<string, string> Labels, string? Identity);
+    private sealed record WorkloadPod(string Namespace, string Name, string Workload, ImmutableSortedDictionary<string, string> Labels, string? Identity);
 }

@@ -34,7 +34,7 @@ public sealed record TrafficFilter
     public string? Domain { get; init; }
 
     /// <summary>Selects the records with denied or failed attempts.</summary>
-    public bool IsFailed { get; init; }
+    public bool OnlyFailed { get; init; }
 
     /// <param name="valueOf">Gives the value of one of <see cref="Parameters"/>; null or empty if it is not set.</param>
     /// <exception cref="TrafficFilterException">A value is invalid.</exception>
@@ -45,9 +45,9 @@ public sealed record TrafficFilter
             Namespace = Text("namespace"),
             Pod = Text("pod"),
             Service = Text("service"),
-            IsFailed = Text("failed") switch { null or "false" => false, "true" => true, _ => throw Invalid("failed", "true or false") },
+            OnlyFailed = Text("failed") switch { null or "false" => false, "true" => true, _ => throw Invalid("failed", "true or false") },
             Address = Text("address") is not { } address ? null
-                : IpAddress.TryParse(address, null, out var one) ? new Cidr(one, one.Width)
+                : IpAddress.TryParse(address, null, out var ip) ? new Cidr(ip, ip.Width)
                 : Cidr.TryParse(address, null, out var cidr) ? cidr : throw Invalid("address", "an IP address or a CIDR"),
             Port = Text("port") is not { } port ? null
                 : ushort.TryParse(port, NumberStyles.None, CultureInfo.InvariantCulture, out var number) && number > 0 ? number
@@ -79,10 +79,10 @@ public sealed record TrafficFilter
 
     public IEnumerable<(string Name, string Value)> ToParameters() =>
         Parameters.Zip([Namespace, Pod, Service, Address?.ToString(), Port?.ToString(CultureInfo.InvariantCulture), Protocol,
-            Verdict is { } verdict ? Names.Of(verdict) : null, Domain, IsFailed ? "true" : null])
+            Verdict is { } verdict ? EnumNames.Of(verdict) : null, Domain, OnlyFailed ? "true" : null])
         .Where(p => p.Second is not null).Select(p => (p.First, p.Second!));
 
-    public bool Matches(TrafficRecord record) => Matches(record.Flow) && (!IsFailed || record.HasFailed);
+    public bool Matches(TrafficRecord record) => Matches(record.Flow) && (!OnlyFailed || record.HasFailed);
 
     public bool Matches(TrafficFlow flow) => Matches(flow, isPartial: false);
 
@@ -101,17 +101,17 @@ public sealed record TrafficFilter
             && (Port is null || Port == flow.Port || Port == flow.Service?.Port || mayHaveService)
             && (Service is null || MatchesName(Service, flow.Service?.Name) || mayHaveService)
             && (Address is not { } block || HasAddress(flow, block) || mayHaveService)
-            && (mayBeNamed || mayBeMasqueraded || HasNames(flow.Source) || HasNames(flow.Target));
+            && (mayBeNamed || mayBeMasqueraded || MatchesPod(flow.Source) || MatchesPod(flow.Target));
     }
 
-    private bool HasNames(TrafficEnd end) => (Namespace is null || Namespace == end.Namespace)
+    private bool MatchesPod(TrafficEnd end) => (Namespace is null || Namespace == end.Namespace)
         && (Pod is null || end.Pod is not null && (MatchesName(Pod, end.ToString()) || MatchesName(Pod, end.WorkloadName)));
 
     private static bool HasAddress(TrafficFlow flow, Cidr block) => block.Contains(flow.Source.Address) || block.Contains(flow.Target.Address)
         || flow.Service?.Address is { } service && block.Contains(service) || flow.OutboundSource is { } outbound && block.Contains(outbound);
 
-    private static bool MatchesName(string wanted, string? name) =>
-        name is not null && (wanted == name || name.AsSpan(name.IndexOf('/', StringComparison.Ordinal) + 1).SequenceEqual(wanted));
+    private static bool MatchesName(string filter, string? name) =>
+        name is not null && (filter == name || name.AsSpan(name.IndexOf('/', StringComparison.Ordinal) + 1).SequenceEqual(filter));
 }
 
 /// <summary>Thrown when a parameter of a query for flow records has an invalid value.</summary>

@@ -35,11 +35,11 @@ public sealed record TrafficFlow(TrafficEnd Source, TrafficEnd Target, byte Prot
     /// <summary>The result of the target's policies; null if none selects it.</summary>
     public TrafficDecision? Ingress { get; init; }
 
-    public TrafficVerdict Verdict => Decisive?.Verdict ?? TrafficVerdict.Allowed;
+    public TrafficVerdict Verdict => EffectiveDecision?.Verdict ?? TrafficVerdict.Allowed;
 
     /// <summary>The stricter of the two results; the target's if they are equal.</summary>
     [JsonIgnore]
-    public TrafficDecision? Decisive => Ingress is null || Egress?.Verdict > Ingress.Verdict ? Egress : Ingress;
+    public TrafficDecision? EffectiveDecision => Ingress is null || Egress?.Verdict > Ingress.Verdict ? Egress : Ingress;
 
     /// <summary>False if no endpoint was chosen for a connection to a Service. <see cref="Target"/> then has the Service's own address.</summary>
     [JsonIgnore]
@@ -47,7 +47,7 @@ public sealed record TrafficFlow(TrafficEnd Source, TrafficEnd Target, byte Prot
 
     /// <summary>Whether policies don't apply: between a pod and its own node, or itself.</summary>
     [JsonIgnore]
-    public bool IsExempt => Source.Address == Target.Address
+    public bool IsPolicyExempt => Source.Address == Target.Address
         || Source.Node == Target.Node && (Source.Kind, Target.Kind) is not (TrafficEndKind.Pod, TrafficEndKind.Pod);
 
     /// <summary><c>tcp</c>, <c>icmp</c>, or the number of an uncommon protocol.</summary>
@@ -71,11 +71,11 @@ public sealed record TrafficFlow(TrafficEnd Source, TrafficEnd Target, byte Prot
 
     /// <summary>Sets the target's domain names from the source's DNS answers that contain <see cref="RequestedAddress"/>.</summary>
     /// <param name="others">The most recent first.</param>
-    public TrafficFlow WithNames(DnsAnswer first, IEnumerable<DnsAnswer> others)
+    public TrafficFlow WithDomainNames(DnsAnswer first, IEnumerable<DnsAnswer> others)
     {
-        var further = others.Take(MaxDomains - 1).OrderBy(answer => answer.Name, StringComparer.Ordinal).ToArray();
-        var aliases = further.Prepend(first).SelectMany(answer => answer.Aliases).Distinct();
-        return this with { Target = Target with { Domain = first.Name, OtherDomains = Join(further.Select(answer => answer.Name)), Aliases = Join(aliases) } };
+        var additional = others.Take(MaxDomains - 1).OrderBy(answer => answer.Name, StringComparer.Ordinal).ToArray();
+        var aliases = additional.Prepend(first).SelectMany(answer => answer.Aliases).Distinct();
+        return this with { Target = Target with { Domain = first.Name, OtherDomains = Join(additional.Select(answer => answer.Name)), Aliases = Join(aliases) } };
 
         static string? Join(IEnumerable<string> names) => string.Join(',', names) is { Length: > 0 } text ? text : null;
     }

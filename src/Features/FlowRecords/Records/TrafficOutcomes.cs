@@ -48,7 +48,7 @@ public readonly record struct TrafficOutcomes(
     /// <summary>As in the JSON.</summary>
     public static string NameOf(TrafficOutcome outcome) => outcome == TrafficOutcome.DnsError ? "dnsError" : outcome.ToString().ToLowerInvariant();
 
-    public IEnumerable<(TrafficOutcome Outcome, OutcomeCount Attempts)> Present()
+    public IEnumerable<(TrafficOutcome Outcome, OutcomeCount Attempts)> Entries()
     {
         foreach (var kind in s_kinds)
         {
@@ -59,23 +59,23 @@ public readonly record struct TrafficOutcomes(
 
     public TrafficOutcomes Plus(TrafficOutcomes other)
     {
-        var own = this;
-        return Create(kind => OutcomeCount.Sum(own.Get(kind), other.Get(kind)));
+        var self = this;
+        return Create(kind => OutcomeCount.Sum(self.Get(kind), other.Get(kind)));
     }
 
     /// <summary>The increase since earlier sums.</summary>
-    public TrafficOutcomes Since(TrafficOutcomes earlier)
+    public TrafficOutcomes IncreaseSince(TrafficOutcomes earlier)
     {
-        var own = this;
-        return Create(kind => (own.Get(kind), earlier.Get(kind)) switch
+        var self = this;
+        return Create(kind => (self.Get(kind), earlier.Get(kind)) switch
         {
             ({ } now, { } old) => now.Count > old.Count ? new OutcomeCount(now.Count - old.Count, old.Last, now.Last) : null,
             var (now, _) => now,
         });
     }
 
-    private static TrafficOutcomes Create(Func<TrafficOutcome, OutcomeCount?> of) => new(
-        of(TrafficOutcome.Established), of(TrafficOutcome.Refused), of(TrafficOutcome.Unanswered), of(TrafficOutcome.Unreachable), of(TrafficOutcome.DnsError));
+    private static TrafficOutcomes Create(Func<TrafficOutcome, OutcomeCount?> count) => new(
+        count(TrafficOutcome.Established), count(TrafficOutcome.Refused), count(TrafficOutcome.Unanswered), count(TrafficOutcome.Unreachable), count(TrafficOutcome.DnsError));
 
     private OutcomeCount? Get(TrafficOutcome outcome) => outcome switch
     {

@@ -15,8 +15,8 @@ public sealed record TrafficQuery(DateTimeOffset Since, DateTimeOffset? Until, T
     /// <summary>The maximum number of records per node.</summary>
     public int Limit { get; init; } = DefaultLimit;
 
-    /// <summary>Whether to fill in <see cref="TrafficAnswer.Denials"/>.</summary>
-    public bool HasDenials { get; init; }
+    /// <summary>Whether to fill in <see cref="TrafficResult.Denials"/>.</summary>
+    public bool IncludeDenials { get; init; }
 
     /// <summary>Without <c>since</c>, it asks for the last hour.</summary>
     /// <exception cref="TrafficFilterException">A value is invalid.</exception>
@@ -27,7 +27,7 @@ public sealed record TrafficQuery(DateTimeOffset Since, DateTimeOffset? Until, T
             Limit = valueOf("limit") is not { } limit ? DefaultLimit
                 : int.TryParse(limit, NumberStyles.None, CultureInfo.InvariantCulture, out var number) && number <= MaxLimit ? number
                 : throw new TrafficFilterException("limit", limit, $"a number from 0 to {MaxLimit}"),
-            HasDenials = valueOf("denials") switch
+            IncludeDenials = valueOf("denials") switch
             {
                 null or "false" => false,
                 "true" => true,
@@ -41,8 +41,8 @@ public sealed record TrafficQuery(DateTimeOffset Since, DateTimeOffset? Until, T
     }
 
     /// <summary>The path and query string of the admin route.</summary>
-    public string ToPath() => string.Create(CultureInfo.InvariantCulture, $"{TrafficAnswer.Path}?since={Rfc3339TimeConverter.Text(Since)}&limit={Limit}")
-        + (Until is { } until ? $"&until={Rfc3339TimeConverter.Text(until)}" : "") + (HasDenials ? "&denials=true" : "")
+    public string ToPath() => string.Create(CultureInfo.InvariantCulture, $"{TrafficResult.Path}?since={Rfc3339TimeConverter.Text(Since)}&limit={Limit}")
+        + (Until is { } until ? $"&until={Rfc3339TimeConverter.Text(until)}" : "") + (IncludeDenials ? "&denials=true" : "")
         // Only merged records tell whether a flow has failed.
-        + string.Concat((Filter with { IsFailed = false }).ToParameters().Select(p => $"&{p.Name}={Uri.EscapeDataString(p.Value)}"));
+        + string.Concat((Filter with { OnlyFailed = false }).ToParameters().Select(p => $"&{p.Name}={Uri.EscapeDataString(p.Value)}"));
 }

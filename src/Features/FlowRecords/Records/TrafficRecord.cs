@@ -35,14 +35,14 @@ public readonly record struct TrafficCounts(long Connections, long Open = 0, lon
     public long TotalBytes => Bytes + ReplyBytes;
 
     /// <summary>Adds the counts of another time range.</summary>
-    public TrafficCounts Plus(TrafficCounts other) => And(other) with { Open = Math.Max(Open, other.Open) };
+    public TrafficCounts Plus(TrafficCounts other) => PlusConcurrent(other) with { Open = Math.Max(Open, other.Open) };
 
     /// <summary>Adds the counts of other connections in the same time range.</summary>
-    public TrafficCounts And(TrafficCounts other) => new(Connections + other.Connections, Open + other.Open,
+    public TrafficCounts PlusConcurrent(TrafficCounts other) => new(Connections + other.Connections, Open + other.Open,
         Packets + other.Packets, Bytes + other.Bytes, ReplyPackets + other.ReplyPackets, ReplyBytes + other.ReplyBytes);
 
     /// <summary>The increase since earlier counts; never negative.</summary>
-    public TrafficCounts Since(TrafficCounts earlier) => new(Math.Max(0, Connections - earlier.Connections), Open,
+    public TrafficCounts IncreaseSince(TrafficCounts earlier) => new(Math.Max(0, Connections - earlier.Connections), Open,
         Math.Max(0, Packets - earlier.Packets), Math.Max(0, Bytes - earlier.Bytes),
         Math.Max(0, ReplyPackets - earlier.ReplyPackets), Math.Max(0, ReplyBytes - earlier.ReplyBytes));
 }

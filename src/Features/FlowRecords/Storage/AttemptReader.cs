@@ -16,19 +16,19 @@ public static class AttemptReader
     private const int MaxBuckets = 50_000;
 
     /// <summary>An attempt is stored when its outcome is known, at most this many seconds after it began.</summary>
-    internal const long MaxDelay = 180;
+    internal const long MaxDelaySeconds = 180;
 
     /// <returns>The flows, and the time before which attempts were omitted because there are too many.</returns>
     /// <exception cref="JournalException">The file is missing, damaged, or has a newer format.</exception>
     public static (ImmutableArray<FlowAttempts> Flows, DateTimeOffset? CutAt) Read(
-        string path, DateTimeOffset since, DateTimeOffset until, bool onlyFailed, Func<TrafficFlow, bool> isWanted, CancellationToken cancellationToken)
+        string path, DateTimeOffset since, DateTimeOffset until, bool onlyFailed, Func<TrafficFlow, bool> filter, CancellationToken cancellationToken)
     {
         using var connection = TrafficFile.Open(path, isWriter: false);
         connection.Execute("BEGIN");
         using SqliteStatement select = connection.PrepareOnce(Query(TrafficFile.HasOutcomes(connection), onlyFailed)),
             lookUp = connection.PrepareOnce("SELECT json FROM flow WHERE id = ?1");
         var (flows, buckets) = (new Dictionary<long, TrafficFlow?>(), new List<(long Flow, AttemptBucket Bucket)>());
-        var (minutesFrom, end) = (connection.Query("SELECT minutes_from FROM meta"), until.ToUnixTimeSeconds() + MaxDelay);
+        var (minutesFrom, end) = (connection.Query("SELECT minutes_from FROM meta"), until.ToUnixTimeSeconds() + MaxDelaySeconds);
         foreach (var (width, before) in new[] { (TrafficFile.Minute, end), (TrafficFile.Hour, Math.Min(end, minutesFrom)) })
         {
             select.Bind(1, width).Bind(2, TrafficFile.Floor(since.ToUnixTimeSeconds(), width)).Bind(3, before)
@@ -39,21 +39,21 @@ public static class AttemptReader
                 var (id, outcome) = (select.Int64(1), (TrafficOutcome)select.Int64(2));
                 if (FlowOf(id) is not { } flow || !Enum.IsDefined(outcome) && flow.Verdict != TrafficVerdict.Denied)
                     continue;
-                var attempts = new OutcomeCount(select.Int64(3), TrafficReader.Time(select.Int64(4)), TrafficReader.Time(select.Int64(5)));
+                var attempts = new OutcomeCount(select.Int64(3), TrafficReader.FromUnixMs(select.Int64(4)), TrafficReader.FromUnixMs(select.Int64(5)));
                 buckets.Add((id, new AttemptBucket(Enum.IsDefined(outcome) ? outcome : null, attempts)));
             }
             select.Reset();
         }
-        return ([.. buckets.GroupBy(row => row.Flow, row => row.Bucket).Select(same => new FlowAttempts(flows[same.Key]!, [.. same]))],
+        return ([.. buckets.GroupBy(row => row.Flow, row => row.Bucket).Select(group => new FlowAttempts(flows[group.Key]!, [.. group]))],
             buckets.Count == MaxBuckets ? buckets[^1].Bucket.Attempts.Last : null);
 
         TrafficFlow? FlowOf(long id)
         {
-            if (flows.TryGetValue(id, out var known))
-                return known;
+            if (flows.TryGetValue(id, out var cached))
+                return cached;
             var flow = lookUp.Bind(1, id).Step() ? TrafficReader.Decode(lookUp.Utf8(0), StoredTrafficJson.Default.TrafficFlow, path) : null;
             lookUp.Reset();
-            return flows[id] = flow is not null && isWanted(flow) ? flow : null;
+            return flows[id] = flow is not null && filter(flow) ? flow : null;
         }
     }
 
@@ -62,7 +62,7 @@ public static class AttemptReader
     public static DateTimeOffset RecordedUntil(string path)
     {
         using var connection = TrafficFile.Open(path, isWriter: false);
-        return TrafficReader.Time(connection.Query("SELECT recorded_until FROM meta"));
+        return TrafficReader.FromUnixMs(connection.Query("SELECT recorded_until FROM meta"));
     }
 
     /// <summary>The newest first. A denied flow has an odd id and no outcomes.</summary>

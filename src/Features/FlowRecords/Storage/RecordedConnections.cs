@@ -9,22 +9,22 @@ namespace Fabric.FlowRecords;
 public static class RecordedConnections
 {
     /// <param name="isOpen">Whether a flow has a connection now.</param>
-    /// <param name="isWanted">Selects the pods whose connections are wanted; null for all.</param>
+    /// <param name="podFilter">Selects the pods whose connections are wanted; null for all.</param>
     /// <param name="live">Null without a running agent.</param>
     /// <exception cref="Actors.JournalException">The file is missing, damaged, or has a newer format.</exception>
-    public static ConnectionsAnswer Read(string path, NodeName node, DateTimeOffset now, Func<TrafficFlow, bool> isOpen, Func<RecordedPod, bool>? isWanted,
-        AgentKnowledge? live, int limit, CancellationToken cancellationToken)
+    public static ConnectionsResult Read(string path, NodeName node, DateTimeOffset now, Func<TrafficFlow, bool> isOpen, Func<RecordedPod, bool>? podFilter,
+        LiveAgentState? live, int limit, CancellationToken cancellationToken)
     {
-        var since = now - ConnectionsAnswer.Period;
+        var since = now - ConnectionsResult.Period;
         var traffic = TrafficReader.Read(path, node, new TrafficQuery(since, null, TrafficFilter.All) { Limit = TrafficQuery.MaxLimit }, cancellationToken);
-        var (stored, begins) = TrafficReader.ReadPods(path, since);
-        var pods = WithPodsOfRecords(stored, traffic.Records, node);
-        var wanted = isWanted is null ? null : pods.Where(isWanted).SelectMany(p => p.Addresses.Concat(p.Attachments.Values.SelectMany(a => a))).ToHashSet();
+        var (stored, start) = TrafficReader.ReadPods(path, since);
+        var pods = MergeRecordedPods(stored, traffic.Records, node);
+        var podIps = podFilter is null ? null : pods.Where(podFilter).SelectMany(p => p.Addresses.Concat(p.Attachments.Values.SelectMany(a => a))).ToHashSet();
         var connections = (
             from record in traffic.Records
             where record.Flow is { Verdict: not TrafficVerdict.Denied, Lookup: null }
-            from connection in AsPoliciesSee(record.Flow)
-            where wanted is null || wanted.Contains(connection.Source) || wanted.Contains(connection.Target)
+            from connection in EvaluatedTuples(record.Flow)
+            where podIps is null || podIps.Contains(connection.Source) || podIps.Contains(connection.Target)
             group record by (record.Flow.Network, Connection: connection) into same
             let key = same.Key.Connection
             let named = FlowsWithDomains([.. same], isOpen, live?.Dns)
@@ -32,13 +32,13 @@ public static class RecordedConnections
                 same.Min(r => r.First), same.Max(r => r.Last), same.Any(r => isOpen(r.Flow)))
             {
                 Domains = named.Length > 0 ? [.. named.SelectMany(flow => flow.Target.Domains).Distinct()] : null,
-                Questions = named.SelectMany(flow => flow.Target.Questions).Distinct().ToImmutableArray() is { Length: > 1 } questions ? questions : null,
+                Questions = named.SelectMany(flow => flow.Target.QueriedNames).Distinct().ToImmutableArray() is { Length: > 1 } questions ? questions : null,
                 ResolvedAddress = named.Select(flow => flow.Service?.Address).FirstOrDefault(address => address is not null),
                 HostServices = live is { HasServiceProxy: false } ? ServicesOf(same.Select(r => r.Flow), key) : null,
             } into seen
             orderby seen.Open descending, seen.Last descending
             select seen).ToList();
-        return new ConnectionsAnswer(now, node, begins < since ? since : begins ?? now, Fault: null, traffic.LeftOut + Math.Max(0, connections.Count - limit),
+        return new ConnectionsResult(now, node, start < since ? since : start ?? now, Fault: null, traffic.LeftOut + Math.Max(0, connections.Count - limit),
             pods, [.. connections.Take(limit)]);
     }
 
@@ -64,14 +64,14 @@ public static class RecordedConnections
 
     private static TrafficFlow? WithLiveNames(TrafficFlow flow, DnsIndex? dns) =>
         flow.Network is null && dns?.Find(flow.Source, flow.RequestedAddress).Where(answer => answer.Key.IsTrusted).ToArray() is [var first, .. var others]
-            ? flow.WithNames(first, others)
+            ? flow.WithDomainNames(first, others)
             : null;
 
-    private static IEnumerable<ConnectionTuple> AsPoliciesSee(TrafficFlow flow)
+    private static IEnumerable<ConnectionTuple> EvaluatedTuples(TrafficFlow flow)
     {
         var (source, target) = (flow.Source, flow.Target);
         // The unspecified address stands for many external ones.
-        if (source.Address.Bits == 0 && flow.TranslatedSource is null || target.Address.Bits == 0 || flow.IsExempt)
+        if (source.Address.Bits == 0 && flow.TranslatedSource is null || target.Address.Bits == 0 || flow.IsPolicyExempt)
             yield break;
         if (flow.TranslatedSource is not { } translated || target.Kind != TrafficEndKind.Pod)
         {
@@ -84,14 +84,14 @@ public static class RecordedConnections
     }
 
     /// <summary>A pod is stored once its labels are known, which may be after its first connection. The files of earlier versions have no pods.</summary>
-    private static ImmutableArray<RecordedPod> WithPodsOfRecords(List<RecordedPod> stored, ImmutableArray<TrafficRecord> records, NodeName node)
+    private static ImmutableArray<RecordedPod> MergeRecordedPods(List<RecordedPod> stored, ImmutableArray<TrafficRecord> records, NodeName node)
     {
         var ends = (
             from record in records
             from end in new[] { record.Flow.Source, record.Flow.Target }
             where end.Node == node && end.Pod is not null && record.Flow.Network is null
             select (End: end, Record: record)).ToLookup(seen => (seen.End.Namespace, seen.End.Pod, seen.End.Address));
-        var known = stored.SelectMany(pod => pod.Addresses.Select(address => ((string?)pod.Namespace, (string?)pod.Name, address))).ToHashSet();
+        var storedKeys = stored.SelectMany(pod => pod.Addresses.Select(address => ((string?)pod.Namespace, (string?)pod.Name, address))).ToHashSet();
         return
         [
             .. stored.Select(pod => pod with
@@ -99,9 +99,9 @@ public static class RecordedConnections
                 First = pod.Addresses.SelectMany(address => ends[(pod.Namespace, pod.Name, address)]).Select(seen => seen.Record.First).Append(pod.First).Min(),
             }),
             .. from same in ends
-               where !known.Contains(same.Key)
+               where !storedKeys.Contains(same.Key)
                let end = same.MaxBy(seen => seen.Record.Last).End
-               select new RecordedPod(end.Namespace!, end.Pod!, Workloads.Parse(end.Labels), [end.Address],
+               select new RecordedPod(end.Namespace!, end.Pod!, Workloads.ParseSelector(end.Labels), [end.Address],
                    ImmutableSortedDictionary<string, ImmutableArray<IpAddress>>.Empty, [], same.Min(seen => seen.Record.First),
                        same.Max(seen => seen.Record.Last)),
         ];
@@ -111,4 +111,4 @@ public static class RecordedConnections
 /// <summary>The running agent's state that the stored records lack.</summary>
 /// <param name="Dns">The pods' current DNS answers. A new rule would match all of them, including those newer than a flow record.</param>
 /// <param name="HasServiceProxy">Whether the bridge translates the pods' connections to Services. Otherwise policies also see the Service's address.</param>
-public sealed record AgentKnowledge(DnsIndex Dns, bool HasServiceProxy);
+public sealed record LiveAgentState(DnsIndex Dns, bool HasServiceProxy);

@@ -11,9 +11,9 @@ internal sealed class RecordedPackets : IDryRunSource
     private const int MaxConnections = 2000;
 
     public IEnumerable<PacketQuery> PacketsOf(NodeState state, string stateDirectory) =>
-        state.Agent is { } agent ? Recorded(stateDirectory, agent.Node) : [];
+        state.Agent is { } agent ? ReadPackets(stateDirectory, agent.Node) : [];
 
-    private static IEnumerable<PacketQuery> Recorded(string stateDir, NodeName node)
+    private static IEnumerable<PacketQuery> ReadPackets(string stateDir, NodeName node)
     {
         try
         {

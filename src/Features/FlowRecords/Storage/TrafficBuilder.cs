@@ -37,11 +37,11 @@ public sealed class TrafficBuilder : IDisposable
             case ["pod", var name]:
                 _pod.Bind(1, name).Bind(2, value.Read7BitEncodedInt64()).Bind(3, value.Read7BitEncodedInt64()).Bind(4, value.ReadString()).Run();
                 break;
-            case [var name, var rest] when _tables.TryGetValue(name, out var known):
+            case [var name, var rest] when _tables.TryGetValue(name, out var target):
                 var keys = rest.Split('/');
-                for (var column = 0; column < known.Table.Columns; column++)
-                    known.Insert.Bind(column + 1, column < keys.Length ? long.Parse(keys[column], CultureInfo.InvariantCulture) : value.Read7BitEncodedInt64());
-                known.Insert.Run();
+                for (var column = 0; column < target.Table.Columns; column++)
+                    target.Insert.Bind(column + 1, column < keys.Length ? long.Parse(keys[column], CultureInfo.InvariantCulture) : value.Read7BitEncodedInt64());
+                target.Insert.Run();
                 break;
         }
     }

@@ -14,7 +14,7 @@ public sealed class TrafficChangeReader(string path)
     private HashSet<ulong> _previous = [], _current = [];
 
     /// <summary>How long after its time a record may be stored.</summary>
-    public static TimeSpan MaxDelay { get; } = TimeSpan.FromSeconds(AttemptReader.MaxDelay);
+    public static TimeSpan MaxDelay { get; } = TimeSpan.FromSeconds(AttemptReader.MaxDelaySeconds);
 
     /// <summary>The time before which retention has deleted records; null if it has deleted none.</summary>
     /// <exception cref="JournalException">The file is missing, damaged, or has a newer format.</exception>

@@ -47,7 +47,7 @@ public static class TrafficCopy
         for (select.Bind(1, hour); select.Step();)
         {
             var json = Redact(select.Utf8(0).ToArray(), redaction, isPod: true, path);
-            insert.Bind(1, RecordedConnections.KeyOf(TrafficReader.Decode(json.Span, PolicyAnswerJson.Default.RecordedPod, path)))
+            insert.Bind(1, RecordedConnections.KeyOf(TrafficReader.Decode(json.Span, PolicyResultJson.Default.RecordedPod, path)))
                 .Bind(2, select.Int64(1)).Bind(3, select.Int64(2)).BindPinned(4, json).Run();
         }
     }
@@ -87,7 +87,7 @@ public static class TrafficCopy
     {
         try
         {
-            return redaction?.RedactJson(json, isPod ? PolicyAnswerJson.Default.RecordedPod : StoredTrafficJson.Default.TrafficFlow) ?? json;
+            return redaction?.RedactJson(json, isPod ? PolicyResultJson.Default.RecordedPod : StoredTrafficJson.Default.TrafficFlow) ?? json;
         }
         catch (JsonException e)
         {

@@ -13,7 +13,7 @@ public static class TrafficFile
     internal const long Minute = 60, Hour = 3600;
 
     /// <summary>In the table <c>note</c>, the kind of a minute's denied connections. The other kinds are losses.</summary>
-    internal const int Denials = 0;
+    internal const int DenialsKind = 0;
 
     /// <summary>"FABT".</summary>
     private const int ApplicationId = 0x4641_4254;
@@ -34,7 +34,7 @@ public static class TrafficFile
         $"PRAGMA user_version = {Format}",
     ];
 
-    public static string Beside(string journal) => Path.Combine(Path.GetDirectoryName(Path.GetFullPath(journal))!, Name);
+    public static string PathForJournal(string journal) => Path.Combine(Path.GetDirectoryName(Path.GetFullPath(journal))!, Name);
 
     public static void Delete(string path)
     {

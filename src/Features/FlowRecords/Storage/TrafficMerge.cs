@@ -14,12 +14,12 @@ public static class TrafficMerge
     private static readonly TimeSpan s_pollInterval = TimeSpan.FromSeconds(2);
 
     /// <returns>One record for each flow, oldest first.</returns>
-    public static ImmutableArray<TrafficRecord> Of(IEnumerable<TrafficRecord> records)
+    public static ImmutableArray<TrafficRecord> Merge(IEnumerable<TrafficRecord> records)
     {
         var joined = records
             .GroupBy(r => (r.Flow.Network, r.Flow.TranslatedSource ?? r.Flow.Source.Address, r.Flow.Target.Address, r.Flow.Protocol, r.Flow.Port))
-            .SelectMany(same => Join([.. same]));
-        return [.. joined.GroupBy(r => r.Flow).Select(same => same.Aggregate((a, b) => a.Plus(b))).OrderBy(r => r.Last)];
+            .SelectMany(group => Join([.. group]));
+        return [.. joined.GroupBy(r => r.Flow).Select(group => group.Aggregate((a, b) => a.Plus(b))).OrderBy(r => r.Last)];
     }
 
     /// <param name="records">With the same addresses and port. Different pods may have had these addresses.</param>
@@ -30,10 +30,10 @@ public static class TrafficMerge
         // A connection that the source's node denied never reached the other node.
         var ends = records.ToLookup(r => r.Flow.Lookup is not null ? Side.Alone : r.Node == r.Flow.Target.Node ? Side.Target
             : r.Flow.Verdict == TrafficVerdict.Denied ? Side.Alone : Side.Source);
-        var pairs = ends[Side.Source].ToLookup(s => ends[Side.Target].Where(t => AreSame(s, t)).Select(Pods).FirstOrDefault());
-        return ends[Side.Alone].Concat(pairs[null]).Concat(ends[Side.Target].GroupBy(Pods).SelectMany(t => Join([.. pairs[t.Key]], [.. t])));
+        var pairs = ends[Side.Source].ToLookup(s => ends[Side.Target].Where(t => AreSame(s, t)).Select(PodPairKey).FirstOrDefault());
+        return ends[Side.Alone].Concat(pairs[null]).Concat(ends[Side.Target].GroupBy(PodPairKey).SelectMany(t => Join([.. pairs[t.Key]], [.. t])));
 
-        static string Pods(TrafficRecord target) => $"{target.Flow.Source} {target.Flow.Target}";
+        static string PodPairKey(TrafficRecord target) => $"{target.Flow.Source} {target.Flow.Target}";
     }
 
     private static IEnumerable<TrafficRecord> Join(TrafficRecord[] sources, TrafficRecord[] targets)
@@ -54,8 +54,8 @@ public static class TrafficMerge
         if (sources.DistinctBy(sent => sent.Flow.Egress).Count() > 1)
             return Apportion(sources, targets);
         // The verdict has changed, and only the target's node can tell the connections apart by it.
-        return targets.Select(received => sources.Where(sent => Overlap(sent, received)).ToArray() is { Length: > 0 } near
-            ? Combine(Common(near), received, received) : received);
+        return targets.Select(received => sources.Where(sent => Overlap(sent, received)).ToArray() is { Length: > 0 } overlapping
+            ? Combine(WithCommonFields(overlapping), received, received) : received);
     }
 
     /// <summary>
@@ -64,21 +64,21 @@ public static class TrafficMerge
     /// </summary>
     private static IEnumerable<TrafficRecord> Apportion(TrafficRecord[] sources, TrafficRecord[] targets)
     {
-        var left = sources.GroupBy(sent => sent.Flow.Egress).Select(same => same.Aggregate((a, b) => a.Plus(b)) with { Flow = Common([.. same]).Flow })
+        var remaining = sources.GroupBy(sent => sent.Flow.Egress).Select(group => group.Aggregate((a, b) => a.Plus(b)) with { Flow = WithCommonFields([.. group]).Flow })
             .ToDictionary(sent => sent, sent => sent.Counts.Connections);
-        var unused = left.Keys.ToHashSet();
+        var unused = remaining.Keys.ToHashSet();
         foreach (var received in targets.OrderByDescending(t => t.Flow.Verdict).ThenBy(t => t.Last - t.First))
         {
-            var (closest, rest) = (left.Keys.OrderByDescending(sent => ShareWithin(sent, received)).ToArray(), received.Counts);
+            var (closest, rest) = (remaining.Keys.OrderByDescending(sent => OverlapFraction(sent, received)).ToArray(), received.Counts);
             var outcomes = received.Outcomes;
             foreach (var sent in closest)
             {
-                if (Math.Min(rest.Connections, left[sent]) is not (> 0 and var taken) || !Overlap(sent, received))
+                if (Math.Min(rest.Connections, remaining[sent]) is not (> 0 and var taken) || !Overlap(sent, received))
                     continue;
                 var share = taken == rest.Connections ? rest : ShareOf(rest, taken);
-                (left[sent], rest) = (left[sent] - taken, share == rest ? default : rest.Since(share));
+                (remaining[sent], rest) = (remaining[sent] - taken, share == rest ? default : rest.IncreaseSince(share));
                 unused.Remove(sent);
-                yield return Combine(sent, received, (share == received.Counts ? received : Within(received, sent)) with
+                yield return Combine(sent, received, (share == received.Counts ? received : ClampTimeRange(received, sent)) with
                 {
                     Counts = share, Outcomes = outcomes,
                 });
@@ -92,15 +92,15 @@ public static class TrafficMerge
             }
         }
         foreach (var sent in unused)
-            yield return Combine(sent, targets.MaxBy(received => ShareWithin(sent, received))!,
+            yield return Combine(sent, targets.MaxBy(received => OverlapFraction(sent, received))!,
                 sent with { Counts = sent.Counts with { Connections = 0 }, Outcomes = default });
     }
 
     /// <summary>The fraction of a record's time range that lies within another's; negative if they do not overlap.</summary>
-    private static double ShareWithin(TrafficRecord part, TrafficRecord other) =>
+    private static double OverlapFraction(TrafficRecord part, TrafficRecord other) =>
         (Earlier(part.Last, other.Last) - Later(part.First, other.First) + s_pollInterval) / (part.Last - part.First + s_pollInterval);
 
-    private static TrafficRecord Within(TrafficRecord record, TrafficRecord other)
+    private static TrafficRecord ClampTimeRange(TrafficRecord record, TrafficRecord other)
     {
         var last = Later(record.First, Earlier(record.Last, other.Last));
         return record with { First = Earlier(last, Later(record.First, other.First)), Last = last };
@@ -118,7 +118,7 @@ public static class TrafficMerge
     private static DateTimeOffset Later(DateTimeOffset a, DateTimeOffset b) => a > b ? a : b;
 
     /// <summary>The last record, without the fields in which the other records differ.</summary>
-    private static TrafficRecord Common(TrafficRecord[] sources)
+    private static TrafficRecord WithCommonFields(TrafficRecord[] sources)
     {
         var last = sources.MaxBy(s => s.Last)!;
         var client = sources.All(s => s.Flow.Source == last.Flow.Source) || last.Flow.TranslatedSource is not { } node

@@ -14,7 +14,7 @@ public static class TrafficReader
 {
     /// <remarks>The time range is rounded outwards to minutes, or to hours where the size limit has deleted the minutes.</remarks>
     /// <exception cref="JournalException">The file is missing, damaged, or has a newer format.</exception>
-    public static TrafficAnswer Read(string path, NodeName node, TrafficQuery query, CancellationToken cancellationToken)
+    public static TrafficResult Read(string path, NodeName node, TrafficQuery query, CancellationToken cancellationToken)
     {
         using var connection = Open(path, isWriter: false);
         connection.Execute("BEGIN");
@@ -29,11 +29,11 @@ public static class TrafficReader
                 break;
             omitted--;
             if (flow.Bind(1, id).Step() && Decode(flow.Utf8(0), StoredTrafficJson.Default.TrafficFlow, path) is var found && query.Filter.MayMatch(found))
-                records.Add(new TrafficRecord(Time(sum.First), Time(sum.Last), node, sum.Event, found, sum.Counts) { Outcomes = sum.Outcomes });
+                records.Add(new TrafficRecord(FromUnixMs(sum.First), FromUnixMs(sum.Last), node, sum.Event, found, sum.Counts) { Outcomes = sum.Outcomes });
             flow.Reset();
         }
-        var (losses, denials) = Notes(connection, node, since, until);
-        return new TrafficAnswer(node, records.ToImmutable(), omitted, losses, query.HasDenials ? denials : []);
+        var (losses, denials) = ReadLossesAndDenials(connection, node, since, until);
+        return new TrafficResult(node, records.ToImmutable(), omitted, losses, query.IncludeDenials ? denials : []);
     }
 
     /// <summary>The pods that the node has had since a time, and when the file's first record or pod was seen.</summary>
@@ -41,14 +41,14 @@ public static class TrafficReader
     public static (List<RecordedPod> Pods, DateTimeOffset? Begins) ReadPods(string path, DateTimeOffset since)
     {
         using var connection = Open(path, isWriter: false);
-        var (pods, begins) = (new List<RecordedPod>(), connection.Query($"SELECT min(first) FROM total WHERE width = {Hour}"));
+        var (pods, start) = (new List<RecordedPod>(), connection.Query($"SELECT min(first) FROM total WHERE width = {Hour}"));
         if (HasPods(connection))
         {
             using var select = connection.PrepareOnce("SELECT json, first FROM pod WHERE last >= ?1");
             for (select.Bind(1, since.ToUnixTimeMilliseconds()); select.Step();)
-                pods.Add(Decode(select.Utf8(0), PolicyAnswerJson.Default.RecordedPod, path) with { First = Time(select.Int64(1)) });
+                pods.Add(Decode(select.Utf8(0), PolicyResultJson.Default.RecordedPod, path) with { First = FromUnixMs(select.Int64(1)) });
         }
-        return (pods, pods.Select(pod => (DateTimeOffset?)pod.First).Append(begins > 0 ? Time(begins) : null).Min());
+        return (pods, pods.Select(pod => (DateTimeOffset?)pod.First).Append(start > 0 ? FromUnixMs(start) : null).Min());
     }
 
     /// <summary>Reads whole hours from their own sums, so that a day costs little more than an hour.</summary>
@@ -91,21 +91,21 @@ public static class TrafficReader
             "SELECT flow, kind, count, first, last FROM outcome WHERE width = ?1 AND start >= ?2 AND start < ?3 AND last >= ?4 AND first <= ?5");
         for (select.Bind(1, buckets.Width).Bind(2, buckets.Start).Bind(3, buckets.End).Bind(4, since).Bind(5, until); select.Step();)
         {
-            var outcomes = TrafficOutcomes.Of((TrafficOutcome)select.Int64(1), new OutcomeCount(select.Int64(2), Time(select.Int64(3)), Time(select.Int64(4))));
+            var outcomes = TrafficOutcomes.Of((TrafficOutcome)select.Int64(1), new OutcomeCount(select.Int64(2), FromUnixMs(select.Int64(3)), FromUnixMs(select.Int64(4))));
             if (sums.TryGetValue(select.Int64(0), out var sum))
                 sums[select.Int64(0)] = sum with { Outcomes = sum.Outcomes.Plus(outcomes) };
         }
     }
 
-    private static (ImmutableArray<TrafficLoss>, ImmutableArray<DeniedMinute>) Notes(SqliteConnection connection, NodeName node, long since, long until)
+    private static (ImmutableArray<TrafficLoss>, ImmutableArray<DeniedMinute>) ReadLossesAndDenials(SqliteConnection connection, NodeName node, long since, long until)
     {
         using var select = connection.PrepareOnce("SELECT kind, first, last, count FROM note WHERE start >= ?1 AND last >= ?2 AND first <= ?3");
         select.Bind(1, Floor(since / 1000, Minute)).Bind(2, since).Bind(3, until);
         var (losses, denials) = (new SortedDictionary<TrafficLossKind, TrafficLoss>(), ImmutableArray.CreateBuilder<DeniedMinute>());
         while (select.Step())
         {
-            var loss = new TrafficLoss(node, (TrafficLossKind)select.Int64(0), Time(select.Int64(1)), Time(select.Int64(2)), select.Int64(3));
-            if ((int)loss.Kind == Denials)
+            var loss = new TrafficLoss(node, (TrafficLossKind)select.Int64(0), FromUnixMs(select.Int64(1)), FromUnixMs(select.Int64(2)), select.Int64(3));
+            if ((int)loss.Kind == DenialsKind)
                 denials.Add(new DeniedMinute(loss.Last, loss.Count));
             else if (Enum.IsDefined(loss.Kind))
                 losses[loss.Kind] = losses.TryGetValue(loss.Kind, out var earlier) ? earlier.Plus(loss) : loss;
@@ -125,7 +125,7 @@ public static class TrafficReader
         }
     }
 
-    internal static DateTimeOffset Time(long milliseconds) => DateTimeOffset.FromUnixTimeMilliseconds(milliseconds);
+    internal static DateTimeOffset FromUnixMs(long milliseconds) => DateTimeOffset.FromUnixTimeMilliseconds(milliseconds);
 
     private readonly record struct FlowSum(long First, long Last, long Event, TrafficCounts Counts, TrafficOutcomes Outcomes);
 }

@@ -15,7 +15,7 @@ public sealed record TrafficSummary(
     [
         .. from record in records
            group record by (Source: groupOf(record.Flow.Source), Target: groupOf(record.Flow.Target), Service: record.Flow.Service?.ToString()) into same
-           let counts = same.Aggregate(default(TrafficCounts), (sum, r) => sum.And(r.Counts))
+           let counts = same.Aggregate(default(TrafficCounts), (sum, r) => sum.PlusConcurrent(r.Counts))
            orderby counts.TotalBytes descending, counts.Connections descending, same.Key.Source, same.Key.Target
            select new TrafficSummary(same.Key.Source, same.Key.Target, same.Key.Service,
                [.. same.OrderBy(r => r.Flow.Port).Select(r => r.Flow.PortName).Distinct()], counts,

@@ -60,12 +60,12 @@ public sealed class TrafficWriter : IDisposable
         foreach (var pod in pods)
         {
             _pod.Bind(1, RecordedConnections.KeyOf(pod)).Bind(2, pod.First.ToUnixTimeMilliseconds()).Bind(3, pod.Last.ToUnixTimeMilliseconds())
-                .BindPinned(4, JsonSerializer.SerializeToUtf8Bytes(pod, PolicyAnswerJson.Default.RecordedPod)).Run();
+                .BindPinned(4, JsonSerializer.SerializeToUtf8Bytes(pod, PolicyResultJson.Default.RecordedPod)).Run();
         }
         foreach (var record in records)
             Add(record);
         foreach (var loss in losses)
-            Note((int)loss.Kind, loss.First, loss.Last, loss.Count);
+            InsertNote((int)loss.Kind, loss.First, loss.Last, loss.Count);
         _recorded.Bind(1, now.ToUnixTimeMilliseconds()).Run();
     });
 
@@ -73,16 +73,16 @@ public sealed class TrafficWriter : IDisposable
     public void Trim(Retention retention, DateTimeOffset now)
     {
         var thisHour = Floor(now.ToUnixTimeSeconds(), Hour);
-        var kept = Floor(now.ToUnixTimeSeconds() - (long)retention.Age.TotalSeconds, Hour);
-        if (Oldest(Hour) < kept || _connection.Query("SELECT min(start) FROM note") is > 0 and var note && note < kept
-            || _connection.Query("SELECT min(last) FROM pod") is > 0 and var pod && pod < kept * 1000)
-            DeleteBefore(kept, hoursToo: true);
-        while (UsedBytes > retention.SizeBytes && Oldest(Hour) is { } hour)
+        var cutoff = Floor(now.ToUnixTimeSeconds() - (long)retention.Age.TotalSeconds, Hour);
+        if (OldestBucket(Hour) < cutoff || _connection.Query("SELECT min(start) FROM note") is > 0 and var note && note < cutoff
+            || _connection.Query("SELECT min(last) FROM pod") is > 0 and var pod && pod < cutoff * 1000)
+            DeleteBefore(cutoff, includeHours: true);
+        while (UsedBytes > retention.SizeBytes && OldestBucket(Hour) is { } hour)
         {
-            if (Oldest(Minute) is { } minute && minute < thisHour)
-                DeleteBefore(Floor(minute, Hour) + Hour, hoursToo: false);
+            if (OldestBucket(Minute) is { } minute && minute < thisHour)
+                DeleteBefore(Floor(minute, Hour) + Hour, includeHours: false);
             else
-                DeleteBefore(hour + Hour, hoursToo: true);
+                DeleteBefore(hour + Hour, includeHours: true);
         }
     }
 
@@ -99,33 +99,33 @@ public sealed class TrafficWriter : IDisposable
             _total.Bind(1, width).Bind(2, Floor(second, width)).Bind(3, id).Bind(4, record.First.ToUnixTimeMilliseconds())
                 .Bind(5, record.Last.ToUnixTimeMilliseconds()).Bind(6, record.Event).Bind(7, counts.Connections).Bind(8, counts.Open)
                 .Bind(9, counts.Packets).Bind(10, counts.Bytes).Bind(11, counts.ReplyPackets).Bind(12, counts.ReplyBytes).Run();
-            foreach (var (outcome, attempts) in record.Outcomes.Present())
+            foreach (var (outcome, attempts) in record.Outcomes.Entries())
             {
                 _outcome.Bind(1, width).Bind(2, Floor(second, width)).Bind(3, id).Bind(4, (long)outcome)
                     .Bind(5, attempts.First.ToUnixTimeMilliseconds()).Bind(6, attempts.Last.ToUnixTimeMilliseconds()).Bind(7, attempts.Count).Run();
             }
         }
         if (record.Flow.Verdict == TrafficVerdict.Denied)
-            Note(Denials, record.First, record.Last, counts.Connections);
+            InsertNote(DenialsKind, record.First, record.Last, counts.Connections);
     }
 
-    private void Note(int kind, DateTimeOffset first, DateTimeOffset last, long count) => _note.Bind(1, Floor(last.ToUnixTimeSeconds(), Minute))
+    private void InsertNote(int kind, DateTimeOffset first, DateTimeOffset last, long count) => _note.Bind(1, Floor(last.ToUnixTimeSeconds(), Minute))
         .Bind(2, kind).Bind(3, first.ToUnixTimeMilliseconds()).Bind(4, last.ToUnixTimeMilliseconds()).Bind(5, count).Run();
 
-    private long? Oldest(long width)
+    private long? OldestBucket(long width)
     {
         using var select = _connection.PrepareOnce("SELECT min(start) FROM total WHERE width = ?1");
         return select.Bind(1, width).Scalar();
     }
 
-    private void DeleteBefore(long hour, bool hoursToo)
+    private void DeleteBefore(long hour, bool includeHours)
     {
         InTransaction(() =>
         {
             Run($"DELETE FROM total WHERE width = {Minute} AND start < ?1");
             Run($"DELETE FROM outcome WHERE width = {Minute} AND start < ?1");
             Run("UPDATE meta SET minutes_from = max(minutes_from, ?1)");
-            if (!hoursToo)
+            if (!includeHours)
                 return;
             Run($"DELETE FROM total WHERE width = {Hour} AND start < ?1");
             Run($"DELETE FROM outcome WHERE width = {Hour} AND start < ?1");

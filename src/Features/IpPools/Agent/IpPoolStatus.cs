@@ -12,8 +12,8 @@ internal sealed class IpPoolStatus(AllocationFollower cluster, RouteRecorder rou
     public Task CollectAsync(NodeMetrics metrics, AgentStatus status, CancellationToken cancellationToken)
     {
         // Only the leader reports, because each series would otherwise repeat for every node.
-        var state = (status.Cluster is { IsSingleton: true } ? cluster.State : null) ?? Allocations.Empty;
-        var usageOf = PoolUsage.CountIn(state);
+        var state = (status.Cluster is { IsLeader: true } ? cluster.State : null) ?? Allocations.Empty;
+        var usageOf = PoolUsage.CreateLookup(state);
         metrics.Set("fabric_ip_pool_allocations", "Blocks of each PodIPPool, or addresses of a Persistent one, by state: used or free. Only on the leader.",
             ["pool", "family", "state"], state.Pools.Values.SelectMany(pool => usageOf(pool).SelectMany(usage =>
                 new (string[], double)[] { ([pool.Name, usage.Family, "used"], usage.Used), ([pool.Name, usage.Family, "free"], usage.Free) })));

@@ -23,18 +23,18 @@ public sealed class IpPoolsAgentFeature : AgentFeature
 
     public override IFlowSource NewFlowSource(NodeOptions options) => new PoolFlowSource();
 
-    public override HostFeature NewHostSetup(NodeOptions options) => SourceNatRules.Of;
+    public override HostSetupFactory NewHostSetup(NodeOptions options) => SourceNatRules.Of;
 
     public override void AddServices(IServiceCollection services, NodeOptions options)
     {
         if (options.Kubernetes is null)
             return;
         services.AddSingleton<AllocationFollower>().AddSingleton<StreamFollower>(s => s.GetRequiredService<AllocationFollower>())
-            .AddPart<PoolWatch>().AddPart<RouteRecorder>().AddPart<PoolReconciler>().AddPart<MissedPools>()
-            .AddSingleton<LocalPools>().AddSingleton<BlockSupply>().AddSingleton<ClaimBinder>().AddSingleton<PoolSelector>()
+            .AddPart<PoolWatch>().AddPart<RouteRecorder>().AddPart<PoolReconciler>().AddPart<MissedPoolReporter>()
+            .AddSingleton<LocalPools>().AddSingleton<PoolBlockManager>().AddSingleton<ClaimBinder>().AddSingleton<PoolSelector>()
             .AddSingleton<IPodAddressSource, PoolAddressSource>()
             .AddSingleton<IpPoolStatus>().AddStatus<IpPoolStatus>().AddSingleton<IMetricSource>(s => s.GetRequiredService<IpPoolStatus>())
-            .AddSingletonController((s, term) => s.Make<PoolController>(term))
-            .AddSingletonController((s, term) => s.Make<ClaimController>(term));
+            .AddSingletonController((s, term) => s.Create<PoolController>(term))
+            .AddSingletonController((s, term) => s.Create<ClaimController>(term));
     }
 }

@@ -12,62 +12,62 @@ namespace Fabric.IpPools.Agent;
 
 /// <summary>Gives a pod's first interface the addresses of its pool, or refuses the ADD. Lives on the event loop.</summary>
 internal sealed class PoolAddressSource(
-    PoolSelector selector, PoolWatch objects, MissedPools missed, BlockSupply supply, ClaimBinder claims, LocalBlocks blocks,
-    NodeFold fold, KubernetesLink kubernetes, TimeProvider time) : IPodAddressSource
+    PoolSelector selector, PoolWatch poolWatch, MissedPoolReporter missedPools, PoolBlockManager blockManager, ClaimBinder claims, LocalBlocks blocks,
+    NodeProjection projection, KubernetesLink kubernetes, TimeProvider time) : IPodAddressSource
 {
     public const string AddressPending = "FabricAddressPending";
 
     private static readonly TimeSpan s_firstListTimeout = TimeSpan.FromSeconds(1);
 
     public async ValueTask<(AddressGrant? Grant, CniError? Error)> GrantAsync(
-        CniRequest request, PortEvent.AttachmentRequested wanted, CancellationToken cancellationToken)
+        CniRequest request, PortEvent.AttachmentRequested desired, CancellationToken cancellationToken)
     {
-        if (wanted.Pod is not { } pod || wanted.Attachment.IfName.Value != PodAnnotations.Interface)
+        if (desired.Pod is not { } pod || desired.Attachment.IfName.Value != PodAnnotations.PrimaryInterface)
             return default;
         var summary = kubernetes.FindPod(pod);
-        if (wanted.Virtual is { } network)
-            return (null, PoolSelector.AsksForPool(summary) ? Refuse(request, $"it is on the virtual network {network.Network}: remove one annotation") : null);
-        if (summary is not null && objects.IsStarting)
-            await objects.Changed.UntilAsync(() => !objects.IsStarting, s_firstListTimeout, time, cancellationToken);
-        if (!selector.HasPools && !PoolSelector.AsksForPool(summary))
+        if (desired.Virtual is { } network)
+            return (null, PoolSelector.RequestsPool(summary) ? Refuse(request, $"it is on the virtual network {network.Network}: remove one annotation") : null);
+        if (summary is not null && poolWatch.IsStarting)
+            await poolWatch.Changed.UntilAsync(() => !poolWatch.IsStarting, s_firstListTimeout, time, cancellationToken);
+        if (!selector.HasPools && !PoolSelector.RequestsPool(summary))
         {
-            missed.Check(pod, null);
+            missedPools.Check(pod, null);
             return default;
         }
         // A repeated ADD gets the same answer, even if the pools have changed.
-        if (fold.State.Ports.GetValueOrDefault(wanted.Attachment)?.Request is { } first)
+        if (projection.State.Ports.GetValueOrDefault(desired.Attachment)?.Request is { } first)
             return (new AddressGrant(first.Pools, first.RequestedAddresses, first.Mac), null);
-        var selection = await selector.SelectAsync(pod, wanted.RequestedAddresses, cancellationToken);
-        if (RefusalOf(selection, wanted) is { } reason)
+        var selection = await selector.SelectAsync(pod, desired.RequestedAddresses, cancellationToken);
+        if (RefusalOf(selection, desired) is { } reason)
             return (null, Refuse(request, reason));
         var (grant, failure) = selection switch
         {
             { Choice: PoolChoice.Undecided undecided } => (null, new AskResult.Unavailable(undecided.Reason)),
-            { Claim: { } claim } => await claims.GrantAsync(claim, selection.MayReserve, wanted, cancellationToken),
-            { Choice: PoolChoice.Chosen chosen } => await supply.GrantAsync(chosen.Pool, wanted, cancellationToken),
-            _ => await OverflowAsync(wanted, cancellationToken),
+            { Claim: { } claim } => await claims.GrantAsync(claim, selection.MayReserve, desired, cancellationToken),
+            { Choice: PoolChoice.Chosen chosen } => await blockManager.GrantAsync(chosen.Pool, desired, cancellationToken),
+            _ => await OverflowAsync(desired, cancellationToken),
         };
         if (failure is not null)
             return (null, Fail(request, failure));
-        if (!PoolSelector.AsksForPool(summary))
-            missed.Check(pod, (selection.Choice as PoolChoice.Chosen)?.Pool);
+        if (!PoolSelector.RequestsPool(summary))
+            missedPools.Check(pod, (selection.Choice as PoolChoice.Chosen)?.Pool);
         return (grant, null);
     }
 
-    public void AddEnded(AttachmentId attachment) => claims.AddEnded(attachment);
+    public void OnAddCompleted(AttachmentId attachment) => claims.OnAddCompleted(attachment);
 
-    private static string? RefusalOf(PodSelection selection, PortEvent.AttachmentRequested wanted) => selection.Choice switch
+    private static string? RefusalOf(PodSelection selection, PortEvent.AttachmentRequested attach) => selection.Choice switch
     {
         PoolChoice.Refused refused => refused.Reason,
-        PoolChoice.Chosen { Pool: var pool } when wanted.IpamPlugin is { } plugin =>
+        PoolChoice.Chosen { Pool: var pool } when attach.IpamPlugin is { } plugin =>
             $"PodIPPool {pool.Name} selects it, but the IPAM plugin {plugin} assigns the addresses: remove ipam from the CNI configuration",
-        PoolChoice.Chosen { Pool: var pool } when selection.Claim is null && !wanted.RequestedAddresses.IsEmpty =>
-            $"it asks for {wanted.RequestedAddresses[0]}, but PodIPPool {pool.Name} selects it: a fixed address needs a pool with spec.allocation Persistent",
+        PoolChoice.Chosen { Pool: var pool } when selection.Claim is null && !attach.RequestedAddresses.IsEmpty =>
+            $"it asks for {attach.RequestedAddresses[0]}, but PodIPPool {pool.Name} selects it: a fixed address needs a pool with spec.allocation Persistent",
         _ => null,
     };
 
     private static CniError Refuse(CniRequest request, string reason, CniErrorCode code = CniErrorCode.InvalidConfiguration) =>
-        CniErrors.Make(code, $"pod {request.Args.Pod} gets no address: {reason}", request.Correlation);
+        CniErrors.Create(code, $"pod {request.Args.Pod} gets no address: {reason}", request.Correlation);
 
     private CniError Fail(CniRequest request, AskResult failure)
     {
@@ -76,7 +76,7 @@ internal sealed class PoolAddressSource(
         {
             case RejectionCode.BlocksExhausted or RejectionCode.PoolExhausted:
                 return Refuse(request, reason, CniErrorCode.PoolExhausted);
-            case RejectionCode.AddressHeld or RejectionCode.AddressOutside or RejectionCode.AddressReserved or RejectionCode.AddressDiffers:
+            case RejectionCode.AddressInUse or RejectionCode.AddressOutOfRange or RejectionCode.AddressReserved or RejectionCode.AddressMismatch:
                 return Refuse(request, reason, CniErrorCode.AddressUnavailable);
             default:
                 // Other errors of this code become an Event only after half a minute.
@@ -86,28 +86,28 @@ internal sealed class PoolAddressSource(
     }
 
     /// <summary>Replaces each of the node's own pools that is full with the first overflow pool that has a free address.</summary>
-    private async Task<(AddressGrant? Grant, AskResult? Failure)> OverflowAsync(PortEvent.AttachmentRequested wanted, CancellationToken cancellationToken)
+    private async Task<(AddressGrant? Grant, AskResult? Failure)> OverflowAsync(PortEvent.AttachmentRequested attach, CancellationToken cancellationToken)
     {
-        var candidates = PoolChoice.ByPriority(fold.State.IpPools.Pools)
-            .Where(pool => pool.Selection is { Overflow: true, AutoAssign: true } && selector.FactsOf(wanted.Pod!).Match(pool.Selection) == true).ToList();
-        var pools = wanted.Pools;
-        foreach (var own in candidates.Count == 0 ? [] : wanted.Pools)
+        var candidates = PoolChoice.ByPriority(projection.State.IpPools.Pools)
+            .Where(pool => pool.Selection is { Overflow: true, AutoAssign: true } && selector.LabelsOf(attach.Pod!).Match(pool.Selection) == true).ToList();
+        var pools = attach.Pools;
+        foreach (var nodePool in candidates.Count == 0 ? [] : attach.Pools)
         {
-            if (blocks.TryReserve(own, wanted.Attachment) || wanted.RequestedAddresses.Any(address => Port.IsPoolOf(own, address)))
+            if (blocks.TryReserve(nodePool, attach.Attachment) || attach.RequestedAddresses.Any(address => Port.IsPoolOf(nodePool, address)))
                 continue;
-            var (isV6, failure) = (Port.IsPoolOf(own, IpAddress.V6(0)), (AskResult?)null);
+            var (isV6, failure) = (Port.IsPoolOf(nodePool, IpAddress.V6(0)), (AskResult?)null);
             foreach (var pool in candidates.Where(pool => pool.Families().Contains(isV6)))
             {
-                failure = await supply.ReserveAsync(pool, [isV6], wanted, cancellationToken);
+                failure = await blockManager.ReserveAsync(pool, [isV6], attach, cancellationToken);
                 if (failure is null)
                 {
-                    pools = pools.Replace(own, LocalPools.IdOf(pool.Name, isV6));
+                    pools = pools.Replace(nodePool, LocalPools.IdOf(pool.Name, isV6));
                     break;
                 }
             }
             if (failure is not null)
                 return (null, failure);
         }
-        return (new AddressGrant(pools, wanted.RequestedAddresses), null);
+        return (new AddressGrant(pools, attach.RequestedAddresses), null);
     }
 }

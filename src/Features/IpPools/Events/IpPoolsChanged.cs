@@ -14,11 +14,11 @@ public sealed record IpPoolsChanged(ImmutableArray<IpPool> Pools, [property: Red
     public const string StreamKind = "node-ip-pools";
 
     [JsonIgnore]
-    public ImmutableArray<(long Id, string Text)> Texts => [(CauseSet.Of(Source).Id, CauseSet.Of(Source).Text)];
+    public ImmutableArray<(long Id, string Text)> Texts => [(CookieCause.Of(Source).Id, CookieCause.Of(Source).Text)];
 
     public static PersistenceId Stream(NodeName node) => new(StreamKind, node.Value);
 
-    public override string Summarize() => Some<string>(
+    public override string Summarize() => JoinTruncated<string>(
     [
         .. Pools.Select(pool => $"{pool} set"),
         .. Withdrawn.Select(route => $"{NameOf(route)} is no longer routed to node {route.Node}"),

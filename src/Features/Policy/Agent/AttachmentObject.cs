@@ -15,7 +15,7 @@ internal sealed record AttachmentObject(ObjectMeta Metadata, AttachmentSpec? Spe
     /// The virtual network that its CNI configuration attaches to, or the <see cref="UserBridgePort.PolicyNetwork"/> for the type <c>ovs</c>. Null if it is
     /// neither, or if the configuration can't be parsed.
     /// </summary>
-    public NetworkName? Network()
+    public NetworkName? ParseNetwork()
     {
         try
         {
@@ -23,8 +23,8 @@ internal sealed record AttachmentObject(ObjectMeta Metadata, AttachmentSpec? Spe
             var root = json.RootElement;
             // If the configuration has no name, Multus uses the object's name.
             var name = TextOf(root, "name") is { Length: > 0 } given ? given : Metadata.Name;
-            return Of(root, name) ?? (root.TryGetProperty("plugins", out var plugins) && plugins.ValueKind == JsonValueKind.Array
-                ? plugins.EnumerateArray().Select(plugin => Of(plugin, name)).FirstOrDefault(n => n is not null)
+            return NetworkOfPlugin(root, name) ?? (root.TryGetProperty("plugins", out var plugins) && plugins.ValueKind == JsonValueKind.Array
+                ? plugins.EnumerateArray().Select(plugin => NetworkOfPlugin(plugin, name)).FirstOrDefault(n => n is not null)
                 : null);
         }
         catch (Exception e) when (e is JsonException or InvalidOperationException)
@@ -33,7 +33,7 @@ internal sealed record AttachmentObject(ObjectMeta Metadata, AttachmentSpec? Spe
         }
     }
 
-    private static NetworkName? Of(JsonElement plugin, string? name)
+    private static NetworkName? NetworkOfPlugin(JsonElement plugin, string? name)
     {
         if (TextOf(plugin, "type") == UserBridgePort.PluginType)
             return NetworkName.TryParse(name, null, out var bridged) ? UserBridgePort.PolicyNetwork(bridged) : null;

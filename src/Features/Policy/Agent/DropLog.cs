@@ -13,12 +13,12 @@ namespace Fabric.Policy.Agent;
 /// </summary>
 /// <remarks>
 /// During a flood, the pipeline's meter limits the packets that arrive here, and the number of logged keys is capped. Only the flow counters count every
-/// drop. Lives on the event loop, except <see cref="Take"/>.
+/// drop. Lives on the event loop, except <see cref="Enqueue"/>.
 /// </remarks>
-internal sealed class DropLog(Func<NodeState> now, TimeProvider time, ILogger<DropLog> log) : IAgentPart
+internal sealed class DropLog(Func<NodeState> getState, TimeProvider time, ILogger<DropLog> log) : IAgentPart
 {
-    private const int MaxKinds = 300;
-    private const int MaxWaiting = 256;
+    private const int MaxKeys = 300;
+    private const int MaxQueued = 256;
 
     private static readonly TimeSpan SummaryInterval = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan NameLookupTimeout = TimeSpan.FromSeconds(2);
@@ -26,59 +26,59 @@ internal sealed class DropLog(Func<NodeState> now, TimeProvider time, ILogger<Dr
     private readonly SynchronizationContext _loop = SynchronizationContext.Current
         ?? throw new InvalidOperationException("a log of drops must be created on the event loop that it runs on");
 
-    private readonly Dictionary<Kind, Seen> _seen = [];
+    private readonly Dictionary<DropKey, LoggedDrop> _logged = [];
     private (PolicyState State, PolicyEvaluator Evaluator)? _evaluator;
     private AddressMap? _addresses;
-    private CancellationToken _running;
+    private CancellationToken _stoppingToken;
     private int _suppressed;
-    private int _waiting;
+    private int _queued;
 
     /// <summary>Asks a node which of its pods has an address in a network (null for the default network). Returns null if none has.</summary>
-    public Func<NodeName, NetworkName?, IpAddress, CancellationToken, Task<string?>>? PodAt { get; init; }
+    public Func<NodeName, NetworkName?, IpAddress, CancellationToken, Task<string?>>? FindRemotePod { get; init; }
 
-    public bool BeginsAtOnce => true;
+    public bool StartsBeforeRecovery => true;
 
     /// <summary>Accepts a dropped packet, on any thread. Never blocks: if too many packets are queued, this one is discarded.</summary>
-    public void Take(PacketIn packet)
+    public void Enqueue(PacketIn packet)
     {
-        if (Interlocked.Increment(ref _waiting) <= MaxWaiting)
+        if (Interlocked.Increment(ref _queued) <= MaxQueued)
             _loop.Post(_ => Process(packet), null);
         else
-            Interlocked.Decrement(ref _waiting);
+            Interlocked.Decrement(ref _queued);
     }
 
     private void Process(PacketIn packet)
     {
-        Interlocked.Decrement(ref _waiting);
+        Interlocked.Decrement(ref _queued);
         // For flow records, the agent also gets the packets that are not to be logged.
-        if (!now().Policies.LogsDrops || DroppedPacket.Of(packet) is not { } dropped)
+        if (!getState().Policies.LogsDrops || DroppedPacket.Of(packet) is not { } dropped)
             return;
-        var kind = new Kind(dropped.Direction, dropped.Vni, dropped.Connection);
-        if (_seen.TryGetValue(kind, out var seen))
-            seen.More++;
-        else if (_seen.Count == MaxKinds)
+        var key = new DropKey(dropped.Direction, dropped.Vni, dropped.Connection);
+        if (_logged.TryGetValue(key, out var logged))
+            logged.Repeats++;
+        else if (_logged.Count == MaxKeys)
             _suppressed++;
-        else if (DropReason(kind) is { IsAllowed: false } verdict && (verdict.Rule?.LogsDrops ?? verdict.Pod.LogsDrops))
+        else if (DropReason(key) is { IsAllowed: false } verdict && (verdict.Rule?.LogsDrops ?? verdict.Pod.LogsDrops))
         {
-            _seen[kind] = new Seen(verdict.Reason, time.GetTimestamp());
-            _ = WriteAsync(kind, verdict.Reason, "", _running);
+            _logged[key] = new LoggedDrop(verdict.Reason, time.GetTimestamp());
+            _ = WriteAsync(key, verdict.Reason, "", _stoppingToken);
         }
     }
 
     /// <summary>Logs the counts of further drops until cancelled.</summary>
     public async Task RunAsync(CancellationToken cancellationToken)
     {
-        _running = cancellationToken;
+        _stoppingToken = cancellationToken;
         while (true)
         {
             await Task.Delay(SummaryInterval / 6, time, cancellationToken);
-            foreach (var (kind, seen) in _seen.Where(s => time.GetElapsedTime(s.Value.Since) >= SummaryInterval).ToArray())
+            foreach (var (key, logged) in _logged.Where(s => time.GetElapsedTime(s.Value.Since) >= SummaryInterval).ToArray())
             {
-                if (seen.More == 0)
-                    _seen.Remove(kind);
+                if (logged.Repeats == 0)
+                    _logged.Remove(key);
                 else
-                    _ = WriteAsync(kind, seen.Reason, More(seen), cancellationToken);
-                (seen.More, seen.Since) = (0, time.GetTimestamp());
+                    _ = WriteAsync(key, logged.Reason, DescribeRepeats(logged), cancellationToken);
+                (logged.Repeats, logged.Since) = (0, time.GetTimestamp());
             }
             if (_suppressed > 0)
                 log.LogInformation("{Count} more dropped packets are not logged, because too many different connections were dropped", _suppressed);
@@ -86,53 +86,53 @@ internal sealed class DropLog(Func<NodeState> now, TimeProvider time, ILogger<Dr
         }
     }
 
-    private string More(Seen seen) =>
-        string.Create(CultureInfo.InvariantCulture, $" ({seen.More} more in {time.GetElapsedTime(seen.Since).TotalSeconds:0} s)");
+    private string DescribeRepeats(LoggedDrop logged) =>
+        string.Create(CultureInfo.InvariantCulture, $" ({logged.Repeats} more in {time.GetElapsedTime(logged.Since).TotalSeconds:0} s)");
 
-    private async Task WriteAsync(Kind kind, string reason, string more, CancellationToken cancellationToken)
+    private async Task WriteAsync(DropKey key, string reason, string repeats, CancellationToken cancellationToken)
     {
-        var source = await NameOfAsync(kind.Connection.Source, kind.Network, cancellationToken);
-        var destination = await NameOfAsync(kind.Connection.Target, kind.Network, cancellationToken);
+        var source = await NameOfAsync(key.Connection.Source, key.Network, cancellationToken);
+        var destination = await NameOfAsync(key.Connection.Target, key.Network, cancellationToken);
         log.LogInformation("dropped {Service} from {Source} to {Destination}, {Direction}: {Reason}{Repeats}",
-            kind.Connection.Service, source, destination, Names.Of(kind.Direction), reason, more);
+            key.Connection.Service, source, destination, EnumNames.Of(key.Direction), reason, repeats);
     }
 
     /// <summary>Why the packet was dropped; null if the pod is unknown or no longer known.</summary>
-    private PolicyVerdict? DropReason(Kind kind)
+    private PolicyVerdict? DropReason(DropKey key)
     {
-        var state = now();
-        var own = kind.Direction == PolicyDirection.Egress ? kind.Connection.Source : kind.Connection.Target;
-        if (FindLocalPod(own, kind.Network) is not { } pod
-            || state.Policies.Pods.GetValueOrDefault(PodPolicies.KeyOf(pod.Namespace, pod.Name, NetworkOf(kind.Network))) is not { } policies)
+        var state = getState();
+        var localAddress = key.Direction == PolicyDirection.Egress ? key.Connection.Source : key.Connection.Target;
+        if (FindLocalPod(localAddress, key.Network) is not { } pod
+            || state.Policies.Pods.GetValueOrDefault(PodPolicies.KeyOf(pod.Namespace, pod.Name, NetworkOf(key.Network))) is not { } policies)
             return null;
         // An evaluator caches the sets that it has indexed.
         if (_evaluator is not { } evaluator || !ReferenceEquals(evaluator.State, state.Policies))
             _evaluator = evaluator = (state.Policies, new PolicyEvaluator(state.Policies));
-        return new ServiceEvaluator(evaluator.Evaluator, state.Bridge.Configured).Evaluate(policies, kind.Direction, kind.Connection);
+        return new ServiceEvaluator(evaluator.Evaluator, state.Bridge.Configured).Evaluate(policies, key.Direction, key.Connection);
     }
 
     private async Task<string> NameOfAsync(IpAddress address, uint vni, CancellationToken cancellationToken)
     {
         if (FindLocalPod(address, vni) is { } pod)
             return $"pod {pod}";
-        var (state, network) = (now(), NetworkOf(vni));
+        var (state, network) = (getState(), NetworkOf(vni));
         _addresses = AddressMap.Of(state, _addresses);
         if (_addresses.Find(network, address) is not { Node: { } node } end)
             return $"{address}";
         return end.Kind == TrafficEndKind.Node ? $"{end}"
-            : node != state.Agent?.Node && await AskAsync(node, network, address, cancellationToken) is { } other
+            : node != state.Agent?.Node && await QueryPodNameAsync(node, network, address, cancellationToken) is { } other
                 ? $"pod {other}" : $"{address} on node {node}";
     }
 
-    private async Task<string?> AskAsync(NodeName node, NetworkName? network, IpAddress address, CancellationToken cancellationToken)
+    private async Task<string?> QueryPodNameAsync(NodeName node, NetworkName? network, IpAddress address, CancellationToken cancellationToken)
     {
-        if (PodAt is null)
+        if (FindRemotePod is null)
             return null;
         using var timeout = new CancellationTokenSource(NameLookupTimeout, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellationToken);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellationToken);
         try
         {
-            return await PodAt(node, network, address, either.Token);
+            return await FindRemotePod(node, network, address, linked.Token);
         }
         catch (Exception e) when (e is IOException or OperationCanceledException)
         {
@@ -145,15 +145,15 @@ internal sealed class DropLog(Func<NodeState> now, TimeProvider time, ILogger<Dr
     {
         var network = NetworkOf(vni);
         // A port that is being removed may have had the address before.
-        return now().Ports.Values
+        return getState().Ports.Values
             .Where(p => p.Request is { } request && request.Virtual?.Network == network && p.Addresses.Any(a => a.Address == address))
-            .MaxBy(p => p.IsWanted)?.Request!.Pod;
+            .MaxBy(p => p.IsDesired)?.Request!.Pod;
     }
 
     /// <summary>Null: the default network.</summary>
     private NetworkName? NetworkOf(uint vni)
     {
-        foreach (var network in now().Networks.Values)
+        foreach (var network in getState().Networks.Values)
         {
             if (network.Vni.Value == vni)
                 return network.Network;
@@ -161,15 +161,15 @@ internal sealed class DropLog(Func<NodeState> now, TimeProvider time, ILogger<Dr
         return null;
     }
 
-    private readonly record struct Kind(PolicyDirection Direction, uint Network, ConnectionTuple Connection);
+    private readonly record struct DropKey(PolicyDirection Direction, uint Network, ConnectionTuple Connection);
 
-    private sealed class Seen(string reason, long since)
+    private sealed class LoggedDrop(string reason, long since)
     {
         public string Reason => reason;
 
         /// <summary>When this key was last logged.</summary>
         public long Since { get; set; } = since;
 
-        public int More { get; set; }
+        public int Repeats { get; set; }
     }
 }

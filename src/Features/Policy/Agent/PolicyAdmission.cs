@@ -11,10 +11,10 @@ namespace Fabric.Policy.Agent;
 
 /// <summary>Finds the labels of a pod that is being attached. While its policies are unknown the pod is closed: only its own node can reach it.</summary>
 /// <remarks>Lives on the event loop.</remarks>
-/// <param name="hear">Receives a change to this node's policies, with its reason.</param>
+/// <param name="enqueueChange">Receives a change to this node's policies, with its reason.</param>
 /// <param name="report">Receives each closed pod, with a human-readable message.</param>
 internal sealed class PolicyAdmission(
-    IKubernetesApi api, OwnPods own, PolicyObjects objects, SliceWriter<PolicyState, PoliciesChanged> journal, Action<string, Action<NodePolicies>> hear,
+    IKubernetesApi api, LocalPolicyPods localPods, PolicyObjects objects, SliceWriter<PolicyState, PoliciesChanged> journal, Action<string, Action<NodePolicies>> enqueueChange,
     Action<PodRef, string> report, TimeProvider time, ILogger<PolicyAdmission> log)
 {
     /// <summary>How long an ADD waits to learn which policies select its pod.</summary>
@@ -24,7 +24,7 @@ internal sealed class PolicyAdmission(
     private readonly ChangeSignal _changed = new();
 
     /// <summary>Pods whose ADD arrived before all policies were known, by <see cref="PodPolicies.Key"/>.</summary>
-    private readonly SortedDictionary<string, PodRef> _early = new(StringComparer.Ordinal);
+    private readonly SortedDictionary<string, PodRef> _podsBeforeSync = new(StringComparer.Ordinal);
 
     /// <summary>The pods that each policy selects.</summary>
     private readonly Dictionary<PolicyRef, PodScope> _subjects = [];
@@ -32,36 +32,36 @@ internal sealed class PolicyAdmission(
     private readonly Dictionary<string, ImmutableSortedDictionary<string, string>> _namespaces = new(StringComparer.Ordinal);
 
     /// <summary>Whether a pod was closed since the API last answered a pod request.</summary>
-    private bool _isClosing;
+    private bool _hasWarned;
 
     /// <summary>Whether all policies, namespaces and pods of the node have been read once.</summary>
-    public bool IsKnown { get; private set; }
+    public bool HasSynced { get; private set; }
 
     /// <summary>
     /// An agent with the RBAC roles of a release without policy support behaves like that release, and reports this. An agent that has read the policies
     /// once keeps enforcing them.
     /// </summary>
-    public bool IsWithoutRights => !journal.State.AreRead && objects.AreForbidden;
+    public bool IsForbidden => !journal.State.AreRead && objects.AreForbidden;
 
     /// <summary>Completes once the pod's labels are known or do not matter, or the pod is closed.</summary>
     public async ValueTask AdmitAsync(PodRef pod, CancellationToken cancellationToken)
     {
         // The decision for an attached pod also applies to its additional interfaces, and to a repeated ADD.
-        if (own.IsAttached(pod) || IsKnown && own.Knows(pod))
+        if (localPods.IsAttached(pod) || HasSynced && localPods.HasLabels(pod))
             return;
         if (!MaySelect(pod.Namespace))
             AssumeNoLabels(pod);
-        else if (await LookUpAsync(pod, cancellationToken) is { } why)
-            Close(pod, why);
+        else if (await LookUpAsync(pod, cancellationToken) is { } reason)
+            Close(pod, reason);
     }
 
     /// <summary>Called when new information may be available.</summary>
     public void Recheck() => _changed.Raise();
 
-    public void Know()
+    public void MarkSynced()
     {
-        IsKnown = true;
-        _early.Clear();
+        HasSynced = true;
+        _podsBeforeSync.Clear();
     }
 
     public void SetSubject(PolicyRef policy, PodScope? subject)
@@ -78,21 +78,21 @@ internal sealed class PolicyAdmission(
             _namespaces[ns] = labels;
     }
 
-    public void Forget(string ns, string name) => _early.Remove(PodPolicies.KeyOf(ns, name, null));
+    public void RemovePod(string ns, string name) => _podsBeforeSync.Remove(PodPolicies.KeyOf(ns, name, null));
 
     /// <summary>A change with only the closed pods. Everything else in the journal stays in effect until it can be compared.</summary>
-    public PoliciesChanged ChangeWhileUnknown(PolicyState state)
+    public PoliciesChanged ClosedPodsChange(PolicyState state)
     {
         ImmutableArray<PodPolicies> closed =
         [
-            .. _early.Where(p => state.Pods.GetValueOrDefault(p.Key) is not { IsClosed: true })
+            .. _podsBeforeSync.Where(p => state.Pods.GetValueOrDefault(p.Key) is not { IsClosed: true })
                 .Select(p => new PodPolicies(p.Value.Namespace, p.Value.Name, null, IsClosed: true, IsIngressIsolated: true, IsEgressIsolated: true, [])),
         ];
         return new PoliciesChanged(UnknownPoliciesReason(string.Join(", ", closed.Select(p => p.Key))), [], [], [], [], closed, []);
     }
 
     /// <summary>Whether a policy may select a pod in the namespace, regardless of the pod's labels. Uses the last known state.</summary>
-    private bool MaySelect(string ns) => IsKnown
+    private bool MaySelect(string ns) => HasSynced
         ? _subjects.Values.Any(s => s.Namespace is { } only ? only == ns
             : !_namespaces.TryGetValue(ns, out var labels) || s.Namespaces.Matches(NamespaceLabels.Of(ns, labels)))
         : !journal.State.AreRead || journal.State.AnyExist;
@@ -100,25 +100,25 @@ internal sealed class PolicyAdmission(
     /// <summary>Treats the pod as unlabelled until its labels are known, because no policy depends on them.</summary>
     private void AssumeNoLabels(PodRef pod)
     {
-        if (!own.Knows(pod))
-            own.Expect(pod, PodSummary.Without(pod), isGuess: true);
+        if (!localPods.HasLabels(pod))
+            localPods.AddPending(pod, PodSummary.Placeholder(pod), isPlaceholder: true);
     }
 
     /// <returns>Null once the pod's labels and all policies are known; else why they are not.</returns>
     private async Task<string?> LookUpAsync(PodRef pod, CancellationToken cancellationToken)
     {
         using var timeout = new CancellationTokenSource(LookupTimeout, time);
-        using var ended = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellationToken);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellationToken);
         try
         {
-            while (!IsKnown)
+            while (!HasSynced)
             {
-                await _changed.WaitAsync(_changed.Count, ended.Token);
-                if (IsWithoutRights)
+                await _changed.WaitAsync(_changed.Count, linked.Token);
+                if (IsForbidden)
                     return null;
             }
-            if (!own.Knows(pod))
-                own.Expect(pod, await FetchPodAsync(pod, ended.Token));
+            if (!localPods.HasLabels(pod))
+                localPods.AddPending(pod, await FetchPodAsync(pod, linked.Token));
             return null;
         }
         catch (KubernetesException e)
@@ -148,26 +148,26 @@ internal sealed class PolicyAdmission(
         {
             // The Pod does not exist.
         }
-        _isClosing = false;
-        return summary?.IsFor(pod) == true ? summary : PodSummary.Without(pod);
+        _hasWarned = false;
+        return summary?.IsFor(pod) == true ? summary : PodSummary.Placeholder(pod);
     }
 
-    private void Close(PodRef pod, string why)
+    private void Close(PodRef pod, string reason)
     {
-        if (!IsKnown)
-            _early[PodPolicies.KeyOf(pod.Namespace, pod.Name, null)] = pod;
-        var isNew = !own.Knows(pod);
+        if (!HasSynced)
+            _podsBeforeSync[PodPolicies.KeyOf(pod.Namespace, pod.Name, null)] = pod;
+        var isNew = !localPods.HasLabels(pod);
         if (isNew)
-            own.Expect(pod, null);
-        hear(UnknownPoliciesReason($"{pod}"), policies =>
+            localPods.AddPending(pod, null);
+        enqueueChange(UnknownPoliciesReason($"{pod}"), policies =>
         {
             if (isNew)
-                policies.Close(pod.Namespace, pod.Name);
+                policies.ClosePod(pod.Namespace, pod.Name);
         });
-        var text = $"it is not known which policies select this pod, so only its own node reaches it until the Kubernetes API answers: {why}";
-        if (!_isClosing)
+        var text = $"it is not known which policies select this pod, so only its own node reaches it until the Kubernetes API answers: {reason}";
+        if (!_hasWarned)
             log.LogWarning("traffic of pod {Pod} and of other new pods is blocked until the Kubernetes API answers: {Reason}", pod, text);
-        _isClosing = true;
+        _hasWarned = true;
         report(pod, text);
     }
 
@@ -177,30 +177,30 @@ internal sealed class PolicyAdmission(
     /// Requests attached pods with unknown labels until the labels are known. The watch usually delivers them first, but it never reports a container
     /// without a Pod.
     /// </summary>
-    public async Task AskForUnknownAsync(KnownPods known, Action learned, CancellationToken cancellationToken)
+    public async Task FetchUnknownPodsAsync(KnownPods knownPods, Action onFetched, CancellationToken cancellationToken)
     {
         var backoff = new Backoff(TimeSpan.FromSeconds(5));
         while (true)
         {
-            var seen = known.Synced.Count;
-            if (known.All is null)
+            var seen = knownPods.CacheChanged.Count;
+            if (knownPods.All is null)
             {
-                await known.Synced.WaitAsync(seen, cancellationToken);
+                await knownPods.CacheChanged.WaitAsync(seen, cancellationToken);
                 continue;
             }
-            own.RemoveNeverAttached();
+            localPods.RemoveNeverAttached();
             TimeSpan wait;
             try
             {
-                foreach (var pod in own.Unknown.ToList())
-                    own.Learn(pod, await FetchPodAsync(pod, cancellationToken));
+                foreach (var pod in localPods.PodsWithoutLabels.ToList())
+                    localPods.SetLabels(pod, await FetchPodAsync(pod, cancellationToken));
                 wait = backoff.Reset();
             }
             catch (KubernetesException)
             {
                 wait = backoff.Next();
             }
-            learned();
+            onFetched();
             await Task.Delay(wait, time, cancellationToken);
         }
     }

@@ -28,7 +28,7 @@ public sealed class PolicyAgentFeature : AgentFeature
     public override IFlowSource NewFlowSource(NodeOptions options) => new PolicyFlowSource(options.Policy.DropCopies);
 
     public override void AddServices(IServiceCollection services, NodeOptions options) =>
-        _ = Enforces(options) ? services.AddPolicies() : services.AddNoPolicies();
+        _ = Enforces(options) ? services.AddPolicies() : services.AddPolicyCleanup();
 
     public override void AddHostServices(IServiceCollection services, NodeOptions options)
     {
@@ -39,5 +39,5 @@ public sealed class PolicyAgentFeature : AgentFeature
             services.AddDropLog();
     }
 
-    private static bool Enforces(NodeOptions options) => options is { Kubernetes: not null, Policy.IsOn: true };
+    private static bool Enforces(NodeOptions options) => options is { Kubernetes: not null, Policy.IsEnabled: true };
 }

@@ -6,11 +6,11 @@ using Fabric.Datapath.Reconcile;
 namespace Fabric.Policy.Agent;
 
 /// <summary>Replaces <see cref="PolicyFollower"/> when policies are off, and lifts the isolation that a previous agent applied to pods.</summary>
-internal sealed class PolicyCleanup(NodeOptions options, NodeFold fold, IEntityHost host, TimeProvider time) : IAgentPart
+internal sealed class PolicyCleanup(NodeOptions options, NodeProjection projection, IEntityHost host, TimeProvider time) : IAgentPart
 {
     public async Task RunAsync(CancellationToken cancellationToken)
     {
-        await PolicyFollower.ForgetAsync(options.NodeName, fold, host, time, cancellationToken);
+        await PolicyFollower.RemoveAllAsync(options.NodeName, projection, host, time, cancellationToken);
         await Task.Delay(Timeout.InfiniteTimeSpan, time, cancellationToken);
     }
 }

@@ -24,7 +24,7 @@ namespace Fabric.Policy.Agent;
 public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
 {
     /// <summary>The reason of the Event on a pod that is closed (only its own node can reach it) because its policies are unknown.</summary>
-    public const string PodClosed = "FabricPoliciesUnknown";
+    public const string PodClosedReason = "FabricPoliciesUnknown";
 
     private static readonly TimeSpan RetryAfter = TimeSpan.FromSeconds(1);
 
@@ -35,24 +35,24 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
     /// The same timeout when pods are attached but their policies are unknown because the journal was lost. Their previous flows still apply, and the agent
     /// may first have to watch all pods itself.
     /// </summary>
-    private static readonly TimeSpan LostMembersTimeout = SharedPeers.FirstResponseTimeout + TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan RecoveryMembersTimeout = SharedPeers.FirstResponseTimeout + TimeSpan.FromSeconds(3);
 
-    private readonly KnownPods _known;
-    private readonly NodeFold _fold;
+    private readonly KnownPods _knownPods;
+    private readonly NodeProjection _projection;
     private readonly TimeProvider _time;
     private readonly ILogger _log;
-    private readonly LoggedDrops _logged;
+    private readonly LoggedDrops _loggedDrops;
     private readonly ReceivedPolicies _policies;
     private readonly PolicyObjects _objects;
-    private readonly PolicyFaults _faults;
-    private readonly ServiceCidrCheck _services;
+    private readonly PolicyFaultReporter _faults;
+    private readonly ServiceCidrCheck _serviceCidrCheck;
     private readonly SliceWriter<PolicyState, PoliciesChanged> _journal;
     private readonly WatchedPeers _watched;
     private readonly SharedPeers _peers;
-    private readonly OwnPods _own;
+    private readonly LocalPolicyPods _localPods;
     private readonly PolicyAdmission _admission;
     private readonly AsyncSignal _wake = new();
-    private readonly ChangeSignal _wrote = new();
+    private readonly ChangeSignal _writeCompleted = new();
 
     private ImmutableSortedSet<PeerSelector> _followed = [];
 
@@ -65,56 +65,56 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
     private readonly Queue<(long Ordering, long Since)> _unconfirmed = [];
 
     /// <summary>The state from which the policies last received the nodes.</summary>
-    private NodeState _seen = NodeState.Initial;
+    private NodeState _lastState = NodeState.Initial;
 
     /// <summary>The step that is not journalled yet.</summary>
-    private ReceivedPolicies.Step? _next;
+    private ReceivedPolicies.Step? _pendingStep;
 
-    private long _written;
+    private long _writtenCount;
     private string? _fault;
 
-    /// <param name="fold">Must be loaded.</param>
-    /// <param name="others">The source of peers if this agent is not the leader. If null, the agent watches all pods itself.</param>
+    /// <param name="projection">Must be loaded.</param>
+    /// <param name="peerSource">The source of peers if this agent is not the leader. If null, the agent watches all pods itself.</param>
     /// <param name="jitter">Returns a new number from 0 to 1 on each call.</param>
-    internal PolicyFollower(IKubernetesApi api, KnownPods pods, NodeOptions options, NodeFold fold, IEntityHost host, IPeerSource? others, TimeProvider time,
+    internal PolicyFollower(IKubernetesApi api, KnownPods pods, NodeOptions options, NodeProjection projection, IEntityHost host, IPeerSource? peerSource, TimeProvider time,
         ILoggerFactory loggers, Func<double> jitter)
     {
-        (_known, _fold, _time, _log) = (pods, fold, time, loggers.CreateLogger<PolicyFollower>());
+        (_knownPods, _projection, _time, _log) = (pods, projection, time, loggers.CreateLogger<PolicyFollower>());
         var node = options.NodeName;
-        _logged = options.Policy.LoggedDrops;
-        _journal = WriterOf(host, fold, node);
-        _faults = new PolicyFaults(api, node, () => IsSingleton(), time, loggers.CreateLogger<PolicyFaults>());
-        _services = new ServiceCidrCheck(api, options.ServiceCidrs, time, loggers.CreateLogger<ServiceCidrCheck>(), jitter);
+        _loggedDrops = options.Policy.LoggedDrops;
+        _journal = CreateWriter(host, projection, node);
+        _faults = new PolicyFaultReporter(api, node, () => IsLeader(), time, loggers.CreateLogger<PolicyFaultReporter>());
+        _serviceCidrCheck = new ServiceCidrCheck(api, options.ServiceCidrs, time, loggers.CreateLogger<ServiceCidrCheck>(), jitter);
         _objects = new PolicyObjects(api, time, loggers.CreateLogger<PolicyObjects>(), jitter, OnChanged, OnChanged, OnChanged);
         _watched = new WatchedPeers(api, node, time, loggers.CreateLogger<WatchedPeers>(), jitter);
         _watched.SetClusterCidrs(options.ClusterCidrs);
-        _peers = new SharedPeers(_watched, others, () => IsSingleton(), time, loggers.CreateLogger<SharedPeers>(), jitter)
+        _peers = new SharedPeers(_watched, peerSource, () => IsLeader(), time, loggers.CreateLogger<SharedPeers>(), jitter)
         {
             Changed = OnChanged,
-            Remembered = set => _journal.State.Sets.GetValueOrDefault(set),
-            Nodes = () => fold.State.Tunnels.Count + 1,
+            CachedMembers = set => _journal.State.Sets.GetValueOrDefault(set),
+            NodeCount = () => projection.State.Tunnels.Count + 1,
             HasPolicies = () => _objects.Definitions.Any(),
         };
         _policies = new ReceivedPolicies(_peers.Members);
-        _own = new OwnPods(time, Set, Remove);
-        _admission = new PolicyAdmission(api, _own, _objects, _journal, EnqueueChange, (pod, text) => Closed?.Invoke(pod, text), time,
+        _localPods = new LocalPolicyPods(time, SetPod, RemovePod);
+        _admission = new PolicyAdmission(api, _localPods, _objects, _journal, EnqueueChange, (pod, text) => OnPodClosed?.Invoke(pod, text), time,
             loggers.CreateLogger<PolicyAdmission>());
         pods.Changed += summary =>
         {
-            _own.Watched(summary);
+            _localPods.OnPodUpdated(summary);
             _wake.Set();
         };
-        pods.Gone += (ns, name) => _own.Unwatched(ns, name);
+        pods.Deleted += (ns, name) => _localPods.OnPodRemoved(ns, name);
     }
 
     /// <summary>Receives each pod that is closed because its policies are unknown, with a human-readable message.</summary>
-    public Action<PodRef, string>? Closed { get; init; }
+    public Action<PodRef, string>? OnPodClosed { get; init; }
 
     /// <summary>Whether this node is the leader, which reports on behalf of all agents.</summary>
-    public Func<bool> IsSingleton { get; init; } = () => false;
+    public Func<bool> IsLeader { get; init; } = () => false;
 
     /// <summary>Receives the time from a change to the confirmation of its flows.</summary>
-    public Action<TimeSpan>? Applied { get; init; }
+    public Action<TimeSpan>? OnApplied { get; init; }
 
     internal IPolicyObjectListener? Listener
     {
@@ -124,19 +124,19 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
     /// <summary>Serves the peers to other agents.</summary>
     internal SharedPeers Peers => _peers;
 
-    public AuditedPolicies Audited() => _policies.Audited();
+    public AuditedPolicies GetAuditedPolicies() => _policies.Audited();
 
-    public PolicyFollowerStatus Read() => new(_faults.All, [.. Conditions()], _peers.IsWatching);
+    public PolicyFollowerStatus GetStatus() => new(_faults.All, [.. Conditions()], _peers.IsWatching);
 
     /// <summary>This node's pods whose labels are known.</summary>
-    public IEnumerable<PodInfo> Pods => _own.Known;
+    public IEnumerable<PodInfo> Pods => _localPods.PodsWithLabels;
 
     /// <summary>The cluster's policies and the labels of its namespaces; null until they have been read.</summary>
-    public FollowedPolicies? Followed => _admission.IsKnown
-        ? new FollowedPolicies([.. _objects.Definitions], _objects.Namespaces.ToImmutableSortedDictionary(StringComparer.Ordinal), _objects.Fault)
+    public WatchedPolicyObjects? Followed => _admission.HasSynced
+        ? new WatchedPolicyObjects([.. _objects.Definitions], _objects.Namespaces.ToImmutableSortedDictionary(StringComparer.Ordinal), _objects.Fault)
         : null;
 
-    public bool HasSynced => _fold.State.Policies.AreRead;
+    public bool HasSynced => _projection.State.Policies.AreRead;
 
     /// <summary>
     /// Completes once the journal has the pod's policies, so that they apply from its first packet. Completes immediately for a known pod that no policy
@@ -145,41 +145,41 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
     /// <returns>Why the pod can't be attached now, or null.</returns>
     public async ValueTask<string?> PrepareAsync(PodRef pod, CancellationToken cancellationToken)
     {
-        _own.Look(_fold.State);
-        if (_admission.IsWithoutRights)
+        _localPods.SyncWithPorts(_projection.State);
+        if (_admission.IsForbidden)
             return null;
         await _admission.AdmitAsync(pod, cancellationToken);
         var wanted = _policies.Count;
-        if (_written >= wanted)
+        if (_writtenCount >= wanted)
             return null;
         while (true)
         {
-            var seen = _wrote.Count;
+            var seen = _writeCompleted.Count;
             _wake.Set();
-            await _wrote.WaitAsync(seen, cancellationToken);
-            if (_written >= wanted || _fault is not null)
-                return _written >= wanted ? null : $"the pod's policy rules can't be journalled: {_fault}";
+            await _writeCompleted.WaitAsync(seen, cancellationToken);
+            if (_writtenCount >= wanted || _fault is not null)
+                return _writtenCount >= wanted ? null : $"the pod's policy rules can't be journalled: {_fault}";
         }
     }
 
     /// <summary>Reports the journal position up to which ports and flows are reconciled.</summary>
-    public void Reconciled(long ordering)
+    public void OnReconciled(long ordering)
     {
         while (_unconfirmed.TryPeek(out var change) && change.Ordering <= ordering)
         {
             _unconfirmed.Dequeue();
-            Applied?.Invoke(_time.GetElapsedTime(change.Since));
+            OnApplied?.Invoke(_time.GetElapsedTime(change.Since));
         }
     }
 
     public AgentStatus AddTo(AgentStatus status) => status.WithConditions(Conditions());
 
     /// <summary>Removes all pods' policies, for an agent with policies turned off that replaces one that enforced them.</summary>
-    /// <param name="fold">Must be loaded.</param>
-    public static async Task ForgetAsync(NodeName node, NodeFold fold, IEntityHost host, TimeProvider time, CancellationToken cancellationToken)
+    /// <param name="projection">Must be loaded.</param>
+    public static async Task RemoveAllAsync(NodeName node, NodeProjection projection, IEntityHost host, TimeProvider time, CancellationToken cancellationToken)
     {
-        var journal = WriterOf(host, fold, node);
-        while (await journal.WriteAsync(state => PolicyChangeParts.Of(RemoveEverything(state))) is not null)
+        var journal = CreateWriter(host, projection, node);
+        while (await journal.WriteAsync(state => PolicyChangeSplitter.Split(RemoveEverything(state))) is not null)
             await Task.Delay(RetryAfter, time, cancellationToken);
 
         static PoliciesChanged RemoveEverything(PolicyState state) =>
@@ -190,28 +190,28 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
     /// <summary>Follows the cluster's policies until cancelled.</summary>
     public async Task RunAsync(CancellationToken cancellationToken)
     {
-        _fold.Changed += _wake.Set;
+        _projection.Changed += _wake.Set;
         try
         {
             await TaskGroup.RunAsync(token =>
                 [
-                    _objects.RunAsync(_wake.Set, token), _peers.RunAsync(token), _faults.RunAsync(token), _services.RunAsync(token),
-                    _known.Synced.SubscribeAsync(_wake.Set, token), _admission.AskForUnknownAsync(_known, _wake.Set, token), ReconcileAsync(token),
+                    _objects.RunAsync(_wake.Set, token), _peers.RunAsync(token), _faults.RunAsync(token), _serviceCidrCheck.RunAsync(token),
+                    _knownPods.CacheChanged.SubscribeAsync(_wake.Set, token), _admission.FetchUnknownPodsAsync(_knownPods, _wake.Set, token), ReconcileAsync(token),
                 ], cancellationToken);
         }
         finally
         {
-            _fold.Changed -= _wake.Set;
+            _projection.Changed -= _wake.Set;
         }
     }
 
-    private static SliceWriter<PolicyState, PoliciesChanged> WriterOf(IEntityHost host, NodeFold fold, NodeName node)
+    private static SliceWriter<PolicyState, PoliciesChanged> CreateWriter(IEntityHost host, NodeProjection projection, NodeName node)
     {
-        var (stream, stored) = (PoliciesChanged.Stream(node), fold.State.Policies);
-        return new(host, fold, stream, (e, source, number) => e with { Source = source, SequenceNr = number })
+        var (stream, stored) = (PoliciesChanged.Stream(node), projection.State.Policies);
+        return new(host, projection, stream, (e, source, number) => e with { Source = source, SequenceNr = number })
         {
             // If the node has observed later changes than the projection has, a release without policy support ran in between and discarded them.
-            State = stored with { AreRead = stored.AreRead && stored.SequenceNr >= fold.State.Observed.GetValueOrDefault(stream) },
+            State = stored with { AreRead = stored.AreRead && stored.SequenceNr >= projection.State.Observed.GetValueOrDefault(stream) },
         };
     }
 
@@ -221,30 +221,30 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
         {
             await _wake.WaitAsync(cancellationToken);
             _admission.Recheck();
-            _own.Look(_fold.State);
+            _localPods.SyncWithPorts(_projection.State);
             UpdateNodes();
             // With unknown labels, it would look as if no policy selected the pod.
-            if (!_admission.IsKnown && _objects.HaveSynced(_journal.State) && _known.All is not null && !_own.Unknown.Any())
+            if (!_admission.HasSynced && _objects.HaveSynced(_journal.State) && _knownPods.All is not null && !_localPods.PodsWithoutLabels.Any())
             {
-                _admission.Know();
-                _next = _policies.All("the cluster's policies have been read", _time.GetTimestamp());
+                _admission.MarkSynced();
+                _pendingStep = _policies.ApplyAll("the cluster's policies have been read", _time.GetTimestamp());
                 _admission.Recheck();
             }
-            if (_admission.IsKnown)
+            if (_admission.HasSynced)
                 await AwaitMembersAsync(cancellationToken);
-            if ((_next ??= NextStep()) is not { } step)
+            if ((_pendingStep ??= NextStep()) is not { } step)
                 continue;
             var before = _journal.State;
             var fault = await _journal.WriteAsync(
-                state => PolicyChangeParts.Of(_admission.IsKnown ? _policies.ChangeFrom(state, step) : _admission.ChangeWhileUnknown(state)));
+                state => PolicyChangeSplitter.Split(_admission.HasSynced ? _policies.ChangeFrom(state, step) : _admission.ClosedPodsChange(state)));
             if (fault is not null && _fault is null)
                 _log.LogWarning("this node's policy rules can't be journalled, so the previous ones stay in effect: {Reason}", fault);
             _fault = fault;
             if (fault is null)
-                (_next, _written) = (null, step.Number);
+                (_pendingStep, _writtenCount) = (null, step.Number);
             if (fault is null && !ReferenceEquals(before, _journal.State))
-                _unconfirmed.Enqueue((_fold.Journal.LastOrdering, step.At));
-            _wrote.Raise();
+                _unconfirmed.Enqueue((_projection.Journal.LastOrdering, step.ReceivedAt));
+            _writeCompleted.Raise();
             if (fault is not null)
                 await Task.Delay(RetryAfter, _time, cancellationToken);
             _wake.Set();
@@ -253,20 +253,20 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
 
     /// <summary>Merges the queued changes while journal writes are throttled. Otherwise the queue would grow, and delay new rules.</summary>
     private ReceivedPolicies.Step? NextStep() =>
-        _policies.Queued > 1 && _journal.IsSlowed ? _policies.All(_policies.DescribeQueued(), _time.GetTimestamp()) : _policies.Next();
+        _policies.QueueLength > 1 && _journal.IsThrottled ? _policies.ApplyAll(_policies.DescribeQueued(), _time.GetTimestamp()) : _policies.ApplyNext();
 
     /// <summary>A new rule matches no peer until its sets have members, so wait briefly for them.</summary>
     private async Task AwaitMembersAsync(CancellationToken cancellationToken)
     {
-        var timeout = !_journal.State.AreRead && !_fold.State.Ports.IsEmpty ? LostMembersTimeout : MembersTimeout;
+        var timeout = !_journal.State.AreRead && !_projection.State.Ports.IsEmpty ? RecoveryMembersTimeout : MembersTimeout;
         while (_time.GetElapsedTime(_followedAt) is var waited && waited < timeout
-            && _policies.Awaited.Any(s => _newest.Contains(s) && !_journal.State.Sets.ContainsKey(s.ToString())))
+            && _policies.PendingSelectors.Any(s => _newest.Contains(s) && !_journal.State.Sets.ContainsKey(s.ToString())))
             await _wake.WaitAsync(timeout - waited, _time, cancellationToken);
     }
 
     private IEnumerable<string> Conditions()
     {
-        if (_admission.IsWithoutRights)
+        if (_admission.IsForbidden)
             yield return "policies are not enforced, because this agent may not read them: apply the ClusterRole of this release's manifests";
         else if (!_journal.State.AreRead)
             yield return "the cluster's policies have not been read yet, so new pods are closed: only their own node reaches them";
@@ -276,25 +276,25 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
             yield return $"policies can't be updated, so the last known ones stay in effect: {apiFault}";
         if (_fault is not null)
             yield return $"this node's policy rules can't be journalled, so the previous ones stay in effect: {_fault}";
-        if (_services.Fault is { } outside)
-            yield return outside;
-        if (WithoutServices is { } unknown)
-            yield return unknown;
+        if (_serviceCidrCheck.Fault is { } cidrFault)
+            yield return cidrFault;
+        if (ServiceListFault is { } listFault)
+            yield return listFault;
     }
 
     /// <summary>Why the list of Services with endpoints outside the pod network is unknown or may be stale, or null.</summary>
-    private string? WithoutServices
+    private string? ServiceListFault
     {
         get
         {
-            var isKnown = _journal.State.Sets.ContainsKey(ServiceSets.Outside);
-            if (!_followed.Contains(PeerSelector.OutsideServices) || isKnown && !_peers.AreServicesForbidden)
+            var isKnown = _journal.State.Sets.ContainsKey(ServiceSets.NonPodServices);
+            if (!_followed.Contains(PeerSelector.NonPodServices) || isKnown && !_peers.AreServicesForbidden)
                 return null;
             return (isKnown
                     ? "the list of Services with endpoints outside the pod network may be stale, "
                     : "isolated pods reach every Service that has endpoints outside of the pods' addresses, ")
                 + (_peers.AreServicesForbidden
-                    ? $"because {WatchedPeers.NoRightToServices}"
+                    ? $"because {WatchedPeers.ServicesForbiddenMessage}"
                     : "because no agent has reported these Services yet");
         }
     }
@@ -302,7 +302,7 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
     private void OnChanged(PolicyRef policy, PolicySummary? summary)
     {
         _admission.SetSubject(policy, summary?.Definition.Subject);
-        _faults.Heard(policy, summary);
+        _faults.OnPolicyChanged(policy, summary);
         if (summary is null)
         {
             EnqueueChange($"{policy} was deleted", policies => policies.Remove(policy));
@@ -312,7 +312,7 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
         EnqueueChange($"{policy} changed", policies => policies.Set(definition));
     }
 
-    private bool LogsDrops(bool isAnnotated) => _logged == LoggedDrops.All || _logged == LoggedDrops.Annotated && isAnnotated;
+    private bool LogsDrops(bool isAnnotated) => _loggedDrops == LoggedDrops.All || _loggedDrops == LoggedDrops.Annotated && isAnnotated;
 
     private void OnChanged(string ns, NamespaceSummary? summary)
     {
@@ -330,60 +330,60 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
     private void OnChanged(string attachment, NetworkName? network) =>
         EnqueueChange($"NetworkAttachmentDefinition {attachment} changed", policies => policies.SetAttachmentNetwork(attachment, network));
 
-    private void OnChanged(PeerSelector selector, string? because)
+    private void OnChanged(PeerSelector selector, string? reason)
     {
         if (_peers.Members(selector) is { } members)
-            _policies.Hear(because, _time.GetTimestamp(), selector, members);
-        Follow();
+            _policies.Enqueue(reason, _time.GetTimestamp(), selector, members);
+        UpdateFollowedSelectors();
     }
 
-    private void Set(PodInfo pod)
+    private void SetPod(PodInfo pod)
     {
-        _peers.SetOwn(pod);
+        _peers.SetLocalPod(pod);
         EnqueueChange($"Pod {pod.Namespace}/{pod.Name} changed", policies => policies.SetPod(pod));
     }
 
-    private void Remove(string ns, string name)
+    private void RemovePod(string ns, string name)
     {
-        _admission.Forget(ns, name);
-        _peers.RemoveOwn(ns, name);
+        _admission.RemovePod(ns, name);
+        _peers.RemoveLocalPod(ns, name);
         EnqueueChange($"Pod {ns}/{name} is gone", policies => policies.RemovePod(ns, name));
     }
 
     /// <summary>Reads the nodes from the tunnels, because every other node has one.</summary>
     private void UpdateNodes()
     {
-        var (before, now) = (_seen, _fold.State);
-        _seen = now;
+        var (before, now) = (_lastState, _projection.State);
+        _lastState = now;
         if (now.Bridge.Configured is { } bridge && !ReferenceEquals(bridge, before.Bridge.Configured))
             _watched.SetClusterCidrs(bridge.ClusterCidrs);
-        if (PeerNodes.Difference(before, now) is not { } because)
+        if (PeerNodes.DescribeChange(before, now) is not { } reason)
             return;
         var nodes = PeerNodes.Of(now);
-        EnqueueChange(because, policies => policies.SetNodes(nodes));
+        EnqueueChange(reason, policies => policies.SetNodes(nodes));
     }
 
     /// <summary>Queues a change that may affect the policies on this node.</summary>
-    private void EnqueueChange(string because, Action<NodePolicies> change)
+    private void EnqueueChange(string reason, Action<NodePolicies> change)
     {
-        _policies.Hear(because, _time.GetTimestamp(), change);
-        Follow();
+        _policies.Enqueue(reason, _time.GetTimestamp(), change);
+        UpdateFollowedSelectors();
     }
 
-    private void Follow()
+    private void UpdateFollowedSelectors()
     {
         // Services that are already known add their endpoints to the followed sets.
-        while (!ReferenceEquals(_followed, _policies.Followed))
+        while (!ReferenceEquals(_followed, _policies.FollowedSelectors))
         {
-            var @new = _policies.Followed.Except(_followed);
-            _followed = _policies.Followed;
+            var @new = _policies.FollowedSelectors.Except(_followed);
+            _followed = _policies.FollowedSelectors;
             if (!@new.IsEmpty)
                 (_newest, _followedAt) = (_time.GetElapsedTime(_followedAt) < MembersTimeout ? _newest.Union(@new) : @new, _time.GetTimestamp());
             _peers.Follow(_followed);
             foreach (var selector in @new)
             {
                 if (_peers.Members(selector) is { } members)
-                    _policies.Know(selector, members);
+                    _policies.SetInitialMembers(selector, members);
             }
         }
         _wake.Set();

@@ -24,9 +24,9 @@ internal sealed class PolicyMetrics(NodeReader reader, PolicyStatistics? statist
         metrics.Set("fabric_policy_rules", "Policy rules that apply to pods of this node.", policies.Rules.Count);
         metrics.Set("fabric_policy_sets", "Sets of addresses that these rules name.", policies.Sets.Count);
         metrics.Set("fabric_policy_peers", "Addresses in these sets.", policies.Sets.Values.Sum(s => s.Count));
-        var known = await reader.OnLoopAsync(() => Task.FromResult(follower?.Read()), cancellationToken);
-        metrics.Set("fabric_policy_watches_pods", "1 if this agent watches all pods of the cluster, for itself or for the others.", known?.WatchesPods == true);
-        metrics.Set("fabric_policy_faults", "Fields of the cluster's policies that are invalid or not supported.", known?.Faults.Length ?? 0);
+        var followerStatus = await reader.OnLoopAsync(() => Task.FromResult(follower?.GetStatus()), cancellationToken);
+        metrics.Set("fabric_policy_watches_pods", "1 if this agent watches all pods of the cluster, for itself or for the others.", followerStatus?.WatchesPods == true);
+        metrics.Set("fabric_policy_faults", "Fields of the cluster's policies that are invalid or not supported.", followerStatus?.Faults.Length ?? 0);
         if (statistics is not null
             && await reader.OnLoopAsync(() => statistics.CountAsync(status.State, onlyDrops: true, cancellationToken), cancellationToken) is { } counts)
             CountDrops(metrics, policies, counts);
@@ -46,7 +46,7 @@ internal sealed class PolicyMetrics(NodeReader reader, PolicyStatistics? statist
         _dropped = dropped;
         foreach (var direction in Enum.GetValues<PolicyDirection>())
         {
-            drops.WithLabels(Names.Of(direction)).Inc(dropped.Where(d => d.Key.Item2.Direction == direction)
+            drops.WithLabels(EnumNames.Of(direction)).Inc(dropped.Where(d => d.Key.Item2.Direction == direction)
                 .Sum(d => before.GetValueOrDefault(d.Key) is var last && last <= d.Value ? d.Value - last : d.Value));
         }
     }

@@ -34,31 +34,31 @@ internal sealed class PolicyObjects
     public PolicyObjects(IKubernetesApi api, TimeProvider time, ILogger<PolicyObjects> log, Func<double> jitter, Action<PolicyRef, PolicySummary?> policy,
         Action<string, NamespaceSummary?> ns, Action<string, NetworkName?> attachment)
     {
-        _policies = Follow(NetworkPolicyObject.Resource, PolicyReader.Read, o => o.Spec, false);
-        _clusterPolicies = Follow(ClusterNetworkPolicyObject.Resource, PolicyReader.Read, o => o.Spec, true);
-        _multiPolicies = Follow(MultiNetworkPolicyObject.Resource, PolicyReader.Read, o => o.Spec, true);
+        _policies = CreateInformer(NetworkPolicyObject.Resource, PolicyReader.Read, o => o.Spec, false);
+        _clusterPolicies = CreateInformer(ClusterNetworkPolicyObject.Resource, PolicyReader.Read, o => o.Spec, true);
+        _multiPolicies = CreateInformer(MultiNetworkPolicyObject.Resource, PolicyReader.Read, o => o.Spec, true);
         _attachments = new(api, AttachmentObject.Resource, ObjectQuery.All, o => o, time, log, jitter)
         {
             ListsFromCache = true,
-            MayBeAbsent = true,
-            OnChanged = (key, seen) => attachment($"{key}", seen?.Network()),
+            IsOptional = true,
+            OnChanged = (key, seen) => attachment($"{key}", seen?.ParseNetwork()),
         };
-        _namespaces = new(api, NamespaceObject.Resource, ObjectQuery.All, o => Announce(NamespaceObject.Resource, o, null, NamespaceSummary.Of(o)),
+        _namespaces = new(api, NamespaceObject.Resource, ObjectQuery.All, o => Notify(NamespaceObject.Resource, o, null, NamespaceSummary.Of(o)),
             time, log, jitter)
         {
             ListsFromCache = true,
-            OnChanged = (key, note) => ns(key.Name, AnnounceIfDeleted(NamespaceObject.Resource, key, note)),
+            OnChanged = (key, summary) => ns(key.Name, NotifyIfDeleted(NamespaceObject.Resource, key, summary)),
         };
 
-        Informer<T, PolicySummary> Follow<T>(ResourceKind<T> kind, Func<T, PolicyDefinition> read, Func<T, JsonElement?> specOf, bool mayBeAbsent)
+        Informer<T, PolicySummary> CreateInformer<T>(ResourceKind<T> kind, Func<T, PolicyDefinition> read, Func<T, JsonElement?> specOf, bool mayBeAbsent)
             where T : class, IApiObject =>
-                new(api, kind, ObjectQuery.All, o => Announce(kind, o, specOf(o), new PolicySummary(read(o), o.Metadata.Uid ?? "", o.Metadata.Generation ?? 0)),
+                new(api, kind, ObjectQuery.All, o => Notify(kind, o, specOf(o), new PolicySummary(read(o), o.Metadata.Uid ?? "", o.Metadata.Generation ?? 0)),
                 time,
                 log, jitter)
             {
                 ListsFromCache = true,
-                MayBeAbsent = mayBeAbsent,
-                OnChanged = (key, note) => policy(new PolicyRef(kind.Kind, key.Namespace, key.Name), AnnounceIfDeleted(kind, key, note)),
+                IsOptional = mayBeAbsent,
+                OnChanged = (key, summary) => policy(new PolicyRef(kind.Kind, key.Namespace, key.Name), NotifyIfDeleted(kind, key, summary)),
             };
     }
 
@@ -112,13 +112,13 @@ internal sealed class PolicyObjects
         await _attachments.RunAsync(cancellationToken);
     }
 
-    private TSummary Announce<TSummary>(ResourceKind kind, IApiObject received, JsonElement? spec, TSummary summary)
+    private TSummary Notify<TSummary>(ResourceKind kind, IApiObject received, JsonElement? spec, TSummary summary)
     {
         Listener?.Received(kind.Kind, received.Metadata, spec);
         return summary;
     }
 
-    private TSummary? AnnounceIfDeleted<TSummary>(ResourceKind kind, ObjectKey key, TSummary? summary)
+    private TSummary? NotifyIfDeleted<TSummary>(ResourceKind kind, ObjectKey key, TSummary? summary)
     {
         if (summary is null)
             Listener?.Deleted(kind.Kind, key);

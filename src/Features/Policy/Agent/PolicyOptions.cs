@@ -2,8 +2,8 @@ using Fabric.Agent.Options;
 
 namespace Fabric.Policy.Agent;
 
-/// <param name="IsOn">Whether the cluster's policies are enforced for this node's pods. Without the Kubernetes API there are none.</param>
-public sealed record PolicyOptions(bool IsOn, LoggedDrops LoggedDrops)
+/// <param name="IsEnabled">Whether the cluster's policies are enforced for this node's pods. Without the Kubernetes API there are none.</param>
+public sealed record PolicyOptions(bool IsEnabled, LoggedDrops LoggedDrops)
 {
     public static OptionSpec[] Specs =>
     [
@@ -36,6 +36,6 @@ public static class PolicyOptionsAccess
 {
     extension(NodeOptions options)
     {
-        public PolicyOptions Policy => options.Of<PolicyOptions>();
+        public PolicyOptions Policy => options.Get<PolicyOptions>();
     }
 }

@@ -22,27 +22,27 @@ internal static class PolicyParts
         {
             var (kubernetes, cluster) = (s.GetRequiredService<KubernetesLink>(), s.GetRequiredService<ClusterLink>());
             var (reconciler, metrics) = (s.GetRequiredService<Reconciler>(), s.GetService<NodeMetrics>());
-            var others = s.GetService<AgentRemoting>() is { } remoting ? new RemotePeers(remoting, () => cluster.Singleton) : null;
+            var peerSource = s.GetService<AgentRemoting>() is { } remoting ? new RemotePeers(remoting, () => cluster.Leader) : null;
             var policies = new PolicyFollower(s.GetRequiredService<IKubernetesApi>(), kubernetes.Pods, s.GetRequiredService<NodeOptions>(),
-                s.GetRequiredService<NodeFold>(), s.GetRequiredService<IEntityHost>(), others, s.GetRequiredService<TimeProvider>(),
+                s.GetRequiredService<NodeProjection>(), s.GetRequiredService<IEntityHost>(), peerSource, s.GetRequiredService<TimeProvider>(),
                 s.GetRequiredService<ILoggerFactory>(), s.GetRequiredService<Func<double>>())
             {
-                Closed = (pod, message) => kubernetes.Report(pod, PolicyFollower.PodClosed, message),
-                IsSingleton = () => cluster.IsSingleton,
+                OnPodClosed = (pod, message) => kubernetes.Report(pod, PolicyFollower.PodClosedReason, message),
+                IsLeader = () => cluster.IsLeader,
                 Listener = s.GetService<IPolicyObjectListener>(),
-                Applied = metrics is null ? null : took => PolicyMetrics.ChangeSeconds(metrics).Observe(took.TotalSeconds),
+                OnApplied = metrics is null ? null : elapsed => PolicyMetrics.ChangeSeconds(metrics).Observe(elapsed.TotalSeconds),
             };
-            reconciler.Reconciled += () => policies.Reconciled(reconciler.ReconciledOrdering);
+            reconciler.Reconciled += () => policies.OnReconciled(reconciler.ReconciledOrdering);
             return policies;
         })
         .AddSingleton<IAddStep, PolicyAddStep>()
         .AddStatus<PolicyFollower>()
-        .AddSingleton(RefusableKind.Of(NetworkPolicyObject.Resource)).AddSingleton(RefusableKind.Of(ClusterNetworkPolicyObject.Resource))
-        .AddSingleton(RefusableKind.Of(MultiNetworkPolicyObject.Resource))
+        .AddSingleton(FlowOwnerKind.Of(NetworkPolicyObject.Resource)).AddSingleton(FlowOwnerKind.Of(ClusterNetworkPolicyObject.Resource))
+        .AddSingleton(FlowOwnerKind.Of(MultiNetworkPolicyObject.Resource))
         .AddPolicyStatus();
 
     /// <summary>Turns policies off, and discards the policy state of a previous agent.</summary>
-    public static IServiceCollection AddNoPolicies(this IServiceCollection services) => services.AddPart<PolicyCleanup>().AddPolicyStatus();
+    public static IServiceCollection AddPolicyCleanup(this IServiceCollection services) => services.AddPart<PolicyCleanup>().AddPolicyStatus();
 
     private static IServiceCollection AddPolicyStatus(this IServiceCollection services) => services
         .AddSingleton<PolicyStatistics>()
@@ -61,22 +61,22 @@ internal static class PolicyParts
             var names = s.GetRequiredService<RemotePodNames>();
             var drops = new DropLog(s.GetRequiredService<Func<Entities.NodeState>>(), s.GetRequiredService<TimeProvider>(), s.GetLogger<DropLog>())
             {
-                PodAt = async (node, network, address, cancellationToken) =>
+                FindRemotePod = async (node, network, address, cancellationToken) =>
                 {
                     var now = s.GetRequiredService<TimeProvider>().GetUtcNow();
                     await names.FetchAsync([(network, new TrafficEnd(address, TrafficEndKind.Pod, node), now)], cancellationToken);
                     return names.Find(network, address, now, now)?.ToString();
                 },
             };
-            s.GetRequiredService<OvsSwitch>().PacketReceived += drops.Take;
+            s.GetRequiredService<OvsSwitch>().PacketReceived += drops.Enqueue;
             return drops;
         });
 }
 
 /// <summary>Runs the <see cref="ListeningPortScanner"/>.</summary>
-internal sealed class ListeningPortWatch(NodeFold fold, FlowPlan flows, Reconciler reconciler, OvsSwitch ovs, TimeProvider time) : IAgentPart
+internal sealed class ListeningPortWatch(NodeProjection fold, FlowPlan flows, Reconciler reconciler, OvsSwitch ovs, TimeProvider time) : IAgentPart
 {
-    private readonly ListeningPortScanner _scanner = new(fold, flows, reconciler, ovs.CountFlowsAsync, ListeningPortScanner.Read, time);
+    private readonly ListeningPortScanner _scanner = new(fold, flows, reconciler, ovs.DumpFlowStatisticsAsync, ListeningPortScanner.Read, time);
 
     public Task RunAsync(CancellationToken cancellationToken) => _scanner.RunAsync(cancellationToken);
 }

@@ -10,18 +10,18 @@ using Microsoft.AspNetCore.Http.Features;
 namespace Fabric.Policy.Agent;
 
 /// <summary>The admin routes for network policies: rules, peers, recorded connections and dry runs.</summary>
-/// <param name="trials">Null if policies are off, as are <see cref="Follower"/> and <see cref="Connections"/>.</param>
-public sealed class PolicyRoutes(EventLoop loop, NodeReader reader, IPolicyDryRun? trials) : IAdminRoutes
+/// <param name="dryRun">Null if policies are off, as are <see cref="Follower"/> and <see cref="Connections"/>.</param>
+public sealed class PolicyRoutes(EventLoop loop, NodeReader reader, IPolicyDryRun? dryRun) : IAdminRoutes
 {
     /// <summary>The API server accepts objects of up to 1.5 MiB, and a file may contain several.</summary>
     private const int MaxPolicyBytes = 8 * 1024 * 1024;
 
-    private const string Disabled = "this agent follows no policies: it runs without the Kubernetes API, or with --network-policy off";
+    private const string DisabledMessage = "this agent follows no policies: it runs without the Kubernetes API, or with --network-policy off";
 
     public IEnumerable<AdminRoute> Routes =>
     [
         new(PolicyPaths.Policies, PoliciesAsync, "at"),
-        new(PolicyPaths.PolicyPeers, PeersAsync) { ChecksParameters = true, ContentType = AdminRoute.JsonLines, IsLasting = true },
+        new(PolicyPaths.PolicyPeers, PeersAsync) { ChecksParameters = true, ContentType = AdminRoute.JsonLines, IsSubscription = true },
         new(PodIndexLine.Path, PodIndexAsync, "format") { ContentType = AdminRoute.JsonLines },
         new(PolicyPaths.Connections, ConnectionsAsync, "of", "most"),
         new(PolicyPaths.TestPolicies, DryRunAsync, "delete", "namespace", "teamSince") { Method = HttpMethods.Post, IsDryRun = true },
@@ -35,27 +35,27 @@ public sealed class PolicyRoutes(EventLoop loop, NodeReader reader, IPolicyDryRu
 
     private async Task PoliciesAsync(AdminRequest request)
     {
-        var answer = request["at"] is { } at
+        var result = request["at"] is { } at
             ? await reader.ReadPastAsync(at, past => Task.FromResult(past.Policies()), request.Aborted)
-            : await PresentAsync(request.Aborted);
-        await request.WriteAsync(answer, PolicyAnswerJson.Default.PoliciesAnswer);
+            : await ReadCurrentAsync(request.Aborted);
+        await request.WriteAsync(result, PolicyResultJson.Default.PoliciesResult);
     }
 
-    private async Task<PoliciesAnswer> PresentAsync(CancellationToken cancellationToken)
+    private async Task<PoliciesResult> ReadCurrentAsync(CancellationToken cancellationToken)
     {
         var status = await reader.ReadAsync(cancellationToken);
-        var (known, audited, counts) = await reader.OnLoopAsync(async () => (Follower?.Read(), Follower?.Audited().Policies ?? [],
+        var (followerStatus, audited, counts) = await reader.OnLoopAsync(async () => (Follower?.GetStatus(), Follower?.GetAuditedPolicies().Policies ?? [],
             Statistics is null ? null : await Statistics.CountAsync(status.State, onlyDrops: false, cancellationToken)), cancellationToken);
-        return PolicyAnswers.Policies(status.Now, counts, known?.Faults ?? [], known?.Conditions ?? []) with { Audited = audited };
+        return PolicyResults.Policies(status.CurrentState, counts, followerStatus?.Faults ?? [], followerStatus?.Conditions ?? []) with { Audited = audited };
     }
 
     private async Task PeersAsync(AdminRequest request)
     {
         try
         {
-            var isForAll = request["for"] == "all";
-            if (Follower is null || !await loop.RunAsync(() => Follower.Peers.TellAsync(
-                    TakeSets(request), isForAll, lines => Task.Run(() => WriteAsync(lines)), request.Aborted)))
+            var leaderOnly = request["for"] == "all";
+            if (Follower is null || !await loop.RunAsync(() => Follower.Peers.ServeAsync(
+                    TakeSets(request), leaderOnly, lines => Task.Run(() => WriteAsync(lines)), request.Aborted)))
                 throw new AdminException(503, "this agent does not know the peers of policies; query the leader");
         }
         catch (FormatException e)
@@ -66,7 +66,7 @@ public sealed class PolicyRoutes(EventLoop loop, NodeReader reader, IPolicyDryRu
         async Task WriteAsync(IReadOnlyList<PolicyPeersLine> lines)
         {
             foreach (var line in lines)
-                await request.WriteAsync(line, PolicyAnswerJson.Default.PolicyPeersLine);
+                await request.WriteAsync(line, PolicyResultJson.Default.PolicyPeersLine);
             // An initial empty line signals that more lines will follow.
             if (lines.Count == 0)
                 await request.Context.Response.BodyWriter.WriteAsync("\n"u8.ToArray(), request.Aborted);
@@ -98,39 +98,39 @@ public sealed class PolicyRoutes(EventLoop loop, NodeReader reader, IPolicyDryRu
 
     private async Task ConnectionsAsync(AdminRequest request)
     {
-        var most = int.MaxValue;
-        if (request.Query["most"] is [{ } number] && !int.TryParse(number, NumberStyles.None, CultureInfo.InvariantCulture, out most))
+        var max = int.MaxValue;
+        if (request.Query["most"] is [{ } number] && !int.TryParse(number, NumberStyles.None, CultureInfo.InvariantCulture, out max))
             throw new AdminException(400, "most must be a whole number", "most", number);
-        var of = request.Query["of"].OfType<string>().Select(text => ScopeIn(text)
+        var scopes = request.Query["of"].OfType<string>().Select(text => ParseScope(text)
             ?? throw new AdminException(400, "of must be a selector of pods, as 'pods app=db in namespace shop'", "of", text)).ToImmutableArray();
-        var connections = Connections ?? throw new AdminException(503, Disabled);
-        await request.WriteAsync(await connections.ReadOwnAsync(of, most, request.Aborted), PolicyAnswerJson.Default.ConnectionsAnswer);
+        var connections = Connections ?? throw new AdminException(503, DisabledMessage);
+        await request.WriteAsync(await connections.ReadLocalAsync(scopes, max, request.Aborted), PolicyResultJson.Default.ConnectionsResult);
     }
 
     private async Task DryRunAsync(AdminRequest request)
     {
-        if (trials is null)
-            throw new AdminException(503, Disabled);
+        if (dryRun is null)
+            throw new AdminException(503, DisabledMessage);
         var ns = request["namespace"] ?? "default";
         ImmutableArray<string> deleted = [.. request.Query["delete"].OfType<string>()];
         try
         {
-            var changed = await PoliciesInAsync(request.Context, ns, request.Aborted);
+            var changed = await ReadPoliciesAsync(request.Context, ns, request.Aborted);
             if (changed.IsEmpty && deleted.IsEmpty)
-                throw new PolicyTrialException("there is no policy to test: send NetworkPolicies, ClusterNetworkPolicies or MultiNetworkPolicies, or delete", "delete", "");
+                throw new PolicyDryRunException("there is no policy to test: send NetworkPolicies, ClusterNetworkPolicies or MultiNetworkPolicies, or delete", "delete", "");
             // A team (a namespace-scoped user) may see only its own namespace.
             var team = request.TimeOf("teamSince", DateTimeOffset.MaxValue) is { } since ? new DryRunTeam(ns, since) : null;
-            await request.WriteAsync(await trials.TestAsync(changed, deleted, ns, team, request.Aborted), PolicyAnswerJson.Default.PolicyTestAnswer);
+            await request.WriteAsync(await dryRun.TestAsync(changed, deleted, ns, team, request.Aborted), PolicyResultJson.Default.PolicyTestResult);
         }
-        catch (PolicyTrialException e)
+        catch (PolicyDryRunException e)
         {
             throw new AdminException(e.Parameter is null ? 503 : 400, e.Message, e.Parameter, e.Value);
         }
     }
 
     /// <summary>The policies in the request body, which is one object or a List. Objects of other kinds are skipped.</summary>
-    /// <exception cref="PolicyTrialException">The body is not JSON, or a policy is invalid.</exception>
-    private static async Task<ImmutableArray<PolicyDefinition>> PoliciesInAsync(HttpContext context, string ns, CancellationToken cancellationToken)
+    /// <exception cref="PolicyDryRunException">The body is not JSON, or a policy is invalid.</exception>
+    private static async Task<ImmutableArray<PolicyDefinition>> ReadPoliciesAsync(HttpContext context, string ns, CancellationToken cancellationToken)
     {
         // No other request has a body.
         if (context.Features.Get<IHttpMaxRequestBodySizeFeature>() is { IsReadOnly: false } limit)
@@ -147,21 +147,21 @@ public sealed class PolicyRoutes(EventLoop loop, NodeReader reader, IPolicyDryRu
             var all = root.ValueKind == JsonValueKind.Object && root.TryGetProperty("items", out var items) && items.ValueKind == JsonValueKind.Array
                 ? items.EnumerateArray().ToArray() : [root];
             ImmutableArray<PolicyDefinition> policies = [.. all.Select(o => PolicyManifest.Read(o, ns)).OfType<PolicyDefinition>()];
-            return policies.FirstOrDefault(p => !p.Problems.IsEmpty) is { Problems: [var first, ..] } wrong
-                ? throw new PolicyTrialException($"{wrong.Ref}: {string.Join("; ", wrong.Problems)}", first.Field, first.Value)
+            return policies.FirstOrDefault(p => !p.Problems.IsEmpty) is { Problems: [var first, ..] } invalid
+                ? throw new PolicyDryRunException($"{invalid.Ref}: {string.Join("; ", invalid.Problems)}", first.Field, first.Value)
                 : policies;
         }
         catch (JsonException e)
         {
-            throw new PolicyTrialException($"the request's body must be policies as JSON: {e.Message}", "body", "");
+            throw new PolicyDryRunException($"the request's body must be policies as JSON: {e.Message}", "body", "");
         }
         catch (BadHttpRequestException e) when (e.StatusCode == StatusCodes.Status413PayloadTooLarge)
         {
-            throw new PolicyTrialException($"the policies have more than {MaxPolicyBytes >> 20} MiB: test fewer at once", "body", "");
+            throw new PolicyDryRunException($"the policies have more than {MaxPolicyBytes >> 20} MiB: test fewer at once", "body", "");
         }
     }
 
-    private static PodScope? ScopeIn(string text)
+    private static PodScope? ParseScope(string text)
     {
         try
         {

@@ -15,7 +15,7 @@ internal sealed class PolicyStatistics(OvsSwitch ovs)
         try
         {
             var counters = CountersFor(state);
-            var flows = await Task.WhenAll(counters.Tables(onlyDrops).Select(table => ovs.CountFlowsAsync(table, cancellationToken)));
+            var flows = await Task.WhenAll(counters.Tables(onlyDrops).Select(table => ovs.DumpFlowStatisticsAsync(table, cancellationToken)));
             return counters.Read(flows.SelectMany(f => f));
         }
         catch (SwitchException)

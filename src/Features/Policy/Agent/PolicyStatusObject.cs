@@ -9,15 +9,15 @@ namespace Fabric.Policy.Agent;
 /// <summary>A ClusterNetworkPolicy's status, in which each network plugin has conditions of its own.</summary>
 internal sealed record PolicyStatusObject(ObjectMeta Metadata, PolicyStatus? Status = null) : IApiObject
 {
-    public const string Accepted = "fabric.cni.dev/Accepted";
+    public const string AcceptedType = "fabric.cni.dev/Accepted";
 
     public static ResourceKind<PolicyStatusObject> Resource { get; } = new(
         ClusterNetworkPolicyObject.Resource.Group, ClusterNetworkPolicyObject.Resource.Version, ClusterNetworkPolicyObject.Resource.Kind,
         ClusterNetworkPolicyObject.Resource.Plural, IsNamespaced: false, PolicyStatusJson.Default.PolicyStatusObject);
 
     public static ObjectCondition Condition(PolicyDefinition policy, DateTimeOffset at) => policy.Problems.IsEmpty
-        ? new ObjectCondition(Accepted, "True", "Enforced", "all of it is enforced", at)
-        : new ObjectCondition(Accepted, "False", "Faulty", PolicyFaults.Sentence(policy), at);
+        ? new ObjectCondition(AcceptedType, "True", "Enforced", "all of it is enforced", at)
+        : new ObjectCondition(AcceptedType, "False", "Faulty", PolicyFaultReporter.FormatProblems(policy), at);
 
     /// <summary>Sets this condition and leaves all others alone.</summary>
     public static ApiPatch Patch(string name, ObjectCondition condition) => new ApiPatch.Apply(JsonSerializer.SerializeToUtf8Bytes(new JsonObject
@@ -35,7 +35,7 @@ internal sealed record PolicyStatus(ImmutableArray<ObjectCondition>? Conditions 
     PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase,
     DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,
     RespectRequiredConstructorParameters = false,
-    Converters = [typeof(WholeSeconds)])]
+    Converters = [typeof(KubernetesTimeConverter)])]
 [JsonSerializable(typeof(PolicyStatusObject))]
 [JsonSerializable(typeof(ObjectCondition))]
 [JsonSerializable(typeof(JsonObject))]

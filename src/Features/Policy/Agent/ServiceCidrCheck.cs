@@ -11,7 +11,7 @@ namespace Fabric.Policy.Agent;
 /// Connections to these addresses are evaluated after the host has chosen an endpoint. An isolated pod can't reach a Service outside that range, unless a
 /// rule allows the Service's own address.
 /// </remarks>
-internal sealed class ServiceCidrCheck(IKubernetesApi api, ImmutableArray<Cidr> given, TimeProvider time, ILogger<ServiceCidrCheck> log, Func<double> jitter)
+internal sealed class ServiceCidrCheck(IKubernetesApi api, ImmutableArray<Cidr> configured, TimeProvider time, ILogger<ServiceCidrCheck> log, Func<double> jitter)
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromHours(1);
 
@@ -39,12 +39,12 @@ internal sealed class ServiceCidrCheck(IKubernetesApi api, ImmutableArray<Cidr> 
         }
     }
 
-    private void Evaluate(ImmutableArray<Cidr> real)
+    private void Evaluate(ImmutableArray<Cidr> actual)
     {
         var before = Fault;
-        ImmutableArray<Cidr> outside = [.. real.Where(r => !given.Any(g => g.Contains(r)))];
+        ImmutableArray<Cidr> outside = [.. actual.Where(r => !configured.Any(g => g.Contains(r)))];
         Fault = outside.IsEmpty ? null
-            : $"--service-cidr is {string.Join(',', given)}, but the cluster's Services use {string.Join(", ", outside)}, "
+            : $"--service-cidr is {string.Join(',', configured)}, but the cluster's Services use {string.Join(", ", outside)}, "
                 + "which pods that policies isolate can't reach: correct --service-cidr";
         if (Fault is not null && Fault != before)
             log.LogWarning("{Problem}", Fault);

@@ -9,8 +9,8 @@ namespace Fabric.Policy;
 internal sealed class PoliciesCommand
 {
     private readonly CommonOptions _common;
-    private readonly StateCommand<PoliciesAnswer> _state;
-    private readonly Argument<string?> _of = new("POD|POLICY")
+    private readonly StateCommand<PoliciesResult> _state;
+    private readonly Argument<string?> _filter = new("POD|POLICY")
     {
         Description = "Show only this pod's policies, or this policy: NAMESPACE/NAME, or KIND/NAMESPACE/NAME if both have the name",
         Arity = ArgumentArity.ZeroOrOne,
@@ -19,45 +19,45 @@ internal sealed class PoliciesCommand
     private PoliciesCommand(CommonOptions common)
     {
         _common = common;
-        _state = new StateCommand<PoliciesAnswer>(common, PolicyPaths.Policies, () => PolicyAnswerJson.Default.PoliciesAnswer,
+        _state = new StateCommand<PoliciesResult>(common, PolicyPaths.Policies, () => PolicyResultJson.Default.PoliciesResult,
             (past, _, _) => Task.FromResult(past.Policies()),
-            (answer, parsed, output) => PolicyView.Write(answer, parsed.GetValue(_of), parsed.GetValue(common.Verbose), output))
+            (result, parsed, output) => PolicyView.Write(result, parsed.GetValue(_filter), parsed.GetValue(common.Verbose), output))
         {
-            Select = (parsed, answer) => parsed.GetValue(_of) is { } name ? PolicySelection.Of(answer, Qualify(name, answer, parsed)) : answer,
-            OfNamespace = new NamespaceView<PoliciesAnswer>(
-                "no matching policy selects a pod", TeamPolicies.Of, answer => answer is { Pods: [], Faults: [], Audited: [] }),
+            Select = (parsed, result) => parsed.GetValue(_filter) is { } name ? PolicySelection.Filter(result, Qualify(name, result, parsed)) : result,
+            NamespaceView = new NamespaceView<PoliciesResult>(
+                "no matching policy selects a pod", TeamPolicies.Filter, result => result is { Pods: [], Faults: [], Audited: [] }),
         };
     }
 
-    public static Command Make(CommonOptions common)
+    public static Command Create(CommonOptions common)
     {
         var policies = new PoliciesCommand(common);
-        var command = policies._state.Make("policies",
+        var command = policies._state.Create("policies",
             "Lists the policies that select this node's pods, with their rules, packet counters and drops.");
-        command.Add(policies._of);
+        command.Add(policies._filter);
         command.SetAction(policies.RunAsync);
         return command;
     }
 
     /// <summary>For a team (a namespace-scoped user), prefixes an unqualified name with its namespace, unless it names a cluster-wide policy.</summary>
-    private string Qualify(string name, PoliciesAnswer answer, ParseResult parsed) =>
-        _state.TeamIn(parsed) is { } team && !name.Contains('/', StringComparison.Ordinal) && !answer.Rules.Any(rule => rule.Policy.IsCalled(name))
+    private string Qualify(string name, PoliciesResult result, ParseResult parsed) =>
+        _state.GetTeamScope(parsed) is { } team && !name.Contains('/', StringComparison.Ordinal) && !result.Rules.Any(rule => rule.Policy.MatchesName(name))
             ? $"{team.Namespace}/{name}"
             : name;
 
     private async Task<int> RunAsync(ParseResult parsed, CancellationToken cancellationToken)
     {
-        if (parsed.GetValue(_of) is not { } name || _state.IsHistorical(parsed) || FetchedJournals.AreIn(parsed) || _state.TeamIn(parsed) is not null)
+        if (parsed.GetValue(_filter) is not { } name || _state.IsHistorical(parsed) || FetchedJournals.AreRequested(parsed) || _state.GetTeamScope(parsed) is not null)
             return await _state.RunAsync(parsed, cancellationToken);
         using var agent = _common.Connect(parsed);
-        var (_, answer) = await agent.GetAsync(PolicyPaths.Policies, PolicyAnswerJson.Default.PoliciesAnswer, cancellationToken);
+        var (_, result) = await agent.GetAsync(PolicyPaths.Policies, PolicyResultJson.Default.PoliciesResult, cancellationToken);
         // The name may refer to a pod on another node.
-        if (PolicySelection.Of(answer, name) is { Pods: [], Rules: [] } && await Subject.Of(name).FindNodeAsync(agent, cancellationToken) is { } node)
+        if (PolicySelection.Filter(result, name) is { Pods: [], Rules: [] } && await QuerySubject.Of(name).FindNodeAsync(agent, cancellationToken) is { } node)
         {
             using var other = new AgentClient(parsed.GetValue(_common.AdminSocket)!, node);
-            (_, answer) = await other.GetAsync(PolicyPaths.Policies, PolicyAnswerJson.Default.PoliciesAnswer, cancellationToken);
+            (_, result) = await other.GetAsync(PolicyPaths.Policies, PolicyResultJson.Default.PoliciesResult, cancellationToken);
         }
-        await _state.ShowAsync(answer, parsed);
+        await _state.ShowAsync(result, parsed);
         return ExitCode.Ok;
     }
 }

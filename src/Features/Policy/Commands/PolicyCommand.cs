@@ -23,7 +23,7 @@ internal sealed class PolicyCommand(CommonOptions common)
         Description = "The namespace of policies that name none", HelpName = "NAME", DefaultValueFactory = _ => "default",
     };
 
-    public static Command Make(CommonOptions common, Action<Command, string[]> example) => new PolicyCommand(common).Make(example);
+    public static Command Create(CommonOptions common, Action<Command, string[]> setExamples) => new PolicyCommand(common).Create(setExamples);
 
     /// <summary>Converts the arguments of <c>kubectl fabric policy test</c> into arguments for the agent's node, and reads the files locally.</summary>
     /// <returns>The policies for standard input; null if the arguments stay unchanged, because they name no file or are invalid.</returns>
@@ -32,7 +32,7 @@ internal sealed class PolicyCommand(CommonOptions common)
     {
         var common = new CommonOptions();
         var policy = new PolicyCommand(common);
-        var root = new RootCommand { common.AdminSocket, common.Output, common.Verbose, common.Node, common.AllNodes, policy.Make((_, _) => { }) };
+        var root = new RootCommand { common.AdminSocket, common.Output, common.Verbose, common.Node, common.AllNodes, policy.Create((_, _) => { }) };
         var parsed = root.Parse(arguments);
         if (parsed.Errors.Count > 0 || parsed.GetValue(policy._files) is not { Length: > 0 } files)
             return null;
@@ -46,7 +46,7 @@ internal sealed class PolicyCommand(CommonOptions common)
             found.ToJson());
     }
 
-    private Command Make(Action<Command, string[]> example)
+    private Command Create(Action<Command, string[]> setExamples)
     {
         var test = new Command("test",
             $"""
@@ -65,8 +65,8 @@ internal sealed class PolicyCommand(CommonOptions common)
             "fabric policy test -f policy.yaml", "kubectl kustomize overlays/prod | fabric policy test -f -",
             "fabric policy test -f policies/ --delete default-deny -n shop", "fabric policy test -f policy.yaml -o json | jq '.cut[] | {source, target, service, reason}'",
         ];
-        example(test, lines);
-        example(policy, lines[..1]);
+        setExamples(test, lines);
+        setExamples(policy, lines[..1]);
         return policy;
     }
 
@@ -80,23 +80,23 @@ internal sealed class PolicyCommand(CommonOptions common)
             throw new CommandException(ExitCode.Usage, "name the policies: -f FILE, or --delete NAME");
         var files = await PolicyFiles.ReadAsync(names, ns, cancellationToken);
         // The agent always queries all nodes.
-        using var agent = common.Connect(parsed, asksAll: true);
-        var (raw, answer) = await PolicyTestRequest.AskAsync(agent, files, deleted, ns, cancellationToken, common.Team);
+        using var agent = common.Connect(parsed, allowAllNodes: true);
+        var (raw, result) = await PolicyTestRequest.SendAsync(agent, files, deleted, ns, cancellationToken, common.Team);
         if (common.IsJson(parsed))
         {
-            await using var stdout = new AnswerStream();
+            await using var stdout = new StdoutStream();
             await stdout.WriteAsync(raw, cancellationToken);
         }
         else
         {
-            await using var output = AnswerStream.Buffered();
-            PolicyTestView.Write(answer, files.Others, output);
+            await using var output = StdoutStream.Buffered();
+            PolicyTestView.Write(result, files.SkippedObjects, output);
         }
         ProgressLine.End();
-        foreach (var silent in answer.Silent)
-            await Console.Error.WriteLineAsync($"fabric: connections of node {silent.Node} are missing: {silent.Error}");
-        if (answer.Departed is { } departed)
+        foreach (var failed in result.Silent)
+            await Console.Error.WriteLineAsync($"fabric: connections of node {failed.Node} are missing: {failed.Error}");
+        if (result.Departed is { } departed)
             await Console.Error.WriteLineAsync($"fabric: the connections of nodes that left in the last day are missing: {string.Join(", ", departed)}");
-        return !answer.Cut.IsEmpty ? ExitCode.WouldBlock : !answer.Silent.IsEmpty || answer.Undecided is not null ? ExitCode.Unreachable : ExitCode.Ok;
+        return !result.Cut.IsEmpty ? ExitCode.WouldBlock : !result.Silent.IsEmpty || result.Undecided is not null ? ExitCode.Unreachable : ExitCode.Ok;
     }
 }

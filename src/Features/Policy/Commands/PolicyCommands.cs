@@ -14,30 +14,30 @@ internal sealed class PolicyCommands : ICommandSource, IKubectlCommand, ITraceVi
     public void AddTo(CommandTree tree)
     {
         // Teams (namespace-scoped users) may run these commands with the listed options.
-        var policies = tree.AllowTeams(PoliciesCommand.Make(tree.Common), "--namespace", "--at", "--node", "--all-nodes");
+        var policies = tree.AllowTeams(PoliciesCommand.Create(tree.Common), "--namespace", "--at", "--node", "--all-nodes");
         tree.Add(CommandGroup.State, policies, "fabric policies", "fabric policies default/db-0", "fabric policies NetworkPolicy/default/db --verbose",
             "fabric policies --at 02:55", "fabric policies -n shop");
-        var policy = PolicyCommand.Make(tree.Common, tree.SetExamples);
+        var policy = PolicyCommand.Create(tree.Common, tree.SetExamples);
         tree.AllowTeams(policy.Subcommands.Single(), "--filename", "--delete", "--namespace");
         tree.Add(CommandGroup.Connections, policy);
     }
 
     public async Task<string[]> AddContextAsync(string[] arguments, Func<Task<string>> defaultNamespace) =>
-        arguments is ["policy", "test", ..] && PluginCommand.NamespaceIn(arguments) is null
+        arguments is ["policy", "test", ..] && PluginCommand.ParseNamespace(arguments) is null
         && arguments.Any(word => word.StartsWith("-f", StringComparison.Ordinal) || word.StartsWith("--filename", StringComparison.Ordinal))
             ? [.. arguments, "-n", await defaultNamespace()]
             : arguments;
 
-    public async Task<(string[] Arguments, byte[] Input)?> TakeFilesAsync(string[] arguments) =>
+    public async Task<(string[] Arguments, byte[] Input)?> ReadLocalFilesAsync(string[] arguments) =>
         arguments is ["policy", "test", ..] ? await PolicyCommand.TakeFilesAsync(arguments) : null;
 
-    public void WriteDetails(TraceAnswer trace, TextWriter output)
+    public void WriteDetails(TraceResult trace, TextWriter output)
     {
         if (trace.Policy is not { } policy)
             return;
-        output.Write($"  {Names.Of(policy.Direction)} of pod {policy.Pod}\n");
-        foreach (var near in policy.Closest)
-            output.Write($"  closest: {near}\n");
+        output.Write($"  {EnumNames.Of(policy.Direction)} of pod {policy.Pod}\n");
+        foreach (var nearMiss in policy.Closest)
+            output.Write($"  closest: {nearMiss}\n");
         if (policy.Remedy is { } remedy)
             output.Write($"  → {remedy}\n");
     }

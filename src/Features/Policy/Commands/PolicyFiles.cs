@@ -8,8 +8,8 @@ namespace Fabric.Policy;
 
 /// <summary>The policies in manifest files, as kubectl apply accepts them.</summary>
 /// <param name="Policies">Each object as JSON.</param>
-/// <param name="Others">The names of objects that are not policies. These objects are not sent, because they may include Secrets.</param>
-internal sealed record PolicyFiles(ImmutableArray<JsonElement> Policies, ImmutableArray<string> Others)
+/// <param name="SkippedObjects">The names of objects that are not policies. These objects are not sent, because they may include Secrets.</param>
+internal sealed record PolicyFiles(ImmutableArray<JsonElement> Policies, ImmutableArray<string> SkippedObjects)
 {
     private static readonly string[] s_extensions = [".yaml", ".yml", ".json"];
 
@@ -18,20 +18,20 @@ internal sealed record PolicyFiles(ImmutableArray<JsonElement> Policies, Immutab
     /// <exception cref="CommandException">A file can't be read or is invalid. The message lists all errors.</exception>
     public static async Task<PolicyFiles> ReadAsync(IReadOnlyCollection<string> names, string ns, CancellationToken cancellationToken)
     {
-        var reading = new Reading(ns);
+        var parser = new PolicyFileParser(ns);
         foreach (var file in names.SelectMany(FilesIn))
         {
-            var place = file == "-" ? "standard input" : file;
+            var source = file == "-" ? "standard input" : file;
             try
             {
-                reading.Add(place, await YamlObjects.ReadTextAsync(file, cancellationToken));
+                parser.Add(source, await YamlObjects.ReadTextAsync(file, cancellationToken));
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException or FormatException)
             {
-                reading.Wrong.Add($"-f {file}: {e.Message}");
+                parser.Errors.Add($"-f {file}: {e.Message}");
             }
         }
-        return reading.End(names);
+        return parser.Build(names);
     }
 
     /// <summary>The policies in one file's text.</summary>
@@ -39,9 +39,9 @@ internal sealed record PolicyFiles(ImmutableArray<JsonElement> Policies, Immutab
     /// <exception cref="CommandException">The text is invalid or contains no policy. The message lists all errors.</exception>
     public static PolicyFiles Read(string name, string text, string ns)
     {
-        var reading = new Reading(ns);
-        reading.Add(name, text);
-        return reading.End([name]);
+        var parser = new PolicyFileParser(ns);
+        parser.Add(name, text);
+        return parser.Build([name]);
     }
 
     /// <summary>All policies as one List object.</summary>
@@ -70,19 +70,19 @@ internal sealed record PolicyFiles(ImmutableArray<JsonElement> Policies, Immutab
     {
         return $"{Text(o, "kind") ?? "an object without kind"} {(o.TryGetProperty("metadata", out var metadata) ? Text(metadata, "name") : null)}".TrimEnd();
 
-        static string? Text(JsonElement of, string name) => of.ValueKind == JsonValueKind.Object && of.TryGetProperty(name, out var field)
+        static string? Text(JsonElement parent, string name) => parent.ValueKind == JsonValueKind.Object && parent.TryGetProperty(name, out var field)
             && field.ValueKind == JsonValueKind.String ? field.GetString() : null;
     }
 
-    private sealed class Reading(string ns)
+    private sealed class PolicyFileParser(string ns)
     {
         private readonly ImmutableArray<JsonElement>.Builder _policies = ImmutableArray.CreateBuilder<JsonElement>();
-        private readonly ImmutableArray<string>.Builder _others = ImmutableArray.CreateBuilder<string>();
+        private readonly ImmutableArray<string>.Builder _skipped = ImmutableArray.CreateBuilder<string>();
 
         /// <summary>All errors, each with its location.</summary>
-        public List<string> Wrong { get; } = [];
+        public List<string> Errors { get; } = [];
 
-        public void Add(string place, string text)
+        public void Add(string source, string text)
         {
             try
             {
@@ -90,29 +90,29 @@ internal sealed record PolicyFiles(ImmutableArray<JsonElement> Policies, Immutab
                 {
                     if (PolicyManifest.Read(o, ns) is not { } policy)
                     {
-                        _others.Add(NameOf(o));
+                        _skipped.Add(NameOf(o));
                         continue;
                     }
                     _policies.Add(o);
-                    Wrong.AddRange(policy.Problems.Select(p => string.Create(CultureInfo.InvariantCulture, $"{place}, document {document} ({policy.Ref}): {p}")));
+                    Errors.AddRange(policy.Problems.Select(p => string.Create(CultureInfo.InvariantCulture, $"{source}, document {document} ({policy.Ref}): {p}")));
                 }
             }
             catch (FormatException e)
             {
-                Wrong.Add($"{place}, {e.Message}");
+                Errors.Add($"{source}, {e.Message}");
             }
         }
 
-        public PolicyFiles End(IReadOnlyCollection<string> names)
+        public PolicyFiles Build(IReadOnlyCollection<string> names)
         {
-            if (Wrong.Count > 0)
-                throw new CommandException(ExitCode.Usage, string.Join("\n", Wrong));
+            if (Errors.Count > 0)
+                throw new CommandException(ExitCode.Usage, string.Join("\n", Errors));
             if (names.Count > 0 && _policies.Count == 0)
             {
                 throw new CommandException(ExitCode.Usage, $"there is no policy in {string.Join(", ", names)}"
-                    + (_others.Count == 0 ? "" : $", only {string.Join(", ", _others)}") + ": write a NetworkPolicy, ClusterNetworkPolicy or MultiNetworkPolicy");
+                    + (_skipped.Count == 0 ? "" : $", only {string.Join(", ", _skipped)}") + ": write a NetworkPolicy, ClusterNetworkPolicy or MultiNetworkPolicy");
             }
-            return new PolicyFiles(_policies.ToImmutable(), _others.ToImmutable());
+            return new PolicyFiles(_policies.ToImmutable(), _skipped.ToImmutable());
         }
     }
 }

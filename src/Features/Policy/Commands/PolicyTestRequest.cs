@@ -16,7 +16,7 @@ internal static class PolicyTestRequest
     /// <param name="team">Restricts the result to what a team (a namespace-scoped user) may see; null for no restriction.</param>
     /// <returns>The agent's response, both raw and decoded.</returns>
     /// <exception cref="CommandException">No agent responded, or the response is an error.</exception>
-    public static async Task<(byte[] Body, PolicyTestAnswer Answer)> AskAsync(
+    public static async Task<(byte[] Body, PolicyTestResult Answer)> SendAsync(
         AgentClient agent, PolicyFiles files, IEnumerable<string> deleted, string ns, CancellationToken cancellationToken, TeamScope? team = null)
     {
         var query = string.Join('&', deleted.Select(d => $"delete={Uri.EscapeDataString(d)}").Prepend($"namespace={Uri.EscapeDataString(ns)}"));
@@ -24,6 +24,6 @@ internal static class PolicyTestRequest
             query += $"&teamSince={Rfc3339TimeConverter.Text(team.Since)}";
         using var body = new ByteArrayContent(files.Policies.IsEmpty ? [] : files.ToJson());
         body.Headers.ContentType = new MediaTypeHeaderValue("application/json");
-        return await agent.PostAsync($"{PolicyPaths.TestPolicies}?{query}", PolicyAnswerJson.Default.PolicyTestAnswer, cancellationToken, s_timeout, body);
+        return await agent.PostAsync($"{PolicyPaths.TestPolicies}?{query}", PolicyResultJson.Default.PolicyTestResult, cancellationToken, s_timeout, body);
     }
 }

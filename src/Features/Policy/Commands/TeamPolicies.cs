@@ -6,23 +6,23 @@ namespace Fabric.Policy;
 /// <summary>Builds what a team (a namespace-scoped user) sees of a node's policies: its own pods, and the rules that apply to them.</summary>
 internal static class TeamPolicies
 {
-    public static PoliciesAnswer Of(PoliciesAnswer node, TeamScope team)
+    public static PoliciesResult Filter(PoliciesResult node, TeamScope team)
     {
         ImmutableArray<SelectedPodEntry> pods = [.. node.Pods.Where(pod => pod.Namespace == team.Namespace)];
         var applied = pods.SelectMany(pod => pod.Rules, (_, rule) => rule.Id).ToHashSet();
-        var rules = node.Rules.Where(rule => applied.Contains(rule.Id)).Select(rule => IsOwn(rule.Policy) ? rule : OfClusterPolicy(rule));
+        var rules = node.Rules.Where(rule => applied.Contains(rule.Id)).Select(rule => IsInNamespace(rule.Policy) ? rule : RedactClusterRule(rule));
         // The members of sets would tell which pods of other namespaces have a label.
-        return new PoliciesAnswer(node.At, node.Node, pods, [.. rules], Sets: [], [.. node.Faults.Where(fault => IsOwn(fault.Policy))],
+        return new PoliciesResult(node.At, node.Node, pods, [.. rules], Sets: [], [.. node.Faults.Where(fault => IsInNamespace(fault.Policy))],
             node.Conditions.IsEmpty ? [] : ["this node's rules may differ from the policies; the cluster's administrators can see why"],
-            TeamScope.MomentOf(node.AsOf))
+            TeamScope.RedactAsOf(node.AsOf))
         {
-            Audited = [.. node.Audited.Where(IsOwn)],
+            Audited = [.. node.Audited.Where(IsInNamespace)],
         };
 
-        bool IsOwn(PolicyRef policy) => policy.Namespace == team.Namespace;
+        bool IsInNamespace(PolicyRef policy) => policy.Namespace == team.Namespace;
     }
 
     /// <summary>Hides a cluster-wide rule's peers and counters, which may reveal other namespaces' labels and traffic.</summary>
-    private static PolicyRuleEntry OfClusterPolicy(PolicyRuleEntry rule) => new(rule.Id, rule.Policy, rule.Part, rule.Direction, rule.Tier, rule.Order,
+    private static PolicyRuleEntry RedactClusterRule(PolicyRuleEntry rule) => new(rule.Id, rule.Policy, rule.Part, rule.Direction, rule.Tier, rule.Order,
         rule.Action, rule.Network, ["(not shown)"], rule.Ports, rule.PortsOfPods, Packets: null, Bytes: null);
 }

@@ -7,7 +7,7 @@ namespace Fabric.Policy;
 /// <remarks>Rules are evaluated after DNAT, so a domain name that resolves to a LoadBalancer IP must also match that Service's endpoints.</remarks>
 public sealed class LoadBalancerIndex
 {
-    private const int MaxFormer = 32;
+    private const int MaxFormerEndpoints = 32;
 
     private readonly ImmutableArray<LoadBalancerPort> _ports;
     private readonly HashSet<IpAddress> _addresses;
@@ -22,11 +22,11 @@ public sealed class LoadBalancerIndex
     /// <summary>The index for a state; this one if it has the same content.</summary>
     public LoadBalancerIndex Update(PolicyState state)
     {
-        var known = _ports.ToDictionary(port => port.Service);
+        var previous = _ports.ToDictionary(port => port.Service);
         ImmutableArray<LoadBalancerPort> ports =
         [
             .. from service in state.Sets.GetValueOrDefault(ServiceSets.LoadBalancers, [])
-               select Next(known.GetValueOrDefault(service) ?? new LoadBalancerPort(service, [], []), ServiceEvaluator.EndpointsIn(state, service)),
+               select WithEndpoints(previous.GetValueOrDefault(service) ?? new LoadBalancerPort(service, [], []), ServiceEvaluator.EndpointsIn(state, service)),
         ];
         return ports.SequenceEqual(_ports) ? this : new LoadBalancerIndex(ports);
     }
@@ -39,13 +39,13 @@ public sealed class LoadBalancerIndex
         if (_ports.IsEmpty || connection.Port == 0)
             return [];
         _byEndpoint ??= _ports.SelectMany(port => port.Endpoints, (port, endpoint) => (port.Service, endpoint)).ToLookup(p => p.endpoint, p => p.Service);
-        return _byEndpoint[ServiceEvaluator.TargetOf(connection)].Select(service => ServiceEvaluator.To(connection.Source, service));
+        return _byEndpoint[ServiceEvaluator.TargetOf(connection)].Select(service => ServiceEvaluator.ConnectionTo(connection.Source, service));
     }
 
-    private static LoadBalancerPort Next(LoadBalancerPort port, ImmutableSortedSet<PolicyPeer> endpoints) => ReferenceEquals(port.Endpoints, endpoints) ? port
-        : new LoadBalancerPort(port.Service, endpoints, [.. port.Endpoints.Concat(port.Former).Except(endpoints).Take(MaxFormer)]);
+    private static LoadBalancerPort WithEndpoints(LoadBalancerPort port, ImmutableSortedSet<PolicyPeer> endpoints) => ReferenceEquals(port.Endpoints, endpoints) ? port
+        : new LoadBalancerPort(port.Service, endpoints, [.. port.Endpoints.Concat(port.FormerEndpoints).Except(endpoints).Take(MaxFormerEndpoints)]);
 }
 
 /// <param name="Service">A LoadBalancer IP and port.</param>
-/// <param name="Former">The endpoints that left most recently. A Service proxy keeps their connections.</param>
-public sealed record LoadBalancerPort(PolicyPeer Service, ImmutableSortedSet<PolicyPeer> Endpoints, ImmutableArray<PolicyPeer> Former);
+/// <param name="FormerEndpoints">The endpoints that left most recently. A Service proxy keeps their connections.</param>
+public sealed record LoadBalancerPort(PolicyPeer Service, ImmutableSortedSet<PolicyPeer> Endpoints, ImmutableArray<PolicyPeer> FormerEndpoints);

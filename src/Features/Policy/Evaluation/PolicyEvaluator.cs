@@ -8,7 +8,7 @@ namespace Fabric.Policy;
 /// <remarks>Evaluates connections between a pod and any peer except the pod's own node, which policies never block. Not thread-safe.</remarks>
 public sealed class PolicyEvaluator(PolicyState state)
 {
-    private const int MaxClosest = 3;
+    private const int MaxNearMisses = 3;
 
     private readonly Dictionary<string, PeerIndex> _sets = [];
 
@@ -34,8 +34,8 @@ public sealed class PolicyEvaluator(PolicyState state)
         var verdict = new PolicyVerdict(pod, direction, connection, outcome, rule, []);
         return outcome != PolicyOutcome.NoRule ? verdict : verdict with
         {
-            Closest = Closest(RulesOf(pod, direction), connection),
-            Isolating = (direction == PolicyDirection.Ingress ? pod.IngressPolicies : pod.EgressPolicies) ?? [],
+            NearMisses = FindNearMisses(RulesOf(pod, direction), connection),
+            IsolatingPolicies = (direction == PolicyDirection.Ingress ? pod.IngressPolicies : pod.EgressPolicies) ?? [],
         };
     }
 
@@ -45,11 +45,11 @@ public sealed class PolicyEvaluator(PolicyState state)
         if (pod.IsClosed)
             return (PolicyOutcome.Closed, null);
         var rules = RulesOf(pod, direction);
-        if (First(rules, PolicyTier.Admin, connection) is { Action: not PolicyAction.Pass } admin)
+        if (FirstMatch(rules, PolicyTier.Admin, connection) is { Action: not PolicyAction.Pass } admin)
             return (OutcomeOf(admin), admin);
         if (direction == PolicyDirection.Ingress ? pod.IsIngressIsolated : pod.IsEgressIsolated)
-            return First(rules, PolicyTier.NetworkPolicy, connection) is { } accepting ? (PolicyOutcome.Accepted, accepting) : (PolicyOutcome.NoRule, null);
-        return First(rules, PolicyTier.Baseline, connection) is { Action: not PolicyAction.Pass } last
+            return FirstMatch(rules, PolicyTier.NetworkPolicy, connection) is { } accepting ? (PolicyOutcome.Accepted, accepting) : (PolicyOutcome.NoRule, null);
+        return FirstMatch(rules, PolicyTier.Baseline, connection) is { Action: not PolicyAction.Pass } last
             ? (OutcomeOf(last), last)
             : (PolicyOutcome.NotSelected, null);
     }
@@ -59,13 +59,13 @@ public sealed class PolicyEvaluator(PolicyState state)
 
     /// <summary>The first egress rule of the tier Admin that matches an address and port without a domain name.</summary>
     internal PolicyRule? FirstByAddress(PodPolicies pod, PolicyPeer target) =>
-        FirstByAddress(RulesOf(pod, PolicyDirection.Egress), ServiceEvaluator.To(default, target));
+        FirstByAddress(RulesOf(pod, PolicyDirection.Egress), ServiceEvaluator.ConnectionTo(default, target));
 
     /// <summary>Whether a rule before the given one accepts an egress connection, or would if its target had the rule's domain name.</summary>
     /// <param name="denying">Null if no rule denies it.</param>
     public bool MayAcceptBefore(PolicyRule? denying, PodPolicies pod, ConnectionTuple connection) => RulesOf(pod, PolicyDirection.Egress).Any(r =>
         r.Rule.Action == PolicyAction.Accept && (denying is null || r.Rule.Tier < denying.Tier || r.Rule.Tier == denying.Tier && r.Rule.Order < denying.Order)
-        && HasPort(r.Rule, r.Applied, connection) && (r.Rule.Domain is not null || HasPeer(r.Rule, connection, anyPort: false)));
+        && MatchesPort(r.Rule, r.Applied, connection) && (r.Rule.Domain is not null || MatchesPeer(r.Rule, connection, anyPort: false)));
 
     /// <summary>Finds an Admin Deny for a LoadBalancer IP that the pod has resolved. It keeps domain rules from allowing that IP's endpoints.</summary>
     private PolicyVerdict? DeniedOrigin(PodPolicies pod, ConnectionTuple connection) => NamesOf is not { } namesOf ? null : (
@@ -89,18 +89,18 @@ public sealed class PolicyEvaluator(PolicyState state)
     /// <summary>The order in which the flows evaluate the rules of a tier: the first match decides, and counts the packet.</summary>
     private static (int Order, int Rank, uint Id) SortKeyOf(PolicyRule rule, AppliedRule applied) => rule switch
     {
-        { Tier: not PolicyTier.NetworkPolicy } => (rule.Order, rule.IsForAll || rule.HasPortsOfPods ? 1 : 0, rule.Id),
+        { Tier: not PolicyTier.NetworkPolicy } => (rule.Order, rule.MatchesAll || rule.HasPortsOfPods ? 1 : 0, rule.Id),
         { Domain: not null } => (0, 2, rule.Id),
-        { IsForAll: false } => (0, 3, rule.Id),
+        { MatchesAll: false } => (0, 3, rule.Id),
         _ => (0, applied.Port is null ? 1 : 0, rule.Id),
     };
 
-    private PolicyRule? First(ImmutableArray<(PolicyRule Rule, AppliedRule Applied)> rules, PolicyTier tier, ConnectionTuple connection) =>
+    private PolicyRule? FirstMatch(ImmutableArray<(PolicyRule Rule, AppliedRule Applied)> rules, PolicyTier tier, ConnectionTuple connection) =>
         rules.FirstOrDefault(r => r.Rule.Tier == tier && (Matches(r.Rule, r.Applied, connection)
             || OriginsFor(r.Rule, connection).Any(origin => Matches(r.Rule, r.Applied, origin) && IsReached(r.Rule, FirstByAddress(rules, origin))))).Rule;
 
     private bool Matches(PolicyRule rule, AppliedRule applied, ConnectionTuple connection) =>
-        HasPort(rule, applied, connection) && HasPeer(rule, connection, anyPort: false);
+        MatchesPort(rule, applied, connection) && MatchesPeer(rule, connection, anyPort: false);
 
     private IEnumerable<ConnectionTuple> OriginsFor(PolicyRule rule, ConnectionTuple connection) =>
         rule.Domain is not null && NamesOf is not null ? LoadBalancers.OriginsOf(connection) : [];
@@ -112,7 +112,7 @@ public sealed class PolicyEvaluator(PolicyState state)
     private static bool IsReached(PolicyRule rule, PolicyRule? admin) => admin is null or { Action: PolicyAction.Accept }
         || (rule.Tier == PolicyTier.Admin ? rule.Order < admin.Order : admin.Action == PolicyAction.Pass);
 
-    private static bool HasPort(PolicyRule rule, AppliedRule applied, ConnectionTuple connection) =>
+    private static bool MatchesPort(PolicyRule rule, AppliedRule applied, ConnectionTuple connection) =>
         applied.Port?.Contains(connection.Protocol, connection.Port) != false && rule switch
         {
             // An egress rule's named ports are stored with its peers.
@@ -121,17 +121,17 @@ public sealed class PolicyEvaluator(PolicyState state)
             _ => true,
         };
 
-    private bool HasPeer(PolicyRule rule, ConnectionTuple connection, bool anyPort)
+    private bool MatchesPeer(PolicyRule rule, ConnectionTuple connection, bool anyPort)
     {
         if (rule.Domain is { } pattern)
             return NamesOf?.Invoke(connection).Any(name => DomainPattern.Matches(pattern, name)) == true;
         if (rule.Peers is not { } names)
             return true;
         var other = rule.Direction == PolicyDirection.Ingress ? connection.Source : connection.Target;
-        return names.Any(name => Set(name).Contains(other, anyPort ? null : connection));
+        return names.Any(name => GetSet(name).Contains(other, anyPort ? null : connection));
     }
 
-    private PeerIndex Set(string name)
+    private PeerIndex GetSet(string name)
     {
         if (!_sets.TryGetValue(name, out var index))
             _sets[name] = index = new PeerIndex(state.Sets.GetValueOrDefault(name, []));
@@ -139,20 +139,20 @@ public sealed class PolicyEvaluator(PolicyState state)
     }
 
     /// <summary>The rules that would allow the connection if one thing were different: first the port, then the peer.</summary>
-    private ImmutableArray<NearMiss> Closest(ImmutableArray<(PolicyRule Rule, AppliedRule Applied)> rules, ConnectionTuple connection) =>
+    private ImmutableArray<NearMiss> FindNearMisses(ImmutableArray<(PolicyRule Rule, AppliedRule Applied)> rules, ConnectionTuple connection) =>
     [
         .. (from r in rules
             where r.Rule.Tier == PolicyTier.NetworkPolicy && (r.Rule.Peers is not [] || r.Rule.Domain is not null)
-            let hasPeer = HasPeer(r.Rule, connection, anyPort: true)
-            where hasPeer || (r.Rule.Domain is null && HasPort(r.Rule, r.Applied, connection)
+            let hasPeer = MatchesPeer(r.Rule, connection, anyPort: true)
+            where hasPeer || (r.Rule.Domain is null && MatchesPort(r.Rule, r.Applied, connection)
                 && !(r.Rule.HasPortsOfPods && r.Rule.Direction == PolicyDirection.Egress))
             orderby hasPeer descending
-            select new NearMiss(r.Rule, hasPeer, PolicyWords.Peers(r.Rule.Peers, r.Rule.Domain), PortsIn(r.Rule, r.Applied)))
-            .DistinctBy(r => (r.Rule.Policy, r.Rule.Part, r.IsOtherPort)).Take(MaxClosest),
+            select new NearMiss(r.Rule, hasPeer, PolicyFormatter.Peers(r.Rule.Peers, r.Rule.Domain), DescribePorts(r.Rule, r.Applied)))
+            .DistinctBy(r => (r.Rule.Policy, r.Rule.Part, r.IsPortMismatch)).Take(MaxNearMisses),
     ];
 
-    private static string PortsIn(PolicyRule rule, AppliedRule applied) =>
-        PolicyWords.Ports(rule.Ports, rule.HasPortsOfPods, applied.Port is { } port ? [port] : []);
+    private static string DescribePorts(PolicyRule rule, AppliedRule applied) =>
+        PolicyFormatter.Ports(rule.Ports, rule.HasPortsOfPods, applied.Port is { } port ? [port] : []);
 
     /// <summary>A set with constant-time lookup of single addresses, regardless of the number of pods.</summary>
     private sealed class PeerIndex
@@ -168,9 +168,9 @@ public sealed class PolicyEvaluator(PolicyState state)
 
         /// <param name="connection">The connection whose port must match if the set has ports; null to ignore ports.</param>
         public bool Contains(IpAddress address, ConnectionTuple? connection) =>
-            _single[address].Any(port => Has(port, connection)) || _blocks.Any(p => p.Block.Contains(address) && Has(p.Port, connection));
+            _single[address].Any(port => ContainsPort(port, connection)) || _blocks.Any(p => p.Block.Contains(address) && ContainsPort(p.Port, connection));
 
-        private static bool Has(PortRange? port, ConnectionTuple? connection) =>
+        private static bool ContainsPort(PortRange? port, ConnectionTuple? connection) =>
             port is null || connection is not { } c || port.Value.Contains(c.Protocol, c.Port);
 
         private static bool IsSingle(PolicyPeer peer) => peer.Block.PrefixLength == peer.Block.Network.Width;

@@ -8,7 +8,7 @@ namespace Fabric.Policy;
 public static class PolicyRemedy
 {
     /// <summary>A placeholder for a peer whose labels the user may not see. A rule for it selects its whole namespace.</summary>
-    public static PodInfo AnyPodOf(string ns) => new(ns, "", Workloads.Parse(null), [], []);
+    public static PodInfo AnyPodOf(string ns) => new(ns, "", Workloads.ParseSelector(null), [], []);
 
     /// <returns>Null unless the peer is from <see cref="AnyPodOf"/>.</returns>
     public static string? WarningFor(PodInfo? peer) => peer is { Name: "" }
@@ -19,7 +19,7 @@ public static class PolicyRemedy
     public static string? For(PolicyVerdict verdict)
     {
         var traffic = $"only {verdict.Connection.Service} {PeerField(verdict)} {PeerOf(verdict)}";
-        var byLabels = verdict.Direction == PolicyDirection.Ingress
+        var selectorHint = verdict.Direction == PolicyDirection.Ingress
             ? "select a pod by its labels, not by its address"
             : "select a pod by its labels, and for a Service select all its endpoints";
         return verdict.Outcome switch
@@ -27,8 +27,8 @@ public static class PolicyRemedy
             PolicyOutcome.Closed => "wait until the agent has read the pod's labels from the Kubernetes API: fabric status says whether it answers",
             PolicyOutcome.Denied or PolicyOutcome.NoRule when verdict.Connection.Port == 0 =>
                 $"a policy can't allow {verdict.Connection.Service} alone: a rule without ports allows all traffic {PeerField(verdict)} its peers",
-            PolicyOutcome.Denied => $"put a rule that accepts {traffic} for pod {verdict.Pod.Key} before {verdict.Rule}; {byLabels}",
-            PolicyOutcome.NoRule => $"add a separate rule for {traffic} to {Policy(verdict)}; {byLabels}",
+            PolicyOutcome.Denied => $"put a rule that accepts {traffic} for pod {verdict.Pod.Key} before {verdict.Rule}; {selectorHint}",
+            PolicyOutcome.NoRule => $"add a separate rule for {traffic} to {DescribePolicy(verdict)}; {selectorHint}",
             _ => null,
         };
     }
@@ -40,7 +40,7 @@ public static class PolicyRemedy
         if (!NeedsRule(verdict) || verdict.Service is not null)
             return For(verdict);
         return RuleFor(verdict, peer) is { } rule
-            ? $"add this {Names.Of(verdict.Direction)} rule to {Policy(verdict)}: {rule}{(WarningFor(peer) is { } warning ? $" ({warning})" : "")}"
+            ? $"add this {EnumNames.Of(verdict.Direction)} rule to {DescribePolicy(verdict)}: {rule}{(WarningFor(peer) is { } warning ? $" ({warning})" : "")}"
             : $"give pod {peer!.Namespace}/{peer.Name} a label that a rule can select it by";
     }
 
@@ -58,26 +58,26 @@ public static class PolicyRemedy
     /// <returns>Null if no such policy can allow it, or if a pod has no stable label.</returns>
     public static string[]? SpecFor(PolicyVerdict verdict, PodInfo pod, PodInfo? peer) =>
         NeedsRule(verdict) && verdict.Pod.Network is null && Workloads.SelectorOf(pod.Labels) is { } labels && RuleFor(verdict, peer) is { } rule
-            ? [$"podSelector: {MatchLabels(labels)}", $"policyTypes: [{verdict.Direction}]", $"{Names.Of(verdict.Direction)}: [{rule}]"]
+            ? [$"podSelector: {MatchLabels(labels)}", $"policyTypes: [{verdict.Direction}]", $"{EnumNames.Of(verdict.Direction)}: [{rule}]"]
             : null;
 
     /// <summary>For a target that the pod has resolved by these names.</summary>
     public static string? ForDomains(PolicyVerdict verdict, IEnumerable<string> domains)
     {
         var entries = string.Join(", ", domains.Where(DomainPattern.IsName)
-            .Select(name => EntryOf(name, verdict.Connection.Protocol, verdict.Connection.Port)));
+            .Select(name => DomainEntry(name, verdict.Connection.Protocol, verdict.Connection.Port)));
         return NeedsRule(verdict) && verdict.Direction == PolicyDirection.Egress && entries.Length > 0
-            ? $"add {entries} to the annotation {PolicyReader.EgressDomains} of {Policy(verdict)}"
+            ? $"add {entries} to the annotation {PolicyReader.EgressDomains} of {DescribePolicy(verdict)}"
             : For(verdict);
     }
 
     /// <summary>For a LoadBalancer IP of this cluster, where a rule for the address would depend on the Service proxy.</summary>
     public static string ForLoadBalancer(PolicyVerdict verdict) =>
         $"add a separate rule with the selector and target port of the Service at {verdict.Connection.Target} "
-        + $"port {verdict.Connection.Port} to {Policy(verdict)}";
+        + $"port {verdict.Connection.Port} to {DescribePolicy(verdict)}";
 
     /// <summary>An entry of the annotation <see cref="PolicyReader.EgressDomains"/>.</summary>
-    public static string EntryOf(string name, byte protocol, ushort port) => $"{name}:{port}{(protocol == PortRange.Tcp ? "" : $"/{PortRange.All(protocol)}")}";
+    public static string DomainEntry(string name, byte protocol, ushort port) => $"{name}:{port}{(protocol == PortRange.Tcp ? "" : $"/{PortRange.All(protocol)}")}";
 
     /// <returns>Null if the peer has no stable label.</returns>
     private static string? RuleFor(PolicyVerdict verdict, PodInfo? peer)
@@ -103,7 +103,7 @@ public static class PolicyRemedy
 
     private static bool NeedsRule(PolicyVerdict verdict) => verdict is { Outcome: PolicyOutcome.NoRule, Connection.Port: > 0 };
 
-    private static string Policy(PolicyVerdict verdict) =>
+    private static string DescribePolicy(PolicyVerdict verdict) =>
         $"a {(verdict.Pod.Network is null ? "NetworkPolicy" : "MultiNetworkPolicy")} that selects only the workload of pod {verdict.Pod.Key}";
 
     private static string PeerField(PolicyVerdict verdict) => verdict.Direction == PolicyDirection.Ingress ? "from" : "to";
@@ -113,5 +113,5 @@ public static class PolicyRemedy
 
     /// <summary>Quoted, because YAML reads <c>on</c> and <c>1</c> as other types.</summary>
     private static string MatchLabels(string labels) =>
-        $"{{matchLabels: {{{string.Join(", ", Workloads.Parse(labels).Select(label => $"\"{label.Key}\": \"{label.Value}\""))}}}}}";
+        $"{{matchLabels: {{{string.Join(", ", Workloads.ParseSelector(labels).Select(label => $"\"{label.Key}\": \"{label.Value}\""))}}}}}";
 }

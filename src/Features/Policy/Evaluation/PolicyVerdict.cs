@@ -7,14 +7,14 @@ namespace Fabric.Policy;
 /// <param name="Pod">The pod whose policies were evaluated.</param>
 /// <param name="Direction">Whether the connection begins at the pod (egress) or ends there.</param>
 /// <param name="Rule">The rule that decided; null if none did.</param>
-/// <param name="Closest">If no rule allows the connection: those that nearly do, the closest first.</param>
+/// <param name="NearMisses">If no rule allows the connection: those that nearly do, the closest first.</param>
 public sealed record PolicyVerdict(
-    PodPolicies Pod, PolicyDirection Direction, ConnectionTuple Connection, PolicyOutcome Outcome, PolicyRule? Rule, ImmutableArray<NearMiss> Closest)
+    PodPolicies Pod, PolicyDirection Direction, ConnectionTuple Connection, PolicyOutcome Outcome, PolicyRule? Rule, ImmutableArray<NearMiss> NearMisses)
 {
     public bool IsAllowed => Outcome is PolicyOutcome.NotSelected or PolicyOutcome.Accepted;
 
     /// <summary>The NetworkPolicies that isolate the pod in this direction, including those without rules.</summary>
-    public ImmutableArray<PolicyRef> Isolating { get; init; } = [];
+    public ImmutableArray<PolicyRef> IsolatingPolicies { get; init; } = [];
 
     /// <summary>The pod's original destination, if that is a Service that forwards to the target of <see cref="Connection"/>; otherwise null.</summary>
     public ConnectionTuple? Service { get; init; }
@@ -26,21 +26,21 @@ public sealed record PolicyVerdict(
 
     private string Decision => Outcome switch
     {
-        PolicyOutcome.NotSelected => $"no policy selects pod {Pod.Key} for {Names.Of(Direction)}",
+        PolicyOutcome.NotSelected => $"no policy selects pod {Pod.Key} for {EnumNames.Of(Direction)}",
         PolicyOutcome.Accepted => Rule?.Domain is { } domain ? $"allowed by {Rule}, for {domain}" : $"allowed by {Rule}",
         PolicyOutcome.Denied => $"denied by {Rule}",
         PolicyOutcome.Closed => Direction == PolicyDirection.Ingress
             ? $"pod {Pod.Key} is closed, because the policies that select it are not known yet: only its own node reaches it"
             : $"pod {Pod.Key} is closed, because the policies that select it are not known yet: its egress traffic is dropped",
-        _ => Isolating.IsEmpty
-            ? $"NetworkPolicies isolate pod {Pod.Key} for {Names.Of(Direction)}, and have no rule for it"
-            : $"no rule of {List(Isolating)} allows it",
+        _ => IsolatingPolicies.IsEmpty
+            ? $"NetworkPolicies isolate pod {Pod.Key} for {EnumNames.Of(Direction)}, and have no rule for it"
+            : $"no rule of {JoinNames(IsolatingPolicies)} allows it",
     };
 
     /// <summary>What to change so that the connection is allowed; null if it is.</summary>
     public string? Remedy => PolicyRemedy.For(this);
 
-    private static string List(ImmutableArray<PolicyRef> policies) => policies is [var only]
+    private static string JoinNames(ImmutableArray<PolicyRef> policies) => policies is [var only]
         ? only.ToString()
         : $"{string.Join(", ", policies[..^1])} and {policies[^1]}";
 }
@@ -65,10 +65,10 @@ public enum PolicyOutcome
 }
 
 /// <summary>A rule that nearly allows the connection.</summary>
-/// <param name="IsOtherPort">True: it allows this peer, but another port. False: it allows this port, but other peers.</param>
+/// <param name="IsPortMismatch">True: it allows this peer, but another port. False: it allows this port, but other peers.</param>
 /// <param name="Peers">A description of the peers that it allows.</param>
 /// <param name="Ports">A description of the ports that it allows.</param>
-public sealed record NearMiss(PolicyRule Rule, bool IsOtherPort, string Peers, string Ports)
+public sealed record NearMiss(PolicyRule Rule, bool IsPortMismatch, string Peers, string Ports)
 {
-    public override string ToString() => IsOtherPort ? $"{Rule} allows {Peers}, but only on {Ports}" : $"{Rule} allows {Ports}, but only {Peers}";
+    public override string ToString() => IsPortMismatch ? $"{Rule} allows {Peers}, but only on {Ports}" : $"{Rule} allows {Ports}, but only {Peers}";
 }

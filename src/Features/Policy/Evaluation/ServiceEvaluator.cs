@@ -9,27 +9,27 @@ namespace Fabric.Policy;
 /// A packet to a ClusterIP with a pod endpoint returns to the bridge after DNAT, and is evaluated then. A packet to any other endpoint does not return,
 /// and one to a LoadBalancer IP may return masqueraded.
 /// </remarks>
-/// <param name="node">The addresses of the pods' own node, which NetworkPolicies never block.</param>
+/// <param name="nodeAddresses">The addresses of the pods' own node, which NetworkPolicies never block.</param>
 /// <param name="serviceCidrs">The bridge forwards connections to other Services in these ranges to the host.</param>
-public sealed class ServiceEvaluator(PolicyEvaluator evaluator, ImmutableArray<IpAddress> node, params ImmutableArray<Cidr> serviceCidrs)
+public sealed class ServiceEvaluator(PolicyEvaluator evaluator, ImmutableArray<IpAddress> nodeAddresses, params ImmutableArray<Cidr> serviceCidrs)
 {
     /// <summary>Evaluates as a node's bridge does.</summary>
     public ServiceEvaluator(PolicyEvaluator evaluator, BridgeEvent.BridgeConfigured? bridge)
-        : this(evaluator, OwnAddresses.Of(bridge), bridge?.ServiceCidrs ?? [])
+        : this(evaluator, LocalNodeAddresses.Of(bridge), bridge?.ServiceCidrs ?? [])
     {
     }
 
     /// <summary>The address ranges of Services. <c>--service-cidr</c> may be wider than the ranges in the API.</summary>
-    public static IEnumerable<Cidr> BlocksOf(ImmutableArray<Cidr> serviceCidrs, PolicyState state)
+    public static IEnumerable<Cidr> EffectiveCidrs(ImmutableArray<Cidr> serviceCidrs, PolicyState state)
     {
-        var real = state.Sets.GetValueOrDefault(ServiceSets.Addresses, []);
-        return real.IsEmpty ? serviceCidrs
-            : serviceCidrs.SelectMany(given => real.Select(r => r.Block).Where(given.Overlaps).Select(r => given.Contains(r) ? r : given)).Distinct();
+        var actual = state.Sets.GetValueOrDefault(ServiceSets.ServiceCidrs, []);
+        return actual.IsEmpty ? serviceCidrs
+            : serviceCidrs.SelectMany(configured => actual.Select(r => r.Block).Where(configured.Overlaps).Select(r => configured.Contains(r) ? r : configured)).Distinct();
     }
 
     /// <summary>The addresses and ports of the Services that must be evaluated before DNAT, if their endpoints are known.</summary>
     public static IEnumerable<PolicyPeer> ServicesIn(PolicyState state) =>
-        state.Sets.GetValueOrDefault(ServiceSets.Outside, []).Union(state.Sets.GetValueOrDefault(ServiceSets.LoadBalancers, []))
+        state.Sets.GetValueOrDefault(ServiceSets.NonPodServices, []).Union(state.Sets.GetValueOrDefault(ServiceSets.LoadBalancers, []))
             .Where(service => !EndpointsIn(state, service).IsEmpty);
 
     public static ImmutableSortedSet<PolicyPeer> EndpointsIn(PolicyState state, PolicyPeer service) =>
@@ -40,9 +40,9 @@ public sealed class ServiceEvaluator(PolicyEvaluator evaluator, ImmutableArray<I
     public (PolicyOutcome Outcome, PolicyRule? Rule, PolicyPeer Endpoint) Decide(PodPolicies pod, PolicyPeer service)
     {
         var verdict = DecideByEndpoints(pod, service);
-        var isFinal = !IsIn(ServiceSets.LoadBalancers, service)
+        var isFinal = !IsInSet(ServiceSets.LoadBalancers, service)
             || verdict.Outcome == PolicyOutcome.Accepted && !IsAddressDenied(pod, service, verdict.Rule!, verdict.Endpoint)
-            || verdict.Outcome == PolicyOutcome.Denied && !evaluator.MayAcceptBefore(verdict.Rule, pod, To(default, service));
+            || verdict.Outcome == PolicyOutcome.Denied && !evaluator.MayAcceptBefore(verdict.Rule, pod, ConnectionTo(default, service));
         return isFinal ? verdict : (PolicyOutcome.NotSelected, null, service);
     }
 
@@ -52,8 +52,8 @@ public sealed class ServiceEvaluator(PolicyEvaluator evaluator, ImmutableArray<I
         (PolicyOutcome Outcome, PolicyRule? Rule, PolicyPeer Endpoint)? first = null;
         foreach (var endpoint in EndpointsIn(evaluator.State, service))
         {
-            var (outcome, rule) = evaluator.Decide(pod, PolicyDirection.Egress, To(default, endpoint));
-            if (outcome == PolicyOutcome.NoRule && node.Contains(endpoint.Block.Network))
+            var (outcome, rule) = evaluator.Decide(pod, PolicyDirection.Egress, ConnectionTo(default, endpoint));
+            if (outcome == PolicyOutcome.NoRule && nodeAddresses.Contains(endpoint.Block.Network))
                 outcome = PolicyOutcome.NotSelected;
             if (outcome is not (PolicyOutcome.Accepted or PolicyOutcome.NotSelected))
                 return (outcome, rule, endpoint);
@@ -73,16 +73,16 @@ public sealed class ServiceEvaluator(PolicyEvaluator evaluator, ImmutableArray<I
         if (pod.Network is not null || connection.Port == 0)
             return null;
         var service = TargetOf(connection);
-        var isLoadBalancer = IsIn(ServiceSets.LoadBalancers, service);
-        if (!isLoadBalancer && !IsIn(ServiceSets.Outside, service) || EndpointsIn(evaluator.State, service).IsEmpty)
+        var isLoadBalancer = IsInSet(ServiceSets.LoadBalancers, service);
+        if (!isLoadBalancer && !IsInSet(ServiceSets.NonPodServices, service) || EndpointsIn(evaluator.State, service).IsEmpty)
         {
-            return !pod.IsClosed && BlocksOf(serviceCidrs, evaluator.State).Any(block => block.Contains(connection.Target))
+            return !pod.IsClosed && EffectiveCidrs(serviceCidrs, evaluator.State).Any(block => block.Contains(connection.Target))
                 ? new PolicyVerdict(pod, PolicyDirection.Egress, connection, PolicyOutcome.NotSelected, null, []) : null;
         }
         var (outcome, _, endpoint) = Decide(pod, service);
         if (isLoadBalancer && outcome == PolicyOutcome.NotSelected)
             return null;
-        return evaluator.Evaluate(pod, PolicyDirection.Egress, To(connection.Source, endpoint)) with { Outcome = outcome, Service = connection };
+        return evaluator.Evaluate(pod, PolicyDirection.Egress, ConnectionTo(connection.Source, endpoint)) with { Outcome = outcome, Service = connection };
     }
 
     /// <summary>Whether the tier Admin denies a LoadBalancer IP before it accepts or passes the endpoint. A namespace must not overrule that.</summary>
@@ -90,12 +90,12 @@ public sealed class ServiceEvaluator(PolicyEvaluator evaluator, ImmutableArray<I
         evaluator.FirstByAddress(pod, service) is { Action: PolicyAction.Deny } deny
         && deny.Order < ((accepting.Tier == PolicyTier.Admin ? accepting : evaluator.FirstByAddress(pod, endpoint))?.Order ?? int.MaxValue);
 
-    private bool IsIn(string list, PolicyPeer service) => evaluator.State.Sets.GetValueOrDefault(list, []).Contains(service);
+    private bool IsInSet(string list, PolicyPeer service) => evaluator.State.Sets.GetValueOrDefault(list, []).Contains(service);
 
     internal static PolicyPeer TargetOf(ConnectionTuple connection) =>
         new(new Cidr(connection.Target, connection.Target.Width), new PortRange(connection.Protocol, connection.Port));
 
     /// <summary>A connection to a member of one of the <see cref="ServiceSets"/>.</summary>
-    public static ConnectionTuple To(IpAddress source, PolicyPeer endpoint) =>
+    public static ConnectionTuple ConnectionTo(IpAddress source, PolicyPeer endpoint) =>
         new(source, endpoint.Block.Network, endpoint.Port!.Value.Protocol, endpoint.Port.Value.First);
 }

@@ -41,20 +41,20 @@ public sealed record PoliciesChanged(
 
     /// <summary>The cause id that the cookies of policy flows carry, with its text. It is recorded here because the flows derive from these events.</summary>
     [JsonIgnore]
-    public ImmutableArray<(long Id, string Text)> Texts => CauseSet.Of(Source) is var cause ? [(cause.Id, cause.Text)] : [];
+    public ImmutableArray<(long Id, string Text)> Texts => CookieCause.Of(Source) is var cause ? [(cause.Id, cause.Text)] : [];
 
     public override string Summarize()
     {
-        var what = new List<string>();
-        Count(Pods.Length + FreedPods.Length, "pod");
-        Count(Rules.Length + RemovedRules.Length, "rule");
-        Count(Sets.Sum(s => s.Added.Length + s.Removed.Length), "peer");
-        return what.Count == 0 ? Because : $"{Because}: {string.Join(", ", what)}";
+        var counts = new List<string>();
+        AddCount(Pods.Length + FreedPods.Length, "pod");
+        AddCount(Rules.Length + RemovedRules.Length, "rule");
+        AddCount(Sets.Sum(s => s.Added.Length + s.Removed.Length), "peer");
+        return counts.Count == 0 ? Because : $"{Because}: {string.Join(", ", counts)}";
 
-        void Count(int number, string of)
+        void AddCount(int number, string noun)
         {
             if (number > 0)
-                what.Add(string.Create(CultureInfo.InvariantCulture, $"{number} {of}{(number == 1 ? "" : "s")}"));
+                counts.Add(string.Create(CultureInfo.InvariantCulture, $"{number} {noun}{(number == 1 ? "" : "s")}"));
         }
     }
 

@@ -11,10 +11,10 @@ public sealed record PolicyRef([property: Redact(Sensitive.Identifier)] string K
     public int CompareTo(PolicyRef? other) => string.CompareOrdinal(ToString(), other?.ToString());
 
     /// <summary>Whether a name refers to this policy: <c>shop/db</c>, <c>NetworkPolicy/shop/db</c> or <c>NetworkPolicy shop/db</c>.</summary>
-    public bool IsCalled(string name)
+    public bool MatchesName(string name)
     {
-        var own = Namespace is null ? Name : $"{Namespace}/{Name}";
-        return name == own || name == $"{Kind}/{own}" || name == ToString();
+        var qualified = Namespace is null ? Name : $"{Namespace}/{Name}";
+        return name == qualified || name == $"{Kind}/{qualified}" || name == ToString();
     }
 
     public override string ToString() => Namespace is null ? $"{Kind} {Name}" : $"{Kind} {Namespace}/{Name}";

@@ -46,7 +46,7 @@ public sealed record PolicyRule(
 
     /// <summary>Whether it matches all peers and ports, except that an ingress rule may be limited to one named port of each pod.</summary>
     [JsonIgnore]
-    public bool IsForAll => Peers is null && Ports is null;
+    public bool MatchesAll => Peers is null && Ports is null;
 
     // ImmutableArray compares by reference, but this record needs value equality.
     public bool Equals(PolicyRule? other) => other is not null && (LogsDrops, Domain, DomainLabel) == (other.LogsDrops, other.Domain, other.DomainLabel)

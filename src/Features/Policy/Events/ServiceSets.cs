@@ -4,28 +4,28 @@ namespace Fabric.Policy;
 public static class ServiceSets
 {
     /// <summary>The ClusterIPs and ports with endpoints outside the pod network: <c>10.96.0.1/32 tcp/443</c>.</summary>
-    public const string Outside = "services with endpoints outside";
+    public const string NonPodServices = "services with endpoints outside";
 
     /// <summary>The CIDRs from which the cluster assigns ClusterIPs; empty if the API does not provide them.</summary>
-    public const string Addresses = "addresses of services";
+    public const string ServiceCidrs = "addresses of services";
 
     /// <summary>The LoadBalancer IPs and ports that have endpoints.</summary>
     /// <remarks>The leader of an earlier release serves this name as an empty set. With any other name, it would refuse the whole subscription.</remarks>
-    public const string LoadBalancers = $"{Endpoints}0.0.0.0/0";
+    public const string LoadBalancers = $"{EndpointsPrefix}0.0.0.0/0";
 
-    private const string Endpoints = "endpoints of ";
+    private const string EndpointsPrefix = "endpoints of ";
 
     /// <summary>The set of one Service's endpoints: <c>172.18.0.2/32 tcp/6443</c>.</summary>
-    /// <param name="service">A member of <see cref="Outside"/> or <see cref="LoadBalancers"/>.</param>
-    public static string EndpointsOf(PolicyPeer service) => $"{Endpoints}{service}";
+    /// <param name="service">A member of <see cref="NonPodServices"/> or <see cref="LoadBalancers"/>.</param>
+    public static string EndpointsOf(PolicyPeer service) => $"{EndpointsPrefix}{service}";
 
     /// <summary>A set's display name.</summary>
-    public static string Title(string set) => set == LoadBalancers ? "LoadBalancer IPs" : set;
+    public static string DisplayName(string set) => set == LoadBalancers ? "LoadBalancer IPs" : set;
 
     /// <summary>Whether it is one of these sets.</summary>
-    public static bool Contain(string set) => set is Outside or Addresses || ServiceOf(set) is not null;
+    public static bool IsServiceSet(string set) => set is NonPodServices or ServiceCidrs || ServiceOf(set) is not null;
 
     /// <summary>Parses a name from <see cref="EndpointsOf"/>; null for any other set.</summary>
     public static PolicyPeer? ServiceOf(string set) =>
-        set.StartsWith(Endpoints, StringComparison.Ordinal) && PolicyPeer.TryParse(set.AsSpan(Endpoints.Length), null, out var service) ? service : null;
+        set.StartsWith(EndpointsPrefix, StringComparison.Ordinal) && PolicyPeer.TryParse(set.AsSpan(EndpointsPrefix.Length), null, out var service) ? service : null;
 }

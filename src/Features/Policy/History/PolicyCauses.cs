@@ -13,42 +13,42 @@ internal sealed class PolicyCauses(NodeHistory history)
     /// For a blocked connection, the change that started blocking it. For an allowed one, the newest change up to the state that affects the pod's
     /// policies, one of their rules, or the peer's membership in a set.
     /// </summary>
-    public async Task<CauseChain> OfAsync(PolicyVerdict verdict, NodeState state, CancellationToken cancellationToken)
+    public async Task<CauseChain> FindAsync(PolicyVerdict verdict, NodeState state, CancellationToken cancellationToken)
     {
         var rules = verdict.Pod.Rules.Select(r => r.Rule).ToHashSet();
         var sets = rules.SelectMany(id => state.Policies.Rules.GetValueOrDefault(id)?.Peers ?? []).ToHashSet(StringComparer.Ordinal);
-        var other = verdict.Direction == PolicyDirection.Ingress ? verdict.Connection.Source : verdict.Connection.Target;
+        var peer = verdict.Direction == PolicyDirection.Ingress ? verdict.Connection.Source : verdict.Connection.Target;
         RecordedEvent? found = null;
         var checks = 0;
-        foreach (var stream in await history.StreamsAsync(ObservedPolicies.Prefix, cancellationToken))
+        foreach (var stream in await history.ListStreamsAsync(ObservedPolicies.Prefix, cancellationToken))
         {
             await foreach (var e in history.ReadBackwardAsync(stream, state.Ordering, cancellationToken))
             {
-                if (e.Event is not PoliciesChanged change || !Decides(change))
+                if (e.Event is not PoliciesChanged change || !IsRelevant(change))
                     continue;
                 found = e;
-                if (verdict.IsAllowed || ++checks == MaxChecks || !await WasRefusedBeforeAsync(e, verdict, cancellationToken))
-                    return await new Causes(history).OfEventAsync(e, cancellationToken);
+                if (verdict.IsAllowed || ++checks == MaxChecks || !await WasDeniedBeforeAsync(e, verdict, cancellationToken))
+                    return await new CauseFinder(history).ExplainEventAsync(e, cancellationToken);
             }
         }
         return found is not null
-            ? await new Causes(history).OfEventAsync(found, cancellationToken)
+            ? await new CauseFinder(history).ExplainEventAsync(found, cancellationToken)
             : CauseChain.Empty with { Missing = "the journal no longer has the change of policies that led to it" };
 
-        bool Decides(PoliciesChanged change) => change.Pods.Any(p => p.Key == verdict.Pod.Key)
+        bool IsRelevant(PoliciesChanged change) => change.Pods.Any(p => p.Key == verdict.Pod.Key)
             || change.Rules.Any(r => rules.Contains(r.Id))
-            || change.Sets.Any(s => (sets.Contains(s.Set) || IsOfService(s.Set)) && s.Added.Concat(s.Removed).Any(p => p.Block.Contains(other)));
+            || change.Sets.Any(s => (sets.Contains(s.Set) || IsEndpointSet(s.Set)) && s.Added.Concat(s.Removed).Any(p => p.Block.Contains(peer)));
 
-        bool IsOfService(string set) => verdict.Service is { } service && ServiceSets.ServiceOf(set)?.Block.Contains(service.Target) == true;
+        bool IsEndpointSet(string set) => verdict.Service is { } service && ServiceSets.ServiceOf(set)?.Block.Contains(service.Target) == true;
     }
 
     /// <summary>Whether the connection was blocked for the same reason before an event, in which case the event changed something unrelated.</summary>
-    private async Task<bool> WasRefusedBeforeAsync(RecordedEvent e, PolicyVerdict verdict, CancellationToken cancellationToken)
+    private async Task<bool> WasDeniedBeforeAsync(RecordedEvent e, PolicyVerdict verdict, CancellationToken cancellationToken)
     {
         NodeState before;
         try
         {
-            before = (await history.StateAsync(new Moment(e.Ordering - 1, e.Envelope.Hlc.Time, null), cancellationToken)).State;
+            before = (await history.StateAtAsync(new Moment(e.Ordering - 1, e.Envelope.Hlc.Time, null), cancellationToken)).State;
         }
         catch (HistoryException)
         {
@@ -62,7 +62,7 @@ internal sealed class PolicyCauses(NodeHistory history)
         return earlier.Outcome == verdict.Outcome && verdict.Outcome switch
         {
             PolicyOutcome.Denied => $"{earlier.Rule}" == $"{verdict.Rule}",
-            PolicyOutcome.NoRule => verdict.Isolating.IsEmpty || verdict.Isolating.Any(earlier.Isolating.Contains),
+            PolicyOutcome.NoRule => verdict.IsolatingPolicies.IsEmpty || verdict.IsolatingPolicies.Any(earlier.IsolatingPolicies.Contains),
             _ => true,
         };
     }

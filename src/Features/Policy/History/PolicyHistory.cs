@@ -16,8 +16,8 @@ internal sealed class PolicyHistory : IFlowOwner, IDiffSource
     public Task<IEnumerable<PersistenceId>> StreamsOfAsync(NodeHistory history, PersistenceId owner, CancellationToken cancellationToken) =>
         Task.FromResult<IEnumerable<PersistenceId>>([ClusterObserver.Id(owner)]);
 
-    public async Task<IEnumerable<PersistenceId>> UnnamedOwnersAsync(NodeHistory history, CancellationToken cancellationToken) =>
-        (await history.StreamsAsync(ObservedPolicies.Prefix, cancellationToken)).Select(s => PersistenceId.Parse(s.Key));
+    public async Task<IEnumerable<PersistenceId>> UnrecordedOwnersAsync(NodeHistory history, CancellationToken cancellationToken) =>
+        (await history.ListStreamsAsync(ObservedPolicies.Prefix, cancellationToken)).Select(s => PersistenceId.Parse(s.Key));
 
     public IEnumerable<StateItem> Items(NodeState state, NodeName node)
     {
@@ -26,8 +26,8 @@ internal sealed class PolicyHistory : IFlowOwner, IDiffSource
         {
             yield return new StateItem("rule", $"{r.Id}", r.ToString(),
                 [
-                    ("action", Names.Of(r.Action)), ("peers", PolicyWords.Peers(r.Peers, r.Domain)),
-                    ("ports", PolicyWords.Ports(r.Ports, r.HasPortsOfPods, [])), ("order", $"{r.Order}"),
+                    ("action", EnumNames.Of(r.Action)), ("peers", PolicyFormatter.Peers(r.Peers, r.Domain)),
+                    ("ports", PolicyFormatter.Ports(r.Ports, r.HasPortsOfPods, [])), ("order", $"{r.Order}"),
                 ], new CauseSelector(stream, $"{r.Id}"));
         }
         foreach (var p in state.Policies.Pods.Values)

@@ -10,55 +10,55 @@ namespace Fabric.Policy;
 /// <summary>Adds policy verdicts to <c>fabric trace</c> and <c>fabric why</c>.</summary>
 internal sealed class PolicyTrace : ITraceStep
 {
-    public PacketOutcome Explain(PacketOutcome end, Packet packet, TracedEnds ends) =>
-        end is PacketOutcome.Dropped dropped && ends.Refusal(dropped.Node.State, dropped.Verdict.Table) is { } verdict
+    public PacketOutcome Explain(PacketOutcome end, Packet packet, TracedEndpoints ends) =>
+        end is PacketOutcome.Dropped dropped && ends.FindDenial(dropped.Node.State, dropped.Verdict.Table) is { } verdict
             ? dropped with { Explanation = new PolicyDrop(verdict) } : end;
 
     /// <summary>The rule whose verdict this flow applied.</summary>
-    public string? Describe(Flow flow, PastNode node, TracedEnds? ends)
+    public string? Describe(Flow flow, PastNode node, TracedEndpoints? ends)
     {
         if (!Cookie.TryRead(flow.Cookie, out var cookie) || cookie.Kind != PolicyFeature.FlowKind)
             return null;
         if (flow.Match.Find(OxmField.ConjId) is { } id && node.State.Policies.Rules.TryGetValue((uint)id.Value, out var rule))
             return rule.ToString();
         // A rule for all peers and ports is a single flow, which does not contain the rule id.
-        return TracedVerdicts.DirectionOf(flow.Table) is { } direction ? ends?.Ask(node.State, direction)?.Rule?.ToString() : null;
+        return TracedVerdicts.DirectionOf(flow.Table) is { } direction ? ends?.EvaluatePolicies(node.State, direction)?.Rule?.ToString() : null;
     }
 
-    public TraceAnswer AddTo(TraceAnswer answer, Exchange exchange) => PolicyProperties.OfTrace.AddTo(answer,
-        exchange.Fault is PacketOutcome.Dropped { Ruling: { } verdict, Explanation.Remedy: var remedy } end
+    public TraceResult AddTo(TraceResult result, Exchange exchange) => PolicyProperties.TraceProperty.AddTo(result,
+        exchange.Fault is PacketOutcome.Dropped { PolicyVerdict: { } verdict, Explanation.Remedy: var remedy } end
             ? TracedPolicy.Of(end.Node.Name, verdict) with { Remedy = remedy }
             : null);
 
     public async Task<CauseChain?> FindCauseAsync(Exchange exchange, IReadOnlyDictionary<NodeName, NodeHistory> histories,
         CancellationToken cancellationToken) =>
-        exchange.Fault is PacketOutcome.Dropped { Verdict.Flow: not null, ConntrackFault: null, Ruling: { } verdict } end
-            ? await new PolicyCauses(histories[end.Node.Name]).OfAsync(verdict, end.Node.State, cancellationToken) : null;
+        exchange.Fault is PacketOutcome.Dropped { Verdict.Flow: not null, ConntrackFault: null, PolicyVerdict: { } verdict } end
+            ? await new PolicyCauses(histories[end.Node.Name]).FindAsync(verdict, end.Node.State, cancellationToken) : null;
 
     public string? FindOverride(Exchange exchange)
     {
-        var verdict = exchange.Fault is PacketOutcome.Dropped dropped ? dropped.Ruling
-            : exchange.Packet?.End is PacketOutcome.Delivered delivered ? exchange.Ends?.Ask(delivered.Node.State, PolicyDirection.Ingress) : null;
+        var verdict = exchange.Fault is PacketOutcome.Dropped dropped ? dropped.PolicyVerdict
+            : exchange.Packet?.Outcome is PacketOutcome.Delivered delivered ? exchange.Ends?.EvaluatePolicies(delivered.Node.State, PolicyDirection.Ingress) : null;
         return verdict?.Rule is { Tier: PolicyTier.Admin } rule ? $"{rule.Policy}" : null;
     }
 }
 
-internal sealed record PolicyDrop(PolicyVerdict Ruling) : DropExplanation(Ruling.Reason, Ruling.Remedy);
+internal sealed record PolicyDrop(PolicyVerdict PolicyVerdict) : DropExplanation(PolicyVerdict.Reason, PolicyVerdict.Remedy);
 
 public static class PolicyProperties
 {
-    internal static AnswerProperty<TracedPolicy> OfTrace => new("policy", PolicyAnswerJson.Default.TracedPolicy);
+    internal static ResultProperty<TracedPolicy> TraceProperty => new("policy", PolicyResultJson.Default.TracedPolicy);
 
-    extension(TraceAnswer answer)
+    extension(TraceResult result)
     {
         /// <summary>The policy that dropped the packet or its reply; null if none did.</summary>
-        public TracedPolicy? Policy => OfTrace.Of(answer);
+        public TracedPolicy? Policy => TraceProperty.ReadFrom(result);
     }
 
     extension(PacketOutcome.Dropped dropped)
     {
         /// <summary>The policy verdict that caused the drop; null if no policy did.</summary>
-        public PolicyVerdict? Ruling => (dropped.Explanation as PolicyDrop)?.Ruling;
+        public PolicyVerdict? PolicyVerdict => (dropped.Explanation as PolicyDrop)?.PolicyVerdict;
     }
 }
 
@@ -71,5 +71,5 @@ public sealed record TracedPolicy(
     NodeName Node, string Pod, PolicyDirection Direction, string Reason, PolicyRule? Rule, ImmutableArray<string> Closest, string? Remedy)
 {
     public static TracedPolicy Of(NodeName node, PolicyVerdict verdict) => new(
-        node, verdict.Pod.Key, verdict.Direction, verdict.Reason, verdict.Rule, [.. verdict.Closest.Select(c => c.ToString())], verdict.Remedy);
+        node, verdict.Pod.Key, verdict.Direction, verdict.Reason, verdict.Rule, [.. verdict.NearMisses.Select(c => c.ToString())], verdict.Remedy);
 }

@@ -7,7 +7,7 @@ namespace Fabric.Policy;
 public static class TracedVerdicts
 {
     /// <summary>The verdict for one direction on a node; null if that end is not on the node, or nothing is known about it.</summary>
-    public static PolicyVerdict? Ask(this TracedEnds ends, NodeState state, PolicyDirection direction) =>
+    public static PolicyVerdict? EvaluatePolicies(this TracedEndpoints ends, NodeState state, PolicyDirection direction) =>
         (direction == PolicyDirection.Egress ? ends.Source : ends.Target) is { } end
         && state.Ports.GetValueOrDefault(end)?.Request is { Pod: { } pod } request
         && state.Policies.Pods.GetValueOrDefault(PodPolicies.KeyOf(pod.Namespace, pod.Name, request.Virtual?.Network)) is { } policies
@@ -15,8 +15,8 @@ public static class TracedVerdicts
             : null;
 
     /// <summary>Why a flow table drops the connection's packets; null if it is not a policy table, or if the rules would allow them.</summary>
-    public static PolicyVerdict? Refusal(this TracedEnds ends, NodeState state, byte table) =>
-        DirectionOf(table) is { } direction && ends.Ask(state, direction) is { IsAllowed: false } verdict ? verdict : null;
+    public static PolicyVerdict? FindDenial(this TracedEndpoints ends, NodeState state, byte table) =>
+        DirectionOf(table) is { } direction && ends.EvaluatePolicies(state, direction) is { IsAllowed: false } verdict ? verdict : null;
 
     /// <summary>The direction that a table evaluates; null if it is not a policy table.</summary>
     public static PolicyDirection? DirectionOf(byte table) => table switch

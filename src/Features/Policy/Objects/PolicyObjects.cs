@@ -34,7 +34,7 @@ public sealed record MultiNetworkPolicyObject(ObjectMeta Metadata, JsonElement? 
     PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase,
     DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,
     RespectRequiredConstructorParameters = false,
-    Converters = [typeof(WholeSeconds)])]
+    Converters = [typeof(KubernetesTimeConverter)])]
 [JsonSerializable(typeof(NetworkPolicyObject))]
 [JsonSerializable(typeof(ClusterNetworkPolicyObject))]
 [JsonSerializable(typeof(MultiNetworkPolicyObject))]

@@ -10,61 +10,61 @@ internal sealed class AddressOwners
     private readonly Dictionary<(string? Attachment, IpAddress Address), PodInfo> _owners = [];
 
     /// <summary>The other pods that claim an address. There are few of them.</summary>
-    private readonly Dictionary<(string? Attachment, IpAddress Address), List<PodInfo>> _others = [];
+    private readonly Dictionary<(string? Attachment, IpAddress Address), List<PodInfo>> _contenders = [];
 
     /// <summary>The original form of the pods that do not own all addresses that they claim.</summary>
-    private readonly Dictionary<(string Namespace, string Name), PodInfo> _reduced = [];
+    private readonly Dictionary<(string Namespace, string Name), PodInfo> _originals = [];
 
     /// <summary>The pod in its original form.</summary>
-    /// <param name="reduced">The result of <see cref="Reduce"/>; null if the pod does not exist.</param>
-    public PodInfo? Given(PodInfo? reduced) => reduced is null ? null : _reduced.GetValueOrDefault(KeyOf(reduced)) ?? reduced;
+    /// <param name="reduced">The result of <see cref="WithOwnedAddresses"/>; null if the pod does not exist.</param>
+    public PodInfo? GetOriginal(PodInfo? reduced) => reduced is null ? null : _originals.GetValueOrDefault(KeyOf(reduced)) ?? reduced;
 
     /// <summary>Replaces a pod with another of the same name. Either may be null.</summary>
     /// <returns>The other pods whose addresses may have changed as a result, in their original form.</returns>
     public IReadOnlyCollection<PodInfo> Replace(PodInfo? old, PodInfo? @new)
     {
-        HashSet<PodInfo>? touched = null;
+        HashSet<PodInfo>? affected = null;
         foreach (var key in AddressesOf(old))
         {
-            if (Leave(key, old!) is { } next)
-                (touched ??= []).Add(next);
+            if (RemoveClaim(key, old!) is { } next)
+                (affected ??= []).Add(next);
         }
         foreach (var key in AddressesOf(@new))
         {
-            if (Enter(key, @new!) is { } last)
-                (touched ??= []).Add(last);
+            if (AddClaim(key, @new!) is { } previousOwner)
+                (affected ??= []).Add(previousOwner);
         }
         if (old is not null)
-            _reduced.Remove(KeyOf(old));
-        return touched ?? (IReadOnlyCollection<PodInfo>)[];
+            _originals.Remove(KeyOf(old));
+        return affected ?? (IReadOnlyCollection<PodInfo>)[];
     }
 
     /// <summary>The pod without the addresses that other pods own.</summary>
-    public PodInfo Reduce(PodInfo pod)
+    public PodInfo WithOwnedAddresses(PodInfo pod)
     {
         if (AddressesOf(pod).All(key => IsSame(_owners[key], pod)))
         {
-            _reduced.Remove(KeyOf(pod));
+            _originals.Remove(KeyOf(pod));
             return pod;
         }
-        _reduced[KeyOf(pod)] = pod;
+        _originals[KeyOf(pod)] = pod;
         return pod with
         {
             Addresses = pod.Addresses.RemoveAll(a => !IsSame(_owners[(null, a)], pod)),
-            Networks = pod.Networks.SetItems(pod.Networks.Select(on =>
-                KeyValuePair.Create(on.Key, on.Value.RemoveAll(a => !IsSame(_owners[(on.Key, a)], pod))))),
+            Networks = pod.Networks.SetItems(pod.Networks.Select(network =>
+                KeyValuePair.Create(network.Key, network.Value.RemoveAll(a => !IsSame(_owners[(network.Key, a)], pod))))),
         };
     }
 
     /// <returns>The new owner of the address, if it passes to another pod.</returns>
-    private PodInfo? Leave((string?, IpAddress) key, PodInfo pod)
+    private PodInfo? RemoveClaim((string?, IpAddress) key, PodInfo pod)
     {
-        var others = _others.GetValueOrDefault(key);
+        var others = _contenders.GetValueOrDefault(key);
         if (!IsSame(_owners[key], pod))
         {
             others!.RemoveAll(other => IsSame(other, pod));
             if (others.Count == 0)
-                _others.Remove(key);
+                _contenders.Remove(key);
             return null;
         }
         if (others is null)
@@ -72,22 +72,22 @@ internal sealed class AddressOwners
             _owners.Remove(key);
             return null;
         }
-        var next = others.Aggregate((one, other) => IsBefore(one, other) ? one : other);
+        var next = others.Aggregate((first, other) => HasPrecedence(first, other) ? first : other);
         others.Remove(next);
         if (others.Count == 0)
-            _others.Remove(key);
+            _contenders.Remove(key);
         return _owners[key] = next;
     }
 
     /// <returns>The previous owner, if it loses the address.</returns>
-    private PodInfo? Enter((string?, IpAddress) key, PodInfo pod)
+    private PodInfo? AddClaim((string?, IpAddress) key, PodInfo pod)
     {
         if (_owners.TryAdd(key, pod))
             return null;
-        if (!_others.TryGetValue(key, out var others))
-            _others[key] = others = [];
+        if (!_contenders.TryGetValue(key, out var others))
+            _contenders[key] = others = [];
         var owner = _owners[key];
-        if (IsBefore(owner, pod))
+        if (HasPrecedence(owner, pod))
         {
             others.Add(pod);
             return null;
@@ -98,17 +98,17 @@ internal sealed class AddressOwners
     }
 
     /// <summary>Whether the first pod owns an address that both claim. Ties are broken by name, so that all agents agree.</summary>
-    private static bool IsBefore(PodInfo one, PodInfo other)
+    private static bool HasPrecedence(PodInfo first, PodInfo other)
     {
-        var order = one.Claim.CompareTo(other.Claim);
-        return order != 0 ? order > 0 : KeyOf(one).CompareTo(KeyOf(other)) < 0;
+        var order = first.Precedence.CompareTo(other.Precedence);
+        return order != 0 ? order > 0 : KeyOf(first).CompareTo(KeyOf(other)) < 0;
     }
 
-    private static bool IsSame(PodInfo one, PodInfo other) => KeyOf(one) == KeyOf(other);
+    private static bool IsSame(PodInfo first, PodInfo other) => KeyOf(first) == KeyOf(other);
 
     private static (string Namespace, string Name) KeyOf(PodInfo pod) => (pod.Namespace, pod.Name);
 
     /// <summary>Returns each address once: other software writes the annotations for secondary networks, and may repeat an address.</summary>
     private static IEnumerable<(string?, IpAddress)> AddressesOf(PodInfo? pod) => pod is null ? []
-        : pod.Addresses.Select(a => ((string?)null, a)).Concat(pod.Networks.SelectMany(on => on.Value.Select(a => ((string?)on.Key, a)))).Distinct();
+        : pod.Addresses.Select(a => ((string?)null, a)).Concat(pod.Networks.SelectMany(network => network.Value.Select(a => ((string?)network.Key, a)))).Distinct();
 }

@@ -13,7 +13,7 @@ public sealed class IpBlock : IEquatable<IpBlock>
     public IpBlock(Cidr cidr, IEnumerable<Cidr> except)
     {
         Cidr = cidr;
-        Except = CidrSets.Widest(except);
+        Except = CidrSets.RemoveNested(except);
         _text = Except.IsEmpty ? cidr.ToString() : $"{cidr} except {string.Join(',', Except)}";
     }
 

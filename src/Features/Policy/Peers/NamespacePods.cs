@@ -26,7 +26,7 @@ internal sealed class NamespacePods(ImmutableSortedDictionary<string, string> la
         Remove(pod.Name);
         _pods[pod.Name] = pod;
         foreach (var (key, byValue) in _byLabel)
-            Enter(pod, key, byValue);
+            AddToIndex(pod, key, byValue);
     }
 
     public void Remove(string name)
@@ -42,18 +42,18 @@ internal sealed class NamespacePods(ImmutableSortedDictionary<string, string> la
 
     public IEnumerable<PodInfo> Matching(LabelSelector selector)
     {
-        if (selector.Key is not { Values.IsEmpty: false } key)
+        if (selector.IndexRequirement is not { Values.IsEmpty: false } key)
             return _pods.Values.Where(pod => selector.Matches(pod.Labels));
         if (!_byLabel.TryGetValue(key.Key, out var byValue))
         {
             _byLabel[key.Key] = byValue = new Dictionary<string, HashSet<string>>(StringComparer.Ordinal);
             foreach (var pod in _pods.Values)
-                Enter(pod, key.Key, byValue);
+                AddToIndex(pod, key.Key, byValue);
         }
         return key.Values.SelectMany(value => byValue.GetValueOrDefault(value) ?? []).Select(name => _pods[name]).Where(pod => selector.Matches(pod.Labels));
     }
 
-    private static void Enter(PodInfo pod, string key, Dictionary<string, HashSet<string>> byValue)
+    private static void AddToIndex(PodInfo pod, string key, Dictionary<string, HashSet<string>> byValue)
     {
         if (!pod.Labels.TryGetValue(key, out var value))
             return;

@@ -15,8 +15,8 @@ public sealed class PeerIndex
     private readonly AddressOwners _owners = new();
     private readonly Dictionary<string, NodePeer> _nodes = new(StringComparer.Ordinal);
     private readonly Dictionary<PeerSelector, PeerSet> _sets = [];
-    private readonly ScopeIndex<PeerSet> _ofPods = new();
-    private readonly SelectorIndex<PeerSet> _ofNodes = new();
+    private readonly ScopeIndex<PeerSet> _podSets = new();
+    private readonly SelectorIndex<PeerSet> _nodeSets = new();
     private readonly SortedSet<PeerSelector> _changed = [];
     private readonly ServiceIndex _services = new();
     private readonly Dictionary<string, ImmutableArray<PolicyPeer>> _serviceAddresses = new(StringComparer.Ordinal);
@@ -24,7 +24,7 @@ public sealed class PeerIndex
     /// <summary>Sets a namespace's labels. Until they are known, its only label is its name.</summary>
     public void SetNamespace(string name, ImmutableSortedDictionary<string, string> labels)
     {
-        var ns = Namespace(name);
+        var ns = GetOrAddNamespace(name);
         ns.IsKnown = true;
         Relabel(name, ns, NamespaceLabels.Of(name, labels));
     }
@@ -36,19 +36,19 @@ public sealed class PeerIndex
             return;
         ns.IsKnown = false;
         Relabel(name, ns, NamespaceLabels.Of(name));
-        ForgetIfEmpty(name, ns);
+        RemoveIfEmpty(name, ns);
     }
 
     public void SetPod(PodInfo pod)
     {
-        var old = _owners.Given(_namespaces.GetValueOrDefault(pod.Namespace)?.Get(pod.Name));
+        var old = _owners.GetOriginal(_namespaces.GetValueOrDefault(pod.Namespace)?.Get(pod.Name));
         if (!pod.Equals(old))
             Replace(old, pod);
     }
 
     public void RemovePod(string ns, string name)
     {
-        if (_owners.Given(_namespaces.GetValueOrDefault(ns)?.Get(name)) is { } old)
+        if (_owners.GetOriginal(_namespaces.GetValueOrDefault(ns)?.Get(name)) is { } old)
             Replace(old, null);
     }
 
@@ -82,7 +82,7 @@ public sealed class PeerIndex
         _serviceAddresses[name] = @new;
         if (@new.IsEmpty)
             _serviceAddresses.Remove(name);
-        if (_sets.TryGetValue(PeerSelector.ServiceAddresses, out var set))
+        if (_sets.TryGetValue(PeerSelector.ServiceCidrs, out var set))
             Replace(set, old, @new);
     }
 
@@ -92,11 +92,11 @@ public sealed class PeerIndex
         if (!_sets.TryGetValue(selector, out var set))
         {
             _sets[selector] = set = new PeerSet(selector);
-            set.Fill(Find(selector));
+            set.Initialize(Find(selector));
             if (selector.Scope is { } scope)
-                _ofPods.Add(scope, set);
+                _podSets.Add(scope, set);
             else if (selector.NodeLabels is { } labels)
-                _ofNodes.Add(labels, set);
+                _nodeSets.Add(labels, set);
         }
         set.Followers++;
     }
@@ -108,9 +108,9 @@ public sealed class PeerIndex
         _sets.Remove(selector);
         _changed.Remove(selector);
         if (selector.Scope is { } scope)
-            _ofPods.Remove(scope, set);
+            _podSets.Remove(scope, set);
         else if (selector.NodeLabels is { } labels)
-            _ofNodes.Remove(labels, set);
+            _nodeSets.Remove(labels, set);
     }
 
     /// <summary>The current members. For a selector that is not followed, they are computed on each call.</summary>
@@ -125,14 +125,14 @@ public sealed class PeerIndex
         return changed;
     }
 
-    private NamespacePods Namespace(string name)
+    private NamespacePods GetOrAddNamespace(string name)
     {
         if (!_namespaces.TryGetValue(name, out var ns))
             _namespaces[name] = ns = new NamespacePods(NamespaceLabels.Of(name));
         return ns;
     }
 
-    private void ForgetIfEmpty(string name, NamespacePods ns)
+    private void RemoveIfEmpty(string name, NamespacePods ns)
     {
         if (ns is { IsKnown: false, IsEmpty: true })
             _namespaces.Remove(name);
@@ -142,7 +142,7 @@ public sealed class PeerIndex
     {
         var old = ns.Labels;
         ns.Labels = labels;
-        foreach (var set in _ofPods.ByNamespaceLabels(old).Union(_ofPods.ByNamespaceLabels(labels)))
+        foreach (var set in _podSets.ByNamespaceLabels(old).Union(_podSets.ByNamespaceLabels(labels)))
         {
             var scope = set.Selector.Scope!;
             var isSelected = scope.Namespaces.Matches(labels);
@@ -156,26 +156,26 @@ public sealed class PeerIndex
     /// <summary>Replaces a pod, and updates the other pods that gain or lose addresses as a result.</summary>
     private void Replace(PodInfo? old, PodInfo? @new)
     {
-        var others = _owners.Replace(old, @new);
+        var affected = _owners.Replace(old, @new);
         var (ns, name) = ((old ?? @new)!.Namespace, (old ?? @new)!.Name);
-        if (others.Count == 0)
+        if (affected.Count == 0)
         {
-            Put(ns, name, @new is null ? null : _owners.Reduce(@new));
+            StorePod(ns, name, @new is null ? null : _owners.WithOwnedAddresses(@new));
             return;
         }
-        var changes = others.Select(o => (o.Namespace, o.Name, Pod: (PodInfo?)_owners.Reduce(o)))
-            .Append((Namespace: ns, Name: name, Pod: @new is null ? null : _owners.Reduce(@new))).ToArray();
+        var changes = affected.Select(o => (o.Namespace, o.Name, Pod: (PodInfo?)_owners.WithOwnedAddresses(o)))
+            .Append((Namespace: ns, Name: name, Pod: @new is null ? null : _owners.WithOwnedAddresses(@new))).ToArray();
         // Update the pods that gain addresses first, so that an address that stays in a set never leaves it.
         foreach (var (otherNs, other, pod) in changes.OrderByDescending(c => CountOf(c.Pod) - CountOf(_namespaces.GetValueOrDefault(c.Namespace)?.Get(c.Name))))
-            Put(otherNs, other, pod);
+            StorePod(otherNs, other, pod);
 
         static int CountOf(PodInfo? pod) => pod is null ? 0 : pod.Addresses.Length + pod.Networks.Values.Sum(a => a.Length);
     }
 
     /// <param name="pod">The pod with only the addresses that it owns; null if it was deleted.</param>
-    private void Put(string name, string podName, PodInfo? pod)
+    private void StorePod(string name, string podName, PodInfo? pod)
     {
-        var ns = Namespace(name);
+        var ns = GetOrAddNamespace(name);
         var old = ns.Get(podName);
         if (pod is null)
             ns.Remove(podName);
@@ -183,18 +183,18 @@ public sealed class PeerIndex
             ns.Set(pod);
         Replace(name, ns.Labels, old, pod);
         if (pod is null)
-            ForgetIfEmpty(name, ns);
+            RemoveIfEmpty(name, ns);
     }
 
     private void Replace(string ns, ImmutableSortedDictionary<string, string> labels, PodInfo? old, PodInfo? @new)
     {
-        var left = old is null ? [] : _ofPods.Matching(ns, labels, old.Labels).ToHashSet();
+        var oldSets = old is null ? [] : _podSets.Matching(ns, labels, old.Labels).ToHashSet();
         if (@new is not null)
         {
-            foreach (var set in _ofPods.Matching(ns, labels, @new.Labels))
-                Replace(set, left.Remove(set) ? [.. set.Selector.PeersOf(old!)] : [], [.. set.Selector.PeersOf(@new)]);
+            foreach (var set in _podSets.Matching(ns, labels, @new.Labels))
+                Replace(set, oldSets.Remove(set) ? [.. set.Selector.PeersOf(old!)] : [], [.. set.Selector.PeersOf(@new)]);
         }
-        foreach (var set in left)
+        foreach (var set in oldSets)
             Replace(set, [.. set.Selector.PeersOf(old!)], []);
     }
 
@@ -203,7 +203,7 @@ public sealed class PeerIndex
         foreach (var set in Sets(old).Union(Sets(@new)))
             Replace(set, PeersIn(set, old), PeersIn(set, @new));
 
-        IEnumerable<PeerSet> Sets(NodePeer? node) => node is null ? [] : _ofNodes.Candidates(node.Labels);
+        IEnumerable<PeerSet> Sets(NodePeer? node) => node is null ? [] : _nodeSets.Candidates(node.Labels);
     }
 
     private void Replace(IReadOnlyList<ServiceChange> changes)
@@ -232,14 +232,14 @@ public sealed class PeerIndex
             return _nodes.Values.Where(node => labels.Matches(node.Labels)).SelectMany(node => node.Addresses);
         if (selector.Scope is not { } scope)
             return FindServices(selector);
-        var within = scope.Namespace is null ? _namespaces.Values.Where(ns => scope.Namespaces.Matches(ns.Labels))
+        var namespaces = scope.Namespace is null ? _namespaces.Values.Where(ns => scope.Namespaces.Matches(ns.Labels))
             : _namespaces.TryGetValue(scope.Namespace, out var only) ? [only]
             : [];
-        return within.SelectMany(ns => ns.Matching(scope.Pods)).SelectMany(selector.PeersOf);
+        return namespaces.SelectMany(ns => ns.Matching(scope.Pods)).SelectMany(selector.PeersOf);
     }
 
     private IEnumerable<PolicyPeer> FindServices(PeerSelector selector) =>
-        selector == PeerSelector.ServiceAddresses ? _serviceAddresses.Values.SelectMany(blocks => blocks)
+        selector == PeerSelector.ServiceCidrs ? _serviceAddresses.Values.SelectMany(blocks => blocks)
         : selector.ListsServices ? _services.All.Where(o => o.List == selector).Select(o => o.Service)
         : FindEndpoints(ServiceSets.ServiceOf($"{selector}"));
 

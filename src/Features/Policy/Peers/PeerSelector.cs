@@ -30,13 +30,13 @@ public sealed class PeerSelector : IEquatable<PeerSelector>, IComparable<PeerSel
     private PeerSelector(string services) => (_text, Ports, Attachments) = (services, [], []);
 
     /// <summary>The Services that a node must know in order to evaluate connections to them.</summary>
-    public static PeerSelector OutsideServices { get; } = new(ServiceSets.Outside);
+    public static PeerSelector NonPodServices { get; } = new(ServiceSets.NonPodServices);
 
     /// <inheritdoc cref="ServiceSets.LoadBalancers"/>
     public static PeerSelector LoadBalancers { get; } = new(ServiceSets.LoadBalancers);
 
-    /// <inheritdoc cref="ServiceSets.Addresses"/>
-    public static PeerSelector ServiceAddresses { get; } = new(ServiceSets.Addresses);
+    /// <inheritdoc cref="ServiceSets.ServiceCidrs"/>
+    public static PeerSelector ServiceCidrs { get; } = new(ServiceSets.ServiceCidrs);
 
     /// <summary>Null: it selects nodes, or is about Services.</summary>
     public PodScope? Scope { get; }
@@ -45,10 +45,10 @@ public sealed class PeerSelector : IEquatable<PeerSelector>, IComparable<PeerSel
     public LabelSelector? NodeLabels { get; }
 
     /// <summary>Whether it is one of the <see cref="ServiceSets"/>.</summary>
-    public bool IsOfServices => Scope is null && NodeLabels is null;
+    public bool IsServiceSet => Scope is null && NodeLabels is null;
 
     /// <summary>Whether its members are Services, each of which has a set of endpoints.</summary>
-    public bool ListsServices => _text is ServiceSets.Outside or ServiceSets.LoadBalancers;
+    public bool ListsServices => _text is ServiceSets.NonPodServices or ServiceSets.LoadBalancers;
 
     /// <summary>Empty if the rule specifies the ports. Otherwise each peer has the pod's port of that name, and pods without one are excluded.</summary>
     public ImmutableArray<PortName> Ports { get; }
@@ -74,10 +74,10 @@ public sealed class PeerSelector : IEquatable<PeerSelector>, IComparable<PeerSel
         new(RequirePods(), null, [.. ports.Distinct().OrderBy(p => p.ToString(), StringComparer.Ordinal)], Block, Attachments);
 
     /// <exception cref="InvalidOperationException">It selects nodes.</exception>
-    public PeerSelector At(IpBlock block) => new(RequirePods(), null, Ports, block, Attachments);
+    public PeerSelector WithBlock(IpBlock block) => new(RequirePods(), null, Ports, block, Attachments);
 
     /// <exception cref="InvalidOperationException">It selects nodes.</exception>
-    public PeerSelector On(IEnumerable<string> attachments) =>
+    public PeerSelector WithAttachments(IEnumerable<string> attachments) =>
         new(RequirePods(), null, Ports, Block, [.. attachments.Distinct().Order(StringComparer.Ordinal)]);
 
     /// <summary>The members that a pod in <see cref="Scope"/> contributes.</summary>
@@ -105,7 +105,7 @@ public sealed class PeerSelector : IEquatable<PeerSelector>, IComparable<PeerSel
 
     /// <summary>The pod's addresses on the networks that the selector is about.</summary>
     public IEnumerable<IpAddress> AddressesOf(PodInfo pod) =>
-        Attachments.IsEmpty ? pod.Addresses : Attachments.SelectMany(on => pod.Networks.GetValueOrDefault(on, []));
+        Attachments.IsEmpty ? pod.Addresses : Attachments.SelectMany(attachment => pod.Networks.GetValueOrDefault(attachment, []));
 
     public int CompareTo(PeerSelector? other) => string.CompareOrdinal(_text, other?._text);
 

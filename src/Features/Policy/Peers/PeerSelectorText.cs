@@ -16,30 +16,30 @@ internal static partial class PeerSelectorText
 
     public static PeerSelector Parse(string text)
     {
-        if (text is ServiceSets.Outside or ServiceSets.Addresses)
-            return text == ServiceSets.Outside ? PeerSelector.OutsideServices : PeerSelector.ServiceAddresses;
+        if (text is ServiceSets.NonPodServices or ServiceSets.ServiceCidrs)
+            return text == ServiceSets.NonPodServices ? PeerSelector.NonPodServices : PeerSelector.ServiceCidrs;
         if (ServiceSets.ServiceOf(text) is { } service)
             return PeerSelector.EndpointsOf(service);
-        var match = Whole().Match(text);
+        var match = SelectorPattern().Match(text);
         if (!match.Success)
-            throw Fault(text);
+            throw InvalidSelector(text);
         var labels = SelectorText.ReadLabels(match.Groups["labels"].Value);
         if (match.Groups["kind"].Value == "nodes")
         {
             // Nodes have no namespaces, named ports or attachments.
-            return match.Groups["only"].Success ? throw Fault(text) : PeerSelector.Nodes(labels);
+            return match.Groups["only"].Success ? throw InvalidSelector(text) : PeerSelector.Nodes(labels);
         }
         var selector = PeerSelector.Pods(match.Groups["namespace"] is { Success: true, Value: var ns }
-            ? PodScope.Within(ns, labels)
-            : PodScope.Across(SelectorText.ReadLabels(match.Groups["namespaces"].Value), labels));
+            ? PodScope.InNamespace(ns, labels)
+            : PodScope.InNamespaces(SelectorText.ReadLabels(match.Groups["namespaces"].Value), labels));
         if (match.Groups["port"].Success)
-            selector = selector.WithPorts(match.Groups["port"].Value.Split(',').Select(port => ReadPort(port) ?? throw Fault(text)));
+            selector = selector.WithPorts(match.Groups["port"].Value.Split(',').Select(port => ReadPort(port) ?? throw InvalidSelector(text)));
         if (match.Groups["block"].Success)
-            selector = selector.At(ReadBlock(match.Groups["block"].Value, match.Groups["except"].Value) ?? throw Fault(text));
-        return match.Groups["attachment"].Success ? selector.On(match.Groups["attachment"].Value.Split(',')) : selector;
+            selector = selector.WithBlock(ReadBlock(match.Groups["block"].Value, match.Groups["except"].Value) ?? throw InvalidSelector(text));
+        return match.Groups["attachment"].Success ? selector.WithAttachments(match.Groups["attachment"].Value.Split(',')) : selector;
     }
 
-    private static FormatException Fault(string text) =>
+    private static FormatException InvalidSelector(string text) =>
         new($"'{text}' selects no peers: it must be like 'pods app=web in namespace shop', 'port http/tcp of pods in namespaces team=a' or 'nodes zone=a'");
 
     private static PortName? ReadPort(string text)
@@ -57,9 +57,9 @@ internal static partial class PeerSelectorText
             : null;
     }
 
-    [GeneratedRegex($@"\A(?<only>port (?<port>{Port}(?:,{Port})*) of )?(?<kind>pods|nodes)(?: (?<labels>{SelectorText.Labels}))?"
-        + $@"(?<only> in namespace (?<namespace>[a-z0-9-]+)| in namespaces (?<namespaces>{SelectorText.Labels}))?"
+    [GeneratedRegex($@"\A(?<only>port (?<port>{Port}(?:,{Port})*) of )?(?<kind>pods|nodes)(?: (?<labels>{SelectorText.LabelsPattern}))?"
+        + $@"(?<only> in namespace (?<namespace>[a-z0-9-]+)| in namespaces (?<namespaces>{SelectorText.LabelsPattern}))?"
         + $@"(?<only> at (?<block>[0-9a-f:.]+/\d+)(?: except (?<except>[0-9a-f:./,]+))?)?(?<only> on (?<attachment>{Attachment}(?:,{Attachment})*))?\z",
         RegexOptions.CultureInvariant)]
-    private static partial Regex Whole();
+    private static partial Regex SelectorPattern();
 }

@@ -8,7 +8,7 @@ namespace Fabric.Policy;
 /// </remarks>
 internal sealed class PeerSet(PeerSelector selector)
 {
-    private readonly Dictionary<PolicyPeer, int> _repeats = [];
+    private readonly Dictionary<PolicyPeer, int> _duplicates = [];
 
     public PeerSelector Selector => selector;
 
@@ -17,13 +17,13 @@ internal sealed class PeerSet(PeerSelector selector)
 
     public ImmutableSortedSet<PolicyPeer> Members { get; private set; } = [];
 
-    public void Fill(IEnumerable<PolicyPeer> peers)
+    public void Initialize(IEnumerable<PolicyPeer> peers)
     {
         var members = ImmutableSortedSet.CreateBuilder<PolicyPeer>();
         foreach (var peer in peers)
         {
             if (!members.Add(peer))
-                Repeat(peer, 1);
+                CountDuplicate(peer, 1);
         }
         Members = members.ToImmutable();
     }
@@ -37,12 +37,12 @@ internal sealed class PeerSet(PeerSelector selector)
         foreach (var peer in @new)
         {
             if (!members.Add(peer))
-                Repeat(peer, 1);
+                CountDuplicate(peer, 1);
         }
         foreach (var peer in old)
         {
-            if (_repeats.ContainsKey(peer))
-                Repeat(peer, -1);
+            if (_duplicates.ContainsKey(peer))
+                CountDuplicate(peer, -1);
             else
                 members.Remove(peer);
         }
@@ -50,12 +50,12 @@ internal sealed class PeerSet(PeerSelector selector)
         return !ReferenceEquals(Members, before);
     }
 
-    private void Repeat(PolicyPeer peer, int by)
+    private void CountDuplicate(PolicyPeer peer, int delta)
     {
-        var count = _repeats.GetValueOrDefault(peer) + by;
+        var count = _duplicates.GetValueOrDefault(peer) + delta;
         if (count == 0)
-            _repeats.Remove(peer);
+            _duplicates.Remove(peer);
         else
-            _repeats[peer] = count;
+            _duplicates[peer] = count;
     }
 }

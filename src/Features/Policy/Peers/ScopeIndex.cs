@@ -8,7 +8,7 @@ internal sealed class ScopeIndex<T>
     where T : notnull
 {
     /// <summary>Items that are limited to one namespace.</summary>
-    private readonly Dictionary<string, SelectorIndex<Entry>> _within = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, SelectorIndex<Entry>> _byNamespace = new(StringComparer.Ordinal);
 
     /// <summary>Items that require a namespace label.</summary>
     private readonly SelectorIndex<Entry> _byNamespaceLabel = new();
@@ -24,11 +24,11 @@ internal sealed class ScopeIndex<T>
         var entry = new Entry(scope, item);
         if (scope.Namespace is { } ns)
         {
-            if (!_within.TryGetValue(ns, out var index))
-                _within[ns] = index = new SelectorIndex<Entry>();
+            if (!_byNamespace.TryGetValue(ns, out var index))
+                _byNamespace[ns] = index = new SelectorIndex<Entry>();
             index.Add(scope.Pods, entry);
         }
-        else if (scope.Namespaces.Key is not null)
+        else if (scope.Namespaces.IndexRequirement is not null)
         {
             _byNamespaceLabel.Add(scope.Namespaces, entry);
         }
@@ -45,13 +45,13 @@ internal sealed class ScopeIndex<T>
         var entry = new Entry(scope, item);
         if (scope.Namespace is { } ns)
         {
-            if (!_within.TryGetValue(ns, out var index))
+            if (!_byNamespace.TryGetValue(ns, out var index))
                 return;
             index.Remove(scope.Pods, entry);
             if (index.IsEmpty)
-                _within.Remove(ns);
+                _byNamespace.Remove(ns);
         }
-        else if (scope.Namespaces.Key is not null)
+        else if (scope.Namespaces.IndexRequirement is not null)
         {
             _byNamespaceLabel.Remove(scope.Namespaces, entry);
         }
@@ -66,13 +66,13 @@ internal sealed class ScopeIndex<T>
     public IEnumerable<T> Matching(string ns, ImmutableSortedDictionary<string, string> namespaceLabels, ImmutableSortedDictionary<string, string> podLabels)
     {
         var candidates = _byNamespaceLabel.Candidates(namespaceLabels).Concat(_byPodLabel.Candidates(podLabels));
-        if (_within.TryGetValue(ns, out var own))
-            candidates = candidates.Concat(own.Candidates(podLabels));
+        if (_byNamespace.TryGetValue(ns, out var namespaced))
+            candidates = candidates.Concat(namespaced.Candidates(podLabels));
         return candidates.Where(entry => entry.Scope.Matches(ns, namespaceLabels, podLabels)).Select(entry => entry.Item);
     }
 
     /// <summary>All items that are limited to this namespace.</summary>
-    public IEnumerable<T> Within(string ns) => _within.TryGetValue(ns, out var own) ? own.All.Select(entry => entry.Item) : [];
+    public IEnumerable<T> InNamespace(string ns) => _byNamespace.TryGetValue(ns, out var namespaced) ? namespaced.All.Select(entry => entry.Item) : [];
 
     /// <summary>All items that may select a namespace with these labels, except those that select every namespace.</summary>
     public IEnumerable<T> ByNamespaceLabels(ImmutableSortedDictionary<string, string> labels) =>

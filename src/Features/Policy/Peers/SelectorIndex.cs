@@ -9,17 +9,17 @@ internal sealed class SelectorIndex<T>
     where T : notnull
 {
     private readonly Dictionary<(string Key, string? Value), HashSet<T>> _byLabel = [];
-    private readonly HashSet<T> _others = [];
+    private readonly HashSet<T> _unindexed = [];
 
-    public bool IsEmpty => _byLabel.Count == 0 && _others.Count == 0;
+    public bool IsEmpty => _byLabel.Count == 0 && _unindexed.Count == 0;
 
-    public IEnumerable<T> All => _others.Concat(_byLabel.Values.SelectMany(items => items)).Distinct();
+    public IEnumerable<T> All => _unindexed.Concat(_byLabel.Values.SelectMany(items => items)).Distinct();
 
     public void Add(LabelSelector selector, T item)
     {
-        if (selector.Key is not { } key)
+        if (selector.IndexRequirement is not { } key)
         {
-            _others.Add(item);
+            _unindexed.Add(item);
             return;
         }
         foreach (var label in LabelsOf(key))
@@ -32,9 +32,9 @@ internal sealed class SelectorIndex<T>
 
     public void Remove(LabelSelector selector, T item)
     {
-        if (selector.Key is not { } key)
+        if (selector.IndexRequirement is not { } key)
         {
-            _others.Remove(item);
+            _unindexed.Remove(item);
             return;
         }
         foreach (var label in LabelsOf(key))
@@ -47,20 +47,20 @@ internal sealed class SelectorIndex<T>
     /// <summary>Each item once.</summary>
     public IEnumerable<T> Candidates(ImmutableSortedDictionary<string, string> labels)
     {
-        foreach (var item in _others)
+        foreach (var item in _unindexed)
             yield return item;
         if (_byLabel.Count == 0)
             yield break;
         foreach (var (key, value) in labels)
         {
-            if (_byLabel.TryGetValue((key, value), out var having))
+            if (_byLabel.TryGetValue((key, value), out var withValue))
             {
-                foreach (var item in having)
+                foreach (var item in withValue)
                     yield return item;
             }
-            if (_byLabel.TryGetValue((key, null), out var any))
+            if (_byLabel.TryGetValue((key, null), out var withKey))
             {
-                foreach (var item in any)
+                foreach (var item in withKey)
                     yield return item;
             }
         }

@@ -5,7 +5,7 @@ using Fabric.Messages;
 namespace Fabric.Policy;
 
 /// <summary>A Service's address and port, with the endpoints that policies must know.</summary>
-/// <param name="List">The set that has the Service: <see cref="PeerSelector.OutsideServices"/> or <see cref="PeerSelector.LoadBalancers"/>.</param>
+/// <param name="List">The set that has the Service: <see cref="PeerSelector.NonPodServices"/> or <see cref="PeerSelector.LoadBalancers"/>.</param>
 internal sealed record ServiceEndpoints(PeerSelector List, PolicyPeer Service, ImmutableArray<PolicyPeer> Endpoints);
 
 /// <summary>A change of a <see cref="ServiceEndpoints"/>.</summary>
@@ -18,7 +18,7 @@ internal readonly record struct ServiceChange(PeerSelector List, PolicyPeer Serv
 internal sealed class ServiceIndex
 {
     private readonly Dictionary<(string Namespace, string Name), Entry> _services = [];
-    private readonly Dictionary<(string Namespace, string Slice), string> _sliceOf = [];
+    private readonly Dictionary<(string Namespace, string Slice), string> _serviceBySlice = [];
     private readonly HashSet<Entry> _withEndpoints = [];
     private ImmutableArray<Cidr> _clusterCidrs = [];
 
@@ -40,13 +40,13 @@ internal sealed class ServiceIndex
     /// <param name="endpoints">Null if the slice was deleted or is empty.</param>
     public IReadOnlyList<ServiceChange> SetSlice(string ns, string slice, SliceEndpoints? endpoints)
     {
-        IReadOnlyList<ServiceChange> left = [];
-        if (_sliceOf.Remove((ns, slice), out var before) && before != endpoints?.Service)
-            left = Change(ns, before, entry => entry.Slices = entry.Slices.Remove(slice));
+        IReadOnlyList<ServiceChange> removals = [];
+        if (_serviceBySlice.Remove((ns, slice), out var before) && before != endpoints?.Service)
+            removals = Change(ns, before, entry => entry.Slices = entry.Slices.Remove(slice));
         if (endpoints is null)
-            return left;
-        _sliceOf[(ns, slice)] = endpoints.Service;
-        return [.. left, .. Change(ns, endpoints.Service, entry => entry.Slices = entry.Slices.SetItem(slice, endpoints))];
+            return removals;
+        _serviceBySlice[(ns, slice)] = endpoints.Service;
+        return [.. removals, .. Change(ns, endpoints.Service, entry => entry.Slices = entry.Slices.SetItem(slice, endpoints))];
     }
 
     private IReadOnlyList<ServiceChange> Change(string ns, string name, Action<Entry> change)
@@ -65,10 +65,10 @@ internal sealed class ServiceIndex
         return
         [
             .. from port in old.Concat(@new).DistinctBy(o => (o.List, o.Service))
-               let were = EndpointsIn(old, port)
-               let are = EndpointsIn(@new, port)
-               where !were.SequenceEqual(are)
-               select new ServiceChange(port.List, port.Service, were, are),
+               let oldEndpoints = EndpointsIn(old, port)
+               let newEndpoints = EndpointsIn(@new, port)
+               where !oldEndpoints.SequenceEqual(newEndpoints)
+               select new ServiceChange(port.List, port.Service, oldEndpoints, newEndpoints),
         ];
     }
 
@@ -88,7 +88,7 @@ internal sealed class ServiceIndex
         public ImmutableArray<ServiceEndpoints> Joined { get; set; } = [];
 
         public ImmutableArray<ServiceEndpoints> Join(ImmutableArray<Cidr> clusterCidrs) => Ports is null || Slices.IsEmpty ? []
-            : [.. Join(PeerSelector.OutsideServices, Ports.Addresses, clusterCidrs), .. Join(PeerSelector.LoadBalancers, Ports.LoadBalancerIps, [])];
+            : [.. Join(PeerSelector.NonPodServices, Ports.Addresses, clusterCidrs), .. Join(PeerSelector.LoadBalancers, Ports.LoadBalancerIps, [])];
 
         private IEnumerable<ServiceEndpoints> Join(PeerSelector list, ImmutableArray<IpAddress> addresses, ImmutableArray<Cidr> excluded) =>
             from address in addresses
@@ -101,11 +101,11 @@ internal sealed class ServiceIndex
         private ImmutableArray<PolicyPeer> EndpointsOf(IpAddress address, NamedPort port, ImmutableArray<Cidr> excluded) =>
         [
             .. (from slice in Slices.Values
-                from own in slice.Ports
-                where own.Name == port.Name && own.Port.Protocol == port.Port.Protocol
+                from slicePort in slice.Ports
+                where slicePort.Name == port.Name && slicePort.Port.Protocol == port.Port.Protocol
                 from endpoint in slice.Addresses
                 where endpoint.IsV6 == address.IsV6 && !excluded.Any(cidr => cidr.Contains(endpoint))
-                select new PolicyPeer(new Cidr(endpoint, endpoint.Width), own.Port)).Distinct().Order(),
+                select new PolicyPeer(new Cidr(endpoint, endpoint.Width), slicePort.Port)).Distinct().Order(),
         ];
     }
 }

@@ -23,29 +23,29 @@ internal static class BlockReader
     /// </remarks>
     public static Cidr? ReadCidr(ObjectField field)
     {
-        const string what = "a block of addresses like 10.0.0.0/8 or fd00::/8";
-        if (field.Text(what) is not { } text)
+        const string expected = "a block of addresses like 10.0.0.0/8 or fd00::/8";
+        if (field.Text(expected) is not { } text)
             return null;
-        if (text.Split('/') is [var address, var length] && IpAddress.TryParse(WithoutZeros(address), null, out var ip)
+        if (text.Split('/') is [var address, var length] && IpAddress.TryParse(TrimLeadingZeros(address), null, out var ip)
             && int.TryParse(length, NumberStyles.None, CultureInfo.InvariantCulture, out var prefix) && prefix <= ip.Width)
         {
             return new Cidr(ip, prefix);
         }
-        field.Wrong($"must be {what}");
+        field.AddError($"must be {expected}");
         return null;
     }
 
-    private static Cidr? ReadException(ObjectField field, Cidr within)
+    private static Cidr? ReadException(ObjectField field, Cidr parent)
     {
         if (ReadCidr(field) is not { } except)
             return null;
-        if (within.Contains(except) && except != within)
+        if (parent.Contains(except) && except != parent)
             return except;
-        field.Wrong($"must be a smaller block within {within}");
+        field.AddError($"must be a smaller block within {parent}");
         return null;
     }
 
-    private static string WithoutZeros(string address) => address.Contains(':', StringComparison.Ordinal)
+    private static string TrimLeadingZeros(string address) => address.Contains(':', StringComparison.Ordinal)
         ? address
         : string.Join('.', address.Split('.').Select(octet => octet.Length > 1 && octet.TrimStart('0') is var rest ? rest.Length > 0 ? rest : "0" : octet));
 }

@@ -13,7 +13,7 @@ namespace Fabric.Policy;
 /// </remarks>
 internal static class ClusterPolicyReader
 {
-    public const int HighestPriority = 1000;
+    public const int MaxPriority = 1000;
 
     /// <summary>The API allows 25 rules, and 25 elements in each list.</summary>
     public const int MaxRules = 60;
@@ -22,25 +22,25 @@ internal static class ClusterPolicyReader
     public static PolicyDefinition Read(PolicyRef policy, JsonElement? spec, ProblemList problems)
     {
         var field = new ObjectField("spec", spec ?? default, problems);
-        field.Expect("tier", "priority", "subject", "ingress", "egress");
-        var tier = Choice(field["tier"], ("Admin", PolicyTier.Admin), ("Baseline", PolicyTier.Baseline));
-        var priority = field["priority"].Number(0, HighestPriority);
-        var subject = Pods(field["subject"]);
+        field.ReportUnknownFields("tier", "priority", "subject", "ingress", "egress");
+        var tier = ReadEnum(field["tier"], ("Admin", PolicyTier.Admin), ("Baseline", PolicyTier.Baseline));
+        var priority = field["priority"].Number(0, MaxPriority);
+        var subject = ReadPods(field["subject"]);
         var domains = tier == PolicyTier.Admin ? new DomainReader(problems) : null;
         ImmutableArray<RuleDefinition> rules =
-            [.. Rules(field["ingress"], PolicyDirection.Ingress, null), .. Rules(field["egress"], PolicyDirection.Egress, domains)];
-        var isWhole = tier is not null && priority is not null && subject is not null;
+            [.. ReadRules(field["ingress"], PolicyDirection.Ingress, null), .. ReadRules(field["egress"], PolicyDirection.Egress, domains)];
+        var isValid = tier is not null && priority is not null && subject is not null;
         return new PolicyDefinition
         {
             Ref = policy,
             Tier = tier ?? PolicyTier.Baseline,
-            Priority = priority ?? HighestPriority,
-            Subject = isWhole ? subject : null,
-            Rules = isWhole ? rules : [],
+            Priority = priority ?? MaxPriority,
+            Subject = isValid ? subject : null,
+            Rules = isValid ? rules : [],
         };
     }
 
-    private static T? Choice<T>(ObjectField field, params ReadOnlySpan<(string Name, T Value)> choices)
+    private static T? ReadEnum<T>(ObjectField field, params ReadOnlySpan<(string Name, T Value)> choices)
         where T : struct
     {
         var names = new List<string>();
@@ -50,88 +50,88 @@ internal static class ClusterPolicyReader
                 return value;
             names.Add(name);
         }
-        field.Wrong($"must be {string.Join(" or ", names)}");
+        field.AddError($"must be {string.Join(" or ", names)}");
         return null;
     }
 
     /// <summary>A subject, or a peer of an ingress rule: <c>namespaces</c> or <c>pods</c>.</summary>
-    private static PodScope? Pods(ObjectField field) => field.HasOnly("namespaces", "pods") && IsOneOf(field, "namespaces", "pods") ? Scope(field) : null;
+    private static PodScope? ReadPods(ObjectField field) => field.HasOnly("namespaces", "pods") && HasExactlyOne(field, "namespaces", "pods") ? ReadScope(field) : null;
 
-    private static PodScope? Scope(ObjectField field)
+    private static PodScope? ReadScope(ObjectField field)
     {
-        if (field["namespaces"] is { IsMissing: false } all)
-            return SelectorReader.Read(all) is { } every ? PodScope.Across(every, LabelSelector.All) : null;
-        var some = field["pods"];
-        return some.HasOnly("namespaceSelector", "podSelector")
-            && SelectorReader.Read(some["namespaceSelector"]) is { } namespaces && SelectorReader.Read(some["podSelector"]) is { } pods
-                ? PodScope.Across(namespaces, pods)
+        if (field["namespaces"] is { IsMissing: false } namespacesField)
+            return SelectorReader.Read(namespacesField) is { } selector ? PodScope.InNamespaces(selector, LabelSelector.All) : null;
+        var podsField = field["pods"];
+        return podsField.HasOnly("namespaceSelector", "podSelector")
+            && SelectorReader.Read(podsField["namespaceSelector"]) is { } namespaces && SelectorReader.Read(podsField["podSelector"]) is { } pods
+                ? PodScope.InNamespaces(namespaces, pods)
                 : null;
     }
 
-    private static bool IsOneOf(ObjectField field, params ReadOnlySpan<string> names)
+    private static bool HasExactlyOne(ObjectField field, params ReadOnlySpan<string> names)
     {
-        var given = 0;
+        var count = 0;
         foreach (var name in names)
-            given += field[name].IsMissing ? 0 : 1;
-        if (given != 1)
-            field.Wrong($"must have exactly one of {string.Join(", ", names!)}; it matches nothing");
-        return given == 1;
+            count += field[name].IsMissing ? 0 : 1;
+        if (count != 1)
+            field.AddError($"must have exactly one of {string.Join(", ", names!)}; it matches nothing");
+        return count == 1;
     }
 
     /// <param name="domains">Null if the rules may have no domain names.</param>
-    private static IEnumerable<RuleDefinition> Rules(ObjectField list, PolicyDirection direction, DomainReader? domains)
+    private static IEnumerable<RuleDefinition> ReadRules(ObjectField list, PolicyDirection direction, DomainReader? domains)
     {
         var (kind, peersName) = direction == PolicyDirection.Ingress ? ("ingress", "from") : ("egress", "to");
         foreach (var (index, rule) in (list.Items(MaxRules) ?? []).Index())
         {
             if (!rule.IsObject)
             {
-                rule.Wrong($"must be an object with action and {peersName}");
+                rule.AddError($"must be an object with action and {peersName}");
                 continue;
             }
-            var action = Choice(rule["action"], ("Accept", PolicyAction.Accept), ("Deny", PolicyAction.Deny), ("Pass", PolicyAction.Pass));
-            if (NewerPart(rule, peersName, direction) is { } part)
+            var action = ReadEnum(rule["action"], ("Accept", PolicyAction.Accept), ("Deny", PolicyAction.Deny), ("Pass", PolicyAction.Pass));
+            if (FindUnsupportedField(rule, peersName, direction) is { } part)
             {
                 var isDenied = action is PolicyAction.Deny or PolicyAction.Pass;
-                part.Wrong($"Fabric does not support this, so the rule {(isDenied ? "denies everything" : "matches nothing")}");
+                part.AddError($"Fabric does not support this, so the rule {(isDenied ? "denies everything" : "matches nothing")}");
                 if (isDenied)
                     yield return new RuleDefinition($"{kind}[{index}]", direction, index, PolicyAction.Deny, null, null);
                 continue;
             }
-            var peers = Peers(rule[peersName], direction, action == PolicyAction.Accept ? domains : null);
-            if (!Ports(rule["protocols"], out var ports) || action is not { } validAction || peers is null)
+            var peers = ReadPeers(rule[peersName], direction, action == PolicyAction.Accept ? domains : null);
+            if (!TryReadPorts(rule["protocols"], out var ports) || action is not { } validAction || peers is null)
                 continue;
             if (ports is { Names.IsEmpty: false } && (!peers.Blocks.IsEmpty || peers.Selectors.Any(s => s.Scope is null)))
-                rule["protocols"].Wrong("nodes and networks have no named ports: there, a name only matches pods that have one");
+                rule["protocols"].AddError("nodes and networks have no named ports: there, a name only matches pods that have one");
             if (ports is { Names.IsEmpty: false } && !peers.Domains.IsEmpty)
-                rule["protocols"].Wrong("domain names have no named ports: give the port's number");
+                rule["protocols"].AddError("domain names have no named ports: give the port's number");
             yield return new RuleDefinition($"{kind}[{index}]", direction, index, validAction, peers, ports);
         }
     }
 
     /// <summary>The part of the rule that comes from a newer API version; null if there is none.</summary>
-    private static ObjectField? NewerPart(ObjectField rule, string peersName, PolicyDirection direction)
+    private static ObjectField? FindUnsupportedField(ObjectField rule, string peersName, PolicyDirection direction)
     {
-        if (rule.IsNewer("name", "action", peersName, "protocols"))
+        if (rule.IsFromNewerApi("name", "action", peersName, "protocols"))
             return rule;
         foreach (var peer in ItemsOf(rule[peersName]))
         {
             if (direction == PolicyDirection.Ingress
-                    ? peer.IsNewer("namespaces", "pods")
-                    : peer.IsNewer("namespaces", "pods", "nodes", "networks", "domainNames"))
+                    ? peer.IsFromNewerApi("namespaces", "pods")
+                    : peer.IsFromNewerApi("namespaces", "pods", "nodes", "networks", "domainNames"))
             {
                 return peer;
             }
         }
         foreach (var protocol in ItemsOf(rule["protocols"]))
         {
-            if (protocol.IsNewer("tcp", "udp", "sctp", "destinationNamedPort"))
+            if (protocol.IsFromNewerApi("tcp", "udp", "sctp", "destinationNamedPort"))
                 return protocol;
             foreach (var name in (string[])["tcp", "udp", "sctp"])
             {
-                if (protocol[name].IsNewer("destinationPort"))
+                if (protocol[name].IsFromNewerApi("destinationPort"))
                     return protocol[name];
-                if (protocol[name]["destinationPort"].IsNewer("number", "range"))
+                if (protocol[name]["destinationPort"].IsFromNewerApi("number", "range"))
                     return protocol[name]["destinationPort"];
             }
         }
@@ -141,13 +141,13 @@ internal static class ClusterPolicyReader
         static ImmutableArray<ObjectField> ItemsOf(ObjectField list) => list.HasItems ? list.Items(int.MaxValue) ?? [] : [];
     }
 
-    private static RulePeers? Peers(ObjectField list, PolicyDirection direction, DomainReader? domains)
+    private static RulePeers? ReadPeers(ObjectField list, PolicyDirection direction, DomainReader? domains)
     {
         if (list.Items(MaxElements) is not { } items)
             return null;
         if (items.IsEmpty)
         {
-            list.Wrong("must have at least one peer; for everyone write namespaces: {} or networks; the rule matches nothing");
+            list.AddError("must have at least one peer; for everyone write namespaces: {} or networks; the rule matches nothing");
             return null;
         }
         var selectors = ImmutableArray.CreateBuilder<PeerSelector>();
@@ -156,25 +156,25 @@ internal static class ClusterPolicyReader
         foreach (var item in items)
         {
             if (direction == PolicyDirection.Egress)
-                EgressPeer(item, selectors, blocks, list => names.AddRange(Domains(list, domains)));
-            else if (Pods(item) is { } pods)
+                ReadEgressPeer(item, selectors, blocks, list => names.AddRange(ReadDomains(list, domains)));
+            else if (ReadPods(item) is { } pods)
                 selectors.Add(PeerSelector.Pods(pods));
         }
         return new RulePeers(selectors.ToImmutable(), blocks.ToImmutable()) { Domains = [.. names.Distinct()] };
     }
 
-    private static IEnumerable<string> Domains(ObjectField list, DomainReader? reader)
+    private static IEnumerable<string> ReadDomains(ObjectField list, DomainReader? reader)
     {
         if (reader is null)
-            list.Wrong("only a rule with the action Accept in the tier Admin may have domain names; this peer matches nothing");
+            list.AddError("only a rule with the action Accept in the tier Admin may have domain names; this peer matches nothing");
         return reader?.Read(list) ?? [];
     }
 
-    private static void EgressPeer(
+    private static void ReadEgressPeer(
         ObjectField item, ImmutableArray<PeerSelector>.Builder selectors, ImmutableArray<IpBlock>.Builder blocks, Action<ObjectField> readDomains)
     {
         if (!item.HasOnly("namespaces", "pods", "nodes", "networks", "domainNames")
-            || !IsOneOf(item, "namespaces", "pods", "nodes", "networks", "domainNames"))
+            || !HasExactlyOne(item, "namespaces", "pods", "nodes", "networks", "domainNames"))
         {
             return;
         }
@@ -191,13 +191,13 @@ internal static class ClusterPolicyReader
         {
             blocks.AddRange((networks.Items(MaxElements) ?? []).Select(BlockReader.ReadCidr).OfType<Cidr>().Select(cidr => new IpBlock(cidr, [])));
         }
-        else if (Scope(item) is { } pods)
+        else if (ReadScope(item) is { } pods)
         {
             selectors.Add(PeerSelector.Pods(pods));
         }
     }
 
-    private static bool Ports(ObjectField list, out RulePorts? ports)
+    private static bool TryReadPorts(ObjectField list, out RulePorts? ports)
     {
         ports = null;
         if (list.IsMissing)
@@ -205,12 +205,12 @@ internal static class ClusterPolicyReader
         if (list.Items(MaxElements) is not { } items)
             return false;
         if (items.IsEmpty)
-            list.Wrong("must have at least one protocol; leave it out for all traffic; the rule matches nothing");
+            list.AddError("must have at least one protocol; leave it out for all traffic; the rule matches nothing");
         var numbers = new List<PortRange>();
         var names = new List<PortName>();
         foreach (var item in items)
         {
-            if (!item.HasOnly("tcp", "udp", "sctp", "destinationNamedPort") || !IsOneOf(item, "tcp", "udp", "sctp", "destinationNamedPort"))
+            if (!item.HasOnly("tcp", "udp", "sctp", "destinationNamedPort") || !HasExactlyOne(item, "tcp", "udp", "sctp", "destinationNamedPort"))
                 continue;
             if (item["destinationNamedPort"] is { IsMissing: false } named)
             {
@@ -221,22 +221,22 @@ internal static class ClusterPolicyReader
             var (field, protocol) = !item["tcp"].IsMissing ? (item["tcp"], PortRange.Tcp)
                 : !item["udp"].IsMissing ? (item["udp"], PortRange.Udp)
                 : (item["sctp"], PortRange.Sctp);
-            if (Port(field, protocol) is { } port)
+            if (ReadPort(field, protocol) is { } port)
                 numbers.Add(port);
         }
         ports = new RulePorts(PortSets.Union(numbers), [.. names.Distinct()]);
         return true;
     }
 
-    private static PortRange? Port(ObjectField protocol, byte number)
+    private static PortRange? ReadPort(ObjectField protocol, byte number)
     {
-        if (!protocol.HasOnly("destinationPort") || !IsOneOf(protocol, "destinationPort"))
+        if (!protocol.HasOnly("destinationPort") || !HasExactlyOne(protocol, "destinationPort"))
             return null;
         var port = protocol["destinationPort"];
-        if (!port.HasOnly("number", "range") || !IsOneOf(port, "number", "range"))
+        if (!port.HasOnly("number", "range") || !HasExactlyOne(port, "number", "range"))
             return null;
         if (port["range"] is not { IsMissing: false } range)
-            return port["number"].Number(1, ushort.MaxValue) is { } one ? new PortRange(number, (ushort)one) : null;
+            return port["number"].Number(1, ushort.MaxValue) is { } single ? new PortRange(number, (ushort)single) : null;
         return range.HasOnly("start", "end") && range["start"].Number(1, ushort.MaxValue) is { } start && range["end"].Number(start, ushort.MaxValue) is { } end
             ? new PortRange(number, (ushort)start, (ushort)end)
             : null;

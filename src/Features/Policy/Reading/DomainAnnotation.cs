@@ -18,7 +18,7 @@ internal static partial class DomainAnnotation
             {
                 if (word.Value[0] == '#')
                     break;
-                if (OtherComment().IsMatch(word.Value))
+                if (UnsupportedComment().IsMatch(word.Value))
                 {
                     entries.Add((line[word.Index..], NotAComment));
                     break;
@@ -42,7 +42,7 @@ internal static partial class DomainAnnotation
     private static partial Regex Word();
 
     [GeneratedRegex(@"^(//|/\*|;|--|<!--|!$)|#")]
-    private static partial Regex OtherComment();
+    private static partial Regex UnsupportedComment();
 
     /// <summary>As in <c>443</c>, <c>:443</c>, <c>(443)</c>, <c>tcp/443</c>, <c>/udp</c>, <c>port</c> or <c>https</c>.</summary>
     [GeneratedRegex(@"^([\d:/(\[=]|->|(tcp|udp|sctp|icmp|https?|ports?|on)\b)[^.]*$", RegexOptions.IgnoreCase | RegexOptions.CultureInvariant)]

@@ -12,7 +12,7 @@ internal sealed class DomainReader(ProblemList problems)
 
     private const string Field = $"metadata.annotations[{PolicyReader.EgressDomains}]";
 
-    private const string TooMany = "a policy may have at most 1000 domain names: use wildcards, or split the policy";
+    private const string TooManyNames = "a policy may have at most 1000 domain names: use wildcards, or split the policy";
 
     private int _count;
 
@@ -28,12 +28,12 @@ internal sealed class DomainReader(ProblemList problems)
             if (problem is null)
                 yield return pattern;
             else
-                item.Wrong($"{problem}; it matches nothing");
+                item.AddError($"{problem}; it matches nothing");
         }
     }
 
     /// <summary>Adds the rules of <see cref="PolicyReader.EgressDomains"/> to a NetworkPolicy: one for each name, with all its ports.</summary>
-    public PolicyDefinition AddAnnotated(PolicyDefinition policy, string annotation)
+    public PolicyDefinition AddAnnotationRules(PolicyDefinition policy, string annotation)
     {
         if (!policy.IsolatesEgress)
         {
@@ -42,13 +42,13 @@ internal sealed class DomainReader(ProblemList problems)
         }
 
         var entries = new List<(string Pattern, PortRange? Ports)>();
-        foreach (var (entry, misplaced) in DomainAnnotation.Split(annotation))
+        foreach (var (entry, syntaxProblem) in DomainAnnotation.Split(annotation))
         {
-            var read = ReadEntry(entry, out var problem);
-            if ((misplaced ?? problem) is { } fault)
+            var parsed = ReadEntry(entry, out var problem);
+            if ((syntaxProblem ?? problem) is { } fault)
                 problems.Add(new PolicyProblem(Field, entry[..Math.Min(entry.Length, 100)], $"{fault}; it matches nothing"));
             else
-                entries.Add(read);
+                entries.Add(parsed);
         }
 
         return policy with { Rules = policy.Rules.AddRange(entries.GroupBy(e => e.Pattern, e => e.Ports).Select(RuleOf)) };
@@ -77,15 +77,15 @@ internal sealed class DomainReader(ProblemList problems)
             "SCTP" => PortRange.Sctp,
             _ => null,
         };
-        ImmutableArray<ushort> ends =
+        ImmutableArray<ushort> bounds =
             [.. parts[0].Split('-', 2).Select(end => ushort.TryParse(end, NumberStyles.None, CultureInfo.InvariantCulture, out var port) ? port : default)];
-        return protocol is { } known && ends[0] > 0 && ends[0] <= ends[^1] ? new PortRange(known, ends[0], ends[^1]) : null;
+        return protocol is { } number && bounds[0] > 0 && bounds[0] <= bounds[^1] ? new PortRange(number, bounds[0], bounds[^1]) : null;
     }
 
     private string Normalize(string text, out string? problem)
     {
         var pattern = DomainPattern.Normalize(text, out problem);
-        problem ??= ++_count > MaxNames ? TooMany : null;
+        problem ??= ++_count > MaxNames ? TooManyNames : null;
         return pattern;
     }
 }

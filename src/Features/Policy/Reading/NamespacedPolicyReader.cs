@@ -27,17 +27,17 @@ internal sealed class NamespacedPolicyReader
     {
         var isReadable = field.IsMissing || field.IsObject;
         if (!field.IsMissing)
-            field.Expect("podSelector", "policyTypes", "ingress", "egress");
-        var (isIngress, isEgress) = Types(field);
+            field.ReportUnknownFields("podSelector", "policyTypes", "ingress", "egress");
+        var (isIngress, isEgress) = ReadPolicyTypes(field);
         var rules = ImmutableArray.CreateBuilder<RuleDefinition>();
         if (isIngress)
-            rules.AddRange(Rules(field["ingress"], PolicyDirection.Ingress));
+            rules.AddRange(ReadRules(field["ingress"], PolicyDirection.Ingress));
         if (isEgress)
-            rules.AddRange(Rules(field["egress"], PolicyDirection.Egress));
+            rules.AddRange(ReadRules(field["egress"], PolicyDirection.Egress));
         return new PolicyDefinition
         {
             Ref = policy,
-            Subject = isReadable && SelectorReader.Read(field["podSelector"]) is { } pods ? PodScope.Within(_ns, pods) : null,
+            Subject = isReadable && SelectorReader.Read(field["podSelector"]) is { } pods ? PodScope.InNamespace(_ns, pods) : null,
             IsolatesIngress = isIngress,
             IsolatesEgress = isEgress,
             Rules = rules.ToImmutable(),
@@ -45,36 +45,36 @@ internal sealed class NamespacedPolicyReader
     }
 
     /// <summary>Without explicit types, a policy applies to ingress, and also to egress if it has egress rules.</summary>
-    private static (bool IsIngress, bool IsEgress) Types(ObjectField spec)
+    private static (bool IsIngress, bool IsEgress) ReadPolicyTypes(ObjectField spec)
     {
         var types = spec["policyTypes"].Items(int.MaxValue);
-        if (types is not { IsEmpty: false } given)
+        if (types is not { IsEmpty: false } declared)
             return (true, spec["egress"].HasItems);
         var (isIngress, isEgress) = (false, false);
-        foreach (var type in given)
+        foreach (var type in declared)
         {
-            const string what = "Ingress or Egress";
-            if (type.Text(what) is not { } name)
+            const string expected = "Ingress or Egress";
+            if (type.Text(expected) is not { } name)
                 continue;
             isIngress |= name == "Ingress";
             isEgress |= name == "Egress";
             if (name is not ("Ingress" or "Egress"))
-                type.Wrong($"must be {what}");
+                type.AddError($"must be {expected}");
         }
         return (isIngress, isEgress);
     }
 
-    private IEnumerable<RuleDefinition> Rules(ObjectField list, PolicyDirection direction)
+    private IEnumerable<RuleDefinition> ReadRules(ObjectField list, PolicyDirection direction)
     {
         var (kind, peersName) = direction == PolicyDirection.Ingress ? ("ingress", "from") : ("egress", "to");
         foreach (var (index, rule) in (list.Items(MaxRules) ?? []).Index())
         {
-            if (rule.HasOnly(peersName, "ports") && Peers(rule[peersName], out var peers) && Ports(rule["ports"], out var ports))
+            if (rule.HasOnly(peersName, "ports") && TryReadPeers(rule[peersName], out var peers) && TryReadPorts(rule["ports"], out var ports))
                 yield return new RuleDefinition($"{kind}[{index}]", direction, index, PolicyAction.Accept, peers, ports);
         }
     }
 
-    private bool Peers(ObjectField list, out RulePeers? peers)
+    private bool TryReadPeers(ObjectField list, out RulePeers? peers)
     {
         peers = null;
         if (list.Items(MaxPeers) is not { } items)
@@ -89,38 +89,38 @@ internal sealed class NamespacedPolicyReader
                 continue;
             var (pods, namespaces, block) = (item["podSelector"], item["namespaceSelector"], item["ipBlock"]);
             if (pods.IsMissing && namespaces.IsMissing && block.IsMissing)
-                item.Wrong("must have podSelector, namespaceSelector or ipBlock; it matches nothing");
+                item.AddError("must have podSelector, namespaceSelector or ipBlock; it matches nothing");
             else if (!block.IsMissing && !(pods.IsMissing && namespaces.IsMissing))
-                item.Wrong("must not have ipBlock together with a selector: use two peers; it matches nothing");
-            else if (!block.IsMissing && Block(block) is { } read)
+                item.AddError("must not have ipBlock together with a selector: use two peers; it matches nothing");
+            else if (!block.IsMissing && ReadBlock(block) is { } read)
                 blocks.Add(read);
-            else if (block.IsMissing && Scope(pods, namespaces) is { } scope)
+            else if (block.IsMissing && ReadScope(pods, namespaces) is { } scope)
                 selectors.Add(PeerSelector.Pods(scope));
         }
         peers = new RulePeers(selectors.ToImmutable(), blocks.ToImmutable());
         return true;
     }
 
-    private IpBlock? Block(ObjectField field)
+    private IpBlock? ReadBlock(ObjectField field)
     {
         if (BlockReader.Read(field) is not { } block)
             return null;
         _exceptions += block.Except.Length;
         if (_exceptions <= MaxExceptions)
             return block;
-        field["except"].Wrong($"a policy may have at most {MaxExceptions} exceptions: split the policy; this block matches nothing");
+        field["except"].AddError($"a policy may have at most {MaxExceptions} exceptions: split the policy; this block matches nothing");
         return null;
     }
 
-    private PodScope? Scope(ObjectField pods, ObjectField namespaces)
+    private PodScope? ReadScope(ObjectField pods, ObjectField namespaces)
     {
         var podLabels = SelectorReader.Read(pods);
         if (namespaces.IsMissing)
-            return podLabels is null ? null : PodScope.Within(_ns, podLabels);
-        return SelectorReader.Read(namespaces) is { } namespaceLabels && podLabels is not null ? PodScope.Across(namespaceLabels, podLabels) : null;
+            return podLabels is null ? null : PodScope.InNamespace(_ns, podLabels);
+        return SelectorReader.Read(namespaces) is { } namespaceLabels && podLabels is not null ? PodScope.InNamespaces(namespaceLabels, podLabels) : null;
     }
 
-    private static bool Ports(ObjectField list, out RulePorts? ports)
+    private static bool TryReadPorts(ObjectField list, out RulePorts? ports)
     {
         ports = null;
         if (list.Items(MaxPorts) is not { } items)
@@ -131,11 +131,11 @@ internal sealed class NamespacedPolicyReader
         var names = new List<PortName>();
         foreach (var item in items)
         {
-            if (!item.HasOnly("protocol", "port", "endPort") || Protocol(item["protocol"]) is not { } protocol)
+            if (!item.HasOnly("protocol", "port", "endPort") || ReadProtocol(item["protocol"]) is not { } protocol)
                 continue;
             var (port, end) = (item["port"], item["endPort"]);
             if (!end.IsMissing && (port.IsMissing || port.IsText))
-                end.Wrong("requires a numeric port as the start of the range; the port matches nothing");
+                end.AddError("requires a numeric port as the start of the range; the port matches nothing");
             else if (port.IsMissing)
                 numbers.Add(PortRange.All(protocol));
             else if (port.IsText)
@@ -154,14 +154,14 @@ internal sealed class NamespacedPolicyReader
             names.Add(new PortName(name, protocol));
     }
 
-    private static byte? Protocol(ObjectField field)
+    private static byte? ReadProtocol(ObjectField field)
     {
-        const string what = "TCP, UDP or SCTP";
+        const string expected = "TCP, UDP or SCTP";
         if (field.IsMissing)
             return PortRange.Tcp;
-        byte? protocol = field.Text(what) switch { "TCP" => PortRange.Tcp, "UDP" => PortRange.Udp, "SCTP" => PortRange.Sctp, _ => null };
+        byte? protocol = field.Text(expected) switch { "TCP" => PortRange.Tcp, "UDP" => PortRange.Udp, "SCTP" => PortRange.Sctp, _ => null };
         if (protocol is null && field.IsText)
-            field.Wrong($"must be {what}");
+            field.AddError($"must be {expected}");
         return protocol;
     }
 }

@@ -7,7 +7,7 @@ namespace Fabric.Policy;
 /// <remarks>The read methods return null for an invalid value, and record why. As in the API, a field that is null in the JSON counts as missing.</remarks>
 internal sealed class ObjectField(string path, JsonElement value, ProblemList problems)
 {
-    private const int LongestValue = 100;
+    private const int MaxValueLength = 100;
 
     public string Path => path;
 
@@ -16,16 +16,16 @@ internal sealed class ObjectField(string path, JsonElement value, ProblemList pr
     public ObjectField this[string name] =>
         new($"{path}.{name}", value.ValueKind == JsonValueKind.Object && value.TryGetProperty(name, out var field) ? field : default, problems);
 
-    public void Wrong(string message) => problems.Add(new PolicyProblem(path, Shown(), message));
+    public void AddError(string message) => problems.Add(new PolicyProblem(path, DisplayValue(), message));
 
     /// <summary>Whether it is an object with only these fields. An unknown field may restrict the others, so they are all ignored in that case.</summary>
-    public bool HasOnly(params ReadOnlySpan<string> known) => Check(known, $"so {path} matches nothing");
+    public bool HasOnly(params ReadOnlySpan<string> knownFields) => CheckFields(knownFields, $"so {path} matches nothing");
 
     /// <summary>
     /// Whether it is an object from a newer API version: it has fields other than these, or none at all. An API server leaves an object empty if its CRD
     /// does not know the field that was in it.
     /// </summary>
-    public bool IsNewer(params ReadOnlySpan<string> known)
+    public bool IsFromNewerApi(params ReadOnlySpan<string> knownFields)
     {
         if (!IsObject)
             return false;
@@ -33,30 +33,30 @@ internal sealed class ObjectField(string path, JsonElement value, ProblemList pr
         foreach (var field in value.EnumerateObject().Where(field => field.Value.ValueKind != JsonValueKind.Null))
         {
             isEmpty = false;
-            if (!known.Contains(field.Name))
+            if (!knownFields.Contains(field.Name))
                 return true;
         }
         return isEmpty;
     }
 
     /// <summary>Reports unknown fields. The known fields still apply.</summary>
-    public void Expect(params ReadOnlySpan<string> known) => Check(known, "so it has no effect");
+    public void ReportUnknownFields(params ReadOnlySpan<string> knownFields) => CheckFields(knownFields, "so it has no effect");
 
     /// <summary>The elements of a list; none if it is missing.</summary>
-    /// <param name="most">Elements beyond this limit are ignored.</param>
-    public ImmutableArray<ObjectField>? Items(int most)
+    /// <param name="max">Elements beyond this limit are ignored.</param>
+    public ImmutableArray<ObjectField>? Items(int max)
     {
         if (IsMissing)
             return [];
         if (value.ValueKind != JsonValueKind.Array)
         {
-            Wrong("must be a list");
+            AddError("must be a list");
             return null;
         }
         var length = value.GetArrayLength();
-        if (length > most)
-            problems.Add(new PolicyProblem(path, $"a list of {length}", $"Fabric takes the first {most}: split the policy"));
-        return [.. value.EnumerateArray().Take(most).Select((item, index) => new ObjectField($"{path}[{index}]", item, problems))];
+        if (length > max)
+            problems.Add(new PolicyProblem(path, $"a list of {length}", $"Fabric takes the first {max}: split the policy"));
+        return [.. value.EnumerateArray().Take(max).Select((item, index) => new ObjectField($"{path}[{index}]", item, problems))];
     }
 
     /// <summary>The entries of an object that is used as a map.</summary>
@@ -71,46 +71,46 @@ internal sealed class ObjectField(string path, JsonElement value, ProblemList pr
 
     public bool Is(string text) => IsText && value.ValueEquals(text);
 
-    /// <param name="what">A description of the expected value, for the error message.</param>
-    public string? Text(string what)
+    /// <param name="expected">A description of the expected value, for the error message.</param>
+    public string? Text(string expected)
     {
         if (IsText)
             return value.GetString();
-        Wrong($"must be {what}");
+        AddError($"must be {expected}");
         return null;
     }
 
-    public int? Number(int least, int most, string what = "")
+    public int? Number(int min, int max, string hint = "")
     {
-        if (value.ValueKind == JsonValueKind.Number && value.TryGetInt32(out var number) && number >= least && number <= most)
+        if (value.ValueKind == JsonValueKind.Number && value.TryGetInt32(out var number) && number >= min && number <= max)
             return number;
-        Wrong($"must be a whole number from {least} to {most}{what}");
+        AddError($"must be a whole number from {min} to {max}{hint}");
         return null;
     }
 
-    private bool Check(ReadOnlySpan<string> known, string effect)
+    private bool CheckFields(ReadOnlySpan<string> knownFields, string effect)
     {
         if (!IsObject)
         {
-            Wrong($"must be an object with {string.Join(", ", known!)}");
+            AddError($"must be an object with {string.Join(", ", knownFields!)}");
             return false;
         }
         var isKnown = true;
         foreach (var field in value.EnumerateObject())
         {
-            if (field.Value.ValueKind == JsonValueKind.Null || known.Contains(field.Name))
+            if (field.Value.ValueKind == JsonValueKind.Null || knownFields.Contains(field.Name))
                 continue;
-            this[field.Name].Wrong($"Fabric does not know this field, {effect}; known fields are {string.Join(", ", known!)}");
+            this[field.Name].AddError($"Fabric does not know this field, {effect}; known fields are {string.Join(", ", knownFields!)}");
             isKnown = false;
         }
         return isKnown;
     }
 
-    private string Shown()
+    private string DisplayValue()
     {
         if (IsMissing)
             return "";
         var text = value.GetRawText();
-        return text.Length <= LongestValue ? text : text[..LongestValue] + "…";
+        return text.Length <= MaxValueLength ? text : text[..MaxValueLength] + "…";
     }
 }

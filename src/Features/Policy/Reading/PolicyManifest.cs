@@ -22,7 +22,7 @@ public static partial class PolicyManifest
             problems.Add(new PolicyProblem("apiVersion", version, $"must be {kind.ApiVersion}, which is the {kind.Kind} that Fabric enforces"));
         foreach (var unknown in o.EnumerateObject().Select(f => f.Name).Except(["apiVersion", "kind", "metadata", "spec", "status"]))
             problems.Add(new PolicyProblem(unknown, "there", "there is no such field; it may belong in spec. Known fields: apiVersion, kind, metadata, spec"));
-        var metadata = Metadata(new ObjectField("metadata", Field(o, "metadata"), problems), kind.IsNamespaced ? ns : null);
+        var metadata = ReadMetadata(new ObjectField("metadata", Field(o, "metadata"), problems), kind.IsNamespaced ? ns : null);
         JsonElement? spec = Field(o, "spec") is { ValueKind: not JsonValueKind.Undefined } given ? given : null;
         if (spec is null)
             problems.Add(new PolicyProblem("spec", "", "it must contain the policy's selector and rules"));
@@ -33,11 +33,11 @@ public static partial class PolicyManifest
     }
 
     /// <param name="ns">Null if the kind is cluster-scoped.</param>
-    private static ObjectMeta Metadata(ObjectField metadata, string? ns)
+    private static ObjectMeta ReadMetadata(ObjectField metadata, string? ns)
     {
-        var name = Name(metadata["name"], "a lower-case name of letters, digits, '-' and '.'");
+        var name = ReadName(metadata["name"], "a lower-case name of letters, digits, '-' and '.'");
         if (ns is not null && !metadata["namespace"].IsMissing)
-            ns = Name(metadata["namespace"], "a namespace's name");
+            ns = ReadName(metadata["namespace"], "a namespace's name");
         var annotations = ImmutableSortedDictionary.CreateBuilder<string, string>(StringComparer.Ordinal);
         if (metadata["annotations"] is { IsObject: true } all)
         {
@@ -47,12 +47,12 @@ public static partial class PolicyManifest
         return new ObjectMeta(name, ns, Annotations: annotations.ToImmutable());
     }
 
-    private static string Name(ObjectField field, string what)
+    private static string ReadName(ObjectField field, string expected)
     {
-        if (field.Text(what) is not { } name)
+        if (field.Text(expected) is not { } name)
             return "";
-        if (!NameForm().IsMatch(name))
-            field.Wrong($"must be {what}");
+        if (!NamePattern().IsMatch(name))
+            field.AddError($"must be {expected}");
         return name;
     }
 
@@ -62,5 +62,5 @@ public static partial class PolicyManifest
     private static string Text(JsonElement o, string name) => Field(o, name) is { ValueKind: JsonValueKind.String } text ? text.GetString()! : "";
 
     [GeneratedRegex(@"\A[a-z0-9]([a-z0-9.-]{0,251}[a-z0-9])?\z")]
-    private static partial Regex NameForm();
+    private static partial Regex NamePattern();
 }

@@ -26,9 +26,9 @@ public static partial class PolicyReader
         var problems = new ProblemList();
         var policy = NamespacedPolicyReader.Read(Ref(NetworkPolicyObject.Resource, o), o.Spec, problems);
         if (o.Metadata.Annotations?.GetValueOrDefault(EgressDomains) is { } domains)
-            policy = new DomainReader(problems).AddAnnotated(policy, domains);
+            policy = new DomainReader(problems).AddAnnotationRules(policy, domains);
 
-        return Finish(policy, o.Metadata, problems);
+        return ApplyAnnotations(policy, o.Metadata, problems);
     }
 
     public static PolicyDefinition Read(ClusterNetworkPolicyObject o)
@@ -37,24 +37,24 @@ public static partial class PolicyReader
         var policy = ClusterPolicyReader.Read(Ref(ClusterNetworkPolicyObject.Resource, o), o.Spec, problems);
         if (LogsDrops(o.Metadata) is var (logsDrops, problem) && problem is not null)
             problems.Add(problem);
-        return Finish(policy with { LogsDrops = logsDrops }, o.Metadata, problems);
+        return ApplyAnnotations(policy with { LogsDrops = logsDrops }, o.Metadata, problems);
     }
 
     /// <summary>The value of an object's <see cref="LogDrops"/> annotation, and its error, if any.</summary>
-    public static (bool LogsDrops, PolicyProblem? Problem) LogsDrops(ObjectMeta metadata) => Flag(metadata, LogDrops, "dropped packets are not logged");
+    public static (bool LogsDrops, PolicyProblem? Problem) LogsDrops(ObjectMeta metadata) => ReadFlag(metadata, LogDrops, "dropped packets are not logged");
 
     /// <summary>The value of an object's <see cref="Audit"/> annotation, and its error, if any.</summary>
-    public static (bool IsAudited, PolicyProblem? Problem) IsAudited(ObjectMeta metadata) => Flag(metadata, Audit, "audit mode is off");
+    public static (bool IsAudited, PolicyProblem? Problem) IsAudited(ObjectMeta metadata) => ReadFlag(metadata, Audit, "audit mode is off");
 
     public static PolicyDefinition Read(MultiNetworkPolicyObject o)
     {
         var problems = new ProblemList();
         var policy = Ref(MultiNetworkPolicyObject.Resource, o);
-        var attachments = Attachments(o.Metadata, problems);
-        return Finish(NamespacedPolicyReader.Read(policy, o.Spec, problems) with { Attachments = attachments }, o.Metadata, problems);
+        var attachments = ReadAttachments(o.Metadata, problems);
+        return ApplyAnnotations(NamespacedPolicyReader.Read(policy, o.Spec, problems) with { Attachments = attachments }, o.Metadata, problems);
     }
 
-    private static PolicyDefinition Finish(PolicyDefinition policy, ObjectMeta metadata, ProblemList problems)
+    private static PolicyDefinition ApplyAnnotations(PolicyDefinition policy, ObjectMeta metadata, ProblemList problems)
     {
         var (isAudited, problem) = IsAudited(metadata);
         if (problem is not null)
@@ -67,7 +67,7 @@ public static partial class PolicyReader
         return policy with { IsAudited = isAudited, Problems = problems.ToImmutable() };
     }
 
-    private static (bool, PolicyProblem?) Flag(ObjectMeta metadata, string annotation, string consequence) =>
+    private static (bool, PolicyProblem?) ReadFlag(ObjectMeta metadata, string annotation, string consequence) =>
         metadata.Annotations?.GetValueOrDefault(annotation) switch
         {
             "true" => (true, null),
@@ -78,7 +78,7 @@ public static partial class PolicyReader
     public static PolicyRef Ref<T>(ResourceKind<T> kind, T o)
         where T : class, IApiObject => new(kind.Kind, kind.IsNamespaced ? o.Metadata.Namespace ?? "" : null, o.Metadata.Name ?? "");
 
-    private static ImmutableArray<string> Attachments(ObjectMeta metadata, ProblemList problems)
+    private static ImmutableArray<string> ReadAttachments(ObjectMeta metadata, ProblemList problems)
     {
         const string field = $"metadata.annotations[{PolicyFor}]";
         var text = metadata.Annotations?.GetValueOrDefault(PolicyFor) ?? "";
@@ -89,7 +89,7 @@ public static partial class PolicyReader
         foreach (var name in names)
         {
             var full = name.Contains('/', StringComparison.Ordinal) ? name : $"{metadata.Namespace}/{name}";
-            if (Attachment().IsMatch(full))
+            if (AttachmentPattern().IsMatch(full))
                 attachments.Add(full);
             else
                 problems.Add(new PolicyProblem(field, name, "must be a network attachment's NAMESPACE/NAME or NAME; this entry is ignored"));
@@ -98,5 +98,5 @@ public static partial class PolicyReader
     }
 
     [GeneratedRegex(@"\A[a-z0-9][a-z0-9-]{0,62}/[a-z0-9][a-z0-9.-]{0,252}\z")]
-    private static partial Regex Attachment();
+    private static partial Regex AttachmentPattern();
 }

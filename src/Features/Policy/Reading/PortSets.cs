@@ -24,15 +24,15 @@ internal static partial class PortSets
     /// <summary>A container port's name (IANA_SVC_NAME, RFC 6335, section 5.1).</summary>
     public static string? ReadName(ObjectField field)
     {
-        const string what = "a port's name: up to 15 lower-case letters, digits and '-', with a letter; write a port number without quotes";
-        if (field.Text(what) is not { } name)
+        const string expected = "a port's name: up to 15 lower-case letters, digits and '-', with a letter; write a port number without quotes";
+        if (field.Text(expected) is not { } name)
             return null;
-        if (NameForm().IsMatch(name))
+        if (NamePattern().IsMatch(name))
             return name;
-        field.Wrong($"must be {what}");
+        field.AddError($"must be {expected}");
         return null;
     }
 
     [GeneratedRegex(@"\A(?=.{1,15}\z)(?=.*[a-z])[a-z0-9]+(?:-[a-z0-9]+)*\z")]
-    private static partial Regex NameForm();
+    private static partial Regex NamePattern();
 }

@@ -2,22 +2,22 @@ using System.Collections.Immutable;
 
 namespace Fabric.Policy;
 
-/// <summary>The errors of one object, limited to <see cref="Most"/> to keep them readable.</summary>
+/// <summary>The errors of one object, limited to <see cref="MaxProblems"/> to keep them readable.</summary>
 internal sealed class ProblemList
 {
-    public const int Most = 50;
+    public const int MaxProblems = 50;
 
     private readonly List<PolicyProblem> _problems = [];
-    private int _more;
+    private int _omitted;
 
     public void Add(PolicyProblem problem)
     {
-        if (_problems.Count < Most)
+        if (_problems.Count < MaxProblems)
             _problems.Add(problem);
         else
-            _more++;
+            _omitted++;
     }
 
-    public ImmutableArray<PolicyProblem> ToImmutable() => _more == 0 ? [.. _problems]
-        : [.. _problems, new PolicyProblem("spec", $"wrong in {_more} more places", "fix the others first")];
+    public ImmutableArray<PolicyProblem> ToImmutable() => _omitted == 0 ? [.. _problems]
+        : [.. _problems, new PolicyProblem("spec", $"wrong in {_omitted} more places", "fix the others first")];
 }

@@ -20,35 +20,35 @@ internal static partial class SelectorReader
         var requirements = new List<LabelRequirement?>();
         var labels = field["matchLabels"];
         if (labels.IsObject)
-            requirements.AddRange(labels.Entries().Select(entry => Label(entry.Key, entry.Value)));
+            requirements.AddRange(labels.Entries().Select(entry => ReadLabel(entry.Key, entry.Value)));
         else if (!labels.IsMissing)
-            labels.Wrong("must be an object of labels");
+            labels.AddError("must be an object of labels");
         var isReadable = labels.IsObject || labels.IsMissing;
         // The list is not truncated, because an omitted requirement would not be checked.
         if (field["matchExpressions"].Items(int.MaxValue) is not { } expressions)
             return null;
         if (expressions.Length > MaxRequirements)
         {
-            field["matchExpressions"].Wrong($"there may be at most {MaxRequirements}");
+            field["matchExpressions"].AddError($"there may be at most {MaxRequirements}");
             return null;
         }
-        requirements.AddRange(expressions.Select(Expression));
+        requirements.AddRange(expressions.Select(ReadExpression));
         return isReadable && requirements.All(r => r is not null) ? new LabelSelector(requirements!) : null;
     }
 
-    private static LabelRequirement? Label(string key, ObjectField value) =>
-        IsKey(value, key) && Value(value) is { } text ? new LabelRequirement(key, LabelOperator.In, [text]) : null;
+    private static LabelRequirement? ReadLabel(string key, ObjectField value) =>
+        ValidateKey(value, key) && ReadValue(value) is { } text ? new LabelRequirement(key, LabelOperator.In, [text]) : null;
 
-    private static LabelRequirement? Expression(ObjectField field)
+    private static LabelRequirement? ReadExpression(ObjectField field)
     {
-        if (!field.HasOnly("key", "operator", "values") || field["key"].Text("a label's key") is not { } key || !IsKey(field["key"], key))
+        if (!field.HasOnly("key", "operator", "values") || field["key"].Text("a label's key") is not { } key || !ValidateKey(field["key"], key))
             return null;
         const string operators = "In, NotIn, Exists or DoesNotExist";
         if (field["operator"].Text(operators) is not { } name)
             return null;
         if (name is not ("In" or "NotIn" or "Exists" or "DoesNotExist"))
         {
-            field["operator"].Wrong($"must be {operators}");
+            field["operator"].AddError($"must be {operators}");
             return null;
         }
         var @operator = Enum.Parse<LabelOperator>(name);
@@ -57,35 +57,35 @@ internal static partial class SelectorReader
         var hasValues = @operator is LabelOperator.In or LabelOperator.NotIn;
         if (hasValues ? items.Length is 0 or > MaxValues : items.Length > 0)
         {
-            field["values"].Wrong(hasValues ? $"{name} needs 1 to {MaxValues} values" : $"{name} takes no values");
+            field["values"].AddError(hasValues ? $"{name} needs 1 to {MaxValues} values" : $"{name} takes no values");
             return null;
         }
-        var values = items.Select(Value).ToImmutableArray();
+        var values = items.Select(ReadValue).ToImmutableArray();
         return values.All(v => v is not null) ? new LabelRequirement(key, @operator, values!) : null;
     }
 
-    private static bool IsKey(ObjectField at, string key)
+    private static bool ValidateKey(ObjectField field, string key)
     {
-        if (KeyForm().IsMatch(key))
+        if (KeyPattern().IsMatch(key))
             return true;
-        at.Wrong($"'{key}' is not a valid label key: that is a name of up to 63 letters, digits, '-', '_' and '.', with an optional DOMAIN/ prefix");
+        field.AddError($"'{key}' is not a valid label key: that is a name of up to 63 letters, digits, '-', '_' and '.', with an optional DOMAIN/ prefix");
         return false;
     }
 
-    private static string? Value(ObjectField field)
+    private static string? ReadValue(ObjectField field)
     {
-        const string what = "a label's value: up to 63 letters, digits, '-', '_' and '.', with a letter or digit at both ends";
-        if (field.Text(what) is not { } text)
+        const string expected = "a label's value: up to 63 letters, digits, '-', '_' and '.', with a letter or digit at both ends";
+        if (field.Text(expected) is not { } text)
             return null;
-        if (ValueForm().IsMatch(text))
+        if (ValuePattern().IsMatch(text))
             return text;
-        field.Wrong($"must be {what}");
+        field.AddError($"must be {expected}");
         return null;
     }
 
     [GeneratedRegex(@"\A(?:(?=[^/]{1,253}/)[a-z0-9](?:[a-z0-9-]*[a-z0-9])?(?:\.[a-z0-9](?:[a-z0-9-]*[a-z0-9])?)*/)?[A-Za-z0-9](?:[A-Za-z0-9_.-]{0,61}[A-Za-z0-9])?\z")]
-    private static partial Regex KeyForm();
+    private static partial Regex KeyPattern();
 
     [GeneratedRegex(@"\A(?:[A-Za-z0-9](?:[A-Za-z0-9_.-]{0,61}[A-Za-z0-9])?)?\z")]
-    private static partial Regex ValueForm();
+    private static partial Regex ValuePattern();
 }

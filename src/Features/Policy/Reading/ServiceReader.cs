@@ -20,7 +20,7 @@ public static class ServiceReader
     /// <returns>Null if there are none.</returns>
     public static SliceEndpoints? Read(EndpointSliceObject slice)
     {
-        if (slice.Metadata.Labels?.GetValueOrDefault(EndpointSliceObject.ServiceName) is not { } service)
+        if (slice.Metadata.Labels?.GetValueOrDefault(EndpointSliceObject.ServiceNameLabel) is not { } service)
             return null;
         var addresses = (slice.Endpoints ?? []).SelectMany(e => Addresses(e.Addresses)).ToList();
         return addresses.Count == 0 || Ports(slice.Ports) is not { IsEmpty: false } ports ? null : new SliceEndpoints(service, [.. addresses], ports);
@@ -32,15 +32,15 @@ public static class ServiceReader
 
     /// <summary>External IPs are excluded: a Service's author chooses them freely, and could open any address with them.</summary>
     private static ImmutableArray<IpAddress> LoadBalancerIps(ServiceObject service) =>
-        service.Metadata.Labels?.ContainsKey(ServiceObject.ProxyName) == true ? []
+        service.Metadata.Labels?.ContainsKey(ServiceObject.ProxyNameLabel) == true ? []
             : Addresses([.. (service.Status?.LoadBalancer?.Ingress ?? []).Where(i => i.IpMode != "Proxy").Select(i => i.Ip).OfType<string>().Distinct()]);
 
     private static ImmutableArray<IpAddress> Addresses(ImmutableArray<string>? texts) =>
         [.. (texts ?? []).Select(t => IpAddress.TryParse(t, CultureInfo.InvariantCulture, out var address) ? address : (IpAddress?)null).OfType<IpAddress>()];
 
-    private static ImmutableArray<NamedPort> Ports(ImmutableArray<ServicePort>? ports) => [.. (ports ?? []).Select(Named).OfType<NamedPort>()];
+    private static ImmutableArray<NamedPort> Ports(ImmutableArray<ServicePort>? ports) => [.. (ports ?? []).Select(ToNamedPort).OfType<NamedPort>()];
 
-    private static NamedPort? Named(ServicePort port)
+    private static NamedPort? ToNamedPort(ServicePort port)
     {
         byte protocol = port.Protocol switch { null or "TCP" => PortRange.Tcp, "UDP" => PortRange.Udp, "SCTP" => PortRange.Sctp, _ => 0 };
         return port.Port is > 0 and <= ushort.MaxValue and var number && protocol != 0

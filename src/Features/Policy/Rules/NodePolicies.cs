@@ -7,7 +7,7 @@ namespace Fabric.Policy;
 /// <summary>The cluster's policies as one node applies them to its pods. Used on one loop; no clock, no I/O.</summary>
 /// <remarks>
 /// Set all policies, all namespaces and the node's pods before the first <see cref="ChangeFrom"/>, which would remove the policies of unknown pods. The
-/// members of the <see cref="Followed"/> sets may arrive later. Until then, the members in the journal stay in effect.
+/// members of the <see cref="FollowedSelectors"/> sets may arrive later. Until then, the members in the journal stay in effect.
 /// </remarks>
 public sealed class NodePolicies
 {
@@ -15,8 +15,8 @@ public sealed class NodePolicies
     private readonly ScopeIndex<NodePolicy> _bySubject = new();
     private readonly PriorityAllocator _priorities = new();
     private readonly Dictionary<string, ImmutableSortedDictionary<string, string>> _namespaces = new(StringComparer.Ordinal);
-    private readonly HashSet<string> _logging = new(StringComparer.Ordinal);
-    private readonly HashSet<string> _auditing = new(StringComparer.Ordinal);
+    private readonly HashSet<string> _loggedNamespaces = new(StringComparer.Ordinal);
+    private readonly HashSet<string> _auditedNamespaces = new(StringComparer.Ordinal);
     private readonly Dictionary<string, NetworkName> _attachments = new(StringComparer.Ordinal);
     private readonly PolicyPods _pods = new();
     private readonly UsedRules _rules = new();
@@ -25,10 +25,10 @@ public sealed class NodePolicies
     public NodePolicies() => _services = new UsedServices(_rules.Sets);
 
     /// <summary>The sets that the rules of this node's pods name, except IP blocks, which need no lookup. Also includes the required Service sets.</summary>
-    public ImmutableSortedSet<PeerSelector> Followed => _rules.Sets.Followed;
+    public ImmutableSortedSet<PeerSelector> FollowedSelectors => _rules.Sets.FollowedSelectors;
 
-    /// <summary>The <see cref="Followed"/> sets whose members have not arrived yet. They match no peer, unless the journal has members for them.</summary>
-    public ImmutableArray<PeerSelector> Awaited => [.. _rules.Sets.Awaited];
+    /// <summary>The <see cref="FollowedSelectors"/> sets whose members have not arrived yet. They match no peer, unless the journal has members for them.</summary>
+    public ImmutableArray<PeerSelector> PendingSelectors => [.. _rules.Sets.PendingSelectors];
 
     /// <summary>A new or changed policy.</summary>
     public void Set(PolicyDefinition policy)
@@ -51,32 +51,32 @@ public sealed class NodePolicies
     {
         var (old, @new) = (LabelsOf(name), NamespaceLabels.Of(name, labels));
         _namespaces[name] = @new;
-        var isSame = logsDrops ? !_logging.Add(name) : !_logging.Remove(name);
-        isSame &= isAudited ? !_auditing.Add(name) : !_auditing.Remove(name);
+        var isSame = logsDrops ? !_loggedNamespaces.Add(name) : !_loggedNamespaces.Remove(name);
+        isSame &= isAudited ? !_auditedNamespaces.Add(name) : !_auditedNamespaces.Remove(name);
         if (isSame && old.SequenceEqual(@new))
             return;
-        foreach (var pod in _pods.In(name))
-            Select(pod);
+        foreach (var pod in _pods.InScope(name))
+            Recompute(pod);
     }
 
     public void RemoveNamespace(string name)
     {
-        _logging.Remove(name);
-        _auditing.Remove(name);
+        _loggedNamespaces.Remove(name);
+        _auditedNamespaces.Remove(name);
         if (!_namespaces.Remove(name))
             return;
-        foreach (var pod in _pods.In(name))
-            Select(pod);
+        foreach (var pod in _pods.InScope(name))
+            Recompute(pod);
     }
 
     /// <summary>Sets a pod of this node, which need not have an address yet.</summary>
     public void SetPod(PodInfo pod)
     {
-        var entry = _pods.Add(pod.Namespace, pod.Name);
+        var entry = _pods.GetOrAdd(pod.Namespace, pod.Name);
         if (pod.Equals(entry.Pod))
             return;
         entry.Pod = pod;
-        Select(entry);
+        Recompute(entry);
     }
 
     public void RemovePod(string ns, string name)
@@ -86,14 +86,14 @@ public sealed class NodePolicies
     }
 
     /// <summary>The pod's labels are not known, so both directions are closed until <see cref="SetPod"/>.</summary>
-    public void Close(string ns, string name)
+    public void ClosePod(string ns, string name)
     {
-        var entry = _pods.Add(ns, name);
+        var entry = _pods.GetOrAdd(ns, name);
         entry.Pod = null;
-        Select(entry);
+        Recompute(entry);
     }
 
-    /// <summary>Sets the members of a <see cref="Followed"/> set. Members of other sets are ignored.</summary>
+    /// <summary>Sets the members of a <see cref="FollowedSelectors"/> set. Members of other sets are ignored.</summary>
     /// <remarks>This may add followed sets: Services arrive before their endpoints.</remarks>
     public void SetMembers(PeerSelector selector, ImmutableSortedSet<PolicyPeer> members)
     {
@@ -106,14 +106,14 @@ public sealed class NodePolicies
     public void SetNodes(ImmutableArray<PeerNode> nodes) => _rules.Sets.SetNodes(nodes);
 
     /// <summary>Whether any policy can select pods, here or elsewhere.</summary>
-    public bool AnyExist => _policies.Values.Any(p => p.Definition.Subject is not null);
+    public bool HasPolicies => _policies.Values.Any(p => p.Definition.Subject is not null);
 
     /// <summary>Sets the virtual network of a network attachment. MultiNetworkPolicies for the attachment apply on that network.</summary>
     /// <param name="attachment"><c>namespace/name</c> of the NetworkAttachmentDefinition.</param>
     /// <param name="network">Null if it is not a Fabric network.</param>
     public void SetAttachmentNetwork(string attachment, NetworkName? network)
     {
-        if (network is { } known ? _attachments.TryGetValue(attachment, out var old) && old == known : !_attachments.ContainsKey(attachment))
+        if (network is { } newNetwork ? _attachments.TryGetValue(attachment, out var old) && old == newNetwork : !_attachments.ContainsKey(attachment))
             return;
         if (network is { } other)
             _attachments[attachment] = other;
@@ -122,24 +122,24 @@ public sealed class NodePolicies
         foreach (var policy in _policies.Values.Where(p => p.Definition.Attachments is not null).ToList())
             Replace(policy.Definition);
         // Policies for other attachments to the same network depend on the networks of the pod's own attachments.
-        foreach (var pod in _pods.In(PodScope.All).Where(pod => pod.Pod?.Networks.ContainsKey(attachment) == true))
-            Select(pod);
+        foreach (var pod in _pods.InScope(PodScope.All).Where(pod => pod.Pod?.Networks.ContainsKey(attachment) == true))
+            Recompute(pod);
     }
 
     /// <summary>The change to journal in order to bring the node state up to date; empty if it already is.</summary>
-    /// <param name="because">The object change that caused it, as a sentence.</param>
-    public PoliciesChanged ChangeFrom(PolicyState state, string because)
+    /// <param name="reason">The object change that caused it, as a sentence.</param>
+    public PoliciesChanged ChangeFrom(PolicyState state, string reason)
     {
-        var (rules, removedRules) = _rules.ChangeFrom(state.Rules, out var hasMoved);
+        var (rules, removedRules) = _rules.ChangeFrom(state.Rules, out var haveIdsChanged);
         var (sets, removedSets) = _rules.Sets.ChangeFrom(state.Sets);
-        var (pods, freedPods) = _pods.ChangeFrom(state.Pods, hasMoved);
-        return new PoliciesChanged(because, rules, removedRules, sets, removedSets, pods, freedPods);
+        var (pods, freedPods) = _pods.ChangeFrom(state.Pods, haveIdsChanged);
+        return new PoliciesChanged(reason, rules, removedRules, sets, removedSets, pods, freedPods);
     }
 
     /// <summary>The result uses the rule ids of the last <see cref="ChangeFrom"/>.</summary>
     public AuditedPolicies Audited()
     {
-        var pods = _pods.In(PodScope.All).SelectMany(pod => pod.Networks).Where(rules => rules.Audited.Any()).ToArray();
+        var pods = _pods.InScope(PodScope.All).SelectMany(pod => pod.Networks).Where(rules => rules.Audited.Any()).ToArray();
         return pods.Length == 0 ? AuditedPolicies.None
             : new AuditedPolicies([.. pods.SelectMany(p => p.Audited).Distinct().Order()], pods.ToImmutableDictionary(p => p.Key, p => p.BuildAudited()));
     }
@@ -155,42 +155,42 @@ public sealed class NodePolicies
     {
         _services.Replace(old?.Definition, @new?.Definition);
         if ((old ?? @new)!.Definition.Tier != PolicyTier.NetworkPolicy && _priorities.Replace(old, @new))
-            _rules.Changed();
+            _rules.MarkDirty();
         if (old?.Definition.Subject is { } before)
             _bySubject.Remove(before, old);
         if (@new?.Definition.Subject is { } after)
             _bySubject.Add(after, @new);
-        foreach (var pod in _pods.In(old?.Definition.Subject).Union(_pods.In(@new?.Definition.Subject)))
+        foreach (var pod in _pods.InScope(old?.Definition.Subject).Union(_pods.InScope(@new?.Definition.Subject)))
         {
             if (IsSubject(old, pod) || IsSubject(@new, pod))
-                Select(pod);
+                Recompute(pod);
         }
     }
 
     private bool IsSubject(NodePolicy? policy, PolicyPods.Entry pod) => policy?.Definition.Subject is { } subject
-        && (pod.Pod is { } known ? subject.Matches(pod.Namespace, LabelsOf(pod.Namespace), known.Labels) : policy.Definition.Attachments is not null);
+        && (pod.Pod is { } info ? subject.Matches(pod.Namespace, LabelsOf(pod.Namespace), info.Labels) : policy.Definition.Attachments is not null);
 
     private ImmutableSortedDictionary<string, string> LabelsOf(string ns) => _namespaces.GetValueOrDefault(ns) ?? NamespaceLabels.Of(ns);
 
-    private void Select(PolicyPods.Entry pod) => Replace(pod, pod.Pod is null ? Closed(pod) : pod.Pod.IsHostNetwork ? [] : Selected(pod, pod.Pod));
+    private void Recompute(PolicyPods.Entry pod) => Replace(pod, pod.Pod is null ? ClosedRules(pod) : pod.Pod.IsHostNetwork ? [] : MatchingRules(pod, pod.Pod));
 
     /// <summary>A pod with unknown labels is also closed on each virtual network for which its namespace has policies.</summary>
-    private IEnumerable<PodRules> Closed(PolicyPods.Entry pod) =>
-        _bySubject.Within(pod.Namespace).Where(p => p.Definition.Attachments is not null).SelectMany(p => p.Networks).Select(n => n.Network)
+    private IEnumerable<PodRules> ClosedRules(PolicyPods.Entry pod) =>
+        _bySubject.InNamespace(pod.Namespace).Where(p => p.Definition.Attachments is not null).SelectMany(p => p.Networks).Select(n => n.Network)
             .Append(null).Distinct()
-            .Select(network => PodRules.Closed(pod.Namespace, pod.Name, network, _logging.Contains(pod.Namespace)));
+            .Select(network => PodRules.Closed(pod.Namespace, pod.Name, network, _loggedNamespaces.Contains(pod.Namespace)));
 
-    private IEnumerable<PodRules> Selected(PolicyPods.Entry entry, PodInfo pod)
+    private IEnumerable<PodRules> MatchingRules(PolicyPods.Entry entry, PodInfo pod)
     {
         var networks = new List<PodRules>();
         foreach (var policy in _bySubject.Matching(pod.Namespace, LabelsOf(pod.Namespace), pod.Labels))
         {
-            foreach (var on in policy.Networks.Where(on => IsOn(pod, on)))
+            foreach (var policyNetwork in policy.Networks.Where(policyNetwork => IsAttachedTo(pod, policyNetwork)))
             {
-                var rules = networks.Find(n => n.Network == on.Network);
+                var rules = networks.Find(n => n.Network == policyNetwork.Network);
                 if (rules is null)
-                    networks.Add(rules = new PodRules(entry.Namespace, entry.Name, on.Network) { LogsDrops = _logging.Contains(entry.Namespace) });
-                rules.Add(policy.Definition, on, pod, policy.Definition.IsAudited || policy.Definition.Ref.Namespace is { } ns && _auditing.Contains(ns));
+                    networks.Add(rules = new PodRules(entry.Namespace, entry.Name, policyNetwork.Network) { LogsDrops = _loggedNamespaces.Contains(entry.Namespace) });
+                rules.Add(policy.Definition, policyNetwork, pod, policy.Definition.IsAudited || policy.Definition.Ref.Namespace is { } ns && _auditedNamespaces.Contains(ns));
             }
         }
         return networks.Where(n => !n.IsEmpty);
@@ -200,8 +200,8 @@ public sealed class NodePolicies
     /// Whether the pod's interface on the network was created through one of the policy's attachments. The API reports this only after the interface
     /// exists, so the policy applies until then.
     /// </summary>
-    private bool IsOn(PodInfo pod, PolicyNetwork on) => on.Network is not { } network
-        || on.Attachments.Any(pod.Networks.ContainsKey)
+    private bool IsAttachedTo(PodInfo pod, PolicyNetwork policyNetwork) => policyNetwork.Network is not { } network
+        || policyNetwork.Attachments.Any(pod.Networks.ContainsKey)
         || !pod.Networks.Keys.Any(attachment => _attachments.TryGetValue(attachment, out var other) && other == network);
 
     private void Replace(PolicyPods.Entry pod, IEnumerable<PodRules> networks)
@@ -210,9 +210,9 @@ public sealed class NodePolicies
         pod.Networks = [.. networks];
         // Add before removing, so that a rule that is still used keeps its id.
         foreach (var rule in pod.Networks.SelectMany(n => n.Rules))
-            _rules.Use(rule);
+            _rules.Acquire(rule);
         foreach (var rule in old.SelectMany(n => n.Rules))
             _rules.Release(rule);
-        _pods.Changed();
+        _pods.MarkDirty();
     }
 }

@@ -24,11 +24,11 @@ internal sealed class NodePolicy(PolicyDefinition definition, IReadOnlyDictionar
     {
         get
         {
-            if (_networks is { } known)
-                return known;
+            if (_networks is { } cached)
+                return cached;
             ImmutableArray<PolicyNetwork> networks = definition.Attachments is { } attachments
                 ? [.. attachments.Where(attachmentNetworks.ContainsKey).GroupBy(a => attachmentNetworks[a]).OrderBy(g => g.Key)
-                    .Select(g => new PolicyNetwork(g.Key, [.. g], [.. RuleCompiler.Compile(definition, g.Key, [.. g], AllTo(g.Key))]))]
+                    .Select(g => new PolicyNetwork(g.Key, [.. g], [.. RuleCompiler.Compile(definition, g.Key, [.. g], AttachmentsOf(g.Key))]))]
                 : [new PolicyNetwork(null, [], [.. RuleCompiler.Compile(definition, null, [], [])])];
             _networks = networks;
             Reorder(networks);
@@ -38,7 +38,7 @@ internal sealed class NodePolicy(PolicyDefinition definition, IReadOnlyDictionar
 
     /// <summary>Sets the order of a ClusterNetworkPolicy's first rules. The rules of other policies have no order, because they are additive.</summary>
     /// <returns>Whether a compiled rule moved.</returns>
-    public bool MoveTo(int firstIngress, int firstEgress)
+    public bool SetFirstOrders(int firstIngress, int firstEgress)
     {
         if ((_firstIngress, _firstEgress) == (firstIngress, firstEgress))
             return false;
@@ -46,10 +46,10 @@ internal sealed class NodePolicy(PolicyDefinition definition, IReadOnlyDictionar
         return _networks is { } networks && Reorder(networks);
     }
 
-    private ImmutableArray<string> AllTo(NetworkName network) => [.. attachmentNetworks.Where(a => a.Value == network).Select(a => a.Key)];
+    private ImmutableArray<string> AttachmentsOf(NetworkName network) => [.. attachmentNetworks.Where(a => a.Value == network).Select(a => a.Key)];
 
     private static int SlotsOf(PolicyDefinition policy, PolicyDirection direction) =>
-        policy.Tier == PolicyTier.NetworkPolicy ? 0 : policy.Rules.Where(r => r.Direction == direction).Select(r => r.Place + 1).DefaultIfEmpty().Max();
+        policy.Tier == PolicyTier.NetworkPolicy ? 0 : policy.Rules.Where(r => r.Direction == direction).Select(r => r.Index + 1).DefaultIfEmpty().Max();
 
     private bool Reorder(ImmutableArray<PolicyNetwork> networks)
     {
@@ -57,7 +57,7 @@ internal sealed class NodePolicy(PolicyDefinition definition, IReadOnlyDictionar
             return false;
         var hasMoved = false;
         foreach (var rule in networks.SelectMany(n => n.Rules))
-            hasMoved |= rule.Reorder((rule.Content.Direction == PolicyDirection.Ingress ? _firstIngress : _firstEgress) + rule.Place);
+            hasMoved |= rule.Reorder((rule.Content.Direction == PolicyDirection.Ingress ? _firstIngress : _firstEgress) + rule.Index);
         return hasMoved;
     }
 }

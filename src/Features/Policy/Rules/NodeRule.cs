@@ -6,12 +6,12 @@ namespace Fabric.Policy;
 
 /// <summary>A rule that a node can apply. It is in use while it applies to a pod, and only rules in use are journalled.</summary>
 /// <param name="content">The rule as it will be journalled, with its id still 0.</param>
-/// <param name="place">Its index among its object's rules of this direction.</param>
+/// <param name="index">Its index among its object's rules of this direction.</param>
 /// <param name="portNames">For an ingress rule: the named ports of the selected pod that it matches.</param>
 internal sealed class NodeRule(
-    PolicyRule content, int place, ImmutableArray<PeerSelector> selectors, ImmutableArray<RuleBlock> blocks, ImmutableArray<PortName> portNames)
+    PolicyRule content, int index, ImmutableArray<PeerSelector> selectors, ImmutableArray<RuleBlock> blocks, ImmutableArray<PortName> portNames)
 {
-    public int Place => place;
+    public int Index => index;
 
     public PolicyRule Content { get; private set; } = content;
 
@@ -24,7 +24,7 @@ internal sealed class NodeRule(
     /// <summary>The sets in <see cref="PolicyRule.Peers"/> that are fixed IP blocks, apart from adjustments for nodes.</summary>
     public ImmutableArray<RuleBlock> Blocks => blocks;
 
-    public int Uses { get; set; }
+    public int RefCount { get; set; }
 
     /// <summary>0: none yet.</summary>
     public uint Id { get; set; }

@@ -26,7 +26,7 @@ internal sealed class PodRules(string ns, string name, NetworkName? network)
     public IEnumerable<NodeRule> Rules => _rules.Select(r => r.Rule);
 
     /// <summary>The cached result with the rules' ids; null if it must be rebuilt.</summary>
-    public PodPolicies? Built { get; set; }
+    public PodPolicies? Cached { get; set; }
 
     /// <summary>Whether the pod is neither closed nor isolated, and has no rules.</summary>
     public bool IsEmpty => !IsClosed && _ingress.Count == 0 && _egress.Count == 0 && _rules.Count == 0;
@@ -35,7 +35,7 @@ internal sealed class PodRules(string ns, string name, NetworkName? network)
         new(ns, name, network) { IsClosed = true, LogsDrops = logsDrops };
 
     /// <param name="isAudited">Whether the policy is in audit mode, by its own annotation or by its namespace's.</param>
-    public void Add(PolicyDefinition policy, PolicyNetwork on, PodInfo pod, bool isAudited)
+    public void Add(PolicyDefinition policy, PolicyNetwork policyNetwork, PodInfo pod, bool isAudited)
     {
         if (isAudited)
             _audited.Add(policy.Ref);
@@ -43,12 +43,12 @@ internal sealed class PodRules(string ns, string name, NetworkName? network)
             _ingress.Add(policy.Ref);
         if (policy.IsolatesEgress)
             _egress.Add(policy.Ref);
-        foreach (var rule in on.Rules)
+        foreach (var rule in policyNetwork.Rules)
             _rules.AddRange(rule.PortsOf(pod).Select(port => (rule, port)));
     }
 
     /// <summary>The policies that the flows enforce.</summary>
-    public PodPolicies Build() => Built ??= Build(_audited);
+    public PodPolicies Build() => Cached ??= Build(_audited);
 
     /// <summary>The policies that the flows would enforce without audit mode.</summary>
     public PodPolicies BuildAudited() => Build([]);

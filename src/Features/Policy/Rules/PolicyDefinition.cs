@@ -46,11 +46,11 @@ public sealed record PolicyProblem(string Field, string Value, string Message)
 
 /// <summary>One rule of a policy's object.</summary>
 /// <param name="Part">Its position in the spec: <c>ingress[0]</c>.</param>
-/// <param name="Place">The number in <paramref name="Part"/>.</param>
+/// <param name="Index">The number in <paramref name="Part"/>.</param>
 /// <param name="Peers">Null: everyone.</param>
 /// <param name="Ports">Null: every port of every protocol.</param>
 public sealed record RuleDefinition(
-    string Part, PolicyDirection Direction, int Place, PolicyAction Action, RulePeers? Peers, RulePorts? Ports);
+    string Part, PolicyDirection Direction, int Index, PolicyAction Action, RulePeers? Peers, RulePorts? Ports);
 
 /// <summary>The peers of a rule, any of which may match.</summary>
 public sealed record RulePeers(ImmutableArray<PeerSelector> Selectors, ImmutableArray<IpBlock> Blocks)

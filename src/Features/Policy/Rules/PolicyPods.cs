@@ -7,9 +7,9 @@ namespace Fabric.Policy;
 internal sealed class PolicyPods
 {
     private readonly SortedDictionary<string, SortedDictionary<string, Entry>> _pods = new(StringComparer.Ordinal);
-    private ImmutableSortedDictionary<string, PodPolicies>? _equal;
+    private ImmutableSortedDictionary<string, PodPolicies>? _syncedState;
 
-    public Entry Add(string ns, string name)
+    public Entry GetOrAdd(string ns, string name)
     {
         if (!_pods.TryGetValue(ns, out var pods))
             _pods[ns] = pods = new SortedDictionary<string, Entry>(StringComparer.Ordinal);
@@ -28,35 +28,35 @@ internal sealed class PolicyPods
         return pod;
     }
 
-    public IEnumerable<Entry> In(string ns) => _pods.TryGetValue(ns, out var pods) ? pods.Values : [];
+    public IEnumerable<Entry> InScope(string ns) => _pods.TryGetValue(ns, out var pods) ? pods.Values : [];
 
     /// <summary>All pods in the namespaces that the scope may select.</summary>
-    public IEnumerable<Entry> In(PodScope? scope) =>
-        scope is null ? [] : scope.Namespace is { } ns ? In(ns) : _pods.Values.SelectMany(pods => pods.Values);
+    public IEnumerable<Entry> InScope(PodScope? scope) =>
+        scope is null ? [] : scope.Namespace is { } ns ? InScope(ns) : _pods.Values.SelectMany(pods => pods.Values);
 
-    public void Changed() => _equal = null;
+    public void MarkDirty() => _syncedState = null;
 
-    /// <param name="haveIdsMoved">Whether a rule's id has changed.</param>
+    /// <param name="haveIdsChanged">Whether a rule's id has changed.</param>
     public (ImmutableArray<PodPolicies> Changed, ImmutableArray<string> Freed) ChangeFrom(
-        ImmutableSortedDictionary<string, PodPolicies> journalled, bool haveIdsMoved)
+        ImmutableSortedDictionary<string, PodPolicies> journalled, bool haveIdsChanged)
     {
-        if (ReferenceEquals(_equal, journalled) && !haveIdsMoved)
+        if (ReferenceEquals(_syncedState, journalled) && !haveIdsChanged)
             return ([], []);
         var changed = ImmutableArray.CreateBuilder<PodPolicies>();
         var present = new HashSet<string>(StringComparer.Ordinal);
         foreach (var pod in _pods.Values.SelectMany(pods => pods.Values).SelectMany(pod => pod.Networks))
         {
-            if (haveIdsMoved)
-                pod.Built = null;
+            if (haveIdsChanged)
+                pod.Cached = null;
             present.Add(pod.Key);
             var built = pod.Build();
             if (journalled.GetValueOrDefault(pod.Key) is { } old && (ReferenceEquals(old, built) || old.Equals(built)))
-                pod.Built = old;
+                pod.Cached = old;
             else
                 changed.Add(built);
         }
         ImmutableArray<string> freed = [.. journalled.Keys.Where(key => !present.Contains(key))];
-        _equal = changed.Count == 0 && freed.IsEmpty ? journalled : null;
+        _syncedState = changed.Count == 0 && freed.IsEmpty ? journalled : null;
         return (changed.ToImmutable(), freed);
     }
 

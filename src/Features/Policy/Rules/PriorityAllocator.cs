@@ -17,24 +17,24 @@ internal sealed class PriorityAllocator
     public bool Replace(NodePolicy? old, NodePolicy? @new)
     {
         var hasMoved = false;
-        if (old is not null && (@new is null || KeyOf(old) != KeyOf(@new)) && _policies.TryGetValue(KeyOf(old), out var left))
+        if (old is not null && (@new is null || KeyOf(old) != KeyOf(@new)) && _policies.TryGetValue(KeyOf(old), out var oldGroup))
         {
-            left.Remove(old.Definition.Ref.Name);
-            if (left.Count == 0)
+            oldGroup.Remove(old.Definition.Ref.Name);
+            if (oldGroup.Count == 0)
                 _policies.Remove(KeyOf(old));
-            hasMoved = Arrange(left.Values);
+            hasMoved = AssignSlots(oldGroup.Values);
         }
         if (@new is null)
             return hasMoved;
-        if (!_policies.TryGetValue(KeyOf(@new), out var equals))
-            _policies[KeyOf(@new)] = equals = new SortedList<string, NodePolicy>(StringComparer.Ordinal);
-        equals[@new.Definition.Ref.Name] = @new;
-        return hasMoved | Arrange(equals.Values);
+        if (!_policies.TryGetValue(KeyOf(@new), out var newGroup))
+            _policies[KeyOf(@new)] = newGroup = new SortedList<string, NodePolicy>(StringComparer.Ordinal);
+        newGroup[@new.Definition.Ref.Name] = @new;
+        return hasMoved | AssignSlots(newGroup.Values);
     }
 
     private static (PolicyTier, int) KeyOf(NodePolicy policy) => (policy.Definition.Tier, policy.Definition.Priority);
 
-    private static bool Arrange(IList<NodePolicy> policies)
+    private static bool AssignSlots(IList<NodePolicy> policies)
     {
         var (ingress, egress, hasMoved) = (0, 0, false);
         foreach (var policy in policies)
@@ -42,7 +42,7 @@ internal sealed class PriorityAllocator
             ingress = ingress + policy.IngressSlots > SlotsPerPriority ? 0 : ingress;
             egress = egress + policy.EgressSlots > SlotsPerPriority ? 0 : egress;
             var first = policy.Definition.Priority * SlotsPerPriority;
-            hasMoved |= policy.MoveTo(first + ingress, first + egress);
+            hasMoved |= policy.SetFirstOrders(first + ingress, first + egress);
             ingress += policy.IngressSlots;
             egress += policy.EgressSlots;
         }

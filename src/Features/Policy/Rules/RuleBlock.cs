@@ -29,20 +29,20 @@ internal sealed class RuleBlock : IEquatable<RuleBlock>
     /// </summary>
     public string Name { get; }
 
-    public ImmutableSortedSet<PolicyPeer> PeersAmong(ImmutableArray<PeerNode> nodes)
+    public ImmutableSortedSet<PolicyPeer> ResolvePeers(ImmutableArray<PeerNode> nodes)
     {
         if (!_hasNodes)
             return _block.Peers;
-        var (added, left) = (new List<Cidr>(), new List<Cidr>());
+        var (added, excluded) = (new List<Cidr>(), new List<Cidr>());
         foreach (var node in nodes)
         {
-            foreach (var address in _hasGateways ? node.Identities.AddRange(node.Gateways) : node.Identities)
+            foreach (var address in _hasGateways ? node.SourceAddresses.AddRange(node.Gateways) : node.SourceAddresses)
             {
-                if (Has(node, address) is var isIn && isIn != _block.Contains(address))
-                    (isIn ? added : left).Add(new Cidr(address, address.Width));
+                if (CoversNode(node, address) is var isIn && isIn != _block.Contains(address))
+                    (isIn ? added : excluded).Add(new Cidr(address, address.Width));
             }
         }
-        var peers = left.Count == 0 ? _block.Peers : new IpBlock(_block.Cidr, _block.Except.Concat(left)).Peers;
+        var peers = excluded.Count == 0 ? _block.Peers : new IpBlock(_block.Cidr, _block.Except.Concat(excluded)).Peers;
         return peers.Union(added.Select(host => new PolicyPeer(host)));
     }
 
@@ -52,18 +52,18 @@ internal sealed class RuleBlock : IEquatable<RuleBlock>
 
     public override int GetHashCode() => Name.GetHashCode(StringComparison.Ordinal);
 
-    private bool Has(PeerNode node, IpAddress address)
+    private bool CoversNode(PeerNode node, IpAddress address)
     {
-        var isNamed = false;
-        foreach (var own in address.IsV6 == _block.Cidr.IsV6 ? node.Addresses : [])
+        var isCovered = false;
+        foreach (var nodeAddress in address.IsV6 == _block.Cidr.IsV6 ? node.Addresses : [])
         {
-            if (!_block.Cidr.Contains(own))
+            if (!_block.Cidr.Contains(nodeAddress))
                 continue;
-            if (!_block.Contains(own))
+            if (!_block.Contains(nodeAddress))
                 return false;
-            isNamed = true;
+            isCovered = true;
         }
         // An exception may also name this exact address.
-        return isNamed ? !_block.Except.Contains(new Cidr(address, address.Width)) : _block.Contains(address);
+        return isCovered ? !_block.Except.Contains(new Cidr(address, address.Width)) : _block.Contains(address);
     }
 }

@@ -10,9 +10,9 @@ internal static class RuleCompiler
 {
     /// <param name="network">Null: the default network.</param>
     /// <param name="attachments">The policy's attachments for the network; empty for the default network.</param>
-    /// <param name="all">All attachments for the network: a peer that is not selected by labels may use any of them.</param>
+    /// <param name="allAttachments">All attachments for the network: a peer that is not selected by labels may use any of them.</param>
     public static IEnumerable<NodeRule> Compile(
-        PolicyDefinition policy, NetworkName? network, ImmutableArray<string> attachments, ImmutableArray<string> all)
+        PolicyDefinition policy, NetworkName? network, ImmutableArray<string> attachments, ImmutableArray<string> allAttachments)
     {
         foreach (var rule in policy.Rules)
         {
@@ -20,37 +20,37 @@ internal static class RuleCompiler
             {
                 LogsDrops = policy.LogsDrops && rule.Action == PolicyAction.Deny,
             };
-            if (rule.Ports is null or { Numbers.IsEmpty: false } && WithPeers(content, rule.Place, rule.Peers, attachments, []) is { } numbers)
+            if (rule.Ports is null or { Numbers.IsEmpty: false } && CreateRule(content, rule.Index, rule.Peers, attachments, []) is { } numbers)
                 yield return numbers;
             foreach (var domain in rule.Ports is null or { Numbers.IsEmpty: false } ? rule.Peers?.Domains ?? [] : [])
-                yield return new NodeRule(content with { Peers = [], Domain = domain }, rule.Place, [], [], []);
+                yield return new NodeRule(content with { Peers = [], Domain = domain }, rule.Index, [], [], []);
             if (rule.Ports is not { Names: { IsEmpty: false } names })
                 continue;
             content = content with { Ports = null, HasPortsOfPods = true };
             var named = rule.Direction == PolicyDirection.Ingress
-                ? WithPeers(content, rule.Place, rule.Peers, attachments, names)
-                : WithPeers(content, rule.Place, Named(rule.Peers, names, all), attachments, []);
+                ? CreateRule(content, rule.Index, rule.Peers, attachments, names)
+                : CreateRule(content, rule.Index, NamedPortPeers(rule.Peers, names, allAttachments), attachments, []);
             if (named is not null)
                 yield return named;
         }
     }
 
     /// <summary>The pods that have a port with one of these names. Nodes have no named ports, and in an IP block only pods do.</summary>
-    private static RulePeers Named(RulePeers? peers, ImmutableArray<PortName> names, ImmutableArray<string> all)
+    private static RulePeers NamedPortPeers(RulePeers? peers, ImmutableArray<PortName> names, ImmutableArray<string> allAttachments)
     {
-        var everyone = PeerSelector.Pods(PodScope.All).On(all);
-        var pods = peers is null ? [everyone] : peers.Selectors.Where(s => s.Scope is not null).Concat(peers.Blocks.Select(everyone.At));
+        var allPods = PeerSelector.Pods(PodScope.All).WithAttachments(allAttachments);
+        var pods = peers is null ? [allPods] : peers.Selectors.Where(s => s.Scope is not null).Concat(peers.Blocks.Select(allPods.WithBlock));
         return new RulePeers([.. pods.Select(selector => selector.WithPorts(names))], []);
     }
 
-    private static NodeRule? WithPeers(
-        PolicyRule content, int place, RulePeers? peers, ImmutableArray<string> attachments, ImmutableArray<PortName> portNames)
+    private static NodeRule? CreateRule(
+        PolicyRule content, int index, RulePeers? peers, ImmutableArray<string> attachments, ImmutableArray<PortName> portNames)
     {
         if (peers is null)
-            return new NodeRule(content, place, [], [], portNames);
-        ImmutableArray<PeerSelector> sets = [.. peers.Selectors.Select(s => attachments.IsEmpty || !s.Attachments.IsEmpty ? s : s.On(attachments)).Distinct()];
+            return new NodeRule(content, index, [], [], portNames);
+        ImmutableArray<PeerSelector> sets = [.. peers.Selectors.Select(s => attachments.IsEmpty || !s.Attachments.IsEmpty ? s : s.WithAttachments(attachments)).Distinct()];
         ImmutableArray<RuleBlock> blocks = [.. peers.Blocks.Select(b => new RuleBlock(b, content, attachments)).Distinct()];
         ImmutableArray<string> names = [.. sets.Select(s => s.ToString()).Concat(blocks.Select(b => b.Name)).Order(StringComparer.Ordinal)];
-        return names.IsEmpty ? null : new NodeRule(content with { Peers = names }, place, sets, blocks, portNames);
+        return names.IsEmpty ? null : new NodeRule(content with { Peers = names }, index, sets, blocks, portNames);
     }
 }

@@ -7,18 +7,18 @@ namespace Fabric.Policy;
 internal sealed class RuleSets
 {
     private readonly Dictionary<string, RuleSet> _sets = new(StringComparer.Ordinal);
-    private ImmutableSortedDictionary<string, ImmutableSortedSet<PolicyPeer>>? _equal;
+    private ImmutableSortedDictionary<string, ImmutableSortedSet<PolicyPeer>>? _syncedState;
     private ImmutableArray<PeerNode> _nodes = [];
 
     /// <summary>The sets whose members depend on pods and nodes.</summary>
-    public ImmutableSortedSet<PeerSelector> Followed { get; private set; } = [];
+    public ImmutableSortedSet<PeerSelector> FollowedSelectors { get; private set; } = [];
 
-    public void Use(NodeRule rule)
+    public void Acquire(NodeRule rule)
     {
         foreach (var selector in rule.Selectors)
-            Use(selector);
+            Acquire(selector);
         foreach (var block in rule.Blocks)
-            Use(block.Name, null, block);
+            Acquire(block.Name, null, block);
     }
 
     public void Release(NodeRule rule)
@@ -29,16 +29,16 @@ internal sealed class RuleSets
             Release(block.Name);
     }
 
-    public void Use(PeerSelector selector)
+    public void Acquire(PeerSelector selector)
     {
-        if (Use(selector.ToString(), selector, null))
-            Followed = Followed.Add(selector);
+        if (Acquire(selector.ToString(), selector, null))
+            FollowedSelectors = FollowedSelectors.Add(selector);
     }
 
     public void Release(PeerSelector selector)
     {
         if (Release(selector.ToString()))
-            Followed = Followed.Remove(selector);
+            FollowedSelectors = FollowedSelectors.Remove(selector);
     }
 
     /// <summary>Members of a set that no rule names any more are ignored.</summary>
@@ -47,7 +47,7 @@ internal sealed class RuleSets
         if (!_sets.TryGetValue(selector.ToString(), out var set) || ReferenceEquals(set.Received, members))
             return;
         set.Received = members;
-        Fill(set);
+        ComputeMembers(set);
     }
 
     /// <summary>Sets the cluster's nodes, which some sets contain under addresses other than the nodes' own.</summary>
@@ -55,18 +55,18 @@ internal sealed class RuleSets
     {
         _nodes = nodes;
         foreach (var set in _sets.Values.Where(set => set.Block is not null || set is { Selector.NodeLabels: not null, Received: not null }))
-            Fill(set);
+            ComputeMembers(set);
     }
 
-    public IEnumerable<PeerSelector> Awaited => _sets.Values.Where(set => set is { Members: null, Uses: > 0 }).Select(set => set.Selector!).Order();
+    public IEnumerable<PeerSelector> PendingSelectors => _sets.Values.Where(set => set is { Members: null, RefCount: > 0 }).Select(set => set.Selector!).Order();
 
     /// <summary>The changes that bring the journal's sets up to date. Sets whose members have not arrived yet stay as they are.</summary>
     public (ImmutableArray<PeerSetChanged> Changed, ImmutableArray<string> Removed) ChangeFrom(
         ImmutableSortedDictionary<string, ImmutableSortedSet<PolicyPeer>> journalled)
     {
-        if (ReferenceEquals(_equal, journalled))
+        if (ReferenceEquals(_syncedState, journalled))
             return ([], []);
-        foreach (var (name, _) in _sets.Where(set => set.Value.Uses == 0).ToList())
+        foreach (var (name, _) in _sets.Where(set => set.Value.RefCount == 0).ToList())
             _sets.Remove(name);
         var changed = new List<PeerSetChanged>();
         foreach (var (name, set) in _sets)
@@ -74,47 +74,47 @@ internal sealed class RuleSets
             if (set.Members is null)
                 continue;
             var old = journalled.GetValueOrDefault(name);
-            if (old is not null && ReferenceEquals(old, set.Equal))
+            if (old is not null && ReferenceEquals(old, set.SyncedMembers))
                 continue;
             var change = Difference(name, old ?? [], set.Members);
             if (old is null || !change.Added.IsEmpty || !change.Removed.IsEmpty)
                 changed.Add(change);
             else
-                set.Equal = old;
+                set.SyncedMembers = old;
         }
         ImmutableArray<string> removed = [.. journalled.Keys.Where(name => !_sets.ContainsKey(name))];
-        _equal = changed.Count == 0 && removed.IsEmpty ? journalled : null;
+        _syncedState = changed.Count == 0 && removed.IsEmpty ? journalled : null;
         return ([.. changed.OrderBy(c => c.Set, StringComparer.Ordinal)], removed);
     }
 
-    private bool Use(string name, PeerSelector? selector, RuleBlock? block)
+    private bool Acquire(string name, PeerSelector? selector, RuleBlock? block)
     {
         if (!_sets.TryGetValue(name, out var set))
         {
             _sets[name] = set = new RuleSet(selector, block);
             if (block is not null)
-                Fill(set);
+                ComputeMembers(set);
         }
-        _equal = null;
-        return set.Uses++ == 0;
+        _syncedState = null;
+        return set.RefCount++ == 0;
     }
 
-    private void Fill(RuleSet set)
+    private void ComputeMembers(RuleSet set)
     {
-        set.Members = set.Block?.PeersAmong(_nodes) ?? (set.Selector!.NodeLabels is null ? set.Received : WithNodes(set.Received!));
-        (set.Equal, _equal) = (null, null);
+        set.Members = set.Block?.ResolvePeers(_nodes) ?? (set.Selector!.NodeLabels is null ? set.Received : WithNodes(set.Received!));
+        (set.SyncedMembers, _syncedState) = (null, null);
     }
 
     /// <summary>The same nodes, plus the additional addresses at which pods reach them.</summary>
     private ImmutableSortedSet<PolicyPeer> WithNodes(ImmutableSortedSet<PolicyPeer> named) => named.Union(
-        _nodes.Where(node => node.Addresses.Any(a => named.Contains(PeerAt(a)))).SelectMany(node => node.Identities.Concat(node.Gateways)).Select(PeerAt));
+        _nodes.Where(node => node.Addresses.Any(a => named.Contains(PeerAt(a)))).SelectMany(node => node.SourceAddresses.Concat(node.Gateways)).Select(PeerAt));
 
     private static PolicyPeer PeerAt(IpAddress address) => new(new Cidr(address, address.Width));
 
     private bool Release(string name)
     {
-        _equal = null;
-        return --_sets[name].Uses == 0;
+        _syncedState = null;
+        return --_sets[name].RefCount == 0;
     }
 
     private static PeerSetChanged Difference(string name, ImmutableSortedSet<PolicyPeer> old, ImmutableSortedSet<PolicyPeer> @new)
@@ -154,8 +154,8 @@ internal sealed class RuleSets
         public ImmutableSortedSet<PolicyPeer>? Members { get; set; }
 
         /// <summary>The journal's set that is known to have the same members, so that a large one is compared only once.</summary>
-        public ImmutableSortedSet<PolicyPeer>? Equal { get; set; }
+        public ImmutableSortedSet<PolicyPeer>? SyncedMembers { get; set; }
 
-        public int Uses { get; set; }
+        public int RefCount { get; set; }
     }
 }

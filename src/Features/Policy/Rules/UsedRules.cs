@@ -12,60 +12,60 @@ namespace Fabric.Policy;
 internal sealed class UsedRules
 {
     /// <summary>Ids wrap around after this value. The flows reserve the higher 32-bit numbers.</summary>
-    private const uint HighestId = int.MaxValue;
+    private const uint MaxId = int.MaxValue;
 
     private readonly HashSet<NodeRule> _rules = [];
     private readonly Dictionary<uint, NodeRule> _byId = [];
-    private ImmutableSortedDictionary<uint, PolicyRule>? _equal;
-    private uint _last;
+    private ImmutableSortedDictionary<uint, PolicyRule>? _syncedState;
+    private uint _lastId;
 
     public RuleSets Sets { get; } = new();
 
-    public void Use(NodeRule rule)
+    public void Acquire(NodeRule rule)
     {
-        if (rule.Uses++ > 0)
+        if (rule.RefCount++ > 0)
             return;
         _rules.Add(rule);
-        _equal = null;
-        Sets.Use(rule);
+        _syncedState = null;
+        Sets.Acquire(rule);
     }
 
     public void Release(NodeRule rule)
     {
-        if (--rule.Uses > 0)
+        if (--rule.RefCount > 0)
             return;
         _rules.Remove(rule);
         if (_byId.GetValueOrDefault(rule.Id) == rule)
             _byId.Remove(rule.Id);
-        (rule.Id, rule.Journalled, _equal) = (0, null, null);
+        (rule.Id, rule.Journalled, _syncedState) = (0, null, null);
         Sets.Release(rule);
     }
 
     /// <summary>Signals that a rule's content has changed.</summary>
-    public void Changed() => _equal = null;
+    public void MarkDirty() => _syncedState = null;
 
     /// <summary>Assigns each rule its id, and returns the changes that bring the journal's rules up to date.</summary>
-    /// <param name="hasMoved">Whether the id of an existing rule has changed.</param>
+    /// <param name="haveIdsChanged">Whether the id of an existing rule has changed.</param>
     public (ImmutableArray<PolicyRule> Changed, ImmutableArray<uint> Removed) ChangeFrom(
-        ImmutableSortedDictionary<uint, PolicyRule> journalled, out bool hasMoved)
+        ImmutableSortedDictionary<uint, PolicyRule> journalled, out bool haveIdsChanged)
     {
-        hasMoved = false;
-        if (ReferenceEquals(_equal, journalled))
+        haveIdsChanged = false;
+        if (ReferenceEquals(_syncedState, journalled))
             return ([], []);
         var changed = new List<PolicyRule>();
         var removed = new List<uint>();
-        var (present, others) = Match(journalled, removed);
+        var (present, unmatched) = Match(journalled, removed);
         var added = new List<NodeRule>();
         foreach (var rule in _rules)
         {
             if (present.Contains(rule))
                 continue;
-            if (!others.Remove(rule.Key, out var old))
+            if (!unmatched.Remove(rule.Key, out var old))
             {
                 added.Add(rule);
                 continue;
             }
-            hasMoved |= AssignId(rule, old.Id);
+            haveIdsChanged |= AssignId(rule, old.Id);
             var content = rule.Content with { Id = old.Id, DomainLabel = old.DomainLabel };
             var isEqual = content.Equals(old);
             rule.Journalled = isEqual ? old : content;
@@ -79,55 +79,55 @@ internal sealed class UsedRules
         {
             // A rule keeps its assigned id if the journal write failed.
             var isFree = rule.Id != 0 && _byId.GetValueOrDefault(rule.Id) == rule && !journalled.ContainsKey(rule.Id);
-            hasMoved |= AssignId(rule, isFree ? rule.Id : NewId(journalled));
+            haveIdsChanged |= AssignId(rule, isFree ? rule.Id : NewId(journalled));
             var label = rule.Key.Domain is not { } domain ? 0 : labels.GetValueOrDefault(domain, LabelOf(domain));
             changed.Add(rule.Journalled = rule.Content with { Id = rule.Id, DomainLabel = label });
         }
-        removed.AddRange(others.Values.Select(rule => rule.Id));
-        _equal = changed.Count == 0 && removed.Count == 0 ? journalled : null;
+        removed.AddRange(unmatched.Values.Select(rule => rule.Id));
+        _syncedState = changed.Count == 0 && removed.Count == 0 ? journalled : null;
         return ([.. changed.OrderBy(r => r.Id)], [.. removed.Order()]);
     }
 
     /// <summary>Conntrack keeps a label after its rule is gone. So a label depends only on the name, and lies above all ids, which are reused.</summary>
-    private static uint LabelOf(string domain) => BinaryPrimitives.ReadUInt32BigEndian(SHA256.HashData(Encoding.UTF8.GetBytes(domain))) | ~HighestId;
+    private static uint LabelOf(string domain) => BinaryPrimitives.ReadUInt32BigEndian(SHA256.HashData(Encoding.UTF8.GetBytes(domain))) | ~MaxId;
 
     /// <summary>The used rules that are known to be in the journal's state, and the state's remaining rules.</summary>
     private (HashSet<NodeRule> Present, Dictionary<RuleKey, PolicyRule> Others) Match(
         ImmutableSortedDictionary<uint, PolicyRule> journalled, List<uint> removed)
     {
         var present = new HashSet<NodeRule>();
-        var others = new Dictionary<RuleKey, PolicyRule>();
+        var unmatched = new Dictionary<RuleKey, PolicyRule>();
         var highest = 0u;
         foreach (var (id, rule) in journalled)
         {
             highest = id;
-            if (_byId.TryGetValue(id, out var own) && ReferenceEquals(own.Journalled, rule))
-                present.Add(own);
-            else if (!others.TryAdd(RuleKey.Of(rule), rule))
+            if (_byId.TryGetValue(id, out var used) && ReferenceEquals(used.Journalled, rule))
+                present.Add(used);
+            else if (!unmatched.TryAdd(RuleKey.Of(rule), rule))
                 removed.Add(id);
         }
-        if (_last == 0)
-            _last = highest;
-        return (present, others);
+        if (_lastId == 0)
+            _lastId = highest;
+        return (present, unmatched);
     }
 
     private uint NewId(ImmutableSortedDictionary<uint, PolicyRule> journalled)
     {
         do
-            _last = _last >= HighestId ? 1 : _last + 1;
-        while (journalled.ContainsKey(_last) || _byId.ContainsKey(_last));
-        return _last;
+            _lastId = _lastId >= MaxId ? 1 : _lastId + 1;
+        while (journalled.ContainsKey(_lastId) || _byId.ContainsKey(_lastId));
+        return _lastId;
     }
 
     private bool AssignId(NodeRule rule, uint id)
     {
         if (rule.Id == id && _byId.GetValueOrDefault(id) == rule)
             return false;
-        var had = rule.Id != 0;
+        var hadId = rule.Id != 0;
         if (_byId.GetValueOrDefault(rule.Id) == rule)
             _byId.Remove(rule.Id);
         rule.Id = id;
         _byId[id] = rule;
-        return had;
+        return hadId;
     }
 }

@@ -7,10 +7,10 @@ namespace Fabric.Policy;
 public static partial class Workloads
 {
     /// <summary>Kubernetes generates suffixes and hashes without vowels, so that they form no words.</summary>
-    public const string Generated = "[bcdfghjklmnpqrstvwxz24-9]";
+    public const string SuffixAlphabet = "[bcdfghjklmnpqrstvwxz24-9]";
 
     /// <summary>Sets of labels that commonly identify a workload. The first set whose first label the pod has is used.</summary>
-    private static readonly string[][] s_identifying =
+    private static readonly string[][] s_identityLabels =
     [
         ["app.kubernetes.io/name", "app.kubernetes.io/instance", "app.kubernetes.io/component"],
         ["app", "component", "tier", "role"],
@@ -18,7 +18,7 @@ public static partial class Workloads
     ];
 
     /// <summary>Labels that differ between the pods or the versions of one workload.</summary>
-    private static readonly HashSet<string> s_changing = new(StringComparer.Ordinal)
+    private static readonly HashSet<string> s_volatileLabels = new(StringComparer.Ordinal)
     {
         "pod-template-hash", "pod-template-generation", "controller-revision-hash", "rollouts-pod-template-hash", "statefulset.kubernetes.io/pod-name",
         "apps.kubernetes.io/pod-index", "controller-uid", "job-name", "version", "app.kubernetes.io/version", "helm.sh/chart", "chart",
@@ -36,31 +36,31 @@ public static partial class Workloads
     }
 
     /// <summary>A pod's name without its generated suffix, for pods whose labels are unknown or hidden.</summary>
-    public static string OfPodName(string pod) => PodSuffix().Replace(pod, "");
+    public static string FromPodName(string pod) => PodSuffix().Replace(pod, "");
 
-    [GeneratedRegex($@"-(((?<time>[23]\d{{7}}-(\d+-)?)|(?<hash>{Generated}{{6,10}}-)|(?<index>\d+-)|(?<plain>)){Generated}{{5}}|\d+)\z",
+    [GeneratedRegex($@"-(((?<time>[23]\d{{7}}-(\d+-)?)|(?<hash>{SuffixAlphabet}{{6,10}}-)|(?<index>\d+-)|(?<plain>)){SuffixAlphabet}{{5}}|\d+)\z",
         RegexOptions.ExplicitCapture)]
     public static partial Regex PodSuffix();
 
     /// <returns><c>KEY=VALUE,…</c>; null if the pod has no stable label.</returns>
     public static string? SelectorOf(IReadOnlyDictionary<string, string> labels)
     {
-        var lasting = labels.Where(label => !IsOfOneRun(label.Key, label.Value)).Select(label => label.Key).ToList();
-        var keys = s_identifying.FirstOrDefault(set => lasting.Contains(set[0]))?.Where(lasting.Contains) ?? lasting.Where(key => !s_changing.Contains(key));
+        var stable = labels.Where(label => !IsPerRunLabel(label.Key, label.Value)).Select(label => label.Key).ToList();
+        var keys = s_identityLabels.FirstOrDefault(set => stable.Contains(set[0]))?.Where(stable.Contains) ?? stable.Where(key => !s_volatileLabels.Contains(key));
         return string.Join(',', keys.Order(StringComparer.Ordinal).Select(key => $"{key}={labels[key]}")) is { Length: > 0 } selector ? selector : null;
     }
 
     /// <summary>Parses the output of <see cref="SelectorOf"/> into labels.</summary>
-    public static ImmutableSortedDictionary<string, string> Parse(string? selector) => (selector ?? "").Split(',', StringSplitOptions.RemoveEmptyEntries)
+    public static ImmutableSortedDictionary<string, string> ParseSelector(string? selector) => (selector ?? "").Split(',', StringSplitOptions.RemoveEmptyEntries)
         .Select(label => label.Split('=', 2)).DistinctBy(pair => pair[0])
             .ToImmutableSortedDictionary(pair => pair[0], pair => pair[^1], StringComparer.Ordinal);
 
     /// <summary>Whether a label will differ in the next run, as those that Airflow, Argo, Tekton, Spark and CI systems generate.</summary>
-    public static bool IsOfOneRun(string key, string value) => KeyOfOneRun().IsMatch(key) || GeneratedValue().IsMatch(value);
+    public static bool IsPerRunLabel(string key, string value) => PerRunKey().IsMatch(key) || GeneratedValue().IsMatch(value);
 
     [GeneratedRegex(@"^batch\.kubernetes\.io/|^workflows\.argoproj\.io/(workflow|completed)$|^airflow[-_]|[a-z](Run|UID|Generation)$"
         + @"|(?i:(^|[-_./])(uu?id|hash|digest|revision|timestamp|commit|sha|index|(run|build|job|exec|pipeline|try)[-_]?(id|number)))$")]
-    private static partial Regex KeyOfOneRun();
+    private static partial Regex PerRunKey();
 
     /// <summary>A time, a date, a hash, or the random suffix of a generated name.</summary>
     [GeneratedRegex(@"\d{8}|\d{4}-\d\d-\d\d|(?<![a-z])(?=[a-f]*\d)[0-9a-f]{8,}(?![a-z])|-(?=[a-z]*\d)(?=\d*[a-z])[bcdfghjklmnpqrstvwxz24-9]{5}$")]

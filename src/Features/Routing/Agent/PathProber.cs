@@ -30,29 +30,29 @@ internal sealed class PathProber(IDirectNetwork network, TimeProvider time)
     /// <exception cref="Datapath.Drivers.KernelException">This node can't probe.</exception>
     public async Task<ImmutableArray<PeerRoute>> ProbeDueAsync(NodeState state, CancellationToken cancellationToken)
     {
-        var due = Due(state);
+        var due = SelectDuePaths(state);
         if (due.Count == 0)
             return [];
         var (isHybrid, hasPrefixes) = (state.Routing.Mode == RoutingMode.Hybrid, state.Bridge.Configured!.RoutedCidrs is not null);
         var neighbors = isHybrid || hasPrefixes
             ? await network.FindNeighborsAsync([.. due.Select(path => state.Tunnels[path.Peer]).Distinct()], cancellationToken) : null;
-        var found = await Task.WhenAll(due.Select(path => isHybrid && !neighbors!.Contains(path.PodCidr)
+        var results = await Task.WhenAll(due.Select(path => isHybrid && !neighbors!.Contains(path.PodCidr)
             ? Task.FromResult(new PeerRoute(path.Peer, path.PodCidr, PathKind.Tunnel, $"it has no {path.PodCidr.Network.Family} address in this node's subnet"))
             : ProbeAsync(state, path.Peer, path.PodCidr, cancellationToken)));
         if (hasPrefixes)
-            found = [.. found.Select(path => path with { CarriesPrefixes = path.Kind == PathKind.Direct && neighbors!.Contains(path.PodCidr) })];
+            results = [.. results.Select(path => path with { CarriesPrefixes = path.Kind == PathKind.Direct && neighbors!.Contains(path.PodCidr) })];
         foreach (var path in due)
             _probed[path] = (_probed[path].First, time.GetTimestamp());
-        return [.. found.Where(path => path.Kind != PathKind.Fallback || state.Routing.PathTo(path.Peer, path.PodCidr) is not null
+        return [.. results.Where(path => path.Kind != PathKind.Fallback || state.Routing.PathTo(path.Peer, path.PodCidr) is not null
             || time.GetElapsedTime(_probed[(path.Peer, path.PodCidr)].First) >= StartupGrace)];
     }
 
     private static TimeSpan IntervalOf(NodeState state) =>
         IntervalPerPath * state.Tunnels.Count * state.PodCidrs.Length is var interval && interval > MinInterval ? interval : MinInterval;
 
-    private List<(NodeName Peer, Cidr PodCidr)> Due(NodeState state)
+    private List<(NodeName Peer, Cidr PodCidr)> SelectDuePaths(NodeState state)
     {
-        var families = state.Bridge.Configured!.PodCidrs.Select(own => own.IsV6).ToHashSet();
+        var families = state.Bridge.Configured!.PodCidrs.Select(local => local.IsV6).ToHashSet();
         List<(NodeName Peer, Cidr PodCidr)> paths =
         [
             .. from tunnel in state.Tunnels.Values
@@ -75,14 +75,14 @@ internal sealed class PathProber(IDirectNetwork network, TimeProvider time)
     private async Task<PeerRoute> ProbeAsync(NodeState state, NodeName peer, Cidr podCidr, CancellationToken cancellationToken)
     {
         var bridge = state.Bridge.Configured!;
-        var (source, mtu) = (GatewayEndpoint.GatewayOf(bridge.PodCidrs.First(own => own.IsV6 == podCidr.IsV6)), bridge.PodMtuBytes);
+        var (source, mtu) = (GatewayEndpoint.GatewayOf(bridge.PodCidrs.First(local => local.IsV6 == podCidr.IsV6)), bridge.PodMtuBytes);
         if (await PassesAsync(mtu))
             return new PeerRoute(peer, podCidr, PathKind.Direct, null);
-        var doSmallOnesPass = await PassesAsync(SmallPacketBytes);
+        var smallProbePasses = await PassesAsync(SmallPacketBytes);
         // The path may have come up just now, or have lost only a burst.
-        if ((doSmallOnesPass || state.Routing.IsDirect(peer, podCidr)) && await PassesAsync(mtu))
+        if ((smallProbePasses || state.Routing.IsDirect(peer, podCidr)) && await PassesAsync(mtu))
             return new PeerRoute(peer, podCidr, PathKind.Direct, null);
-        return new PeerRoute(peer, podCidr, PathKind.Fallback, doSmallOnesPass
+        return new PeerRoute(peer, podCidr, PathKind.Fallback, smallProbePasses
             ? $"direct packets of {mtu} bytes are lost, although small ones pass"
             : "direct probes get no reply");
 

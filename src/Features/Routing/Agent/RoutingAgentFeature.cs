@@ -33,14 +33,14 @@ public sealed class RoutingAgentFeature : AgentFeature
 
     public override IFlowSource NewFlowSource(NodeOptions options) => new RoutingPlan();
 
-    public override HostFeature NewHostSetup(NodeOptions options) => RoutingHostSetup.Feature();
+    public override HostSetupFactory NewHostSetup(NodeOptions options) => RoutingHostSetup.CreateFeature();
 
     public override void AddServices(IServiceCollection services, NodeOptions options) => services
         .AddSingleton<PathProber>()
         .AddPart(s =>
         {
             var cluster = s.GetRequiredService<ClusterLink>();
-            return s.Make<RoutingController>((Func<bool>)(() => cluster is { StoreFault: null, HasSynced: true } && !cluster.AbsentMembers.Any()));
+            return s.Create<RoutingController>((Func<bool>)(() => cluster is { StoreFault: null, HasSynced: true } && !cluster.AbsentMembers.Any()));
         })
         .AddSingleton<RoutingStatus>().AddStatus<RoutingStatus>()
         .AddSingleton<IMetricSource>(s => s.GetRequiredService<RoutingStatus>());

@@ -17,7 +17,7 @@ namespace Fabric.Routing.Agent;
 /// packet. Each step is journalled, and a restarted agent continues with the next one. Lives on the event loop.
 /// </remarks>
 /// <param name="areAllAgentsUp">Only a running agent changes its node's paths.</param>
-internal sealed class RoutingController(NodeParameters node, NodeFold fold, IEntityHost host, Reconciler reconciler, GatewayReconciler gateway,
+internal sealed class RoutingController(NodeParameters node, NodeProjection projection, IEntityHost host, Reconciler reconciler, GatewayReconciler gateway,
     PathProber prober, PodMtuReconciler pods, Func<bool> areAllAgentsUp, TimeProvider time, ILogger<RoutingController> log) : IAgentPart
 {
     private const int MaxPathsPerEvent = 200;
@@ -27,7 +27,7 @@ internal sealed class RoutingController(NodeParameters node, NodeFold fold, IEnt
     private readonly RoutingMode _mode = node.Options.RoutingMode;
 
     private readonly SliceWriter<RoutingState, RoutingChanged> _journal =
-        new(host, fold, RoutingChanged.Stream(node.Options.NodeName), (e, source, number) => e with { Source = source, SequenceNr = number });
+        new(host, projection, RoutingChanged.Stream(node.Options.NodeName), (e, source, number) => e with { Source = source, SequenceNr = number });
 
     private long _allUpSince = time.GetTimestamp();
 
@@ -36,9 +36,9 @@ internal sealed class RoutingController(NodeParameters node, NodeFold fold, IEnt
 
     public async Task RunAsync(CancellationToken cancellationToken)
     {
-        while (_mode != RoutingMode.Tunnel || fold.State.Bridge.Configured?.DirectMtuBytes is not null)
+        while (_mode != RoutingMode.Tunnel || projection.State.Bridge.Configured?.DirectMtuBytes is not null)
         {
-            if (fold.State.Bridge.Configured is { } bridge && reconciler.IsInSync)
+            if (projection.State.Bridge.Configured is { } bridge && reconciler.IsInSync)
                 SetFault(await TryStepAsync(bridge, cancellationToken));
             await Task.Delay(Tick, time, cancellationToken);
         }
@@ -49,7 +49,7 @@ internal sealed class RoutingController(NodeParameters node, NodeFold fold, IEnt
     {
         try
         {
-            return _mode == RoutingMode.Tunnel ? await ReturnToTunnelsAsync(bridge, cancellationToken) : await RouteDirectlyAsync(bridge, cancellationToken);
+            return _mode == RoutingMode.Tunnel ? await RevertToTunnelsAsync(bridge, cancellationToken) : await RouteDirectlyAsync(bridge, cancellationToken);
         }
         catch (KernelException e)
         {
@@ -59,7 +59,7 @@ internal sealed class RoutingController(NodeParameters node, NodeFold fold, IEnt
 
     private async Task<string?> RouteDirectlyAsync(BridgeEvent.BridgeConfigured bridge, CancellationToken cancellationToken)
     {
-        var mtu = node.Mtu.Direct(node.MtuBytes);
+        var mtu = node.Mtu.DirectMtu(node.MtuBytes);
         if (bridge.DirectMtuBytes != mtu)
             return await SetDirectMtuAsync(bridge, mtu);
         await gateway.WhenAppliedAsync(cancellationToken);
@@ -69,16 +69,16 @@ internal sealed class RoutingController(NodeParameters node, NodeFold fold, IEnt
             return null;
         if (_journal.State.Mode != _mode)
             return await WriteAsync([]);
-        return await WriteAsync(await prober.ProbeDueAsync(fold.State, cancellationToken));
+        return await WriteAsync(await prober.ProbeDueAsync(projection.State, cancellationToken));
     }
 
-    private async Task<string?> ReturnToTunnelsAsync(BridgeEvent.BridgeConfigured bridge, CancellationToken cancellationToken)
+    private async Task<string?> RevertToTunnelsAsync(BridgeEvent.BridgeConfigured bridge, CancellationToken cancellationToken)
     {
         if (await WriteAsync([]) is { } fault)
             return fault;
         if (!areAllAgentsUp())
             _allUpSince = time.GetTimestamp();
-        if (time.GetElapsedTime(_allUpSince) < PathProber.DetectionTime(fold.State))
+        if (time.GetElapsedTime(_allUpSince) < PathProber.DetectionTime(projection.State))
             return null;
         return await pods.ChangeAsync(bridge.PodMtuBytes, bridge.MtuBytes, IsOnDefaultNetwork, cancellationToken)
             ? await SetDirectMtuAsync(bridge, null) : null;
@@ -90,20 +90,20 @@ internal sealed class RoutingController(NodeParameters node, NodeFold fold, IEnt
         await host.AskAsync(Bridge.Id(bridge.Bridge), new Bridge.Command.SetDirectMtu(mtu), new AskContext(CorrelationId.None, WriteTimeout))
             is not AskResult.Replied and var answer ? $"the bridge's configuration can't be journalled: {answer}" : null;
 
-    private async Task<string?> WriteAsync(ImmutableArray<PeerRoute> found)
+    private async Task<string?> WriteAsync(ImmutableArray<PeerRoute> probed)
     {
         var before = _journal.State;
-        var fault = await _journal.WriteAsync(state => ChangesFrom(state, found));
+        var fault = await _journal.WriteAsync(state => ChangesFrom(state, probed));
         if (before.Mode != _journal.State.Mode)
-            log.LogInformation("the routing mode is {Mode} now", Names.Of(_mode));
-        foreach (var path in found.Where(path => _journal.State.PathTo(path.Peer, path.PodCidr) != before.PathTo(path.Peer, path.PodCidr)))
+            log.LogInformation("the routing mode is {Mode} now", EnumNames.Of(_mode));
+        foreach (var path in probed.Where(path => _journal.State.PathTo(path.Peer, path.PodCidr) != before.PathTo(path.Peer, path.PodCidr)))
             log.LogInformation("{Change}", path);
         return fault is null ? null : $"the paths to peers can't be journalled, so the previous ones stay in effect: {fault}";
     }
 
-    private IEnumerable<RoutingChanged> ChangesFrom(RoutingState state, ImmutableArray<PeerRoute> found)
+    private IEnumerable<RoutingChanged> ChangesFrom(RoutingState state, ImmutableArray<PeerRoute> probed)
     {
-        var peers = fold.State.Tunnels;
+        var peers = projection.State.Tunnels;
         ImmutableArray<Cidr> removed =
         [
             .. state.Paths.Values.Where(path => _mode == RoutingMode.Tunnel || peers.GetValueOrDefault(path.Peer)?.PodCidrs.Contains(path.PodCidr) != true)
@@ -111,7 +111,7 @@ internal sealed class RoutingController(NodeParameters node, NodeFold fold, IEnt
         ];
         if (state.Mode != _mode || !removed.IsEmpty)
             yield return new RoutingChanged(_mode, [], removed);
-        foreach (var changed in found.Where(path => path != state.Paths.GetValueOrDefault(path.PodCidr)).Chunk(MaxPathsPerEvent))
+        foreach (var changed in probed.Where(path => path != state.Paths.GetValueOrDefault(path.PodCidr)).Chunk(MaxPathsPerEvent))
             yield return new RoutingChanged(_mode, [.. changed], []);
     }
 

@@ -20,7 +20,7 @@ public static class RoutingOptionsAccess
     extension(NodeOptions options)
     {
         /// <summary>The mode in effect. Another feature may require tunnels.</summary>
-        public RoutingMode RoutingMode => options.RoutesDirectly ? options.Of<RoutingOptions>().Mode : RoutingMode.Tunnel;
+        public RoutingMode RoutingMode => options.RoutesDirectly ? options.Get<RoutingOptions>().Mode : RoutingMode.Tunnel;
 
         public NodeOptions WithRoutingMode(RoutingMode mode) => options.With(new RoutingOptions(mode)) with { RoutesDirectly = mode != RoutingMode.Tunnel };
     }

@@ -28,7 +28,7 @@ internal sealed class RoutingStatus(NodeOptions options, RoutingController contr
         var state = status.State;
         var paths = state.Tunnels.Values.SelectMany(t => t.PodCidrs.Select(cidr => state.Routing.PathTo(t.Peer, cidr)?.Kind ?? PathKind.Tunnel)).ToList();
         metrics.Set("fabric_peer_paths", "Pod CIDRs of peers by their path: direct, tunnel, or fallback to the tunnel after failed probes.", "path",
-            Enum.GetValues<PathKind>().Select(kind => (Names.Of(kind), (double)paths.Count(path => path == kind))));
+            Enum.GetValues<PathKind>().Select(kind => (EnumNames.Of(kind), (double)paths.Count(path => path == kind))));
         return Task.CompletedTask;
     }
 

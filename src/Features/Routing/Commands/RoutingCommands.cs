@@ -14,10 +14,10 @@ internal sealed class RoutingCommands : IMeshView, IConditionCheck
         ? CheckResult.Pass("direct-routing", "all eligible paths use direct routing")
         : CheckResult.Warn("direct-routing", message, $"kubectl fabric --node {node} mesh");
 
-    public TableColumn<PeerEntry>? ColumnOf(MeshAnswer mesh) => mesh.Peers.All(peer => peer.Paths is null) ? null
-        : new("PATH", peer => peer.Paths is [_, ..] known ? Words.List(known.Select(path => Names.Of(path.Kind)).Distinct()) : "tunnel");
+    public TableColumn<PeerEntry>? ColumnOf(MeshResult mesh) => mesh.Peers.All(peer => peer.Paths is null) ? null
+        : new("PATH", peer => peer.Paths is [_, ..] paths ? Humanize.List(paths.Select(path => EnumNames.Of(path.Kind)).Distinct()) : "tunnel");
 
-    public void WriteDetails(MeshAnswer mesh, TextWriter output)
+    public void WriteDetails(MeshResult mesh, TextWriter output)
     {
         foreach (var path in mesh.Peers.SelectMany(peer => peer.Paths ?? []).Where(path => path.Kind == PathKind.Fallback))
             output.Write($"{path}\n");

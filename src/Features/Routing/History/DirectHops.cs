@@ -8,7 +8,7 @@ namespace Fabric.Routing;
 /// <summary>The hop of a trace on which hosts and underlay route a packet from one bridge to another.</summary>
 internal sealed class DirectHops : ITraceStep
 {
-    public PacketOutcome Explain(PacketOutcome end, Packet packet, TracedEnds ends)
+    public PacketOutcome Explain(PacketOutcome end, Packet packet, TracedEndpoints ends)
     {
         if (end is not PacketOutcome.ToHost { Node: var node } || (ulong)packet[OxmField.EthSrc] != RoutingMacs.Direct.Bits)
             return end;
@@ -18,6 +18,6 @@ internal sealed class DirectHops : ITraceStep
             : end;
     }
 
-    public Packet Arrive(Packet packet, PeerPath path, PastNode node, PastNode? sender) =>
+    public Packet AdjustArrival(Packet packet, PeerPath path, PastNode node, PastNode? sender) =>
         path.IsTunneled ? packet : packet.With(OxmField.EthSrc, RoutingMacs.Direct.Bits).With(OxmField.EthDst, VirtualMac.Value.Bits);
 }

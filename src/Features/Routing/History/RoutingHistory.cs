@@ -17,7 +17,7 @@ internal sealed class RoutingHistory : IFlowOwner, IDiffSource
         Task.FromResult<IEnumerable<PersistenceId>>([ClusterObserver.Id(owner)]);
 
     public IEnumerable<StateItem> Items(NodeState state, NodeName node) => state.Routing.Paths.Values.Select(path => new StateItem(
-        "path", $"{path.PodCidr}", $"to {path.PodCidr} of {path.Peer}", [("path", Names.Of(path.Kind)), ("because", path.Reason ?? "")],
+        "path", $"{path.PodCidr}", $"to {path.PodCidr} of {path.Peer}", [("path", EnumNames.Of(path.Kind)), ("because", path.Reason ?? "")],
         new CauseSelector(ClusterObserver.Id(RoutingChanged.Stream(node)), $"{path.PodCidr}")));
 
     public bool? IsAbout(IEvent e, string subject) =>

@@ -17,7 +17,7 @@ internal sealed class ApiServerAddressCheck(ImmutableArray<Cidr> serviceCidrs, F
 
     public string? Fault { get; private set; }
 
-    public bool BeginsAtOnce => true;
+    public bool StartsBeforeRecovery => true;
 
     public AgentStatus AddTo(AgentStatus status) => status.WithConditions(Fault);
 

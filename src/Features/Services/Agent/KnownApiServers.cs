@@ -18,18 +18,18 @@ internal sealed class KnownApiServers(string nodeJournal, TimeProvider time)
     /// <summary>The endpoints are requested repeatedly while no server responds, and the journal may be large.</summary>
     private static readonly TimeSpan CacheLifetime = TimeSpan.FromMinutes(1);
 
-    private (ImmutableArray<IPEndPoint> Servers, long At)? _read;
+    private (ImmutableArray<IPEndPoint> Servers, long At)? _cache;
 
     /// <returns>Empty if the journal records no endpoints.</returns>
     public async Task<ImmutableArray<IPEndPoint>> ReadAsync(CancellationToken cancellationToken)
     {
-        if (_read is not { } read || time.GetElapsedTime(read.At) >= CacheLifetime)
-            _read = read = (await ReadJournalAsync(cancellationToken), time.GetTimestamp());
-        return read.Servers;
+        if (_cache is not { } cached || time.GetElapsedTime(cached.At) >= CacheLifetime)
+            _cache = cached = (await ReadJournalAsync(cancellationToken), time.GetTimestamp());
+        return cached.Servers;
     }
 
     /// <summary>Returns the API connection settings with these endpoints as the servers behind the configured address.</summary>
-    public KubernetesTarget Behind(KubernetesTarget place) => place with { Servers = ReadAsync };
+    public KubernetesTarget ApplyTo(KubernetesTarget target) => target with { Servers = ReadAsync };
 
     private async Task<ImmutableArray<IPEndPoint>> ReadJournalAsync(CancellationToken cancellationToken)
     {
@@ -48,8 +48,8 @@ internal sealed class KnownApiServers(string nodeJournal, TimeProvider time)
 }
 
 /// <summary>Without kube-proxy, the API server's ClusterIP works only while the bridge has its flows.</summary>
-internal sealed class ApiServerStart : IStartStep
+internal sealed class ApiServerStartStep : IStartStep
 {
-    public KubernetesTarget Adjust(KubernetesTarget place, RawOptions raw, TimeProvider time) =>
-        new KnownApiServers(Path.Combine(raw.Text("state-dir")!, StateDirectory.JournalName), time).Behind(place);
+    public KubernetesTarget AdjustApiTarget(KubernetesTarget target, RawOptions raw, TimeProvider time) =>
+        new KnownApiServers(Path.Combine(raw.Text("state-dir")!, StateDirectory.JournalName), time).ApplyTo(target);
 }

@@ -10,7 +10,7 @@ namespace Fabric.Services.Agent;
 /// <summary>
 /// Detects kube-proxy's rules on a node whose Services the bridge serves. kube-proxy updates them while it runs, and leaves them behind when it stops.
 /// </summary>
-/// <param name="find">As <see cref="Find"/>; called on any thread.</param>
+/// <param name="find">As <see cref="FindCleanupCommands"/>; called on any thread.</param>
 internal sealed class KubeProxyRules(Func<string?> find, TimeProvider time, ILogger<KubeProxyRules> log)
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromMinutes(1);
@@ -43,7 +43,7 @@ internal sealed class KubeProxyRules(Func<string?> find, TimeProvider time, ILog
     }
 
     /// <summary>The commands that remove kube-proxy's rules, of any proxy mode, from this network namespace; null if there are none.</summary>
-    public static string? Find()
+    public static string? FindCleanupCommands()
     {
         var commands = new List<string>();
         using (var nftables = Nftables.Open())
@@ -54,10 +54,10 @@ internal sealed class KubeProxyRules(Func<string?> find, TimeProvider time, ILog
             // iptables-nft keeps its rules in tables of these names.
             if (tables.Contains("table ip nat\n", StringComparison.Ordinal)
                 && nftables.Run("list chains ip").Contains($"chain {NatChain} ", StringComparison.Ordinal))
-                commands.Add(OfIptables("nft"));
+                commands.Add(IptablesCleanup("nft"));
         }
         if (IsInLegacyTables())
-            commands.Add(OfIptables("legacy"));
+            commands.Add(IptablesCleanup("legacy"));
         using (var netlink = RouteNetlink.Open())
         {
             if (netlink.FindLink("kube-ipvs0") is not null)
@@ -66,7 +66,7 @@ internal sealed class KubeProxyRules(Func<string?> find, TimeProvider time, ILog
         return commands.Count == 0 ? null : string.Join("; ", commands);
     }
 
-    private static string OfIptables(string variant) => string.Join("; ",
+    private static string IptablesCleanup(string variant) => string.Join("; ",
         new[] { "iptables", "ip6tables" }.Select(tool => $"{tool}-{variant}-save | grep -v KUBE- | {tool}-{variant}-restore"));
 
     /// <summary>Reads the rules as iptables-legacy does. Querying a table that does not exist would make the kernel load it.</summary>
@@ -90,13 +90,13 @@ internal sealed class KubeProxyRules(Func<string?> find, TimeProvider time, ILog
 
     private void Report(string? commands)
     {
-        var now = commands is null ? null
+        var fault = commands is null ? null
             : "rules of kube-proxy are on this node, and keep translating the node's connections to ClusterIPs even after kube-proxy has stopped and the "
                 + $"endpoints are gone; without kube-proxy, remove them: {commands}";
-        if (now is not null && now != Fault)
-            log.LogWarning("{Problem}", now);
-        else if (now is null && Fault is not null)
+        if (fault is not null && fault != Fault)
+            log.LogWarning("{Problem}", fault);
+        else if (fault is null && Fault is not null)
             log.LogInformation("kube-proxy's rules have been removed from this node");
-        Fault = now;
+        Fault = fault;
     }
 }

@@ -8,15 +8,15 @@ using Microsoft.Extensions.Logging;
 namespace Fabric.Services.Agent;
 
 /// <summary>Replaces <see cref="ServiceFollower"/> when Services are off, and records that in the journal left by an earlier agent.</summary>
-internal sealed class ServiceCleanup(StateDirectory directory, NodeOptions options, NodeFold fold, EntityHost host, TimeProvider time,
+internal sealed class ServiceCleanup(StateDirectory directory, NodeOptions options, NodeProjection projection, EntityHost host, TimeProvider time,
     ILogger<ServiceCleanup> log)
     : IAgentPart
 {
     public async Task RunAsync(CancellationToken cancellationToken)
     {
-        if (File.Exists(ServiceHistory.Instance.PathBeside(directory.JournalPath)))
+        if (File.Exists(ServiceHistory.Instance.SiblingPath(directory.JournalPath)))
         {
-            await using var journal = await ServiceJournal.OpenAsync(directory, options, host, fold.Clock, time, log, cancellationToken);
+            await using var journal = await ServiceJournal.OpenAsync(directory, options, host, projection.Clock, time, log, cancellationToken);
             if (await journal.WriteAsync(journal.State.With(ServiceScope.Off, areRead: false), "--services is off", cancellationToken) is { } fault)
                 log.LogWarning("the Service proxy is disabled, but that can't be journalled: {Reason}", fault);
         }

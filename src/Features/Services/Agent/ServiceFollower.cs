@@ -28,21 +28,21 @@ internal sealed class ServiceFollower : IAgentPart, IStatusSource
 
     private const int MaxReasons = 5;
 
-    private static readonly ObjectQuery Served = new(LabelSelector: ServiceObjectReader.Selector);
+    private static readonly ObjectQuery ProxiedQuery = new(LabelSelector: ServiceObjectReader.Selector);
 
     private readonly IKubernetesApi _api;
-    private readonly OwnNode _own;
+    private readonly OwnNode _ownNode;
     private readonly NodeOptions _options;
-    private readonly NodeFold _fold;
+    private readonly NodeProjection _projection;
     private readonly TimeProvider _time;
     private readonly ILogger _log;
     private readonly Func<double> _jitter;
-    private readonly Func<CancellationToken, Task<ServiceJournal>> _open;
-    private readonly ServiceFaults _faults;
+    private readonly Func<CancellationToken, Task<ServiceJournal>> _openJournal;
+    private readonly ServiceFaultReporter _faults;
     private readonly KubeProxyRules _kubeProxy;
     private readonly AsyncSignal _wake = new();
     private readonly List<string> _reasons = [];
-    private int _moreReasons;
+    private int _omittedReasons;
     private ServiceJournal _journal = null!;
     private ServiceTable _services = new(ServiceState.Empty);
     private Informer<ServiceObject, ServiceDefinition?>? _objects;
@@ -53,27 +53,27 @@ internal sealed class ServiceFollower : IAgentPart, IStatusSource
 
     private string? _fault;
 
-    /// <param name="fold">Must be loaded.</param>
-    /// <param name="open">Opens the journal.</param>
-    /// <param name="isSingleton">Whether this node is the leader, which reports on behalf of all agents.</param>
+    /// <param name="projection">Must be loaded.</param>
+    /// <param name="openJournal">Opens the journal.</param>
+    /// <param name="isLeader">Whether this node is the leader, which reports on behalf of all agents.</param>
     /// <param name="jitter">Returns a new random number from 0 to 1 on each call.</param>
-    public ServiceFollower(IKubernetesApi api, OwnNode own, NodeOptions options, NodeFold fold, Func<CancellationToken, Task<ServiceJournal>> open,
-        Func<bool> isSingleton, TimeProvider time, ILoggerFactory loggers, Func<double> jitter)
+    public ServiceFollower(IKubernetesApi api, OwnNode ownNode, NodeOptions options, NodeProjection projection, Func<CancellationToken, Task<ServiceJournal>> openJournal,
+        Func<bool> isLeader, TimeProvider time, ILoggerFactory loggers, Func<double> jitter)
     {
-        (_api, _own, _options, _fold, _open, _time, _log, _jitter) = (api, own, options, fold, open, time, loggers.CreateLogger<ServiceFollower>(), jitter);
-        _faults = new ServiceFaults(api, options.NodeName, () => _services.Problems, isSingleton, time, loggers.CreateLogger<ServiceFaults>());
-        _kubeProxy = new KubeProxyRules(KubeProxyRules.Find, time, loggers.CreateLogger<KubeProxyRules>());
+        (_api, _ownNode, _options, _projection, _openJournal, _time, _log, _jitter) = (api, ownNode, options, projection, openJournal, time, loggers.CreateLogger<ServiceFollower>(), jitter);
+        _faults = new ServiceFaultReporter(api, options.NodeName, () => _services.Problems, isLeader, time, loggers.CreateLogger<ServiceFaultReporter>());
+        _kubeProxy = new KubeProxyRules(KubeProxyRules.FindCleanupCommands, time, loggers.CreateLogger<KubeProxyRules>());
     }
 
     public INodeJournal Journal => _journal.Events;
 
     public async Task LoadAsync(CancellationToken cancellationToken)
     {
-        _journal = await _open(cancellationToken);
-        _fold.Set(_journal.State.With(_options.Services, _journal.State.AreRead));
+        _journal = await _openJournal(cancellationToken);
+        _projection.SetSlice(_journal.State.With(_options.Services, _journal.State.AreRead));
     }
 
-    public ServiceProxyStatus Read() =>
+    public ServiceProxyStatus GetStatus() =>
         new([.. _services.Problems.SelectMany(s => s.Value.Select(p => new ServiceFaultEntry(s.Key, $"{p}")))], [.. Conditions()]);
 
     public AgentStatus AddTo(AgentStatus status) => status.WithConditions(Conditions());
@@ -101,24 +101,24 @@ internal sealed class ServiceFollower : IAgentPart, IStatusSource
     /// <summary>Rereads the EndpointSlices if the node moves to another zone, which is rare.</summary>
     private async Task FollowAsync(CancellationToken cancellationToken)
     {
-        await _own.Changed.UntilAsync(() => _own.Current is not null, ZoneTimeout, _time, cancellationToken);
+        await _ownNode.Changed.UntilAsync(() => _ownNode.Current is not null, ZoneTimeout, _time, cancellationToken);
         while (true)
         {
-            var zone = ZoneOf(_own.Current);
-            var services = _services = new ServiceTable(_fold.State.Services);
+            var zone = ZoneOf(_ownNode.Current);
+            var services = _services = new ServiceTable(_projection.State.Services);
             var reader = new EndpointSliceReader(_options.NodeName.Value, zone);
-            _objects = new(_api, ServiceObject.Resource, Served, ServiceObjectReader.Read, _time, _log, _jitter)
+            _objects = new(_api, ServiceObject.Resource, ProxiedQuery, ServiceObjectReader.Read, _time, _log, _jitter)
             {
                 OnChanged = (key, service) => OnChanged("Service", key, service is null, () => services.SetService(key.Namespace!, key.Name, service)),
             };
-            _slices = new(_api, EndpointSliceObject.Resource, Served, reader.Read, _time, _log, _jitter)
+            _slices = new(_api, EndpointSliceObject.Resource, ProxiedQuery, reader.Read, _time, _log, _jitter)
             {
                 OnChanged = (key, slice) => OnChanged("EndpointSlice", key, slice is null, () => services.SetSlice(key.Namespace!, key.Name, slice)),
             };
             await TaskGroup.RunAsync(token =>
             [
                 _objects.RunAsync(token), _objects.Changed.SubscribeAsync(_wake.Set, token), _slices.RunAsync(token),
-                _slices.Changed.SubscribeAsync(_wake.Set, token), _own.Changed.UntilAsync(() => ZoneOf(_own.Current) != zone, token),
+                _slices.Changed.SubscribeAsync(_wake.Set, token), _ownNode.Changed.UntilAsync(() => ZoneOf(_ownNode.Current) != zone, token),
             ], cancellationToken);
         }
     }
@@ -127,10 +127,10 @@ internal sealed class ServiceFollower : IAgentPart, IStatusSource
     private void OnChanged(string kind, ObjectKey key, bool isUnserved, Action update)
     {
         update();
-        if (_fold.State.Services.AreRead && _reasons.Count < MaxReasons)
+        if (_projection.State.Services.AreRead && _reasons.Count < MaxReasons)
             _reasons.Add($"{kind} {key} {(isUnserved ? "serves nothing" : "changed")}");
         else
-            _moreReasons++;
+            _omittedReasons++;
     }
 
     private async Task ReconcileAsync(CancellationToken cancellationToken)
@@ -138,10 +138,10 @@ internal sealed class ServiceFollower : IAgentPart, IStatusSource
         while (true)
         {
             await _wake.WaitAsync(cancellationToken);
-            while (_objects?.HasSynced == true && _slices?.HasSynced == true && (_services.HasChanged || !_fold.State.Services.AreRead))
+            while (_objects?.HasSynced == true && _slices?.HasSynced == true && (_services.HasChanged || !_projection.State.Services.AreRead))
             {
-                var state = _services.Update(_fold.State.Services, ServicesPerBatch);
-                _fold.Set(state.With(_options.Services, state.AreRead || !_services.HasChanged));
+                var state = _services.Update(_projection.State.Services, ServicesPerBatch);
+                _projection.SetSlice(state.With(_options.Services, state.AreRead || !_services.HasChanged));
                 await Task.Yield();
                 cancellationToken.ThrowIfCancellationRequested();
             }
@@ -159,16 +159,16 @@ internal sealed class ServiceFollower : IAgentPart, IStatusSource
 
     private async Task WriteAsync(CancellationToken cancellationToken)
     {
-        var state = _fold.State.Services;
+        var state = _projection.State.Services;
         // Changes that arrive during this write, or are not in the state yet, remain as reasons for the next event.
-        var (recordedReasons, more) = _services.HasChanged ? (0, 0) : (_reasons.Count, _moreReasons);
-        var because = _journal.State.Scope != state.Scope ? $"--services is {state.Scope.ToString().ToLowerInvariant()}"
+        var (recordedReasons, omitted) = _services.HasChanged ? (0, 0) : (_reasons.Count, _omittedReasons);
+        var reason = _journal.State.Scope != state.Scope ? $"--services is {state.Scope.ToString().ToLowerInvariant()}"
             : !_journal.State.AreRead && state.AreRead ? "the cluster's Services have been read"
-            : _moreReasons == 0 ? string.Join("; ", _reasons.Distinct())
-            : $"{string.Join("; ", _reasons.Distinct())}; and {_moreReasons} more";
+            : _omittedReasons == 0 ? string.Join("; ", _reasons.Distinct())
+            : $"{string.Join("; ", _reasons.Distinct())}; and {_omittedReasons} more";
         if (!ReferenceEquals(state, _recorded))
         {
-            var fault = await _journal.WriteAsync(state, because, cancellationToken);
+            var fault = await _journal.WriteAsync(state, reason, cancellationToken);
             if (fault is not null && _fault is null)
                 _log.LogWarning("this node's Services can't be journalled: {Reason}", fault);
             _fault = fault;
@@ -177,7 +177,7 @@ internal sealed class ServiceFollower : IAgentPart, IStatusSource
             _recorded = state;
         }
         _reasons.RemoveRange(0, recordedReasons);
-        _moreReasons -= more;
+        _omittedReasons -= omitted;
     }
 
     private IEnumerable<string> Conditions()
@@ -187,7 +187,7 @@ internal sealed class ServiceFollower : IAgentPart, IStatusSource
             yield return "Services may be stale, because this agent may not read them: apply the ClusterRole of this release's manifests";
         else if (fault is not null)
             yield return $"Services may be stale: {fault.Reason}";
-        else if (!_fold.State.Services.AreRead)
+        else if (!_projection.State.Services.AreRead)
             yield return "the cluster's Services have not been read yet";
         if (_fault is not null)
             yield return $"this node's Services can't be journalled: {_fault}";

@@ -32,10 +32,10 @@ internal sealed class ServiceJournal(FeatureJournalWriter writer) : IAsyncDispos
     }
 
     /// <summary>Records the node's Service state.</summary>
-    /// <param name="because">What has changed since the last call, as a sentence.</param>
+    /// <param name="reason">What has changed since the last call, as a sentence.</param>
     /// <returns>Null on success; otherwise why the write is incomplete.</returns>
-    public Task<string?> WriteAsync(ServiceState state, string because, CancellationToken cancellationToken) =>
-        writer.WriteAsync(recorded => state.EventsSince((ServiceState)recorded, because), cancellationToken);
+    public Task<string?> WriteAsync(ServiceState state, string reason, CancellationToken cancellationToken) =>
+        writer.WriteAsync(recorded => state.EventsSince((ServiceState)recorded, reason), cancellationToken);
 
     public ValueTask DisposeAsync() => writer.DisposeAsync();
 }

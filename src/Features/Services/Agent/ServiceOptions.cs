@@ -33,9 +33,9 @@ public sealed record ServiceOptions(ImmutableArray<Cidr> NodePortCidrs, bool Has
     internal static NodeOptions Read(NodeOptions options, OptionValues values)
     {
         var scope = Enum.Parse<ServiceScope>(values.OneOf("services", "off", "pods", "all"), ignoreCase: true);
-        var own = new ServiceOptions(values.Cidrs("nodeport-addresses", required: false), values.IsOn("localhost-nodeports"), ReadConntrackMin(values),
+        var serviceOptions = new ServiceOptions(values.Cidrs("nodeport-addresses", required: false), values.IsOn("localhost-nodeports"), ReadConntrackMin(values),
             values.Raw.Text("service-health-address") is null ? OptionValues.AllAddresses(HealthPort) : values.ListenAddress("service-health-address"));
-        return options.With(own) with { Services = scope };
+        return options.With(serviceOptions) with { Services = scope };
     }
 
     private static int ReadConntrackMin(OptionValues values) => values.Raw.Text("conntrack-min") switch
@@ -51,6 +51,6 @@ public static class ServiceOptionsAccess
 {
     extension(NodeOptions options)
     {
-        public ServiceOptions Proxy => options.Of<ServiceOptions>();
+        public ServiceOptions Proxy => options.Get<ServiceOptions>();
     }
 }

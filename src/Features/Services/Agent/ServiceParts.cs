@@ -16,12 +16,12 @@ internal static class ServiceParts
     /// <summary>Connections to the cluster's Services are translated by the node's flows.</summary>
     public static IServiceCollection AddServiceProxy(this IServiceCollection services) => services
         .AddSingleton<Func<CancellationToken, Task<ServiceJournal>>>(s => token => ServiceJournal.OpenAsync(s.GetRequiredService<StateDirectory>(),
-            s.GetRequiredService<NodeOptions>(), s.GetRequiredService<EntityHost>(), s.GetRequiredService<NodeFold>().Clock,
+            s.GetRequiredService<NodeOptions>(), s.GetRequiredService<EntityHost>(), s.GetRequiredService<NodeProjection>().Clock,
             s.GetRequiredService<TimeProvider>(), s.GetLogger<ServiceJournal>(), token))
         .AddPart(s =>
         {
             var cluster = s.GetRequiredService<ClusterLink>();
-            return s.Make<ServiceFollower>((Func<bool>)(() => cluster.IsSingleton));
+            return s.Create<ServiceFollower>((Func<bool>)(() => cluster.IsLeader));
         })
         .AddSingleton<IAdminRoutes>(s =>
         {
@@ -29,24 +29,24 @@ internal static class ServiceParts
             return new ServiceRoutes(s.GetRequiredService<NodeReader>(), s.GetRequiredService<TimeProvider>(), Read, () => follower.Journal);
 
             ServiceProxyStatus Read() =>
-                follower.Read() is var known && check?.Fault is { } fault ? known with { Conditions = known.Conditions.Add(fault) } : known;
+                follower.GetStatus() is var status && check?.Fault is { } fault ? status with { Conditions = status.Conditions.Add(fault) } : status;
         })
-        .AddSingleton(RefusableKind.Of(ServiceObject.Resource))
+        .AddSingleton(FlowOwnerKind.Of(ServiceObject.Resource))
         .AddStatus<ServiceFollower>();
 
     /// <summary>Responds to load balancers' health checks, as kube-proxy does.</summary>
     public static IServiceCollection AddServiceHealth(this IServiceCollection services, IPEndPoint address) => services.AddPart(s =>
     {
         var reconciler = s.GetRequiredService<Reconciler>();
-        return s.Make<ServiceHealth>(address, (Func<bool>)(() => reconciler.IsInSync));
+        return s.Create<ServiceHealth>(address, (Func<bool>)(() => reconciler.IsInSync));
     });
 
     /// <summary>For an agent in a pod that serves all Services, and so the API server's ClusterIP too.</summary>
     public static IServiceCollection AddApiServerAddressCheck(this IServiceCollection services, NodeOptions options) => services
-        .AddPart(s => s.Make<ApiServerAddressCheck>(options.ServiceCidrs, (Func<ApiServerAddress?>)ApiServerAddress.Read))
+        .AddPart(s => s.Create<ApiServerAddressCheck>(options.ServiceCidrs, (Func<ApiServerAddress?>)ApiServerAddress.Read))
         .AddStatus<ApiServerAddressCheck>();
 
     /// <summary>Services are off: kube-proxy translates them on the host.</summary>
-    public static IServiceCollection AddNoServices(this IServiceCollection services) =>
+    public static IServiceCollection AddServiceCleanup(this IServiceCollection services) =>
         services.AddPart<ServiceCleanup>().AddSingleton<IAdminRoutes, ServiceRoutes>();
 }

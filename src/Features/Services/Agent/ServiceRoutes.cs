@@ -22,16 +22,16 @@ public sealed class ServiceRoutes(NodeReader reader, TimeProvider time, Func<Ser
 
     private async Task ServicesAsync(AdminRequest request)
     {
-        var answer = request["at"] is { } at
+        var result = request["at"] is { } at
             ? await reader.ReadPastAsync(at, past => past.ServicesAsync(request.Aborted), request.Aborted)
-            : await PresentAsync(request.Aborted);
-        await request.WriteAsync(answer, ServiceAnswerJson.Default.ServicesAnswer);
+            : await ReadCurrentAsync(request.Aborted);
+        await request.WriteAsync(result, ServiceResultJson.Default.ServicesResult);
     }
 
-    private async Task<ServicesAnswer> PresentAsync(CancellationToken cancellationToken)
+    private async Task<ServicesResult> ReadCurrentAsync(CancellationToken cancellationToken)
     {
-        var known = await reader.OnLoopAsync(() => Task.FromResult(status?.Invoke()), cancellationToken);
-        return ServiceAnswers.Services((await reader.ReadAsync(cancellationToken)).Now, known?.Faults ?? [], known?.Conditions ?? []);
+        var proxyStatus = await reader.OnLoopAsync(() => Task.FromResult(status?.Invoke()), cancellationToken);
+        return ServiceResults.Services((await reader.ReadAsync(cancellationToken)).CurrentState, proxyStatus?.Faults ?? [], proxyStatus?.Conditions ?? []);
     }
 
     private Task EventsAsync(AdminRequest request)

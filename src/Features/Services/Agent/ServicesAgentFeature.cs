@@ -23,7 +23,7 @@ public sealed class ServicesAgentFeature : AgentFeature
             ServiceLayout.PortChecked, ServiceLayout.Reordered, ServiceLayout.AffinityEndpoint, ServiceLayout.CtToService, ServiceLayout.CtMasqueraded)
         .Numbers(NumberKind.ConntrackZone, ServiceLayout.ServiceZone, ServiceLayout.MasqueradeZone);
 
-    public static IContribution[] ForAgent() => [.. ServicesFeature.ForJournals(), new ServicesAgentFeature(), new ApiServerStart()];
+    public static IContribution[] ForAgent() => [.. ServicesFeature.ForJournals(), new ServicesAgentFeature(), new ApiServerStartStep()];
 
     public override NodeOptions ReadOptions(NodeOptions options, OptionValues values) => ServiceOptions.Read(options, values);
 
@@ -35,8 +35,8 @@ public sealed class ServicesAgentFeature : AgentFeature
 
     public override IFlowSource NewFlowSource(NodeOptions options) => new ServiceFlowSource(options.Proxy.NodePortCidrs);
 
-    public override HostFeature NewHostSetup(NodeOptions options) =>
-        ServiceHostSetup.Feature(options.ServiceCidrs, options.Proxy.NodePortCidrs, options.Proxy.HasLocalhostNodePorts, options.Proxy.MinConntrackEntries);
+    public override HostSetupFactory NewHostSetup(NodeOptions options) =>
+        ServiceHostSetup.CreateFeature(options.ServiceCidrs, options.Proxy.NodePortCidrs, options.Proxy.HasLocalhostNodePorts, options.Proxy.MinConntrackEntries);
 
     public override void AddServices(IServiceCollection services, NodeOptions options)
     {
@@ -47,7 +47,7 @@ public sealed class ServicesAgentFeature : AgentFeature
     public override void AddHostServices(IServiceCollection services, NodeOptions options)
     {
         if (options.Services == ServiceScope.Off)
-            services.AddNoServices();
+            services.AddServiceCleanup();
         if (options is { Services: ServiceScope.All, Proxy.HealthAddress: { } address })
             services.AddServiceHealth(address);
         if (options is { Services: ServiceScope.All, Kubernetes.Kubeconfig: null })

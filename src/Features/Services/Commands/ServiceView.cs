@@ -7,62 +7,62 @@ namespace Fabric.Services;
 /// <summary>Prints the Services that a node serves.</summary>
 internal static class ServiceView
 {
-    private const int FewEndpoints = 3;
+    private const int MaxEndpointsShown = 3;
 
     /// <summary>The part of the result that is about one Service.</summary>
     /// <param name="name">NAMESPACE/NAME, or one of its addresses.</param>
-    public static ServicesAnswer Select(ServicesAnswer answer, string name)
+    public static ServicesResult Select(ServicesResult result, string name)
     {
         var services = !IpAddress.TryParse(name, null, out var address) ? [name]
-            : answer.Frontends.Where(f => f.Addresses.Any(a => a.Address == address)).Select(NameOf).ToHashSet();
-        return answer with
+            : result.Frontends.Where(f => f.Addresses.Any(a => a.Address == address)).Select(NameOf).ToHashSet();
+        return result with
         {
-            Frontends = [.. answer.Frontends.Where(f => services.Contains(NameOf(f)))],
-            Faults = [.. answer.Faults.Where(f => services.Contains(f.Service))],
+            Frontends = [.. result.Frontends.Where(f => services.Contains(NameOf(f)))],
+            Faults = [.. result.Faults.Where(f => services.Contains(f.Service))],
         };
     }
 
-    /// <param name="asked">The Service that the result is about; null: all.</param>
+    /// <param name="filter">The Service that the result is about; null: all.</param>
     /// <param name="verbose">Show every endpoint.</param>
-    public static void Write(ServicesAnswer a, string? asked, bool verbose, TextWriter output)
+    public static void Write(ServicesResult result, string? filter, bool verbose, TextWriter output)
     {
-        if (a.Scope == ServiceScope.Off)
+        if (result.Scope == ServiceScope.Off)
         {
-            output.Write($"kube-proxy serves the Services of {a.Node}, not Fabric (--services off)\n");
+            output.Write($"kube-proxy serves the Services of {result.Node}, not Fabric (--services off)\n");
             return;
         }
-        foreach (var condition in a.Conditions)
+        foreach (var condition in result.Conditions)
             output.Write($"{condition}\n");
-        foreach (var fault in a.Faults)
+        foreach (var fault in result.Faults)
             output.Write($"NOT SERVED: Service {fault.Service}, {fault.Message}\n");
-        if (a.Frontends.IsEmpty)
+        if (result.Frontends.IsEmpty)
         {
-            output.Write(asked is null ? $"{a.Node} knows no Service\n"
-                : $"{a.Node} serves no Service '{asked}'; headless and ExternalName Services, and those of other proxies, are ignored\n");
+            output.Write(filter is null ? $"{result.Node} knows no Service\n"
+                : $"{result.Node} serves no Service '{filter}'; headless and ExternalName Services, and those of other proxies, are ignored\n");
             return;
         }
         var table = new Table("SERVICE", "PORT", "ADDRESSES", "NODE PORT", "ENDPOINTS");
-        foreach (var f in a.Frontends)
+        foreach (var f in result.Frontends)
         {
             table.Add(f.PortName.Length == 0 ? NameOf(f) : $"{NameOf(f)}:{f.PortName}", f.Port.ToString(),
                 string.Join(", ", f.Addresses.Select(e => e.Address)), f.NodePort?.ToString(CultureInfo.InvariantCulture),
-                Endpoints(f, verbose || asked is not null));
+                FormatEndpoints(f, verbose || filter is not null));
         }
         table.Write(output);
     }
 
     private static string NameOf(FrontendEntry f) => $"{f.Namespace}/{f.Name}";
 
-    private static string Endpoints(FrontendEntry f, bool all)
+    private static string FormatEndpoints(FrontendEntry f, bool all)
     {
         if (f.Endpoints.IsEmpty)
             return f.HasOnlyRemoteEndpoints ? "none on this node: dropped" : "none: refused";
-        var shown = f.Endpoints.Take(all ? int.MaxValue : FewEndpoints).Select(Endpoint);
-        var more = all ? 0 : f.Endpoints.Length - FewEndpoints;
+        var shown = f.Endpoints.Take(all ? int.MaxValue : MaxEndpointsShown).Select(FormatEndpoint);
+        var more = all ? 0 : f.Endpoints.Length - MaxEndpointsShown;
         return more > 0 ? $"{string.Join(", ", shown)} and {more} more" : string.Join(", ", shown);
     }
 
-    private static string Endpoint(EndpointEntry e)
+    private static string FormatEndpoint(EndpointEntry e)
     {
         var text = string.Create(CultureInfo.InvariantCulture, $"{(e.Address.IsV6 ? $"[{e.Address}]" : $"{e.Address}")}:{e.Port}");
         return (e.Local, e.Terminating) switch

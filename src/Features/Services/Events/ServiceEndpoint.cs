@@ -33,9 +33,9 @@ public readonly record struct ServiceEndpoint(IpAddress Address, ushort Port, En
     public static bool TryParse(ReadOnlySpan<char> s, IFormatProvider? provider, out ServiceEndpoint result)
     {
         result = default;
-        var state = Cut(ref s, Terminating) ? EndpointUse.Terminating : EndpointUse.None;
-        var place = Cut(ref s, OnlyLocal) ? EndpointUse.Local
-            : Cut(ref s, Local) ? EndpointUse.Cluster | EndpointUse.Local
+        var state = TrimSuffix(ref s, Terminating) ? EndpointUse.Terminating : EndpointUse.None;
+        var locality = TrimSuffix(ref s, OnlyLocal) ? EndpointUse.Local
+            : TrimSuffix(ref s, Local) ? EndpointUse.Cluster | EndpointUse.Local
             : EndpointUse.Cluster;
         var colon = s.LastIndexOf(':');
         if (colon < 1 || !ushort.TryParse(s[(colon + 1)..], NumberStyles.None, CultureInfo.InvariantCulture, out var port))
@@ -44,7 +44,7 @@ public readonly record struct ServiceEndpoint(IpAddress Address, ushort Port, En
         var isV6 = host[0] == '[' && host[^1] == ']';
         if (!IpAddress.TryParse(isV6 ? host[1..^1] : host, provider, out var address) || address.IsV6 != isV6)
             return false;
-        result = new ServiceEndpoint(address, port, place | state);
+        result = new ServiceEndpoint(address, port, locality | state);
         return true;
     }
 
@@ -57,18 +57,18 @@ public readonly record struct ServiceEndpoint(IpAddress Address, ushort Port, En
 
     public override string ToString()
     {
-        var place = IsForCluster ? IsLocal ? Local : "" : OnlyLocal;
+        var locality = IsForCluster ? IsLocal ? Local : "" : OnlyLocal;
         var state = IsTerminating ? Terminating : "";
         return Address.IsV6
-            ? string.Create(CultureInfo.InvariantCulture, $"[{Address}]:{Port}{place}{state}")
-            : string.Create(CultureInfo.InvariantCulture, $"{Address}:{Port}{place}{state}");
+            ? string.Create(CultureInfo.InvariantCulture, $"[{Address}]:{Port}{locality}{state}")
+            : string.Create(CultureInfo.InvariantCulture, $"{Address}:{Port}{locality}{state}");
     }
 
-    private static bool Cut(ref ReadOnlySpan<char> s, string end)
+    private static bool TrimSuffix(ref ReadOnlySpan<char> s, string suffix)
     {
-        var ends = s.EndsWith(end, StringComparison.Ordinal);
-        s = ends ? s[..^end.Length] : s;
-        return ends;
+        var hasSuffix = s.EndsWith(suffix, StringComparison.Ordinal);
+        s = hasSuffix ? s[..^suffix.Length] : s;
+        return hasSuffix;
     }
 }
 

@@ -14,10 +14,10 @@ public sealed class ServiceEvents : FeatureEvents
 
     public override string StreamKind => Kind;
 
-    public override EventCatalog OwnCatalog => Catalog;
+    public override EventCatalog SeparateCatalog => Catalog;
 
     public override IEnumerable<(string Manifest, JsonTypeInfo Json)> Snapshots =>
-        [(ServiceStateSnapshot.Manifest, ServiceStateJson.Default.ServiceState), new FeatureRecorder(Kind).StoredState()];
+        [(ServiceStateSnapshot.Manifest, ServiceStateJson.Default.ServiceState), new FeatureRecorder(Kind).SnapshotContract()];
 
     public const string Kind = "services";
 

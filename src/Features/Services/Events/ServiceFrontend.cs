@@ -70,17 +70,17 @@ public sealed record ServiceFrontend(
     public bool IsV6 => Addresses[0].Address.IsV6;
 
     /// <summary>The endpoints for connections under a policy.</summary>
-    public IEnumerable<ServiceEndpoint> EndpointsBy(TrafficPolicy policy) =>
+    public IEnumerable<ServiceEndpoint> EndpointsFor(TrafficPolicy policy) =>
         Endpoints.Where(e => policy == TrafficPolicy.Local ? e.IsLocal : e.IsForCluster);
 
     /// <summary>Whether connections that get no endpoint are dropped instead of refused, so that the client's retry can reach another node.</summary>
-    public bool DropsUnder(TrafficPolicy policy) => policy == TrafficPolicy.Local && (HasOnlyRemoteEndpoints || !Endpoints.IsEmpty);
+    public bool DropsWithoutEndpoints(TrafficPolicy policy) => policy == TrafficPolicy.Local && (HasOnlyRemoteEndpoints || !Endpoints.IsEmpty);
 
     // ImmutableArray compares by reference, but this record needs value equality.
-    public bool Equals(ServiceFrontend? other) => ReferenceEquals(this, other) || IsSameButEndpoints(other) && Endpoints.SequenceEqual(other!.Endpoints);
+    public bool Equals(ServiceFrontend? other) => ReferenceEquals(this, other) || EqualsExceptEndpoints(other) && Endpoints.SequenceEqual(other!.Endpoints);
 
     /// <summary>Whether the two differ in nothing but <see cref="Endpoints"/>.</summary>
-    public bool IsSameButEndpoints(ServiceFrontend? other) => other is not null
+    public bool EqualsExceptEndpoints(ServiceFrontend? other) => other is not null
         && (Id, Namespace, Name, PortName) == (other.Id, other.Namespace, other.Name, other.PortName)
         && (Protocol, Port, NodePort, HasOnlyRemoteEndpoints) == (other.Protocol, other.Port, other.NodePort, other.HasOnlyRemoteEndpoints)
         && (AffinitySeconds, InternalPolicy, ExternalPolicy, HealthCheckNodePort, SourceRanges is null)

@@ -33,7 +33,7 @@ public sealed record ServicesChanged(
     /// <param name="new">Null: it is gone.</param>
     public ServicesChanged With(ServiceFrontend? old, ServiceFrontend? @new) =>
         @new is null ? this with { Removed = Removed.Add(old!.Id) }
-        : @new.IsSameButEndpoints(old) ? this with { Endpoints = Endpoints.Add(EndpointsChanged.Between(old!, @new)) }
+        : @new.EqualsExceptEndpoints(old) ? this with { Endpoints = Endpoints.Add(EndpointsChanged.Between(old!, @new)) }
         : this with { Frontends = Frontends.Add(@new) };
 }
 
@@ -49,9 +49,9 @@ public sealed record EndpointsChanged(uint Id, ImmutableArray<ServiceEndpoint> S
     /// <summary>The endpoint changes between two versions of a frontend.</summary>
     public static EndpointsChanged Between(ServiceFrontend old, ServiceFrontend @new)
     {
-        var places = @new.Endpoints.Select(e => (e.Address, e.Port)).ToHashSet();
+        var remaining = @new.Endpoints.Select(e => (e.Address, e.Port)).ToHashSet();
         return new EndpointsChanged(
-            @new.Id, [.. @new.Endpoints.Except(old.Endpoints)], [.. old.Endpoints.Where(e => !places.Contains((e.Address, e.Port)))]);
+            @new.Id, [.. @new.Endpoints.Except(old.Endpoints)], [.. old.Endpoints.Where(e => !remaining.Contains((e.Address, e.Port)))]);
     }
 }
 

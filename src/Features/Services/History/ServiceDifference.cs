@@ -14,24 +14,24 @@ internal sealed class ServiceDifference : IJournalDiffSource
     public async Task<IEnumerable<(CauseEntry? Cause, ChangeEntry Change)>> ChangesAsync(
         NodeHistory node, Moment from, Moment through, CancellationToken cancellationToken)
     {
-        await using var services = await ServiceHistory.Instance.OpenBesideAsync(node.Path, cancellationToken);
+        await using var services = await ServiceHistory.Instance.OpenSiblingAsync(node.Path, cancellationToken);
         if (services is null || await AtAsync(from) is not { } before || await AtAsync(through) is not { } after)
             return [];
         FrontendChange[] changed = [.. after.State.ChangesSince(before.State)];
         Change[] differences =
         [
-            .. Change.Of([ScopeOf(before.State)], [ScopeOf(after.State)]),
-            .. Change.Of(changed.SelectMany(c => ItemsOf(c.Old, c.New)), changed.SelectMany(c => ItemsOf(c.New, c.Old))),
+            .. Change.Diff([ScopeOf(before.State)], [ScopeOf(after.State)]),
+            .. Change.Diff(changed.SelectMany(c => ItemsOf(c.Old, c.New)), changed.SelectMany(c => ItemsOf(c.New, c.Old))),
         ];
         var causes = await CausesAsync(services, before.Ordering, after.Ordering, differences.Select(d => d.Events!.Value.Subject), cancellationToken);
         return differences.Select(d => (causes.GetValueOrDefault(d.Events!.Value.Subject), d.Entry));
 
         async Task<PastServices?> AtAsync(Moment moment) =>
-            await ServiceHistory.Instance.AtAsync(services, FeatureJournal.TimeOf(node, moment.Time), cancellationToken) is { } past
+            await ServiceHistory.Instance.StateAtAsync(services, FeatureJournal.QueryTime(node, moment.Time), cancellationToken) is { } past
                 ? PastServices.Of(past) : null;
     }
 
-    private static StateItem ScopeOf(ServiceState state) => new("services", Scope, "", [("for", Names.Of(state.Scope))], new CauseSelector(default, Scope));
+    private static StateItem ScopeOf(ServiceState state) => new("services", Scope, "", [("for", EnumNames.Of(state.Scope))], new CauseSelector(default, Scope));
 
     /// <summary>The frontend, and each of its endpoints if it exists at both moments.</summary>
     private static IEnumerable<StateItem> ItemsOf(ServiceFrontend? frontend, ServiceFrontend? other)
@@ -41,10 +41,10 @@ internal sealed class ServiceDifference : IJournalDiffSource
         var f = frontend;
         yield return new StateItem("service", KeyOf(f.Id), f.ToString(),
             [
-                ("addresses", string.Join(",", f.Addresses)), ("port", $"{new PortRange(f.Protocol, f.Port)}"), ("node port", OrNothing(f.NodePort)),
-                ("affinity seconds", OrNothing(f.AffinitySeconds)), ("internal policy", Names.Of(f.InternalPolicy)),
-                ("external policy", Names.Of(f.ExternalPolicy)), ("source ranges", f.SourceRanges is { } ranges ? $"[{string.Join(",", ranges)}]" : ""),
-                ("health check node port", OrNothing(f.HealthCheckNodePort)),
+                ("addresses", string.Join(",", f.Addresses)), ("port", $"{new PortRange(f.Protocol, f.Port)}"), ("node port", EmptyIfZero(f.NodePort)),
+                ("affinity seconds", EmptyIfZero(f.AffinitySeconds)), ("internal policy", EnumNames.Of(f.InternalPolicy)),
+                ("external policy", EnumNames.Of(f.ExternalPolicy)), ("source ranges", f.SourceRanges is { } ranges ? $"[{string.Join(",", ranges)}]" : ""),
+                ("health check node port", EmptyIfZero(f.HealthCheckNodePort)),
                 ("endpoints", other is null ? f.Endpoints.Length.ToString(CultureInfo.InvariantCulture) : ""),
             ], new CauseSelector(default, KeyOf(f.Id)));
         foreach (var e in other is null ? [] : f.Endpoints)
@@ -62,36 +62,36 @@ internal sealed class ServiceDifference : IJournalDiffSource
         NodeHistory services, long after, long through, IEnumerable<string> subjects, CancellationToken cancellationToken)
     {
         var causes = new Dictionary<string, CauseEntry>(StringComparer.Ordinal);
-        var open = subjects.GroupBy(subject => subject.Split(' ')[0]).ToDictionary(g => g.Key, g => g.ToHashSet());
-        if (open.Count == 0 || await services.EventAsync(through, cancellationToken) is not { } newest)
+        var unexplained = subjects.GroupBy(subject => subject.Split(' ')[0]).ToDictionary(g => g.Key, g => g.ToHashSet());
+        if (unexplained.Count == 0 || await services.ReadEventAsync(through, cancellationToken) is not { } newest)
             return causes;
         await foreach (var e in services.ReadBackwardAsync(newest.Envelope.Stream, through, cancellationToken))
         {
-            if (e.Ordering <= after || open.Count == 0)
+            if (e.Ordering <= after || unexplained.Count == 0)
                 break;
             var cause = CauseLink.Of(e);
-            foreach (var subject in TakeExplained(open, (ServicesChanged)e.Event))
+            foreach (var subject in TakeExplained(unexplained, (ServicesChanged)e.Event))
                 causes[subject] = new CauseEntry(cause.Ordering, cause.Time, cause.Entity, cause.Text, cause.Correlation, cause.Object);
         }
         return causes;
     }
 
     /// <summary>Removes the differences that the event explains from the pending set. A frontend that was replaced may have new endpoints too.</summary>
-    private static List<string> TakeExplained(Dictionary<string, HashSet<string>> open, ServicesChanged e)
+    private static List<string> TakeExplained(Dictionary<string, HashSet<string>> unexplained, ServicesChanged e)
     {
         var explained = new List<string>();
-        foreach (var whole in e.Frontends.Select(f => KeyOf(f.Id)).Concat(e.Removed.Select(KeyOf)).Concat(e.Scope is null ? [] : [Scope]))
+        foreach (var key in e.Frontends.Select(f => KeyOf(f.Id)).Concat(e.Removed.Select(KeyOf)).Concat(e.Scope is null ? [] : [Scope]))
         {
-            if (open.Remove(whole, out var all))
+            if (unexplained.Remove(key, out var all))
                 explained.AddRange(all);
         }
         foreach (var change in e.Endpoints)
         {
-            if (!open.TryGetValue(KeyOf(change.Id), out var left))
+            if (!unexplained.TryGetValue(KeyOf(change.Id), out var remaining))
                 continue;
-            explained.AddRange(change.Set.Concat(change.Removed).Select(endpoint => KeyOf(change.Id, endpoint)).Where(left.Remove));
-            if (left.Count == 0)
-                open.Remove(KeyOf(change.Id));
+            explained.AddRange(change.Set.Concat(change.Removed).Select(endpoint => KeyOf(change.Id, endpoint)).Where(remaining.Remove));
+            if (remaining.Count == 0)
+                unexplained.Remove(KeyOf(change.Id));
         }
         return explained;
     }
@@ -102,5 +102,5 @@ internal sealed class ServiceDifference : IJournalDiffSource
 
     private static ServiceEndpoint AddressAndPortOf(ServiceEndpoint endpoint) => endpoint with { Use = EndpointUse.Cluster };
 
-    private static string OrNothing(int number) => number == 0 ? "" : number.ToString(CultureInfo.InvariantCulture);
+    private static string EmptyIfZero(int number) => number == 0 ? "" : number.ToString(CultureInfo.InvariantCulture);
 }

@@ -16,6 +16,6 @@ internal sealed class ServiceFlowOwner : IFlowOwner
     public Task<IEnumerable<PersistenceId>> StreamsOfAsync(NodeHistory history, PersistenceId owner, CancellationToken cancellationToken) =>
         Task.FromResult<IEnumerable<PersistenceId>>([owner]);
 
-    public async Task<IEnumerable<PersistenceId>> UnnamedOwnersAsync(NodeHistory history, CancellationToken cancellationToken) =>
-        (await history.StreamsAsync($"{NodeLife.PersistenceKind}/", cancellationToken)).Select(node => new PersistenceId(ServiceEvents.Kind, node.Key));
+    public async Task<IEnumerable<PersistenceId>> UnrecordedOwnersAsync(NodeHistory history, CancellationToken cancellationToken) =>
+        (await history.ListStreamsAsync($"{AgentLifecycle.PersistenceKind}/", cancellationToken)).Select(node => new PersistenceId(ServiceEvents.Kind, node.Key));
 }

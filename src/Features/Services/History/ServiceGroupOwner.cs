@@ -20,8 +20,8 @@ internal sealed class ServiceGroupOwner : IGroupOwner
         NodeHistory node, IEnumerable<EventReference> causes, CancellationToken cancellationToken)
     {
         HashSet<uint> frontends = [.. causes.OfType<FrontendChanged>().Select(cause => cause.Id)];
-        await using var services = frontends.Count == 0 ? null : await ServiceHistory.Instance.OpenBesideAsync(node.Path, cancellationToken);
-        var changes = services is null ? [] : await ServiceHistory.LastChangesAsync(services, services.Horizon.LastOrdering, frontends, cancellationToken);
+        await using var services = frontends.Count == 0 ? null : await ServiceHistory.Instance.OpenSiblingAsync(node.Path, cancellationToken);
+        var changes = services is null ? [] : await ServiceHistory.LastChangesAsync(services, services.Extent.LastOrdering, frontends, cancellationToken);
         return changes.ToDictionary(
             EventReference (change) => new FrontendChanged(change.Key),
             change => EventEntries.Of(change.Value.Envelope, ServiceEvents.Catalog, withPayload: false));

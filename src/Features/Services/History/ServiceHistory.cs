@@ -33,10 +33,10 @@ public sealed class ServiceHistory : FeatureJournal
 
     /// <summary>A node's Service state at a moment of the node's journal; empty if it is not known.</summary>
     /// <exception cref="JournalException">The journal of Services is damaged.</exception>
-    public static async Task<ServiceState> OfAsync(NodeHistory node, Moment moment, CancellationToken cancellationToken)
+    public static async Task<ServiceState> StateAtAsync(NodeHistory node, Moment moment, CancellationToken cancellationToken)
     {
-        await using var own = await Instance.OpenBesideAsync(node.Path, cancellationToken);
-        return (own is null ? null : await Instance.AtAsync(own, TimeOf(node, moment.Time), cancellationToken))?.State as ServiceState ?? ServiceState.Empty;
+        await using var services = await Instance.OpenSiblingAsync(node.Path, cancellationToken);
+        return (services is null ? null : await Instance.StateAtAsync(services, QueryTime(node, moment.Time), cancellationToken))?.State as ServiceState ?? ServiceState.Empty;
     }
 
     /// <summary>The state at a time.</summary>
@@ -46,15 +46,15 @@ public sealed class ServiceHistory : FeatureJournal
     /// <exception cref="JournalException">It is damaged.</exception>
     public static async Task<PastServices> AtAsync(string nodeJournal, DateTimeOffset? time, CancellationToken cancellationToken)
     {
-        var path = Instance.PathBeside(nodeJournal);
+        var path = Instance.SiblingPath(nodeJournal);
         if (!File.Exists(path))
             throw new HistoryException($"there is no journal of Services at {path}: the agent has never served any (--services), or the file was not copied");
         await using var history = await Instance.OpenAsync(path, cancellationToken);
-        if (history.Horizon.FirstTime is null)
-            return await ReadThroughAsync(history.Journal, history.Horizon.LastOrdering, cancellationToken);
-        var moment = await history.MomentAsync(time is null ? null : new EventBound(null, time), cancellationToken);
+        if (history.Extent.FirstTime is null)
+            return await ReadThroughAsync(history.Journal, history.Extent.LastOrdering, cancellationToken);
+        var moment = await history.FindMomentAsync(time is null ? null : new EventBound(null, time), cancellationToken);
         var past = await ReadThroughAsync(history.Journal, moment.Ordering, cancellationToken);
-        return past.Ordering >= history.Horizon.DroppedThrough ? past : throw new HistoryException(
+        return past.Ordering >= history.Extent.DroppedThrough ? past : throw new HistoryException(
             $"the Service state at {Rfc3339TimeConverter.Text(moment.Time)} can't be rebuilt: the journal at {path} has dropped events before it");
     }
 
@@ -72,7 +72,7 @@ public sealed class ServiceHistory : FeatureJournal
         NodeHistory services, long through, HashSet<uint> frontends, CancellationToken cancellationToken)
     {
         var found = new Dictionary<uint, RecordedEvent>();
-        if (frontends.Count == 0 || await services.EventAsync(through, cancellationToken) is not { } newest)
+        if (frontends.Count == 0 || await services.ReadEventAsync(through, cancellationToken) is not { } newest)
             return found;
         await foreach (var e in services.ReadBackwardAsync(newest.Envelope.Stream, through, cancellationToken))
         {
@@ -89,5 +89,5 @@ public sealed class ServiceHistory : FeatureJournal
 /// <inheritdoc cref="PastSlice"/>
 public sealed record PastServices(ServiceState State, long Ordering, string? StoppedAt)
 {
-    internal static PastServices Of(PastSlice past) => new((ServiceState)past.State, past.Ordering, past.StoppedAt);
+    internal static PastServices Of(PastSlice past) => new((ServiceState)past.State, past.Ordering, past.StopReason);
 }

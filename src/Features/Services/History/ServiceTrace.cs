@@ -8,28 +8,28 @@ namespace Fabric.Services;
 /// <summary>Resolves Services to their endpoints for <c>fabric trace</c>, <c>fabric why</c> and dry runs.</summary>
 internal sealed class ServiceTrace : ITraceStep, IDryRunSource
 {
-    public Destination Resolve(Destination destination, ImmutableArray<PastNode> nodes, PacketQuery question) =>
-        TracedService.Find(nodes, question, destination) is not { } service ? destination : destination with
+    public Destination Resolve(Destination destination, ImmutableArray<PastNode> nodes, PacketQuery query) =>
+        TracedService.Find(nodes, query, destination) is not { } service ? destination : destination with
         {
             Findings = destination.Findings.Add(service), Fault = service.Fault, Journal = ServiceHistory.Instance,
-            Endpoints = service.Endpoints.Select(endpoint => service.To(endpoint, question)),
+            Endpoints = service.Endpoints.Select(endpoint => service.QueryToEndpoint(endpoint, query)),
         };
 
-    public TraceAnswer AddTo(TraceAnswer answer, Exchange exchange) => answer with { Service = exchange.Service?.ToString() };
+    public TraceResult AddTo(TraceResult result, Exchange exchange) => result with { Service = exchange.Service?.ToString() };
 
     public CauseChain? CauseOf(VerdictFlip flip) => flip.Event.Event is ServicesChanged change ? ServiceCauses.Of(flip, change) : null;
 
-    public string? RemedyFor(Exchange exchange) => exchange is not { Service.Frontend: { } service, Missing: not null } ? null
+    public string? RemedyFor(Exchange exchange) => exchange is not { Service.Frontend: { } service, NotSentReason: not null } ? null
         : "make one of its pods ready, or see what its EndpointSlices say: "
             + $"kubectl get endpointslices --namespace {service.Namespace} --selector kubernetes.io/service-name={service.Name} --output yaml";
 
-    public bool IsChangedBy(IEvent e, PastNode before, PastNode after, Exchange last, PacketQuery question) =>
-        e is ServicesChanged change && TracedService.IsChangedBy(change, last.Service, question);
+    public bool IsAffectedBy(IEvent e, PastNode before, PastNode after, Exchange last, PacketQuery query) =>
+        e is ServicesChanged change && TracedService.IsChangedBy(change, last.Service, query);
 
     /// <summary>One pod of each family connects to each Service.</summary>
     public IEnumerable<PacketQuery> PacketsOf(NodeState state, string stateDirectory)
     {
-        IpAddress[] clients = [.. state.Ports.Values.Where(p => p.IsWanted).SelectMany(p => p.Addresses).Select(a => a.Address).DistinctBy(a => a.IsV6)];
+        IpAddress[] clients = [.. state.Ports.Values.Where(p => p.IsDesired).SelectMany(p => p.Addresses).Select(a => a.Address).DistinctBy(a => a.IsV6)];
         return from frontend in state.Services.Frontends
                from client in clients
                from address in frontend.Addresses.Where(a => a.Address.IsV6 == client.IsV6).Take(1)

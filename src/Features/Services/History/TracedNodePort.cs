@@ -8,10 +8,10 @@ namespace Fabric.Services;
 internal static class TracedNodePort
 {
     /// <returns>The node with the traced address and port as a frontend of the Service; the same node if no Service matches.</returns>
-    public static PastNode Name(PastNode node, PacketQuery question) =>
-        node.State.Services.Scope == ServiceScope.All && question is { Port: { } port, Target.Address: { } address }
-        && OwnAddresses.Of(node.State.Bridge.Configured).Contains(address)
-        && node.State.Services.Frontends.FirstOrDefault(f => (f.NodePort, f.Protocol, f.IsV6) == (port, (byte)question.Protocol, address.IsV6)) is { } frontend
+    public static PastNode WithNodePortFrontend(PastNode node, PacketQuery query) =>
+        node.State.Services.Scope == ServiceScope.All && query is { Port: { } port, Target.Address: { } address }
+        && LocalNodeAddresses.Of(node.State.Bridge.Configured).Contains(address)
+        && node.State.Services.Frontends.FirstOrDefault(f => (f.NodePort, f.Protocol, f.IsV6) == (port, (byte)query.Protocol, address.IsV6)) is { } frontend
             ? node.With(node.State.With(node.State.Services.With(
                 [frontend with { Port = frontend.NodePort, Addresses = [new ServiceAddress(address, ServiceAddressKind.External)] }], [])), node.Flows)
             : node;

@@ -13,9 +13,9 @@ public sealed class AddressRoutes(NodeReader reader, Func<(ClusterAddresses.Stat
     {
         var status = await reader.ReadAsync(request.Aborted);
         var (addresses, assignments) = await reader.OnLoopAsync(() => Task.FromResult(read()), request.Aborted);
-        var answer = VirtualIpAnswers.Addresses(status.Now, addresses ?? new ClusterAddresses().Initial, assignments.State,
-            NodeAnswers.Cluster(status.Cluster));
-        await request.WriteAsync(answer, VirtualIpAnswerJson.Default.AddressesAnswer);
+        var result = VirtualIpResults.Addresses(status.CurrentState, addresses ?? new ClusterAddresses().Initial, assignments.State,
+            NodeResults.Cluster(status.Cluster));
+        await request.WriteAsync(result, VirtualIpResultJson.Default.AddressesResult);
     }
 
     private async Task AssignmentsAsync(AdminRequest request)
@@ -23,7 +23,7 @@ public sealed class AddressRoutes(NodeReader reader, Func<(ClusterAddresses.Stat
         var text = request.Query["after"].ToString();
         if (!long.TryParse(text.Length == 0 ? "0" : text, NumberStyles.None, CultureInfo.InvariantCulture, out var after))
             throw new AdminException(400, "after must be an event's sequence number, 0 or greater", "after", text);
-        var known = await reader.OnLoopAsync(() => Task.FromResult(read().Places), request.Aborted);
-        await request.Context.Response.BodyWriter.WriteAsync(known.ToJson(after), request.Aborted);
+        var assignments = await reader.OnLoopAsync(() => Task.FromResult(read().Places), request.Aborted);
+        await request.Context.Response.BodyWriter.WriteAsync(assignments.ToJson(after), request.Aborted);
     }
 }

@@ -18,39 +18,39 @@ internal sealed partial class AddressWatch
 
     private static readonly TimeSpan StoreTimeout = TimeSpan.FromSeconds(1);
 
-    private (ImmutableSortedSet<NodeName> Silent, long At)? _confirmed;
+    private (ImmutableSortedSet<NodeName> Silent, long At)? _lastVerified;
 
-    private async Task<bool> IsCutOffAsync(ImmutableArray<NodeName> guards, List<NodeName> asked, CancellationToken cancellationToken)
+    private async Task<bool> IsCutOffAsync(ImmutableArray<NodeName> probers, List<NodeName> probed, CancellationToken cancellationToken)
     {
-        var silent = guards.Where(IsSilent).ToImmutableSortedSet();
-        var isLost = !silent.IsEmpty || asked.Count > 0 && asked.All(IsSilent) || assignments.IsAlone;
+        var unresponsive = probers.Where(IsUnresponsive).ToImmutableSortedSet();
+        var mayBeIsolated = !unresponsive.IsEmpty || probed.Count > 0 && probed.All(IsUnresponsive) || assignments.IsCutOff;
         // A node that was cut off has missed changes of its addresses, and the store watch needs a moment to deliver them.
-        var isSure = IsUpToDate && !_isCutOff;
-        if (isSure && !isLost && !assignments.IsInterrupted)
+        var isStateFresh = IsUpToDate && !_isCutOff;
+        if (isStateFresh && !mayBeIsolated && !assignments.IsWatchInterrupted)
         {
-            _confirmed = null;
+            _lastVerified = null;
             return false;
         }
         // A node that probes this one may be down, or the store unavailable, for a long time.
-        if (isSure && _confirmed is { } last && last.Silent.SetEquals(silent) && time.GetElapsedTime(last.At) < VerifyInterval)
+        if (isStateFresh && _lastVerified is { } last && last.Silent.SetEquals(unresponsive) && time.GetElapsedTime(last.At) < VerifyInterval)
             return false;
-        if (!await VerifyOwnershipAsync([.. asked], cancellationToken) && (isLost || _isCutOff))
+        if (!await VerifyOwnershipAsync([.. probed], cancellationToken) && (mayBeIsolated || _isCutOff))
             return true;
-        _confirmed = (silent, time.GetTimestamp());
+        _lastVerified = (unresponsive, time.GetTimestamp());
         return false;
     }
 
     /// <summary>Whether a node has stopped answering probes. A paused process sends none, so after a pause only the latest probe counts.</summary>
-    private bool IsSilent(NodeName node) => IsUpToDate ? _machines.UnreachableFor(node) >= VerifyAfter : !_machines.Answers(node);
+    private bool IsUnresponsive(NodeName node) => IsUpToDate ? _liveness.UnreachableFor(node) >= VerifyAfter : !_liveness.IsReachable(node);
 
     /// <summary>Reads the current assignments from the store, or from other agents that may still reach it.</summary>
-    private async Task<bool> VerifyOwnershipAsync(ImmutableArray<NodeName> others, CancellationToken cancellationToken)
+    private async Task<bool> VerifyOwnershipAsync(ImmutableArray<NodeName> peers, CancellationToken cancellationToken)
     {
-        using var asking = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        var agents = WithinAsync(StoreTimeout, token => assignments.AskAgentsAsync(others, token), asking.Token);
-        var hasStore = await WithinAsync(StoreTimeout, token => assignments.AskAsync(null, token), cancellationToken) is not null;
+        using var agentQueries = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        var agents = WithTimeoutAsync(StoreTimeout, token => assignments.QueryAgentsAsync(peers, token), agentQueries.Token);
+        var hasStore = await WithTimeoutAsync(StoreTimeout, token => assignments.AskAsync(null, token), cancellationToken) is not null;
         if (hasStore)
-            asking.Cancel();
+            agentQueries.Cancel();
         return await agents || hasStore;
     }
 }

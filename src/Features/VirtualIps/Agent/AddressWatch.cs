@@ -14,9 +14,9 @@ namespace Fabric.VirtualIps.Agent;
 /// A dead agent does not mean a dead node: the host still responds, and keeps its addresses for a while. The leader takes longer to notice a failure, and may
 /// have run on the failed host. Lives on the event loop.
 /// </remarks>
-/// <param name="hasSwitch">Whether Open vSwitch is connected.</param>
+/// <param name="isOvsConnected">Whether Open vSwitch is connected.</param>
 internal sealed partial class AddressWatch(
-    NodeName self, IAddressAssignments assignments, IMachineProbe probe, Func<bool> hasSwitch, NodeFold fold, TimeProvider time, ILogger<AddressWatch> log)
+    NodeName self, IAddressAssignments assignments, IHostProbe probe, Func<bool> isOvsConnected, NodeProjection projection, TimeProvider time, ILogger<AddressWatch> log)
 {
     private static readonly TimeSpan ProbeInterval = TimeSpan.FromMilliseconds(500);
 
@@ -40,17 +40,17 @@ internal sealed partial class AddressWatch(
     /// <summary>After a longer pause, the agent's state may be stale. One probe round takes less time, even if everything fails.</summary>
     private static readonly TimeSpan MaxStateAge = TimeSpan.FromSeconds(5);
 
-    private readonly PeerLiveness _machines = new(probe, time);
+    private readonly PeerLiveness _liveness = new(probe, time);
     private long _connectedAt = time.GetTimestamp();
     private long? _probedAt;
     private (AddressAssignments.Failure? Failure, long At)? _healthy;
     private Task _reporting = Task.CompletedTask;
     private bool _isCutOff;
-    private bool _hasHadSwitch;
-    private bool _isSwitchDown;
+    private bool _wasOvsConnected;
+    private bool _isOvsDown;
 
-    /// <summary>Why this node must withdraw addresses (<see cref="Permitted"/>), or null.</summary>
-    public string? Trouble { get; private set; }
+    /// <summary>Why this node must withdraw addresses (<see cref="FilterAnnounceable"/>), or null.</summary>
+    public string? WithdrawReason { get; private set; }
 
     /// <summary>
     /// Whether it is certain enough that the cluster has not reassigned this node's addresses. An agent that has just started, or was paused, does not know
@@ -58,19 +58,19 @@ internal sealed partial class AddressWatch(
     /// </summary>
     public bool IsUpToDate => _probedAt is { } at && time.GetElapsedTime(at) < MaxStateAge;
 
-    /// <summary>Raised when <see cref="Trouble"/> or <see cref="IsUpToDate"/> has changed.</summary>
+    /// <summary>Raised when <see cref="WithdrawReason"/> or <see cref="IsUpToDate"/> has changed.</summary>
     public event Action? Changed;
 
     /// <summary>Those of the node's addresses that it may announce now.</summary>
-    public ImmutableArray<IpAddress> Permitted(ImmutableArray<IpAddress> addresses) => Trouble is null ? addresses
-        : !_isSwitchDown && assignments.State is { } state ? [.. addresses.Intersect(UncontestedAddresses.Of(state, self))]
+    public ImmutableArray<IpAddress> FilterAnnounceable(ImmutableArray<IpAddress> addresses) => WithdrawReason is null ? addresses
+        : !_isOvsDown && assignments.State is { } state ? [.. addresses.Intersect(UncontestedAddresses.Of(state, self))]
         : [];
 
     public async Task RunAsync(CancellationToken cancellationToken)
     {
         while (true)
         {
-            var (seen, began) = (assignments.Changes.Count, time.GetTimestamp());
+            var (seen, startedAt) = (assignments.Changes.Count, time.GetTimestamp());
             if (assignments.State is { Places.IsEmpty: true, Failed.IsEmpty: true })
             {
                 // There is nothing to watch in a cluster without virtual IPs.
@@ -79,7 +79,7 @@ internal sealed partial class AddressWatch(
                 continue;
             }
             await ProbeRoundAsync(cancellationToken);
-            if (ProbeInterval - time.GetElapsedTime(began) is var pause && pause > TimeSpan.Zero)
+            if (ProbeInterval - time.GetElapsedTime(startedAt) is var pause && pause > TimeSpan.Zero)
                 await Task.Delay(pause, time, cancellationToken);
         }
     }
@@ -87,20 +87,20 @@ internal sealed partial class AddressWatch(
     private async Task ProbeRoundAsync(CancellationToken cancellationToken)
     {
         // An agent that has just started may not reach the store, and uses the peers in its journal.
-        var nodes = assignments.State?.FitNodes() ?? [.. fold.State.Tunnels.Keys];
-        var (guards, watched) = (AddressGuards.Of(self, nodes), AddressGuards.WatchedBy(self, nodes));
+        var nodes = assignments.State?.ReadyNodes() ?? [.. projection.State.Tunnels.Keys];
+        var (probers, watched) = (ProbeRing.ProbersOf(self, nodes), ProbeRing.ProbedBy(self, nodes));
         // A node that loses one peer needs a reply from another to rule out a fault of its own.
-        var asked = guards.Union(watched).ToList();
-        asked.AddRange(fold.State.Tunnels.Keys.Where(n => !asked.Contains(n)).Take(MinProbedPeers - asked.Count));
-        await _machines.AskAsync(AddressesOf(asked), ProbeTimeout, cancellationToken);
-        EvaluateHealth(await IsCutOffAsync(guards, asked, cancellationToken));
+        var probed = probers.Union(watched).ToList();
+        probed.AddRange(projection.State.Tunnels.Keys.Where(n => !probed.Contains(n)).Take(MinProbedPeers - probed.Count));
+        await _liveness.ProbeAsync(AddressesOf(probed), ProbeTimeout, cancellationToken);
+        EvaluateHealth(await IsCutOffAsync(probers, probed, cancellationToken));
         CompleteRound();
-        _healthy = HealthySince(guards);
+        _healthy = HealthySince(probers);
         // Probing must continue while a report waits for the store.
         if (!_reporting.IsCompleted)
             return;
         await _reporting;
-        _reporting = _isCutOff ? Task.CompletedTask : Task.WhenAll(PendingReports(watched).Select(news => ReportAsync(news, cancellationToken)));
+        _reporting = _isCutOff ? Task.CompletedTask : Task.WhenAll(PendingReports(watched).Select(report => ReportAsync(report, cancellationToken)));
     }
 
     private void CompleteRound()
@@ -112,69 +112,69 @@ internal sealed partial class AddressWatch(
     }
 
     private Dictionary<NodeName, IpAddress> AddressesOf(IEnumerable<NodeName> nodes) => nodes
-        .Select(n => (Node: n, Tunnel: fold.State.Tunnels.GetValueOrDefault(n))).Where(n => n.Tunnel is { Vteps.IsEmpty: false })
+        .Select(n => (Node: n, Tunnel: projection.State.Tunnels.GetValueOrDefault(n))).Where(n => n.Tunnel is { Vteps.IsEmpty: false })
         .ToDictionary(n => n.Node, n => n.Tunnel!.Vteps[0]);
 
     private void EvaluateHealth(bool isCutOff)
     {
-        if (hasSwitch())
-            (_connectedAt, _hasHadSwitch) = (time.GetTimestamp(), true);
-        (_isCutOff, _isSwitchDown) = (isCutOff, time.GetElapsedTime(_connectedAt) >= OvsOutageTimeout);
-        var trouble = _isSwitchDown ? "its Open vSwitch does not answer"
+        if (isOvsConnected())
+            (_connectedAt, _wasOvsConnected) = (time.GetTimestamp(), true);
+        (_isCutOff, _isOvsDown) = (isCutOff, time.GetElapsedTime(_connectedAt) >= OvsOutageTimeout);
+        var reason = _isOvsDown ? "its Open vSwitch does not answer"
             : isCutOff ? "it reaches neither the cluster store nor all nodes that probe it" : null;
-        if (trouble == Trouble)
+        if (reason == WithdrawReason)
             return;
-        Trouble = trouble;
+        WithdrawReason = reason;
         // A first start takes a few seconds to set up the bridge.
-        if (trouble is null)
+        if (reason is null)
             log.LogInformation("this node can announce virtual IPs again");
-        else if (_hasHadSwitch)
-            log.LogWarning("this node announces no virtual IPs{Scope}: {Reason}", _isSwitchDown ? "" : " that another node may take over", trouble);
+        else if (_wasOvsConnected)
+            log.LogWarning("this node announces no virtual IPs{Scope}: {Reason}", _isOvsDown ? "" : " that another node may take over", reason);
         Changed?.Invoke();
     }
 
     /// <summary>Since when this node has been healthy, and which failure the cluster had recorded for it then. Null: it is not healthy.</summary>
-    private (AddressAssignments.Failure? Failure, long At)? HealthySince(ImmutableArray<NodeName> guards)
+    private (AddressAssignments.Failure? Failure, long At)? HealthySince(ImmutableArray<NodeName> probers)
     {
         // Probing nodes that can't reach this node would report it as failed again at once.
-        if (Trouble is not null || guards.Any(g => _machines.UnreachableFor(g) >= VerifyAfter))
+        if (WithdrawReason is not null || probers.Any(g => _liveness.UnreachableFor(g) >= VerifyAfter))
             return null;
         var failure = assignments.State?.Failed.GetValueOrDefault(self);
-        return _healthy is { } well && well.Failure == failure ? well : (failure, time.GetTimestamp());
+        return _healthy is { } healthy && healthy.Failure == failure ? healthy : (failure, time.GetTimestamp());
     }
 
     /// <summary>The reports for the cluster: that a node can no longer announce addresses, or that this node can again.</summary>
     private IEnumerable<AddressAssignments.Command> PendingReports(ImmutableArray<NodeName> watched)
     {
-        if (Trouble is { } trouble)
-            return assignments.State?.IsFit(self) == true ? [new AddressAssignments.Command.Fail(self, trouble)] : [];
-        if (_healthy is { Failure: not null } well && time.GetElapsedTime(well.At) >= RecoveryDelay)
-            return [new AddressAssignments.Command.Return(self)];
-        return watched.Where(IsLost).Select(n => new AddressAssignments.Command.Fail(
-            n, $"its machine has not answered node {self} for {_machines.UnansweredFor(n)!.Value.TotalSeconds:0.0} s", self));
+        if (WithdrawReason is { } reason)
+            return assignments.State?.IsReady(self) == true ? [new AddressAssignments.Command.Fail(self, reason)] : [];
+        if (_healthy is { Failure: not null } healthy && time.GetElapsedTime(healthy.At) >= RecoveryDelay)
+            return [new AddressAssignments.Command.RecoverNode(self)];
+        return watched.Where(HasFailed).Select(n => new AddressAssignments.Command.Fail(
+            n, $"its machine has not answered node {self} for {_liveness.UnansweredFor(n)!.Value.TotalSeconds:0.0} s", self));
     }
 
-    private bool IsLost(NodeName node)
+    private bool HasFailed(NodeName node)
     {
-        var isSure = _machines.AnyAnswersBut(node) || fold.State.Tunnels.Count == 1;
-        return _machines.UnansweredFor(node) >= (isSure ? FailureTimeout : IsolatedFailureTimeout);
+        var isConclusive = _liveness.AnyReachableExcept(node) || projection.State.Tunnels.Count == 1;
+        return _liveness.UnansweredFor(node) >= (isConclusive ? FailureTimeout : IsolatedFailureTimeout);
     }
 
-    private async Task ReportAsync(AddressAssignments.Command news, CancellationToken cancellationToken)
+    private async Task ReportAsync(AddressAssignments.Command report, CancellationToken cancellationToken)
     {
-        var newest = await WithinAsync(ReportTimeout, token => assignments.AskAsync(news, token), cancellationToken);
-        if (news is AddressAssignments.Command.Fail { By: not null } lost && newest?.Failed.ContainsKey(lost.Node) == true)
-            log.LogWarning("node {Node} loses its virtual IPs: {Reason}", lost.Node, lost.Reason);
+        var newest = await WithTimeoutAsync(ReportTimeout, token => assignments.AskAsync(report, token), cancellationToken);
+        if (report is AddressAssignments.Command.Fail { ReportedBy: not null } failure && newest?.Failed.ContainsKey(failure.Node) == true)
+            log.LogWarning("node {Node} loses its virtual IPs: {Reason}", failure.Node, failure.Reason);
     }
 
     /// <summary>Applies a timeout, because waiting for one response would delay the detection of other failures.</summary>
-    private async Task<T?> WithinAsync<T>(TimeSpan most, Func<CancellationToken, Task<T?>> act, CancellationToken cancellationToken)
+    private async Task<T?> WithTimeoutAsync<T>(TimeSpan timeout, Func<CancellationToken, Task<T?>> action, CancellationToken cancellationToken)
     {
-        using var deadline = new CancellationTokenSource(most, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(deadline.Token, cancellationToken);
+        using var deadline = new CancellationTokenSource(timeout, time);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(deadline.Token, cancellationToken);
         try
         {
-            return await act(either.Token);
+            return await action(linked.Token);
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {

@@ -7,7 +7,7 @@ namespace Fabric.VirtualIps.Agent;
 
 /// <summary>The cluster's virtual IPs and their nodes, as this agent knows them from the store and from other agents.</summary>
 public sealed class ClusterAssignments(
-    ClusterLink link, StreamFollower<ClusterAddresses.State> addresses, StreamFollower<AddressAssignments.State> assignments, OtherAgents others)
+    ClusterLink link, StreamFollower<ClusterAddresses.State> addresses, StreamFollower<AddressAssignments.State> assignments, OtherAgents otherAgents)
         : IAddressAssignments
 {
     private KnownAssignments? _received;
@@ -17,28 +17,28 @@ public sealed class ClusterAssignments(
     /// <summary>The owners of the addresses; null until that has been read.</summary>
     public ClusterAddresses.State? Addresses => addresses.State;
 
-    public AddressAssignments.State? State => Known.State;
+    public AddressAssignments.State? State => Latest.State;
 
     /// <summary>The newest state that this node has received from the store or another agent.</summary>
     /// <remarks>The watch may lag behind the replies to this node's commands, especially after the node was cut off.</remarks>
-    public KnownAssignments Known
+    public KnownAssignments Latest
     {
         get
         {
             var known = new KnownAssignments(assignments.State is null ? 0 : assignments.SequenceNr, assignments.State);
-            if (link.Entities?.Of(AddressAssignments.Stream) is { } writer && writer.SequenceNr > known.SequenceNr)
+            if (link.Entities?.Get(AddressAssignments.Stream) is { } writer && writer.SequenceNr > known.SequenceNr)
                 known = new KnownAssignments(writer.SequenceNr, writer.State);
             return _received?.SequenceNr > known.SequenceNr ? _received : known;
         }
     }
 
-    public bool IsInterrupted => link.IsInterrupted(assignments.Id);
+    public bool IsWatchInterrupted => link.IsInterrupted(assignments.Id);
 
-    public bool IsAlone => others.IsAlone();
+    public bool IsCutOff => otherAgents.IsCutOff();
 
     public async Task<AddressAssignments.State?> AskAsync(AddressAssignments.Command? command, CancellationToken cancellationToken)
     {
-        if (link.Entities?.Of(AddressAssignments.Stream) is not { } entity)
+        if (link.Entities?.Get(AddressAssignments.Stream) is not { } entity)
             return null;
         var before = State;
         var answer = await (command is null ? entity.RefreshAsync(cancellationToken) : entity.AskAsync(command, cancellationToken));
@@ -47,11 +47,11 @@ public sealed class ClusterAssignments(
         return answer is AskResult.Replied ? entity.State : null;
     }
 
-    public async Task<bool> AskAgentsAsync(ImmutableArray<NodeName> nodes, CancellationToken cancellationToken)
+    public async Task<bool> QueryAgentsAsync(ImmutableArray<NodeName> nodes, CancellationToken cancellationToken)
     {
-        var known = Known.SequenceNr;
-        var answers = await Task.WhenAll(nodes.Select(n => others.AskAsync(n, known, cancellationToken)));
-        if (answers.Where(a => a?.State is not null).MaxBy(a => a!.SequenceNr) is { } newest && newest.SequenceNr > Known.SequenceNr)
+        var sequenceNr = Latest.SequenceNr;
+        var answers = await Task.WhenAll(nodes.Select(n => otherAgents.QueryAsync(n, sequenceNr, cancellationToken)));
+        if (answers.Where(a => a?.State is not null).MaxBy(a => a!.SequenceNr) is { } newest && newest.SequenceNr > Latest.SequenceNr)
         {
             _received = newest;
             Changes.Raise();
@@ -60,6 +60,6 @@ public sealed class ClusterAssignments(
     }
 }
 
-/// <param name="IsAlone">Whether this agent is cut off from the other agents.</param>
-/// <param name="AskAsync">Asks a node's agent for its state if that is newer than a given event; null if it does not respond.</param>
-public sealed record OtherAgents(Func<bool> IsAlone, Func<NodeName, long, CancellationToken, Task<KnownAssignments?>> AskAsync);
+/// <param name="IsCutOff">Whether this agent is cut off from the other agents.</param>
+/// <param name="QueryAsync">Asks a node's agent for its state if that is newer than a given event; null if it does not respond.</param>
+public sealed record OtherAgents(Func<bool> IsCutOff, Func<NodeName, long, CancellationToken, Task<KnownAssignments?>> QueryAsync);

@@ -14,10 +14,10 @@ internal interface IAddressAssignments
     AddressAssignments.State? State { get; }
 
     /// <summary>Whether the store watch is interrupted.</summary>
-    bool IsInterrupted { get; }
+    bool IsWatchInterrupted { get; }
 
     /// <summary>Whether this agent is cut off from the other agents, or is in a small minority. It can't be detected without an agent cluster.</summary>
-    bool IsAlone { get; }
+    bool IsCutOff { get; }
 
     /// <param name="command">Null: only reads.</param>
     /// <returns>The newest state that the store has; null if it does not answer.</returns>
@@ -25,5 +25,5 @@ internal interface IAddressAssignments
 
     /// <summary>Queries the agents of other nodes in parallel, and adopts their newest state.</summary>
     /// <returns>Whether any of them answered before this was cancelled.</returns>
-    Task<bool> AskAgentsAsync(ImmutableArray<NodeName> nodes, CancellationToken cancellationToken);
+    Task<bool> QueryAgentsAsync(ImmutableArray<NodeName> nodes, CancellationToken cancellationToken);
 }

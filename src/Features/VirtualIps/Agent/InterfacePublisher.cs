@@ -19,19 +19,19 @@ internal sealed class InterfacePublisher(
 
     private static readonly TimeSpan ResyncInterval = TimeSpan.FromMinutes(1);
 
-    private readonly AsyncSignal _woken = new();
+    private readonly AsyncSignal _wake = new();
     private ImmutableArray<NodeInterface>? _published;
 
     /// <summary>Called when links or addresses may have changed.</summary>
-    public void Wake() => _woken.Set();
+    public void Wake() => _wake.Set();
 
     /// <summary>Publishes at once. Called before the node acquires its lease, because a lease without interfaces indicates an earlier release.</summary>
     public void PublishNow()
     {
-        if (Changed() is { } now)
+        if (ReadIfChanged() is { } current)
         {
-            _published = now;
-            publish(now);
+            _published = current;
+            publish(current);
         }
     }
 
@@ -39,20 +39,20 @@ internal sealed class InterfacePublisher(
     {
         while (true)
         {
-            await _woken.WaitAsync(ResyncInterval, time, cancellationToken);
-            if (Changed() is null)
+            await _wake.WaitAsync(ResyncInterval, time, cancellationToken);
+            if (ReadIfChanged() is null)
                 continue;
             await Task.Delay(HoldDown, time, cancellationToken);
             PublishNow();
         }
     }
 
-    private ImmutableArray<NodeInterface>? Changed()
+    private ImmutableArray<NodeInterface>? ReadIfChanged()
     {
         try
         {
-            var now = read();
-            return _published is { } known && known.SequenceEqual(now) ? null : now;
+            var current = read();
+            return _published is { } published && published.SequenceEqual(current) ? null : current;
         }
         catch (Exception e) when (e is NetlinkException or SystemCallException)
         {

@@ -8,21 +8,21 @@ namespace Fabric.VirtualIps.Agent;
 
 /// <summary>Asks another agent for the address assignments, because it may reach the cluster store when this one can't.</summary>
 /// <param name="remoting">Null: other agents can't be asked.</param>
-internal sealed class RemoteAssignments(AgentRemoting? remoting, NodeFold fold)
+internal sealed class RemoteAssignments(AgentRemoting? remoting, NodeProjection projection)
 {
     /// <param name="after">The last event that this agent knows.</param>
     /// <returns>Null if the agent does not answer.</returns>
-    public async Task<KnownAssignments?> AskAsync(NodeName node, long after, CancellationToken cancellationToken)
+    public async Task<KnownAssignments?> QueryAsync(NodeName node, long after, CancellationToken cancellationToken)
     {
         if (remoting is null)
             return null;
-        var underlay = fold.State.Tunnels.GetValueOrDefault(node) is { Vteps: [var vtep, ..] } ? vtep.ToNet() : null;
+        var underlay = projection.State.Tunnels.GetValueOrDefault(node) is { Vteps: [var vtep, ..] } ? vtep.ToNet() : null;
         var query = string.Create(CultureInfo.InvariantCulture, $"{VirtualIpPaths.AddressAssignments}?after={after}");
         var status = 0;
         using var body = new MemoryStream();
         try
         {
-            await Task.Run(() => remoting.AskAsync(node, underlay, query, s => status = s, body, cancellationToken), cancellationToken);
+            await Task.Run(() => remoting.QueryAsync(node, underlay, query, s => status = s, body, cancellationToken), cancellationToken);
             return status == 200 ? KnownAssignments.Parse(body.ToArray()) : null;
         }
         catch (Exception e) when (e is IOException or JsonException or OperationCanceledException)

@@ -9,8 +9,8 @@ internal static class UncontestedAddresses
     public static IEnumerable<IpAddress> Of(AddressAssignments.State state, NodeName node)
     {
         // A node that has failed, is joining or is drained can become eligible again at any time.
-        var rivals = state.Nodes.Union(state.Barred.Where(b => b.Value != AddressCandidates.Excluded).Select(b => b.Key)).Remove(node);
+        var otherCandidates = state.Nodes.Union(state.Barred.Where(b => b.Value != AddressCandidates.ExcludeLabelReason).Select(b => b.Key)).Remove(node);
         // An address's candidates change when endpoints move. If several nodes are silent, this one is probably the isolated one, and the list outdated.
-        return rivals.Count > 1 ? [] : state.At(node).Where(address => !rivals.Any(state.Places[address].Admits));
+        return otherCandidates.Count > 1 ? [] : state.AddressesOn(node).Where(address => !otherCandidates.Any(state.Places[address].IsCandidate));
     }
 }

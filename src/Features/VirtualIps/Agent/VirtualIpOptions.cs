@@ -16,6 +16,6 @@ public static class VirtualIpOptionsAccess
 {
     extension(NodeOptions options)
     {
-        public VirtualIpOptions VirtualIps => options.Of<VirtualIpOptions>();
+        public VirtualIpOptions VirtualIps => options.Get<VirtualIpOptions>();
     }
 }

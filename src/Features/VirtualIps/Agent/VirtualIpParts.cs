@@ -16,34 +16,34 @@ namespace Fabric.VirtualIps.Agent;
 internal static class VirtualIpParts
 {
     /// <summary>Announces the virtual IPs that are assigned to this node, and detects when another node can no longer announce its own.</summary>
-    public static IServiceCollection AddAddresses(this IServiceCollection services) => services
+    public static IServiceCollection AddVirtualIps(this IServiceCollection services) => services
         .AddClusterStream(ClusterAddresses.Stream, VirtualIpStreams.Addresses)
         .AddClusterStream(AddressAssignments.Stream, VirtualIpStreams.AddressAssignments)
-        .AddSingleton<Func<SingletonTerm, IAddressObjects?>>(s => term => s.GetService<IKubernetesApi>() is not { } api ? null
-            : new KubernetesAddressObjects(api, s.GetServices<Func<SingletonTerm, IAddressClaimSource>>().Select(create => create(term)),
+        .AddSingleton<Func<LeaderTerm, IAddressObjects?>>(s => term => s.GetService<IKubernetesApi>() is not { } api ? null
+            : new KubernetesAddressObjects(api, s.GetServices<Func<LeaderTerm, IAddressClaimSource>>().Select(create => create(term)),
                 s.GetRequiredService<NodeOptions>().NodeName, term.Time, s.GetLogger<KubernetesAddressObjects>()))
-        .AddSingletonController((s, term) => new AddressController(term, s.GetRequiredService<Func<SingletonTerm, IAddressObjects?>>()(term),
+        .AddSingletonController((s, term) => new AddressController(term, s.GetRequiredService<Func<LeaderTerm, IAddressObjects?>>()(term),
             s.GetRequiredService<NodeOptions>().VirtualIps.IgnoresExcludeLabel))
         .AddSingleton(s =>
         {
             var remoting = s.GetService<AgentRemoting>();
-            return new OtherAgents(() => remoting?.IsCutOff == true, new RemoteAssignments(remoting, s.GetRequiredService<NodeFold>()).AskAsync);
+            return new OtherAgents(() => remoting?.IsCutOff == true, new RemoteAssignments(remoting, s.GetRequiredService<NodeProjection>()).QueryAsync);
         })
         .AddSingleton<ClusterAssignments>()
         .AddSingleton<IAddressAssignments>(s => s.GetRequiredService<ClusterAssignments>())
         .AddSingleton(s =>
         {
             var ovs = s.GetRequiredService<ISwitch>();
-            return s.Make<AddressWatch>(s.GetRequiredService<NodeOptions>().NodeName, (Func<bool>)(() => ovs.IsConnected));
+            return s.Create<AddressWatch>(s.GetRequiredService<NodeOptions>().NodeName, (Func<bool>)(() => ovs.IsConnected));
         })
         .AddSingleton<IVirtualIpAnnouncer, Layer2Announcer>()
-        .AddPart(s => s.Make<VirtualIpSpeaker>(s.GetRequiredService<NodeOptions>().NodeName))
+        .AddPart(s => s.Create<VirtualIpSpeaker>(s.GetRequiredService<NodeOptions>().NodeName))
         .AddStatus<VirtualIpSpeaker>()
         .AddSingleton<IMetricSource>(s => s.GetRequiredService<VirtualIpSpeaker>())
         .AddSingleton<IAdminRoutes>(s =>
         {
             var cluster = s.GetRequiredService<ClusterAssignments>();
-            return new AddressRoutes(s.GetRequiredService<NodeReader>(), () => (cluster.Addresses, cluster.Known));
+            return new AddressRoutes(s.GetRequiredService<NodeReader>(), () => (cluster.Addresses, cluster.Latest));
         });
 
     /// <summary>Publishes this node's interfaces, which the cluster uses to choose the nodes for an address.</summary>
@@ -61,8 +61,8 @@ internal static class VirtualIpParts
     public static IServiceCollection AddAddressEvents(this IServiceCollection services) => services.AddPart(s =>
     {
         var (cluster, assignments) = (s.GetRequiredService<ClusterLink>(), s.GetRequiredService<ClusterAssignments>());
-        Func<(ClusterAddresses.State?, AddressAssignments.State?)> known = () => (assignments.Addresses, assignments.State);
-        return s.Make<AddressEvents>(s.GetRequiredService<NodeOptions>().NodeName, known, (Func<bool>)(() => cluster.IsSingleton));
+        Func<(ClusterAddresses.State?, AddressAssignments.State?)> readState = () => (assignments.Addresses, assignments.State);
+        return s.Create<AddressEventReporter>(s.GetRequiredService<NodeOptions>().NodeName, readState, (Func<bool>)(() => cluster.IsLeader));
     });
 
     public static LinuxVirtualIpDriver OpenDriver(IServiceProvider services)

@@ -15,31 +15,31 @@ internal sealed class VirtualIpReconciler(
 
     private static readonly TimeSpan RetryAfter = TimeSpan.FromSeconds(1);
 
-    private readonly AsyncSignal _woken = new();
+    private readonly AsyncSignal _wake = new();
 
     public ImmutableArray<IpAddress> Announced { get; private set; } = [];
 
     public string? Fault { get; private set; }
 
     /// <summary>Called when the node's addresses may have been changed externally.</summary>
-    public void Wake() => _woken.Set();
+    public void Wake() => _wake.Set();
 
     public async Task RunAsync(CancellationToken cancellationToken)
     {
         // An earlier agent may have left addresses. They are kept if the cluster is unreachable and this node may announce at all.
         Announced = await ReadAsync(cancellationToken);
         if (!Announced.IsEmpty && assignments.State is null)
-            await _woken.WaitAsync(RenewInterval, time, cancellationToken);
+            await _wake.WaitAsync(RenewInterval, time, cancellationToken);
         while (true)
         {
-            var wanted = watch.Permitted(assignments.State is { } state ? announcer.Select(state, self) : Announced);
+            var wanted = watch.FilterAnnounceable(assignments.State is { } state ? announcer.Select(state, self) : Announced);
             if (wanted.IsEmpty && Announced.IsEmpty)
-                await _woken.WaitAsync(cancellationToken);
+                await _wake.WaitAsync(cancellationToken);
             // Another node may own them by now, so this node must not announce them again.
             else if (!wanted.IsEmpty && !watch.IsUpToDate)
-                await _woken.WaitAsync(RetryAfter, time, cancellationToken);
+                await _wake.WaitAsync(RetryAfter, time, cancellationToken);
             else
-                await _woken.WaitAsync(await AnnounceAsync(wanted, cancellationToken) ? RenewInterval : RetryAfter, time, cancellationToken);
+                await _wake.WaitAsync(await AnnounceAsync(wanted, cancellationToken) ? RenewInterval : RetryAfter, time, cancellationToken);
         }
     }
 
@@ -49,9 +49,9 @@ internal sealed class VirtualIpReconciler(
         {
             try
             {
-                var held = await announcer.ReadAsync(cancellationToken);
+                var announced = await announcer.ReadAsync(cancellationToken);
                 SetFault(null);
-                return held;
+                return announced;
             }
             // No failure here is fatal, because attaching pods does not depend on this.
             catch (KernelException e)
@@ -76,11 +76,11 @@ internal sealed class VirtualIpReconciler(
         foreach (var address in wanted.Except(Announced))
             log.LogInformation("this node announces {Address} now: {Reason}", address, assignments.State?.Places.GetValueOrDefault(address)?.Reason);
         // After a transient failure, the host may still have the addresses that should have been removed.
-        var left = fault?.IsTransient == true ? Announced.Except(wanted).ToImmutableArray() : [];
-        foreach (var address in Announced.Except(wanted).Except(left))
+        var leftover = fault?.IsTransient == true ? Announced.Except(wanted).ToImmutableArray() : [];
+        foreach (var address in Announced.Except(wanted).Except(leftover))
             log.LogInformation("this node no longer announces {Address}: {Reason}",
-                address, watch.Trouble ?? assignments.State?.Places.GetValueOrDefault(address)?.Reason ?? "it was released");
-        Announced = [.. wanted, .. left];
+                address, watch.WithdrawReason ?? assignments.State?.Places.GetValueOrDefault(address)?.Reason ?? "it was released");
+        Announced = [.. wanted, .. leftover];
         SetFault(fault);
         return fault is null;
     }

@@ -16,7 +16,7 @@ internal sealed class VirtualIpSpeaker(NodeName self, IAddressAssignments assign
         [.. announcers.Select(announcer => new VirtualIpReconciler(self, assignments, announcer, watch, time, loggers.CreateLogger<VirtualIpReconciler>()))];
 
     // Metrics read it off the event loop.
-    private volatile AddressAssignments.State? _followed;
+    private volatile AddressAssignments.State? _lastState;
 
     public async Task RunAsync(CancellationToken cancellationToken)
     {
@@ -30,7 +30,7 @@ internal sealed class VirtualIpSpeaker(NodeName self, IAddressAssignments assign
     {
         metrics.Set("fabric_addresses_answered", "Virtual IPs that this node announces.", _reconcilers.SelectMany(r => r.Announced).Distinct().Count());
         metrics.Set("fabric_addresses_unanswered", "Allocated virtual IPs that no node announces.",
-            _followed?.Places.Values.Count(p => p.Node is null) ?? 0);
+            _lastState?.Places.Values.Count(p => p.Node is null) ?? 0);
         return Task.CompletedTask;
     }
 
@@ -42,8 +42,8 @@ internal sealed class VirtualIpSpeaker(NodeName self, IAddressAssignments assign
 
     private Task FollowAsync(CancellationToken cancellationToken) => assignments.Changes.SubscribeAsync(() =>
     {
-        if (!ReferenceEquals(assignments.State, _followed))
+        if (!ReferenceEquals(assignments.State, _lastState))
             Wake();
-        _followed = assignments.State;
+        _lastState = assignments.State;
     }, cancellationToken);
 }

@@ -21,7 +21,7 @@ public sealed class VirtualIpsAgentFeature : AgentFeature
 
     public override void AddServices(IServiceCollection services, NodeOptions options)
     {
-        services.AddAddresses();
+        services.AddVirtualIps();
         if (options.Kubernetes is not null)
             services.AddAddressEvents();
     }
@@ -33,6 +33,6 @@ public sealed class VirtualIpsAgentFeature : AgentFeature
     public override HostCleanup CleanupOf(RawOptions options) => new()
     {
         Tables = ["inet fabric-addresses"],
-        RemoveRoutes = host => [.. host.ListAddresses().Where(ManagedAddress.Is).Where(host.DeleteAddress).Select(gone => $"address {gone.Address} removed")],
+        RemoveRoutes = host => [.. host.ListAddresses().Where(ManagedAddress.IsVirtualIp).Where(host.DeleteAddress).Select(gone => $"address {gone.Address} removed")],
     };
 }

@@ -15,39 +15,39 @@ public sealed partial class AddressAssignments
 
     private const int MaxNamed = 5;
 
-    private const string NoNode = "no node may announce virtual IPs";
+    private const string NoNodeReason = "no node may announce virtual IPs";
 
     /// <summary>The required moves, as one event for each reason.</summary>
     /// <param name="state">Already excludes the nodes that have failed or are no longer eligible.</param>
     /// <param name="sync">The candidates for each address, and why nodes are not eligible; null: unchanged.</param>
-    private static IEnumerable<IEvent> Moves(State state, Command.Sync? sync, DateTimeOffset at)
+    private static IEnumerable<IEvent> PlanMoves(State state, Command.Sync? sync, DateTimeOffset at)
     {
-        var load = new NodeLoad(state.Nodes.Where(state.IsFit));
+        var load = new NodeLoad(state.Nodes.Where(state.IsReady));
         var moves = new List<(AssignedAddress To, string Reason)>();
-        var homeless = new List<(IpAddress Address, Assignment? Before, ImmutableArray<NodeName>? Among)>();
+        var unassigned = new List<(IpAddress Address, Assignment? Before, ImmutableArray<NodeName>? Among)>();
         IEnumerable<(IpAddress Address, ImmutableArray<NodeName>? Among)> wanted =
-            sync is null ? state.Places.Select(p => (p.Key, p.Value.Among)) : sync.Wanted.Select(w => (w.Key, w.Value));
-        foreach (var (address, among) in wanted)
+            sync is null ? state.Places.Select(p => (p.Key, p.Value.Among)) : sync.Candidates.Select(w => (w.Key, w.Value));
+        foreach (var (address, candidates) in wanted)
         {
             var before = state.Places.GetValueOrDefault(address);
-            if (before?.Node is not { } node || among?.Contains(node) == false || !load.Add(node))
-                homeless.Add((address, before, among));
-            else if (IsChanged(address, before, among))
-                moves.Add((new AssignedAddress(address, node, among, BindingOf(address, before)), before.Reason));
+            if (before?.Node is not { } node || candidates?.Contains(node) == false || !load.TryIncrement(node))
+                unassigned.Add((address, before, candidates));
+            else if (IsChanged(address, before, candidates))
+                moves.Add((new AssignedAddress(address, node, candidates, BindingOf(address, before)), before.Reason));
         }
-        foreach (var (address, before, among) in homeless)
+        foreach (var (address, before, candidates) in unassigned)
         {
-            var to = load.Choose(address, among);
+            var to = load.LeastLoaded(address, candidates);
             var details = sync?.Details.GetValueOrDefault(address);
-            var reason = to is not null ? WhyHere(state, sync, before, among, details?.WhyNotHere)
+            var reason = to is not null ? DescribeMove(state, sync, before, candidates, details?.MoveReason)
                 // Only a command with details knows why the list is empty.
-                : details is null && among is { IsEmpty: true } && before is { Among.IsEmpty: true } ? before.Reason
-                : details?.WhyNowhere ?? WhyNowhere(state, among);
-            if (before is not null && to is null && before.Node is null && before.Reason == reason && !IsChanged(address, before, among))
+                : details is null && candidates is { IsEmpty: true } && before is { Among.IsEmpty: true } ? before.Reason
+                : details?.UnassignedReason ?? DescribeUnassigned(state, candidates);
+            if (before is not null && to is null && before.Node is null && before.Reason == reason && !IsChanged(address, before, candidates))
                 continue;
             if (to is { } node)
-                load.Add(node);
-            moves.Add((new AssignedAddress(address, to, among, BindingOf(address, before)), reason));
+                load.TryIncrement(node);
+            moves.Add((new AssignedAddress(address, to, candidates, BindingOf(address, before)), reason));
         }
         var bytes = 0;
         return moves.Take(MaxMoves).TakeWhile((m, index) => (bytes += ListBytes(m.To)) <= MaxListBytes || index == 0).ToList()
@@ -55,32 +55,32 @@ public sealed partial class AddressAssignments
 
         AddressBinding? BindingOf(IpAddress address, Assignment? before) => sync?.Details.GetValueOrDefault(address) is { } now ? now.Binding : before?.Binding;
 
-        bool IsChanged(IpAddress address, Assignment before, ImmutableArray<NodeName>? among) =>
-            !IsSame(before.Among, among) || before.Binding != BindingOf(address, before);
+        bool IsChanged(IpAddress address, Assignment before, ImmutableArray<NodeName>? candidates) =>
+            !IsSame(before.Among, candidates) || before.Binding != BindingOf(address, before);
     }
 
     /// <summary>The size of an address's lists as JSON, where each name has two quotes and a comma.</summary>
-    private static int ListBytes(AssignedAddress placed) =>
-        (placed.Among ?? []).Select(n => n.Value).Concat(placed.Binding?.Interfaces ?? []).Concat(placed.Binding?.Ports ?? []).Sum(name => name.Length + 3);
+    private static int ListBytes(AssignedAddress assigned) =>
+        (assigned.Among ?? []).Select(n => n.Value).Concat(assigned.Binding?.Interfaces ?? []).Concat(assigned.Binding?.Ports ?? []).Sum(name => name.Length + 3);
 
-    private static string WhyHere(State state, Command.Sync? sync, Assignment? before, ImmutableArray<NodeName>? among, string? whyNot)
+    private static string DescribeMove(State state, Command.Sync? sync, Assignment? before, ImmutableArray<NodeName>? candidates, string? moveReason)
     {
         if (before?.Node is not { } node)
             return before is null ? "it is new" : "a node may announce it again";
         if (state.Failed.TryGetValue(node, out var failure))
             return $"node {node} can't: {failure.Reason}";
-        if (among?.Contains(node) == false && state.Nodes.Contains(node))
-            return whyNot is null ? $"node {node} has no endpoint of its Service any more" : $"node {node} is no longer eligible: {whyNot}";
+        if (candidates?.Contains(node) == false && state.Nodes.Contains(node))
+            return moveReason is null ? $"node {node} has no endpoint of its Service any more" : $"node {node} is no longer eligible: {moveReason}";
         return $"node {node} is no longer eligible: {sync?.Nodes.GetValueOrDefault(node) ?? "it is no member"}";
     }
 
-    private static string WhyNowhere(State state, ImmutableArray<NodeName>? among)
+    private static string DescribeUnassigned(State state, ImmutableArray<NodeName>? candidates)
     {
-        if (among is { IsEmpty: true })
+        if (candidates is { IsEmpty: true })
             return "its Service has externalTrafficPolicy Local, and no eligible node has an endpoint";
-        var possible = state.Nodes.Where(n => among?.Contains(n) != false).ToList();
+        var possible = state.Nodes.Where(n => candidates?.Contains(n) != false).ToList();
         var named = string.Join(", ", possible.Take(MaxNamed).Select(n => $"{n} ({state.Failed[n].Reason})"));
-        return possible.Count == 0 ? NoNode : $"none of {named}{(possible.Count > MaxNamed ? $" and {possible.Count - MaxNamed} more" : "")} can";
+        return possible.Count == 0 ? NoNodeReason : $"none of {named}{(possible.Count > MaxNamed ? $" and {possible.Count - MaxNamed} more" : "")} can";
     }
 
     private static bool IsSame(ImmutableArray<NodeName>? a, ImmutableArray<NodeName>? b) =>

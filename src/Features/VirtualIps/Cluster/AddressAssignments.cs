@@ -41,37 +41,37 @@ public sealed partial class AddressAssignments : IReplicatedEntity<AddressAssign
         }
 
         /// <summary>Sets all allocated addresses and all members.</summary>
-        /// <param name="Wanted">Each address with the only nodes that may announce it, sorted by name; null: all.</param>
+        /// <param name="Candidates">Each address with the only nodes that may announce it, sorted by name; null: all.</param>
         /// <param name="Nodes">Null for a node that may announce addresses; else why it may not.</param>
         public sealed record Sync(
-            ImmutableSortedDictionary<IpAddress, ImmutableArray<NodeName>?> Wanted, ImmutableSortedDictionary<NodeName, string?> Nodes) : Command
+            ImmutableSortedDictionary<IpAddress, ImmutableArray<NodeName>?> Candidates, ImmutableSortedDictionary<NodeName, string?> Nodes) : Command
         {
             /// <summary>An address that is missing here keeps its binding.</summary>
             public ImmutableDictionary<IpAddress, Details> Details { get; init; } = ImmutableDictionary<IpAddress, Details>.Empty;
         }
 
         /// <summary>Removes all addresses from a node until it recovers.</summary>
-        /// <param name="By">
+        /// <param name="ReportedBy">
         /// The other node that reports the failure. If two nodes can't reach each other, only the first report counts: otherwise both would lose their
         /// addresses.
         /// </param>
-        public sealed record Fail(NodeName Node, string Reason, NodeName? By = null) : Command;
+        public sealed record Fail(NodeName Node, string Reason, NodeName? ReportedBy = null) : Command;
 
-        public sealed record Return(NodeName Node) : Command;
+        public sealed record RecoverNode(NodeName Node) : Command;
     }
 
     public sealed record Done : IReply;
 
-    /// <param name="WhyNotHere">Why the current node is no longer eligible, if the Service's endpoints are not the reason.</param>
-    /// <param name="WhyNowhere">Why no node is eligible, if the Service's endpoints are not the reason.</param>
-    public sealed record Details(AddressBinding? Binding, string? WhyNotHere = null, string? WhyNowhere = null);
+    /// <param name="MoveReason">Why the current node is no longer eligible, if the Service's endpoints are not the reason.</param>
+    /// <param name="UnassignedReason">Why no node is eligible, if the Service's endpoints are not the reason.</param>
+    public sealed record Details(AddressBinding? Binding, string? MoveReason = null, string? UnassignedReason = null);
 
     /// <param name="Among">The candidate nodes; null for all eligible nodes.</param>
     /// <param name="Reason">Why the address is assigned to this node, or to none.</param>
     /// <param name="Since">When that began; a change of <paramref name="Among"/> alone does not count.</param>
     public sealed record Assignment(NodeName? Node, ImmutableArray<NodeName>? Among, string Reason, DateTimeOffset Since, AddressBinding? Binding = null)
     {
-        public bool Admits(NodeName node) => Among?.Contains(node) != false;
+        public bool IsCandidate(NodeName node) => Among?.Contains(node) != false;
     }
 
     public sealed record Failure(string Reason, DateTimeOffset Since);
@@ -83,13 +83,13 @@ public sealed partial class AddressAssignments : IReplicatedEntity<AddressAssign
     public sealed record State(ImmutableSortedSet<NodeName> Nodes, ImmutableSortedDictionary<NodeName, string> Barred,
         ImmutableSortedDictionary<NodeName, Failure> Failed, ImmutableSortedDictionary<IpAddress, Assignment> Places)
     {
-        public bool IsFit(NodeName node) => Nodes.Contains(node) && !Failed.ContainsKey(node);
+        public bool IsReady(NodeName node) => Nodes.Contains(node) && !Failed.ContainsKey(node);
 
         /// <summary>The eligible nodes that have not failed.</summary>
-        public ImmutableSortedSet<NodeName> FitNodes() => Nodes.Except(Failed.Keys);
+        public ImmutableSortedSet<NodeName> ReadyNodes() => Nodes.Except(Failed.Keys);
 
         /// <summary>The addresses that a node announces, sorted.</summary>
-        public ImmutableArray<IpAddress> At(NodeName node) => [.. Places.Where(p => p.Value.Node == node).Select(p => p.Key)];
+        public ImmutableArray<IpAddress> AddressesOn(NodeName node) => [.. Places.Where(p => p.Value.Node == node).Select(p => p.Key)];
     }
 
     public string Kind => PersistenceKind;
@@ -105,64 +105,64 @@ public sealed partial class AddressAssignments : IReplicatedEntity<AddressAssign
 
     public Decision Decide(State state, ICommand command, DateTimeOffset at)
     {
-        ImmutableArray<IEvent> first = command switch
+        ImmutableArray<IEvent> events = command switch
         {
-            Command.Sync sync => [.. Changes(state, sync)],
-            Command.Fail fail => state.IsFit(fail.Node) && (fail.By is not { } by || state.IsFit(by))
+            Command.Sync sync => [.. SyncEvents(state, sync)],
+            Command.Fail fail => state.IsReady(fail.Node) && (fail.ReportedBy is not { } reporter || state.IsReady(reporter))
                 ? [new AssignmentEvent.AddressNodeFailed(fail.Node, fail.Reason, at)]
                 : [],
-            Command.Return back => state.Failed.ContainsKey(back.Node) ? [new AssignmentEvent.AddressNodeReturned(back.Node)] : [],
+            Command.RecoverNode recover => state.Failed.ContainsKey(recover.Node) ? [new AssignmentEvent.AddressNodeRecovered(recover.Node)] : [],
             _ => throw new UnreachableException(command.ToString()),
         };
-        var sought = command as Command.Sync;
-        if (first.IsEmpty && sought is null)
+        var syncCommand = command as Command.Sync;
+        if (events.IsEmpty && syncCommand is null)
             return Decision.AcceptAndReply(new Done());
-        return new Decision.Accepted([.. first, .. Moves(first.Aggregate(state, Evolve), sought, at)], new Done());
+        return new Decision.Accepted([.. events, .. PlanMoves(events.Aggregate(state, Evolve), syncCommand, at)], new Done());
     }
 
     public State Evolve(State state, IEvent e) => e switch
     {
-        AssignmentEvent.AddressNodesChanged x => Changed(state, x),
+        AssignmentEvent.AddressNodesChanged x => ApplyNodeChanges(state, x),
         AssignmentEvent.AddressNodeFailed x => state with { Failed = state.Failed.SetItem(x.Node, new Failure(x.Reason, x.At)) },
-        AssignmentEvent.AddressNodeReturned x => state with { Failed = state.Failed.Remove(x.Node) },
+        AssignmentEvent.AddressNodeRecovered x => state with { Failed = state.Failed.Remove(x.Node) },
         AssignmentEvent.AddressesAssigned x => state with
         {
             Places = state.Places.SetItems(x.Addresses.Select(a => KeyValuePair.Create(a.Address, new Assignment(a.Node, a.Among, x.Reason,
                 state.Places.GetValueOrDefault(a.Address) is { } before && (before.Node, before.Reason) == (a.Node, x.Reason) ? before.Since : x.At,
                 a.Binding)))),
         },
-        AssignmentEvent.AddressesLeft x => state with { Places = state.Places.RemoveRange(x.Addresses) },
+        AssignmentEvent.AssignmentsRemoved x => state with { Places = state.Places.RemoveRange(x.Addresses) },
         _ => throw new UnreachableException(e.ToString()),
     };
 
     public State Merge(StateMerge<State> merge)
     {
-        var barred = merge.Entries(s => s.Barred);
-        var nodes = merge.Replica.Nodes.Union(merge.Stored.Nodes.Except(merge.Base.Nodes)).Except(barred.Keys);
-        var failed = merge.Entries(s => s.Failed);
-        return new State(nodes, barred, failed.RemoveRange(failed.Keys.Except(nodes)), merge.Entries(s => s.Places));
+        var ineligible = merge.MergeEntries(s => s.Barred);
+        var nodes = merge.Replica.Nodes.Union(merge.Stored.Nodes.Except(merge.Base.Nodes)).Except(ineligible.Keys);
+        var failed = merge.MergeEntries(s => s.Failed);
+        return new State(nodes, ineligible, failed.RemoveRange(failed.Keys.Except(nodes)), merge.MergeEntries(s => s.Places));
     }
 
     public IEnumerable<Effect> React(State state, IEvent e) => [];
 
     public IEnumerable<Effect> Resume(State state) => [];
 
-    private static State Changed(State state, AssignmentEvent.AddressNodesChanged e)
+    private static State ApplyNodeChanges(State state, AssignmentEvent.AddressNodesChanged e)
     {
-        ImmutableArray<NodeName> gone = [.. e.Left, .. e.Barred.Select(b => b.Node)];
+        ImmutableArray<NodeName> removed = [.. e.Left, .. e.Barred.Select(b => b.Node)];
         return state with
         {
-            Nodes = state.Nodes.Except(gone).Union(e.Added),
+            Nodes = state.Nodes.Except(removed).Union(e.Added),
             Barred = state.Barred.RemoveRange(e.Left).RemoveRange(e.Added).SetItems(e.Barred.Select(b => KeyValuePair.Create(b.Node, b.Reason))),
-            Failed = state.Failed.RemoveRange(gone),
+            Failed = state.Failed.RemoveRange(removed),
         };
     }
 
-    private static IEnumerable<IEvent> Changes(State state, Command.Sync sync)
+    private static IEnumerable<IEvent> SyncEvents(State state, Command.Sync sync)
     {
-        var may = sync.Nodes.Where(n => n.Value is null).Select(n => n.Key).ToImmutableSortedSet();
+        var eligible = sync.Nodes.Where(n => n.Value is null).Select(n => n.Key).ToImmutableSortedSet();
         var nodes = new AssignmentEvent.AddressNodesChanged(
-            [.. may.Except(state.Nodes)],
+            [.. eligible.Except(state.Nodes)],
             [
                 .. sync.Nodes.Where(n => n.Value is not null && state.Barred.GetValueOrDefault(n.Key) != n.Value)
                     .Select(n => new IneligibleNode(n.Key, n.Value!)),
@@ -170,8 +170,8 @@ public sealed partial class AddressAssignments : IReplicatedEntity<AddressAssign
             [.. state.Nodes.Union(state.Barred.Keys).Where(n => !sync.Nodes.ContainsKey(n))]);
         if (nodes is not { Added.IsEmpty: true, Barred.IsEmpty: true, Left.IsEmpty: true })
             yield return nodes;
-        ImmutableArray<IpAddress> left = [.. state.Places.Keys.Where(a => !sync.Wanted.ContainsKey(a))];
-        if (!left.IsEmpty)
-            yield return new AssignmentEvent.AddressesLeft(left);
+        ImmutableArray<IpAddress> released = [.. state.Places.Keys.Where(a => !sync.Candidates.ContainsKey(a))];
+        if (!released.IsEmpty)
+            yield return new AssignmentEvent.AssignmentsRemoved(released);
     }
 }

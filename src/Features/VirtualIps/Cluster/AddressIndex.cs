@@ -6,27 +6,27 @@ namespace Fabric.VirtualIps;
 
 /// <summary>Finds addresses without a search through all of them, because thousands of Services may ask at once.</summary>
 /// <param name="Taken">All allocated and quarantined addresses.</param>
-/// <param name="Holders">The address of each owner uid and family: false is IPv4, true IPv6.</param>
-/// <param name="Shared">The allocated addresses, by sharing key.</param>
-/// <param name="Former">The quarantined addresses, by their last owner, ignoring its uid.</param>
+/// <param name="ByOwner">The address of each owner uid and family: false is IPv4, true IPv6.</param>
+/// <param name="BySharingKey">The allocated addresses, by sharing key.</param>
+/// <param name="ByFormerOwner">The quarantined addresses, by their last owner, ignoring its uid.</param>
 /// <param name="ByAge">The quarantined addresses, oldest first.</param>
 internal sealed record AddressIndex(
     ImmutableSortedSet<IpAddress> Taken,
-    ImmutableDictionary<(string Uid, bool IsV6), IpAddress> Holders,
-    AddressLookup<string> Shared,
+    ImmutableDictionary<(string Uid, bool IsV6), IpAddress> ByOwner,
+    AddressLookup<string> BySharingKey,
     ImmutableSortedSet<IpAddress> Quarantined,
-    AddressLookup<AddressOwner> Former,
+    AddressLookup<AddressOwner> ByFormerOwner,
     ImmutableSortedSet<(DateTimeOffset Since, IpAddress Address)> ByAge)
 {
     private static readonly AddressIndex s_empty = new([], [], new([]), [], new([]), []);
 
-    public static AddressIndex Of(State state) => state.Held.Keys.Concat(state.Quarantined.Keys).Aggregate(s_empty, (index, a) => index.With(state, a));
+    public static AddressIndex Of(State state) => state.Held.Keys.Concat(state.Quarantined.Keys).Aggregate(s_empty, (index, a) => index.Add(state, a));
 
     /// <summary>The state after an event, with an index derived from the previous state's.</summary>
-    public static State Follow(State before, State after, ImmutableArray<IpAddress> changed) =>
-        after with { Index = changed.Aggregate(before.Index, (index, a) => index.Without(before, a).With(after, a)) };
+    public static State Reindex(State before, State after, ImmutableArray<IpAddress> changed) =>
+        after with { Index = changed.Aggregate(before.Index, (index, a) => index.Remove(before, a).Add(after, a)) };
 
-    public IEnumerable<IpAddress> FormerOf(AddressOwner holder) => Former[WithoutUid(holder)];
+    public IEnumerable<IpAddress> QuarantinedFor(AddressOwner owner) => ByFormerOwner[WithoutUid(owner)];
 
     /// <param name="ranges">They do not overlap.</param>
     public (int Used, int Quarantined) Count(IEnumerable<AddressRange> ranges) => ranges.Aggregate((Used: 0, Quarantined: 0), (sum, range) =>
@@ -39,43 +39,43 @@ internal sealed record AddressIndex(
         if (first < 0)
             return range.First;
         // Up to the first gap, each address's offset from the first one equals its offset in the set.
-        var (taken, most) = (1, (int)UInt128.Min(range.Size, (UInt128)(Taken.Count - first)));
-        while (taken < most)
+        var (low, high) = (1, (int)UInt128.Min(range.Size, (UInt128)(Taken.Count - first)));
+        while (low < high)
         {
-            var middle = taken + (most - taken + 1) / 2;
+            var middle = low + (high - low + 1) / 2;
             if (Taken[first + middle - 1] == range.First.Plus((UInt128)(middle - 1)))
-                taken = middle;
+                low = middle;
             else
-                most = middle - 1;
+                high = middle - 1;
         }
-        return (UInt128)taken < range.Size ? range.First.Plus((UInt128)taken) : null;
+        return (UInt128)low < range.Size ? range.First.Plus((UInt128)low) : null;
     }
 
-    private AddressIndex With(State state, IpAddress address) => state.Quarantined.TryGetValue(address, out var quarantine)
+    private AddressIndex Add(State state, IpAddress address) => state.Quarantined.TryGetValue(address, out var quarantine)
         ? this with
         {
-            Taken = Taken.Add(address), Quarantined = Quarantined.Add(address), Former = Former.Add(WithoutUid(quarantine.Holder), address),
+            Taken = Taken.Add(address), Quarantined = Quarantined.Add(address), ByFormerOwner = ByFormerOwner.Add(WithoutUid(quarantine.Holder), address),
             ByAge = ByAge.Add((quarantine.Since, address)),
         }
-        : state.Held.GetValueOrDefault(address, []).Aggregate(this, (index, use) => index with
+        : state.Held.GetValueOrDefault(address, []).Aggregate(this, (index, allocation) => index with
         {
-            Taken = index.Taken.Add(address), Holders = index.Holders.SetItem((use.Holder.Uid, address.IsV6), address),
-            Shared = use.Sharing is { } sharing ? index.Shared.Add(sharing.Key, address) : index.Shared,
+            Taken = index.Taken.Add(address), ByOwner = index.ByOwner.SetItem((allocation.Holder.Uid, address.IsV6), address),
+            BySharingKey = allocation.Sharing is { } sharing ? index.BySharingKey.Add(sharing.Key, address) : index.BySharingKey,
         });
 
-    private AddressIndex Without(State state, IpAddress address) => state.Quarantined.TryGetValue(address, out var quarantine)
+    private AddressIndex Remove(State state, IpAddress address) => state.Quarantined.TryGetValue(address, out var quarantine)
         ? this with
         {
-            Taken = Taken.Remove(address), Quarantined = Quarantined.Remove(address), Former = Former.Remove(WithoutUid(quarantine.Holder), address),
+            Taken = Taken.Remove(address), Quarantined = Quarantined.Remove(address), ByFormerOwner = ByFormerOwner.Remove(WithoutUid(quarantine.Holder), address),
             ByAge = ByAge.Remove((quarantine.Since, address)),
         }
-        : state.Held.GetValueOrDefault(address, []).Aggregate(this, (index, use) => index with
+        : state.Held.GetValueOrDefault(address, []).Aggregate(this, (index, allocation) => index with
         {
-            Taken = index.Taken.Remove(address), Holders = index.Holders.Remove((use.Holder.Uid, address.IsV6)),
-            Shared = use.Sharing is { } sharing ? index.Shared.Remove(sharing.Key, address) : index.Shared,
+            Taken = index.Taken.Remove(address), ByOwner = index.ByOwner.Remove((allocation.Holder.Uid, address.IsV6)),
+            BySharingKey = allocation.Sharing is { } sharing ? index.BySharingKey.Remove(sharing.Key, address) : index.BySharingKey,
         });
 
-    private static AddressOwner WithoutUid(AddressOwner holder) => holder with { Uid = "" };
+    private static AddressOwner WithoutUid(AddressOwner owner) => owner with { Uid = "" };
 
     private static int CountIn(ImmutableSortedSet<IpAddress> addresses, AddressRange range)
     {
@@ -94,5 +94,5 @@ internal sealed class AddressLookup<TKey>(ImmutableDictionary<TKey, ImmutableSor
     public AddressLookup<TKey> Add(TKey key, IpAddress address) => new(all.SetItem(key, this[key].Add(address)));
 
     public AddressLookup<TKey> Remove(TKey key, IpAddress address) =>
-        new(this[key].Remove(address) is { IsEmpty: false } left ? all.SetItem(key, left) : all.Remove(key));
+        new(this[key].Remove(address) is { IsEmpty: false } remaining ? all.SetItem(key, remaining) : all.Remove(key));
 }

@@ -39,10 +39,10 @@ public sealed class ClusterAddresses : IReplicatedEntity<ClusterAddresses.State>
 
         /// <summary>Allocates an address of one family. An owner keeps its current address, unless it requests another that is free.</summary>
         /// <param name="Pools">The matching pools, in order of preference.</param>
-        /// <param name="Wished">The specific address that the owner requests; null for any.</param>
-        /// <param name="Known">The owner's previously published address, which is preferred if it is free.</param>
+        /// <param name="Requested">The specific address that the owner requests; null for any.</param>
+        /// <param name="Preferred">The owner's previously published address, which is preferred if it is free.</param>
         /// <param name="Sharing">Null: it does not share its address.</param>
-        public sealed record Give(AddressOwner Holder, bool IsV6, ImmutableArray<string> Pools, IpAddress? Wished = null, IpAddress? Known = null,
+        public sealed record AllocateIp(AddressOwner Holder, bool IsV6, ImmutableArray<string> Pools, IpAddress? Requested = null, IpAddress? Preferred = null,
             AddressSharing? Sharing = null) : Command
         {
             /// <summary>Whether it has <c>externalTrafficPolicy: Local</c>.</summary>
@@ -55,7 +55,7 @@ public sealed class ClusterAddresses : IReplicatedEntity<ClusterAddresses.State>
             public ImmutableDictionary<IpAddress, AddressOwner> Published { get; init; } = ImmutableDictionary<IpAddress, AddressOwner>.Empty;
         }
 
-        public sealed record Return(AddressOwner Holder, IpAddress Address, string Reason) : Command;
+        public sealed record ReleaseIp(AddressOwner Holder, IpAddress Address, string Reason) : Command;
 
         /// <summary>Ends quarantines that have expired by the caller's clock, unless the addresses have been allocated or released since.</summary>
         public sealed record EndQuarantine(ImmutableSortedDictionary<IpAddress, AddressQuarantine> Expired) : Command;
@@ -68,14 +68,14 @@ public sealed class ClusterAddresses : IReplicatedEntity<ClusterAddresses.State>
         }
 
         /// <param name="Address">Null: it has lost its shared address, because another owner uses one of its new ports. It may request a new one.</param>
-        public sealed record Given(IpAddress? Address) : Reply;
+        public sealed record IpAllocated(IpAddress? Address) : Reply;
 
         /// <summary>The state matches the command.</summary>
         public sealed record Done : Reply;
     }
 
     /// <summary>The allocation of an address to one owner.</summary>
-    public sealed record Use(string Pool, AddressOwner Holder, DateTimeOffset Since, AddressSharing? Sharing);
+    public sealed record VirtualIpAllocation(string Pool, AddressOwner Holder, DateTimeOffset Since, AddressSharing? Sharing);
 
     /// <param name="Holder">The last owner, which gets the address back immediately if it is recreated.</param>
     public sealed record AddressQuarantine(string Pool, AddressOwner Holder, DateTimeOffset Since);
@@ -84,7 +84,7 @@ public sealed class ClusterAddresses : IReplicatedEntity<ClusterAddresses.State>
     /// <param name="Held">The allocated addresses, each with one allocation per owner.</param>
     public sealed record State(
         ImmutableSortedDictionary<string, ImmutableArray<AddressRange>> Pools,
-        ImmutableSortedDictionary<IpAddress, ImmutableArray<Use>> Held,
+        ImmutableSortedDictionary<IpAddress, ImmutableArray<VirtualIpAllocation>> Held,
         ImmutableSortedDictionary<IpAddress, AddressQuarantine> Quarantined)
     {
         private AddressIndex? _index;
@@ -92,7 +92,7 @@ public sealed class ClusterAddresses : IReplicatedEntity<ClusterAddresses.State>
         // The order is ordinal after reading a snapshot too: an order that depends on a culture would differ between nodes.
         public ImmutableSortedDictionary<string, ImmutableArray<AddressRange>> Pools { get; init; } = Pools.WithComparers(StringComparer.Ordinal);
 
-        public ImmutableSortedDictionary<IpAddress, ImmutableArray<Use>> Held
+        public ImmutableSortedDictionary<IpAddress, ImmutableArray<VirtualIpAllocation>> Held
         {
             get;
             init => (field, _index) = (value, null);
@@ -112,8 +112,8 @@ public sealed class ClusterAddresses : IReplicatedEntity<ClusterAddresses.State>
             init => _index = value;
         }
 
-        public (IpAddress Address, Use Use)? Find(string holderUid, bool isV6) => Index.Holders.TryGetValue((holderUid, isV6), out var address)
-            ? (address, Held[address].First(u => u.Holder.Uid == holderUid))
+        public (IpAddress Address, VirtualIpAllocation Use)? Find(string ownerUid, bool isV6) => Index.ByOwner.TryGetValue((ownerUid, isV6), out var address)
+            ? (address, Held[address].First(u => u.Holder.Uid == ownerUid))
             : null;
 
         /// <summary>How many of a pool's addresses are allocated, quarantined and free.</summary>
@@ -134,7 +134,7 @@ public sealed class ClusterAddresses : IReplicatedEntity<ClusterAddresses.State>
     public JsonTypeInfo<State> StateJson => VirtualIpStateJson.Default.ClusterAddressesState;
 
     public State Initial { get; } = new(
-        ImmutableSortedDictionary<string, ImmutableArray<AddressRange>>.Empty, ImmutableSortedDictionary<IpAddress, ImmutableArray<Use>>.Empty,
+        ImmutableSortedDictionary<string, ImmutableArray<AddressRange>>.Empty, ImmutableSortedDictionary<IpAddress, ImmutableArray<VirtualIpAllocation>>.Empty,
         ImmutableSortedDictionary<IpAddress, AddressQuarantine>.Empty);
 
     public Decision Decide(State state, ICommand command, DateTimeOffset at) => command switch
@@ -145,12 +145,12 @@ public sealed class ClusterAddresses : IReplicatedEntity<ClusterAddresses.State>
         Command.RemovePool remove => Done(state.Pools.ContainsKey(remove.Pool)
             ? [new ClusterAddressEvent.AddressPoolRemoved(remove.Pool, remove.Reason)]
             : []),
-        Command.Give give => AddressAllocator.Give(state, give, at),
-        Command.Return back => Done(state.Held.TryGetValue(back.Address, out var uses) && uses.FirstOrDefault(u => u.Holder.Uid == back.Holder.Uid) is { } use
-            ? [new ClusterAddressEvent.AddressReturned(back.Address, use.Holder, back.Reason, at)]
+        Command.AllocateIp allocate => AddressAllocator.Allocate(state, allocate, at),
+        Command.ReleaseIp release => Done(state.Held.TryGetValue(release.Address, out var allocations) && allocations.FirstOrDefault(u => u.Holder.Uid == release.Holder.Uid) is { } allocation
+            ? [new ClusterAddressEvent.VirtualIpReleased(release.Address, allocation.Holder, release.Reason, at)]
             : []),
         Command.EndQuarantine end => Done(end.Expired.Where(r => state.Quarantined.GetValueOrDefault(r.Key) == r.Value).Select(r => r.Key).ToImmutableArray()
-            is { IsEmpty: false } expired ? [new ClusterAddressEvent.AddressesRested(expired)] : []),
+            is { IsEmpty: false } expired ? [new ClusterAddressEvent.VirtualIpQuarantineEnded(expired)] : []),
         _ => throw new UnreachableException(command.ToString()),
     };
 
@@ -158,14 +158,14 @@ public sealed class ClusterAddresses : IReplicatedEntity<ClusterAddresses.State>
     {
         ClusterAddressEvent.AddressPoolSet x => state with { Pools = state.Pools.SetItem(x.Pool, x.Ranges) },
         ClusterAddressEvent.AddressPoolRemoved x => state with { Pools = state.Pools.Remove(x.Pool) },
-        ClusterAddressEvent.AddressGiven x => AddressIndex.Follow(state, state with
+        ClusterAddressEvent.VirtualIpAllocated x => AddressIndex.Reindex(state, state with
         {
-            Held = state.Held.SetItem(x.Address, [.. OthersAt(state, x.Address, x.Holder.Uid), new Use(x.Pool, x.Holder, x.At, x.Sharing)]),
+            Held = state.Held.SetItem(x.Address, [.. OtherAllocations(state, x.Address, x.Holder.Uid), new VirtualIpAllocation(x.Pool, x.Holder, x.At, x.Sharing)]),
             Quarantined = state.Quarantined.Remove(x.Address),
         }, [x.Address]),
-        ClusterAddressEvent.AddressReturned x => AddressIndex.Follow(state, Returned(state, x), [x.Address]),
-        ClusterAddressEvent.AddressesRested x =>
-            AddressIndex.Follow(state, state with { Quarantined = state.Quarantined.RemoveRange(x.Addresses) }, x.Addresses),
+        ClusterAddressEvent.VirtualIpReleased x => AddressIndex.Reindex(state, ApplyRelease(state, x), [x.Address]),
+        ClusterAddressEvent.VirtualIpQuarantineEnded x =>
+            AddressIndex.Reindex(state, state with { Quarantined = state.Quarantined.RemoveRange(x.Addresses) }, x.Addresses),
         _ => throw new UnreachableException(e.ToString()),
     };
 
@@ -173,33 +173,33 @@ public sealed class ClusterAddresses : IReplicatedEntity<ClusterAddresses.State>
     public State Merge(StateMerge<State> merge)
     {
         var allocated = merge.Stored.Held.Where(h => !merge.Base.Held.ContainsKey(h.Key)).ToList();
-        var owners = allocated.SelectMany(h => h.Value.Select(use => (use.Holder.Uid, h.Key.IsV6))).ToHashSet();
-        var held = merge.Entries(s => s.Held).SetItems(allocated);
-        foreach (var (address, uses) in held.RemoveRange(allocated.Select(h => h.Key)))
+        var owners = allocated.SelectMany(h => h.Value.Select(allocation => (allocation.Holder.Uid, h.Key.IsV6))).ToHashSet();
+        var held = merge.MergeEntries(s => s.Held).SetItems(allocated);
+        foreach (var (address, allocations) in held.RemoveRange(allocated.Select(h => h.Key)))
         {
-            var left = uses.RemoveAll(use => !owners.Add((use.Holder.Uid, address.IsV6)));
-            held = left.IsEmpty ? held.Remove(address) : held.SetItem(address, left);
+            var remaining = allocations.RemoveAll(allocation => !owners.Add((allocation.Holder.Uid, address.IsV6)));
+            held = remaining.IsEmpty ? held.Remove(address) : held.SetItem(address, remaining);
         }
 
-        return new State(merge.Entries(s => s.Pools), held, merge.Entries(s => s.Quarantined).RemoveRange(held.Keys));
+        return new State(merge.MergeEntries(s => s.Pools), held, merge.MergeEntries(s => s.Quarantined).RemoveRange(held.Keys));
     }
 
     public IEnumerable<Effect> React(State state, IEvent e) => [];
 
     public IEnumerable<Effect> Resume(State state) => [];
 
-    private static State Returned(State state, ClusterAddressEvent.AddressReturned e)
+    private static State ApplyRelease(State state, ClusterAddressEvent.VirtualIpReleased e)
     {
-        var left = OthersAt(state, e.Address, e.Holder.Uid).ToImmutableArray();
-        if (!left.IsEmpty)
-            return state with { Held = state.Held.SetItem(e.Address, left) };
+        var remaining = OtherAllocations(state, e.Address, e.Holder.Uid).ToImmutableArray();
+        if (!remaining.IsEmpty)
+            return state with { Held = state.Held.SetItem(e.Address, remaining) };
         var pool = state.Held.GetValueOrDefault(e.Address, []).FirstOrDefault()?.Pool ?? "";
         var quarantine = new AddressQuarantine(pool, e.Holder, e.At);
         return state with { Held = state.Held.Remove(e.Address), Quarantined = state.Quarantined.SetItem(e.Address, quarantine) };
     }
 
-    internal static IEnumerable<Use> OthersAt(State state, IpAddress address, string holderUid) =>
-        state.Held.GetValueOrDefault(address, []).Where(u => u.Holder.Uid != holderUid);
+    internal static IEnumerable<VirtualIpAllocation> OtherAllocations(State state, IpAddress address, string ownerUid) =>
+        state.Held.GetValueOrDefault(address, []).Where(u => u.Holder.Uid != ownerUid);
 
     private static Decision Done(ImmutableArray<IEvent> events) => new Decision.Accepted(events, new Reply.Done());
 }

@@ -10,7 +10,7 @@ public sealed class NodeLoad(IEnumerable<NodeName> nodes)
     private readonly Dictionary<NodeName, uint> _hashes = [];
 
     /// <returns>False: the node can't announce addresses.</returns>
-    public bool Add(NodeName node)
+    public bool TryIncrement(NodeName node)
     {
         if (!_counts.TryGetValue(node, out var count))
             return false;
@@ -19,12 +19,12 @@ public sealed class NodeLoad(IEnumerable<NodeName> nodes)
     }
 
     /// <summary>The node with the fewest addresses. Ties are broken by a hash of the address, so that not every cluster starts with its first node.</summary>
-    public NodeName? Choose(IpAddress address, ImmutableArray<NodeName>? among)
+    public NodeName? LeastLoaded(IpAddress address, ImmutableArray<NodeName>? candidates)
     {
         var (best, seed) = (((int Count, uint Rank, NodeName Node)?)null, Hash(address.ToString()));
         foreach (var (node, count) in _counts)
         {
-            if (count > best?.Count || among?.Contains(node) == false)
+            if (count > best?.Count || candidates?.Contains(node) == false)
                 continue;
             var rank = unchecked((HashOf(node) ^ seed) * 2_654_435_761);
             if (best is not { } other || count < other.Count || rank < other.Rank)

@@ -6,9 +6,9 @@ namespace Fabric.VirtualIps;
 /// <summary><c>fabric addresses</c></summary>
 internal static class AddressesCommand
 {
-    public static Command Make(CommonOptions common) =>
-        new StateCommand<AddressesAnswer>(common, VirtualIpPaths.Addresses, () => VirtualIpAnswerJson.Default.AddressesAnswer,
+    public static Command Create(CommonOptions common) =>
+        new StateCommand<AddressesResult>(common, VirtualIpPaths.Addresses, () => VirtualIpResultJson.Default.AddressesResult,
             (past, _, cancellationToken) => past.AddressesAsync(cancellationToken),
-            (answer, parsed, output) => AddressesView.Write(answer, parsed.GetValue(common.Verbose), output))
-        .Make("addresses", "Lists the LoadBalancer IPs and the other virtual IPs, each with its owner and its announcing node.");
+            (result, parsed, output) => AddressesView.Write(result, parsed.GetValue(common.Verbose), output))
+        .Create("addresses", "Lists the LoadBalancer IPs and the other virtual IPs, each with its owner and its announcing node.");
 }

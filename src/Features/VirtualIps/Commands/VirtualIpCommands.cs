@@ -12,15 +12,15 @@ internal sealed class VirtualIpCommands : ICommandSource, IKubectlCommand, INode
 
     public void AddTo(CommandTree tree)
     {
-        tree.Add(CommandGroup.State, AddressesCommand.Make(tree.Common), "fabric addresses", "fabric addresses --at 02:55", "fabric addresses -o json | jq '.addresses[] | select(.holder.namespace == \"shop\")'");
-        tree.Add(CommandGroup.Administration, new ConvertCommand(tree.Common, tree.Kubectl).Make(tree.SetExamples));
+        tree.Add(CommandGroup.State, AddressesCommand.Create(tree.Common), "fabric addresses", "fabric addresses --at 02:55", "fabric addresses -o json | jq '.addresses[] | select(.holder.namespace == \"shop\")'");
+        tree.Add(CommandGroup.Administration, new ConvertCommand(tree.Common, tree.Kubectl).Create(tree.SetExamples));
     }
 
     public bool RunsLocally(string name) => name == ConvertCommand.Name;
 
     public async Task<NodeName?> FindAsync(AgentClient agent, IpAddress address, CancellationToken cancellationToken)
     {
-        var (_, known) = await agent.GetAsync(VirtualIpPaths.Addresses, VirtualIpAnswerJson.Default.AddressesAnswer, cancellationToken);
-        return known.Addresses.FirstOrDefault(a => a.Address == address)?.Place?.Node;
+        var (_, result) = await agent.GetAsync(VirtualIpPaths.Addresses, VirtualIpResultJson.Default.AddressesResult, cancellationToken);
+        return result.Addresses.FirstOrDefault(a => a.Address == address)?.Place?.Node;
     }
 }

@@ -16,7 +16,7 @@ public abstract record AssignmentEvent : IEvent
     public abstract string Describe();
 
     /// <summary>Abbreviates the list, because thousands of addresses may move at once, and every node stores the description.</summary>
-    private static string Names(ImmutableArray<IpAddress> addresses) =>
+    private static string FormatAddresses(ImmutableArray<IpAddress> addresses) =>
         $"{string.Join(", ", addresses.Take(MaxNamed))}{(addresses.Length > MaxNamed ? $" and {addresses.Length - MaxNamed} more" : "")}";
 
     /// <summary>The set of nodes that may announce addresses has changed. Addresses on nodes that left it are reassigned in the same commit.</summary>
@@ -27,12 +27,12 @@ public abstract record AssignmentEvent : IEvent
     {
         public override string Describe() => string.Join("; ",
         [
-            .. Added.IsEmpty ? [] : (string[])[$"{Nodes(Added)} may announce virtual IPs"],
-            .. Barred.GroupBy(b => b.Reason).Select(b => $"{Nodes([.. b.Select(n => n.Node)])} may not announce virtual IPs: {b.Key}"),
-            .. Left.IsEmpty ? [] : (string[])[$"{Nodes(Left)} may not announce virtual IPs: no longer a member"],
+            .. Added.IsEmpty ? [] : (string[])[$"{FormatNodes(Added)} may announce virtual IPs"],
+            .. Barred.GroupBy(b => b.Reason).Select(b => $"{FormatNodes([.. b.Select(n => n.Node)])} may not announce virtual IPs: {b.Key}"),
+            .. Left.IsEmpty ? [] : (string[])[$"{FormatNodes(Left)} may not announce virtual IPs: no longer a member"],
         ]);
 
-        private static string Nodes(ImmutableArray<NodeName> nodes) => nodes.Length == 1 ? $"node {nodes[0]}" : $"nodes {string.Join(", ", nodes)}";
+        private static string FormatNodes(ImmutableArray<NodeName> nodes) => nodes.Length == 1 ? $"node {nodes[0]}" : $"nodes {string.Join(", ", nodes)}";
     }
 
     /// <summary>The node can't announce addresses now, and gets none until it recovers.</summary>
@@ -41,23 +41,23 @@ public abstract record AssignmentEvent : IEvent
         public override string Describe() => $"node {Node} announces no virtual IPs: {Reason}";
     }
 
-    public sealed record AddressNodeReturned(NodeName Node) : AssignmentEvent
+    public sealed record AddressNodeRecovered(NodeName Node) : AssignmentEvent
     {
         public override string Describe() => $"node {Node} can announce virtual IPs again";
     }
 
     public sealed record AddressesAssigned(ImmutableArray<AssignedAddress> Addresses, string Reason, DateTimeOffset At) : AssignmentEvent
     {
-        public override string Describe() => $"{string.Join("; ", Addresses.GroupBy(a => a.Node).Select(Group))}: {Reason}";
+        public override string Describe() => $"{string.Join("; ", Addresses.GroupBy(a => a.Node).Select(DescribeGroup))}: {Reason}";
 
-        private static string Group(IGrouping<NodeName?, AssignedAddress> at) =>
-            $"{(at.Key is { } node ? $"node {node}" : "no node")} announces {Names([.. at.Select(a => a.Address)])}";
+        private static string DescribeGroup(IGrouping<NodeName?, AssignedAddress> byNode) =>
+            $"{(byNode.Key is { } node ? $"node {node}" : "no node")} announces {FormatAddresses([.. byNode.Select(a => a.Address)])}";
     }
 
     /// <summary>These addresses were released, so no node announces them.</summary>
-    public sealed record AddressesLeft(ImmutableArray<IpAddress> Addresses) : AssignmentEvent
+    public sealed record AssignmentsRemoved(ImmutableArray<IpAddress> Addresses) : AssignmentEvent
     {
-        public override string Describe() => $"no node announces {Names(Addresses)} any more: released";
+        public override string Describe() => $"no node announces {FormatAddresses(Addresses)} any more: released";
     }
 }
 

@@ -27,20 +27,20 @@ public abstract record ClusterAddressEvent : IEvent
 
     /// <summary>An address was allocated, or the ports with which its owner shares it were updated.</summary>
     /// <param name="Sharing">Null: the owner does not share the address.</param>
-    public sealed record AddressGiven(IpAddress Address, string Pool, AddressOwner Holder, DateTimeOffset At,
+    public sealed record VirtualIpAllocated(IpAddress Address, string Pool, AddressOwner Holder, DateTimeOffset At,
         [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] AddressSharing? Sharing = null) : ClusterAddressEvent
     {
         public override string Describe() => $"{Address} of address pool {Pool} was assigned to {Holder}{(Sharing is null ? "" : $", {Sharing}")}";
     }
 
     /// <summary>The address is quarantined. Meanwhile it is allocated only on request, to its last owner, or if no other address is left.</summary>
-    public sealed record AddressReturned(IpAddress Address, AddressOwner Holder, string Reason, DateTimeOffset At) : ClusterAddressEvent
+    public sealed record VirtualIpReleased(IpAddress Address, AddressOwner Holder, string Reason, DateTimeOffset At) : ClusterAddressEvent
     {
         public override string Describe() => $"{Address} was released by {Holder}: {Reason}";
     }
 
     /// <summary>These addresses have left quarantine, and are free for any owner.</summary>
-    public sealed record AddressesRested(ImmutableArray<IpAddress> Addresses) : ClusterAddressEvent
+    public sealed record VirtualIpQuarantineEnded(ImmutableArray<IpAddress> Addresses) : ClusterAddressEvent
     {
         public override string Describe() => $"{string.Join(", ", Addresses)} left quarantine";
     }
@@ -60,7 +60,7 @@ public sealed record AddressOwner([property: Redact(Sensitive.Identifier)] strin
 /// <param name="Ports">In ordinal order, each as <c>TCP/80</c>.</param>
 public sealed record AddressSharing(string Key, ImmutableArray<string> Ports)
 {
-    public bool Admits(AddressSharing other) => other.Key == Key && !Ports.Any(p => other.Ports.Contains(p));
+    public bool CanShareWith(AddressSharing other) => other.Key == Key && !Ports.Any(p => other.Ports.Contains(p));
 
     // Records compare immutable arrays by reference.
     public bool Equals(AddressSharing? other) => other is not null && other.Key == Key && Ports.SequenceEqual(other.Ports);

@@ -11,12 +11,12 @@ public sealed record PastAssignments(AddressAssignments.State? State) : IStateSl
 {
     public static PastAssignments Unknown { get; } = new(State: null);
 
-    (string Name, JsonTypeInfo Type)? IStateSlice.Stored => null;
+    (string Name, JsonTypeInfo Type)? IStateSlice.SnapshotProperty => null;
 
     IStateSlice IStateSlice.Apply(IEvent e) =>
         State is not null && ChangeIn(e) is { } change ? new PastAssignments(VirtualIpStreams.AddressAssignments.Entity.Evolve(State, change)) : this;
 
     /// <summary>The assignment change of which the event is a copy; null for other events.</summary>
     private static AssignmentEvent? ChangeIn(IEvent e) => e is ClusterEventObserved copy && copy.Source.Kind == AddressAssignments.PersistenceKind
-        && ClusterEvents.Catalog.TryDecode(copy.Manifest, JsonMarshal.GetRawUtf8Value(copy.Payload), out var known) ? known as AssignmentEvent : null;
+        && ClusterEvents.Catalog.TryDecode(copy.Manifest, JsonMarshal.GetRawUtf8Value(copy.Payload), out var decoded) ? decoded as AssignmentEvent : null;
 }

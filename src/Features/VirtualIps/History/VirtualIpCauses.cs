@@ -17,14 +17,14 @@ internal sealed class VirtualIpCauses(NodeHistory history)
         if (await PastStreams.ReadAsync(history.Journal, VirtualIpStreams.Addresses, moment.Ordering, cancellationToken) is not { State: var state })
             return [];
         var found = ImmutableArray.CreateBuilder<AddressFinding>();
-        if (state.Held.TryGetValue(address, out var uses))
+        if (state.Held.TryGetValue(address, out var allocations))
         {
             var assignments = await PastStreams.ReadAsync(history.Journal, VirtualIpStreams.AddressAssignments, moment.Ordering, cancellationToken);
-            var where = assignments?.State.Places.GetValueOrDefault(address) is not { } place ? "; its announcing node is not known"
-                : place.Node is { } node ? $", and node {node} announces it: {place.Reason}" : $", and no node announces it: {place.Reason}";
-            foreach (var use in uses)
-                found.Add(new AddressFinding($"{address} belongs to {use.Holder}{where}",
-                    await ChainAsync(address, use.Pool, use.Holder, moment, cancellationToken)));
+            var announcer = assignments?.State.Places.GetValueOrDefault(address) is not { } assignment ? "; its announcing node is not known"
+                : assignment.Node is { } node ? $", and node {node} announces it: {assignment.Reason}" : $", and no node announces it: {assignment.Reason}";
+            foreach (var allocation in allocations)
+                found.Add(new AddressFinding($"{address} belongs to {allocation.Holder}{announcer}",
+                    await ChainAsync(address, allocation.Pool, allocation.Holder, moment, cancellationToken)));
         }
         else if (state.Quarantined.TryGetValue(address, out var quarantine))
         {
@@ -40,39 +40,39 @@ internal sealed class VirtualIpCauses(NodeHistory history)
     }
 
     /// <summary>The newest event of each kind about the address, ordered from effect to cause.</summary>
-    /// <param name="holder">Null: the address is free and has no recorded owner.</param>
+    /// <param name="owner">Null: the address is free and has no recorded owner.</param>
     private async Task<CauseChain> ChainAsync(
-        IpAddress address, string pool, AddressOwner? holder, Moment moment, CancellationToken cancellationToken)
+        IpAddress address, string pool, AddressOwner? owner, Moment moment, CancellationToken cancellationToken)
     {
-        var placed = holder is null ? null : await LastAsync(AddressAssignments.PersistenceKind, moment.Ordering, e => e switch
+        var assigned = owner is null ? null : await FindLastAsync(AddressAssignments.PersistenceKind, moment.Ordering, e => e switch
         {
             AssignmentEvent.AddressesAssigned x when x.Addresses.FirstOrDefault(a => a.Address == address) is { } to =>
                 (x with { Addresses = [to] }).Describe(),
-            AssignmentEvent.AddressesLeft x when x.Addresses.Contains(address) => new AssignmentEvent.AddressesLeft([address]).Describe(),
+            AssignmentEvent.AssignmentsRemoved x when x.Addresses.Contains(address) => new AssignmentEvent.AssignmentsRemoved([address]).Describe(),
             _ => null,
         }, cancellationToken);
-        var given = holder is null ? null : await LastAsync(ClusterAddresses.PersistenceKind, moment.Ordering, e => e switch
+        var allocated = owner is null ? null : await FindLastAsync(ClusterAddresses.PersistenceKind, moment.Ordering, e => e switch
         {
-            ClusterAddressEvent.AddressGiven x when x.Address == address && x.Holder.Uid == holder.Uid => x.Describe(),
-            ClusterAddressEvent.AddressReturned x when x.Address == address && x.Holder.Uid == holder.Uid => x.Describe(),
+            ClusterAddressEvent.VirtualIpAllocated x when x.Address == address && x.Holder.Uid == owner.Uid => x.Describe(),
+            ClusterAddressEvent.VirtualIpReleased x when x.Address == address && x.Holder.Uid == owner.Uid => x.Describe(),
             _ => null,
         }, cancellationToken);
-        var offered = await LastAsync(ClusterAddresses.PersistenceKind, given?.Ordering ?? moment.Ordering,
+        var poolSet = await FindLastAsync(ClusterAddresses.PersistenceKind, allocated?.Ordering ?? moment.Ordering,
             e => e is ClusterAddressEvent.AddressPoolSet x && x.Pool == pool ? x.Describe() : null, cancellationToken);
-        return new CauseChain([.. new[] { placed, given, offered }.OfType<CauseLink>()],
-            offered is null ? "the journal no longer has the events that led to it" : null);
+        return new CauseChain([.. new[] { assigned, allocated, poolSet }.OfType<CauseLink>()],
+            poolSet is null ? "the journal no longer has the events that led to it" : null);
     }
 
     /// <param name="describe">Returns null for events that do not match.</param>
-    private async Task<CauseLink?> LastAsync(string kind, long through, Func<IEvent, string?> describe, CancellationToken cancellationToken)
+    private async Task<CauseLink?> FindLastAsync(string kind, long through, Func<IEvent, string?> describe, CancellationToken cancellationToken)
     {
-        foreach (var stream in await history.StreamsAsync($"{ClusterObserver.PersistenceKind}/{kind}/", cancellationToken))
+        foreach (var stream in await history.ListStreamsAsync($"{ClusterObserver.PersistenceKind}/{kind}/", cancellationToken))
         {
             await foreach (var e in history.ReadBackwardAsync(stream, through, cancellationToken))
             {
                 if (e.Event is ClusterEventObserved copy
-                    && ClusterEvents.Catalog.TryDecode(copy.Manifest, JsonMarshal.GetRawUtf8Value(copy.Payload), out var known)
-                    && describe(known) is { } text)
+                    && ClusterEvents.Catalog.TryDecode(copy.Manifest, JsonMarshal.GetRawUtf8Value(copy.Payload), out var decoded)
+                    && describe(decoded) is { } text)
                     return CauseLink.Of(e) with { Text = text };
             }
         }

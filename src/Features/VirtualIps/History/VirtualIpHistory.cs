@@ -15,24 +15,24 @@ internal sealed class VirtualIpHistory : ITraceStep, IAddressSource, IStateLoade
         await new VirtualIpCauses(history).ExplainAsync(address, past.Moment, cancellationToken);
 
     /// <summary>The packet ends at the announcing node, unless a later feature translates it there.</summary>
-    public Destination Resolve(Destination destination, ImmutableArray<PastNode> nodes, PacketQuery question) =>
-        VirtualIpTarget.Find(nodes, question) is not { } target ? destination
+    public Destination Resolve(Destination destination, ImmutableArray<PastNode> nodes, PacketQuery query) =>
+        VirtualIpTarget.Find(nodes, query) is not { } target ? destination
             : destination with
             {
-                Findings = destination.Findings.Add(target), Entry = target.Node, Fault = target.WhyNoFurther(question),
-                IsUntraceable = target is { Place.Node: not null, Node: null or { State.ProxyScope: ServiceScope.Off } },
+                Findings = destination.Findings.Add(target), IngressNode = target.Node, Fault = target.DescribeEndOfTrace(query),
+                IsUntraceable = target is { Assignment.Node: not null, Node: null or { State.ProxyScope: ServiceScope.Off } },
             };
 
-    public TraceAnswer AddTo(TraceAnswer answer, Exchange exchange) => answer with { Address = exchange.VirtualIp?.ToString() };
+    public TraceResult AddTo(TraceResult result, Exchange exchange) => result with { Address = exchange.VirtualIp?.ToString() };
 
     /// <summary>Why no node announces the address. Every node's journal has the cluster's events, so any of them will do.</summary>
     public async Task<CauseChain?> FindCauseAsync(Exchange exchange, IReadOnlyDictionary<NodeName, NodeHistory> histories, CancellationToken cancellationToken)
     {
-        if (exchange is not { Packet: null, VirtualIp: { Place.Node: null } target })
+        if (exchange is not { Packet: null, VirtualIp: { Assignment.Node: null } target })
             return null;
         foreach (var history in histories.Values)
         {
-            var found = await new VirtualIpCauses(history).ExplainAsync(target.Address, await history.MomentAsync(null, cancellationToken), cancellationToken);
+            var found = await new VirtualIpCauses(history).ExplainAsync(target.Address, await history.FindMomentAsync(null, cancellationToken), cancellationToken);
             if (!found.IsEmpty)
                 return found[0].Chain;
         }
@@ -42,8 +42,8 @@ internal sealed class VirtualIpHistory : ITraceStep, IAddressSource, IStateLoade
     public string? RemedyFor(Exchange exchange) =>
         exchange.VirtualIp is null ? null : "fabric addresses shows which nodes may announce it, and why others can't";
 
-    public bool IsChangedBy(IEvent e, PastNode before, PastNode after, Exchange last, PacketQuery question) => e is ClusterEventObserved
-        && question.Target.Address is { } target && before.Places?.Places.GetValueOrDefault(target) != after.Places?.Places.GetValueOrDefault(target);
+    public bool IsAffectedBy(IEvent e, PastNode before, PastNode after, Exchange last, PacketQuery query) => e is ClusterEventObserved
+        && query.Target.Address is { } target && before.Assignments?.Places.GetValueOrDefault(target) != after.Assignments?.Places.GetValueOrDefault(target);
 }
 
 public static class VirtualIpProperties
@@ -57,6 +57,6 @@ public static class VirtualIpProperties
     extension(PastNode node)
     {
         /// <inheritdoc cref="PastAssignments.State"/>
-        public AddressAssignments.State? Places => node.State.Slice<PastAssignments>().State;
+        public AddressAssignments.State? Assignments => node.State.Slice<PastAssignments>().State;
     }
 }

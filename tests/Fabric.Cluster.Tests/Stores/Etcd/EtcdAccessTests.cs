@@ -98,7 +98,7 @@ public sealed class EtcdAccessTests
         proxy.Hold(Login, busy.Task);
         var refusal = RefusalAsync(store);
         await LabWait.UntilAsync(() => Task.FromResult(proxy.RequestsTo(Login) == 1), "the login has begun");
-        time.Advance(EtcdClusterStore.Deadline);
+        time.Advance(EtcdClusterStore.CallTimeout);
         Assert.Contains("no answer yet to the login of user fab", await refusal);
 
         proxy.Hold(Login, Task.CompletedTask);
@@ -120,7 +120,7 @@ public sealed class EtcdAccessTests
         proxy.Hold(Login, new TaskCompletionSource().Task);
         var write = store.PutLeaseAsync("node/a", "1"u8.ToArray(), TimeSpan.FromSeconds(10), 0, default);
         await LabWait.UntilAsync(() => Task.FromResult(proxy.RequestsTo(Login) == 1), "the login has begun");
-        time.Advance(EtcdClusterStore.Deadline / 2);
+        time.Advance(EtcdClusterStore.CallTimeout / 2);
         Assert.IsType<LeaseOutcome.Done>(await write);
     }
 

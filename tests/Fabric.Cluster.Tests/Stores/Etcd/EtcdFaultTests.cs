@@ -170,7 +170,7 @@ public sealed class EtcdFaultTests : IAsyncLifetime
         _proxy.SetDeafTo(null);
         _proxy.Cut(Watch);
         var gap = await Assert.ThrowsAsync<StreamGapException>(async () => await next);
-        Assert.Equal((2L, 4L), (gap.WantedSequenceNr, gap.NextSequenceNr));
+        Assert.Equal((2L, 4L), (gap.RequestedSequenceNr, gap.NextSequenceNr));
     }
 
     [SkippableFact]

@@ -22,13 +22,13 @@ public sealed class AnnotatedLeaseTests
         };
         await using var store = _cluster.Open(api: api);
         var held = new HeldLease(store, Name, Duration, TimeProvider.System, lease => lease.Value.Span.SequenceEqual("own"u8));
-        Assert.IsType<HoldOutcome.Held>(await held.PutAsync("own"u8.ToArray(), default));
+        Assert.IsType<LeaseAcquireResult.Held>(await held.PutAsync("own"u8.ToArray(), default));
         annotations = 3;
-        Assert.IsType<HoldOutcome.Held>(await held.PutAsync("own"u8.ToArray(), default));
+        Assert.IsType<LeaseAcquireResult.Held>(await held.PutAsync("own"u8.ToArray(), default));
         annotations = int.MaxValue;
-        Assert.IsType<HoldOutcome.Unknown>(await held.PutAsync("own"u8.ToArray(), default));
+        Assert.IsType<LeaseAcquireResult.Unknown>(await held.PutAsync("own"u8.ToArray(), default));
         annotations = 0;
-        Assert.IsType<HoldOutcome.Held>(await held.PutAsync("own"u8.ToArray(), default));
+        Assert.IsType<LeaseAcquireResult.Held>(await held.PutAsync("own"u8.ToArray(), default));
     }
 
     [Fact]

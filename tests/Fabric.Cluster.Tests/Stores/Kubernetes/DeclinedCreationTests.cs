@@ -72,6 +72,6 @@ public sealed class DeclinedCreationTests : IAsyncLifetime
     private Append Large()
     {
         var append = _appends.Next(A, 0);
-        return append with { Events = [(append.Events[0] with { Payload = Enumerable.Repeat((byte)'x', 100_000).ToArray() }).Sealed()] };
+        return append with { Events = [(append.Events[0] with { Payload = Enumerable.Repeat((byte)'x', 100_000).ToArray() }).WithChecksum()] };
     }
 }

@@ -25,7 +25,7 @@ public sealed class KubernetesStoreFaultTests
         {
             var last = (await store.ReadHeadAsync(A, default)).LastSequenceNr;
             var append = _appends.Next(A, last);
-            append = append with { Events = [(append.Events[0] with { Payload = payload }).Sealed()] };
+            append = append with { Events = [(append.Events[0] with { Payload = payload }).WithChecksum()] };
             Assert.IsType<AppendOutcome.Appended>(await store.AppendAsync(append, default));
             Assert.Equal(payload, (await Read(store, last + 1))[0].Payload.ToArray());
         }
@@ -273,6 +273,6 @@ public sealed class KubernetesStoreFaultTests
     private Append Large(long after)
     {
         var append = _appends.Next(A, after);
-        return append with { Events = [(append.Events[0] with { Payload = Repeat("x", 100_000) }).Sealed()] };
+        return append with { Events = [(append.Events[0] with { Payload = Repeat("x", 100_000) }).WithChecksum()] };
     }
 }

@@ -26,7 +26,7 @@ public sealed class RestoredLeaseTests
         var record = await lease.AcquireAsync(end.Token);
         restore();
 
-        Assert.IsType<NodeLeaseEnd.Stopped>(await lease.RunAsync(end.Token));
+        Assert.IsType<LeaseRenewalResult.Stopped>(await lease.RunAsync(end.Token));
         Assert.Equal(record.Encode(), Assert.Single(await store.ReadLeasesAsync("", default)).Value.ToArray());
 
         NodeLease Lease(string uid) =>

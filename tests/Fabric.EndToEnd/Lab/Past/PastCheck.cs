@@ -13,7 +13,7 @@ internal sealed class PastCheck
     private readonly NodeHistory _history;
     private readonly IReadOnlyList<Tampering> _tampered;
     private readonly (long Ordering, DateTimeOffset Sent, DateTimeOffset Confirmed, DateTimeOffset Told)[] _changes;
-    private readonly Dictionary<long, (FlowsAnswer Flows, PortsAnswer Ports)> _answers = [];
+    private readonly Dictionary<long, (FlowsResult Flows, PortsResult Ports)> _answers = [];
 
     private readonly (AttachmentId Attachment, DateTimeOffset Told)[] _toldLate;
     private readonly string _node;
@@ -63,11 +63,11 @@ internal sealed class PastCheck
     {
         await using var history = await NodeHistory.OpenAsync(node.JournalPath, CancellationToken.None);
         var events = ImmutableArray.CreateBuilder<RecordedEvent>();
-        await foreach (var e in history.EventsAsync(history.Horizon.FirstOrdering, history.Horizon.LastOrdering, CancellationToken.None))
+        await foreach (var e in history.ReadEventsAsync(history.Extent.FirstOrdering, history.Extent.LastOrdering, CancellationToken.None))
             events.Add(e);
         var check = new PastCheck(node.Lab.Name, history, tampered, events.ToImmutable())
         {
-            _gaps = await history.GapsAsync(CancellationToken.None),
+            _gaps = await history.ListGapsAsync(CancellationToken.None),
         };
         foreach (var look in looks)
             await check.CheckAsync(look);
@@ -104,7 +104,7 @@ internal sealed class PastCheck
     }
 
     /// <summary>The lines of a dump that an answer stands for.</summary>
-    public static ImmutableSortedSet<string> LinesOf(FlowsAnswer answer) =>
+    public static ImmutableSortedSet<string> LinesOf(FlowsResult answer) =>
     [
         .. answer.Flows.Select(f => $"cookie={f.Cookie}, {(f.Table > 0 ? $"table={f.Table}, " : "")}priority={f.Priority}"
             + $"{(f.Match.Length > 0 ? "," : "")}{f.Match} actions={f.Actions}"),
@@ -118,7 +118,7 @@ internal sealed class PastCheck
         if (!IsMoving(look))
             return FaultsOf(look, await LinesAtAsync(ordering));
         var first = _changes.Where(c => c.Confirmed < look.FlowsFrom).Select(c => c.Ordering)
-            .LastOrDefault(_history.Horizon.FirstOrdering);
+            .LastOrDefault(_history.Extent.FirstOrdering);
         string[]? fewest = null;
         // What was told by then may have been found since the last change: drift.
         foreach (var state in _changes.Where(c => c.Ordering > first && c.Sent <= look.FlowsThrough).Select(c => c.Ordering)
@@ -164,18 +164,18 @@ internal sealed class PastCheck
 
     private static (string Name, int Number) NumberOf(PortEntry port) => (port.HostInterface!.Value.Value, port.OfPort!.Value.Value);
 
-    private async Task<PortsAnswer> PortsAtAsync(DateTimeOffset time) =>
+    private async Task<PortsResult> PortsAtAsync(DateTimeOffset time) =>
         (await AtAsync((await MomentAsync(time)).Ordering)).Ports;
 
-    private Task<Moment> MomentAsync(DateTimeOffset time) => _history.MomentAsync(new EventBound(null, time), CancellationToken.None);
+    private Task<Moment> MomentAsync(DateTimeOffset time) => _history.FindMomentAsync(new EventBound(null, time), CancellationToken.None);
 
     private async Task<ImmutableSortedSet<string>> LinesAtAsync(long ordering) => LinesOf((await AtAsync(ordering)).Flows);
 
-    private async Task<(FlowsAnswer Flows, PortsAnswer Ports)> AtAsync(long ordering)
+    private async Task<(FlowsResult Flows, PortsResult Ports)> AtAsync(long ordering)
     {
         if (!_answers.TryGetValue(ordering, out var known))
         {
-            var past = await PastAnswers.AtAsync(_history, new EventBound(ordering, null), CancellationToken.None);
+            var past = await HistoricalResults.CreateAsync(_history, new EventBound(ordering, null), CancellationToken.None);
             _answers[ordering] = known = (await past.FlowsAsync(CancellationToken.None), await past.PortsAsync(CancellationToken.None));
         }
         return known;

@@ -27,16 +27,16 @@ internal sealed class RandomQuestions(Random random)
             source, target, protocol, protocol == PacketProtocol.Icmp ? null : Of<ushort>(80, 53, 4789), random.Next(3) == 0);
     }
 
-    private PacketEnd OfPod(IReadOnlyList<Pod> pods, bool isV6)
+    private PacketEndpoint OfPod(IReadOnlyList<Pod> pods, bool isV6)
     {
         var pod = pods[random.Next(pods.Count)];
         return End(isV6 ? pod.AddressV6 : pod.Address);
     }
 
-    private PacketEnd Other(bool isV6) =>
+    private PacketEndpoint Other(bool isV6) =>
         End(Of([.. s_others.Concat(_gone).Where(a => a.Contains(':', StringComparison.Ordinal) == isV6)]));
 
-    private static PacketEnd End(string address) => new(null, IpAddress.Parse(address));
+    private static PacketEndpoint End(string address) => new(null, IpAddress.Parse(address));
 
     private T Of<T>(params T[] choices) => choices[random.Next(choices.Length)];
 }

@@ -82,7 +82,7 @@ public abstract class ArchiveContract
 
         var both = await rig.RestoreAsync();
         Assert.Collection(both.JournalGaps, gap => Assert.Matches("T03:00:.* to .*T03:10:.*it was reinstalled", gap), gap => Assert.Matches("--until", gap));
-        var denials = TrafficReader.Read(TrafficFile.Beside(both.Journal), Flows.A, new TrafficQuery(At(0), null, TrafficFilter.All), default).Records[0];
+        var denials = TrafficReader.Read(TrafficFile.PathForJournal(both.Journal), Flows.A, new TrafficQuery(At(0), null, TrafficFilter.All), default).Records[0];
         Assert.Equal(6, denials.Counts.Connections);
         Assert.Equal(before, await ArchivedNodeRig.DescribeAsync((await rig.RestoreAsync(At(1), At(59))).Journal, At(1), At(59)));
     }
@@ -92,7 +92,7 @@ public abstract class ArchiveContract
     {
         await using var rig = await ArchivedNodeRig.StartAsync(NewStore());
         await rig.RunAsync(hours: 1);
-        await File.WriteAllTextAsync(EvidenceJournal.Instance.PathBeside(rig.Node.Path), "no journal");
+        await File.WriteAllTextAsync(EvidenceJournal.Instance.SiblingPath(rig.Node.Path), "no journal");
         await rig.Node.AttachAsync("shop/late");
         rig.Clock.Pass(TimeSpan.FromMinutes(1));
 

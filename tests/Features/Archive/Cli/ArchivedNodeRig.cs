@@ -58,15 +58,15 @@ internal sealed class ArchivedNodeRig : TimeProvider, IAsyncDisposable
     public static async Task<string> DescribeAsync(string journal, DateTimeOffset since, DateTimeOffset until)
     {
         await using var history = await NodeHistory.OpenAsync(journal, default);
-        var (first, last) = (await history.StateAsync(new EventBound(null, since), default), await history.StateAsync(new EventBound(null, until), default));
-        var events = await history.EnvelopesAsync(first.Moment.Ordering, last.Moment.Ordering, default).ToListAsync();
-        var flows = await history.Journal.ReadTextsAsync([.. LiveTexts.Of(first.State).Union(LiveTexts.Of(last.State))], default);
-        var traffic = TrafficReader.Read(TrafficFile.Beside(journal), new NodeName("n"), new TrafficQuery(since, until, TrafficFilter.All), default);
+        var (first, last) = (await history.StateAtAsync(new EventBound(null, since), default), await history.StateAtAsync(new EventBound(null, until), default));
+        var events = await history.ReadEnvelopesAsync(first.Moment.Ordering, last.Moment.Ordering, default).ToListAsync();
+        var flows = await history.Journal.ReadTextsAsync([.. ReferencedTextIds.Of(first.State).Union(ReferencedTextIds.Of(last.State))], default);
+        var traffic = TrafficReader.Read(TrafficFile.PathForJournal(journal), new NodeName("n"), new TrafficQuery(since, until, TrafficFilter.All), default);
         return string.Join('\n',
         [
             .. new[] { first, last }.Select(past => Encoding.UTF8.GetString(NodeStateSnapshot.Of(past.State).Payload.Span)),
             .. events.Select(e => $"{e.Ordering} {e.Checksum()}"), .. flows.Values.Order(StringComparer.Ordinal),
-            JsonSerializer.Serialize(traffic, TrafficJson.Default.TrafficAnswer), await AskAsync(EvidenceRoutes.Node), await AskAsync(EvidenceRoutes.Attempts),
+            JsonSerializer.Serialize(traffic, TrafficJson.Default.TrafficResult), await AskAsync(EvidenceRoutes.Node), await AskAsync(EvidenceRoutes.Attempts),
         ]);
 
         async Task<string> AskAsync<T>(EvidenceRoute<T> route) =>
@@ -94,7 +94,7 @@ internal sealed class ArchivedNodeRig : TimeProvider, IAsyncDisposable
         await WrittenFeatureJournal.AppendAsync(
             EvidenceJournal.Instance, Node, ++_evidenceNr, Clock.Next(), EvidenceRecorded.Empty with { Changes = [change] });
         var (now, late, denied) = (Clock.Now, Clock.Now.AddSeconds(-70), Flows.Direct with { Ingress = Flows.Denial });
-        using (var writer = TrafficWriter.Open(TrafficFile.Beside(Node.Path)))
+        using (var writer = TrafficWriter.Open(TrafficFile.PathForJournal(Node.Path)))
         {
             var outcomes = TrafficOutcomes.Of(TrafficOutcome.Unanswered, new OutcomeCount(_count, late, late));
             writer.Write(

@@ -71,8 +71,8 @@ public sealed class QuestionLimitTests
     {
         var unused = new IPEndPoint(IPAddress.Loopback, 0);
         using var runner = new QueryRunner(
-            new UserOptions(new KubernetesTarget(), unused, unused, "/bin/sh", s_limits), TimeProvider.System, NullLogger<QueryRunner>.Instance);
-        return await runner.RunAsync(new Question(["-c", script], [.. "input"u8]), new TeamScope("shop", default, default), new NodeName("a"), (part, _) =>
+            new UserApiOptions(new KubernetesTarget(), unused, unused, "/bin/sh", s_limits), TimeProvider.System, NullLogger<QueryRunner>.Instance);
+        return await runner.RunAsync(new CommandRequest(["-c", script], [.. "input"u8]), new TeamScope("shop", default, default), new NodeName("a"), (part, _) =>
         {
             read(Encoding.UTF8.GetString(part.Output ?? part.Error!));
             return Task.CompletedTask;

@@ -39,7 +39,7 @@ public sealed class BgpPlannerTests
         var plan = _world.Advertise("public", "advertise: [LoadBalancerIP]").Service(1, endpointAt, policy).Plan();
 
         Assert.Equal(reason is null ? 1 : 0, plan.Routes.Count);
-        Assert.Equal(reason, plan.Withheld.GetValueOrDefault(Cidr.Parse("192.0.2.1/32")));
+        Assert.Equal(reason, plan.WithheldRoutes.GetValueOrDefault(Cidr.Parse("192.0.2.1/32")));
     }
 
     [Fact]
@@ -136,7 +136,7 @@ public sealed class BgpPlannerTests
         _world.Pools = initial with
         {
             Pools = initial.Pools.Add(pool, [AddressRange.Parse(range)]),
-            Held = initial.Held.Add(address, [new ClusterAddresses.Use("old", new AddressOwner("Service", "shop", "s1", "uid"), default, null)]),
+            Held = initial.Held.Add(address, [new ClusterAddresses.VirtualIpAllocation("old", new AddressOwner("Service", "shop", "s1", "uid"), default, null)]),
         };
 
         _world.Service(1).Advertise("public", $"advertise: [LoadBalancerIP], addressPools: [{selected}]");

@@ -61,7 +61,7 @@ internal sealed class BgpWorld
             status: {loadBalancer: {ingress: [{ip: 192.0.2.{{{address ?? number}}} }] }}
             """, ServiceObject.Resource);
         _services = new ServiceAddresses(_services.Services.SetItem(key, RoutableService.Of(service)),
-            _services.Slices.SetItem(key, new SliceSummary(key, IsV6: false, IsServing: endpointAt is not null, IsReadyHere: endpointAt == "node-a")));
+            _services.Slices.SetItem(key, new SliceSummary(key, IsV6: false, IsServing: endpointAt is not null, IsReadyLocally: endpointAt == "node-a")));
         return this;
     }
 
@@ -83,7 +83,7 @@ internal sealed class BgpWorld
         [
             .. from route in plan.Routes.Values
                from target in plan.Exports.Single(export => export.Tag == route.Export).Targets
-               select $"{route.Prefix} to {target.Session} {target.Attributes()}".TrimEnd(),
+               select $"{route.Prefix} to {target.Session} {target.FormatAttributes()}".TrimEnd(),
         ];
     }
 }

@@ -84,7 +84,7 @@ public sealed class SpeakerTests : IDisposable
         async Task MustNeedNoChangeAsync()
         {
             using var bgpd = new VtyConnection(Path.Combine(_frr.Folder, "bgpd.vty"), TimeProvider.System);
-            Assert.Empty(FrrChanges.From(FrrState.Parse(await bgpd.ShowAsync("show running-config", default)), new FrrConfiguration(_applied, [])));
+            Assert.Empty(FrrChanges.Compute(FrrState.Parse(await bgpd.ShowAsync("show running-config", default)), new FrrConfiguration(_applied, [])));
         }
     }
 

@@ -19,7 +19,7 @@ public sealed class LinenConfigurationTests
     {
         var stdin = $"{{\"cniVersion\":\"1.0.0\",\"name\":\"pods\",\"type\":\"linen\",{members}}}";
         var frame = new CniRequestFrame("ADD", "c0ffee", "/run/netns/x", "eth0", "", "/opt/cni/bin", CniNetNs.Attached, Encoding.UTF8.GetBytes(stdin));
-        return LinenConfiguration.Read(Assert.IsType<CniParse.Parsed>(CniRequest.Parse(frame, new CorrelationId("cni-1"))).Request, "br-fabric");
+        return LinenConfiguration.Read(Assert.IsType<CniParseResult.Parsed>(CniRequest.Parse(frame, new CorrelationId("cni-1"))).Request, "br-fabric");
     }
 
     [Theory]

@@ -81,13 +81,13 @@ public sealed class Ovn4nfvSpecTests
             ["kubernetes.io/hostname=node-a", "rack!=3", "uplink"])))!;
         Assert.Equal(("eth1", "eth1.100", 100, false), ($"{vlan.Name}", $"{vlan.LogicalName}", vlan.VlanId!.Value, vlan.IsOptional));
         var labels = ImmutableSortedDictionary<string, string>.Empty.Add("kubernetes.io/hostname", "node-a").Add("uplink", "");
-        Assert.True(vlan.IsFor(labels));
-        Assert.False(vlan.IsFor(labels.Add("rack", "3")));
-        Assert.False(vlan.IsFor(labels.Remove("uplink")));
-        Assert.False(vlan.IsFor(null));
+        Assert.True(vlan.MatchesNode(labels));
+        Assert.False(vlan.MatchesNode(labels.Add("rack", "3")));
+        Assert.False(vlan.MatchesNode(labels.Remove("uplink")));
+        Assert.False(vlan.MatchesNode(null));
 
         var direct = ProviderInterface.Read(new Ovn4nfvSpec(ProviderNetType: "DIRECT", Direct: new Ovn4nfvDirect("eth2", "Any")))!;
-        Assert.Equal(("eth2", null, null, true, true), ($"{direct.Name}", direct.LogicalName, direct.VlanId, direct.IsOptional, direct.IsFor(null)));
+        Assert.Equal(("eth2", null, null, true, true), ($"{direct.Name}", direct.LogicalName, direct.VlanId, direct.IsOptional, direct.MatchesNode(null)));
         Assert.Null(ProviderInterface.Read(Of(s_subnet)));
     }
 

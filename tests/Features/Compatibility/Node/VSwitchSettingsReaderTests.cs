@@ -27,7 +27,7 @@ public sealed class VSwitchSettingsReaderTests : IDisposable
         Assert.Equal(data, read.Values);
         Assert.Empty(_said);
 
-        Reader(api).Remember([read]);
+        Reader(api).SaveToCache([read]);
         api.Faults.Enqueue(ApiFault.Unreachable);
         Assert.Equal(data, Assert.Single((await Reader(api).ReadAsync(default))!.Value).Values);
         Assert.Contains("the cached settings are used", Assert.Single(_said), StringComparison.Ordinal);

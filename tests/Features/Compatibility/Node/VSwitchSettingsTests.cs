@@ -71,7 +71,7 @@ public sealed class VSwitchSettingsTests
         var errors = new List<string>();
         var none = new Dictionary<string, string>();
         var raw = RawOptions.Merge(none, none, given.ToDictionary(g => g.Name, g => g.Value), "/etc/fabric.yaml", errors);
-        VSwitchSettings.AddTo(raw, settings, errors);
-        return (new NodeOptionsCheck(raw, errors).Run("host-a"), errors);
+        VSwitchSettings.ApplyTo(raw, settings, errors);
+        return (new NodeOptionsParser(raw, errors).Parse("host-a"), errors);
     }
 }

@@ -19,9 +19,9 @@ public sealed class NameResolverTests
         var pod = new ConnectionEnd(new NodeName("n7"), "shop/db-0", [IpAddress.Parse("10.244.7.3")], Period.Since(s_since.AddMinutes(startMinute)));
         var cluster = new OnePodCluster(nodes, pod);
 
-        var found = await new NameResolver(cluster).SourceAsync(EndName.Parse("sts/db", "shop"));
+        var found = await new NameResolver(cluster).ResolveSourceAsync(EndpointName.Parse("sts/db", "shop"));
 
-        Assert.Equal((pod, asked), (Assert.Single(found.Ends), cluster.Asked.Distinct().Count()));
+        Assert.Equal((pod, asked), (Assert.Single(found.Instances), cluster.Asked.Distinct().Count()));
     }
 
     [Fact]
@@ -29,10 +29,10 @@ public sealed class NameResolverTests
     {
         var pod = new ConnectionEnd(new NodeName("n7"), "shop/db-0", [IpAddress.Parse("10.244.7.3")], Period.Always);
         var cluster = new OnePodCluster(1000, pod);
-        var (names, name) = (new NameResolver(cluster), EndName.Parse("db", "shop"));
+        var (names, name) = (new NameResolver(cluster), EndpointName.Parse("db", "shop"));
 
-        Assert.Equal(pod, Assert.Single((await names.SourceAsync(name)).Ends));
-        Assert.Equal("Service shop/db", (await names.TargetAsync(name, null, [])).Name);
+        Assert.Equal(pod, Assert.Single((await names.ResolveSourceAsync(name)).Instances));
+        Assert.Equal("Service shop/db", (await names.ResolveTargetAsync(name, null, [])).Name);
         Assert.Equal(["n0", "n7"], cluster.Asked.Select(node => node.Value).Distinct().Order());
     }
 

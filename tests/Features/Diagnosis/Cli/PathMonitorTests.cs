@@ -22,7 +22,7 @@ public sealed class PathMonitorTests
         var tunnel = state.Tunnels.Values.Single();
         var probe = new PathProbe((_, target, bytes, _, _) => Task.FromResult(target == tunnel.Vteps[0] ? hasUnderlay : bytes <= largest), TimeProvider.System);
 
-        var fault = await probe.RunAsync(state, tunnel.Peer, isV6: false, known: null, default);
+        var fault = await probe.RunAsync(state, tunnel.Peer, isV6: false, activeFault: null, default);
 
         Assert.Equal(kind, fault?.Kind);
         Assert.Contains(detail, fault?.Detail ?? "", StringComparison.Ordinal);
@@ -38,12 +38,12 @@ public sealed class PathMonitorTests
         var unanswered = TrafficOutcomes.Of(TrafficOutcome.Unanswered, new OutcomeCount(1, Flows.Noon, Flows.Noon));
         var records = state.Tunnels.Keys.Select(peer => Flows.Record(Flows.Direct with { Target = Flows.Db with { Node = peer } })).ToList();
 
-        for (var round = 1; round <= peers / PathMonitor.MaxUrgent + 1; round++)
+        for (var round = 1; round <= peers / PathMonitor.MaxSuspectProbes + 1; round++)
         {
             var before = probed.Count;
             monitor.Add(records.ConvertAll(record => record with { Outcomes = unanswered }), []);
             await monitor.ProbeRoundAsync(round, default);
-            Assert.InRange(probed.Count - before, PathMonitor.MaxUrgent, PathMonitor.MaxUrgent + 1);
+            Assert.InRange(probed.Count - before, PathMonitor.MaxSuspectProbes, PathMonitor.MaxSuspectProbes + 1);
         }
 
         Assert.Equal(peers, probed.Distinct().Count());
@@ -68,7 +68,7 @@ public sealed class PathMonitorTests
 
     private sealed class NoFaults : IFaultLog
     {
-        public IReadOnlyCollection<NodeFault> Lasting => [];
+        public IReadOnlyCollection<NodeFault> Active => [];
 
         public void Set(string key, NodeFault? fault) => Assert.Null(fault);
     }

@@ -52,12 +52,12 @@ public sealed class RecordedIncidentTests : IAsyncLifetime
     [Fact]
     public void An_attempt_that_two_requests_have_read_counts_once()
     {
-        Assert.Equal(7, Diagnosis.Attempt.CountOf(Read(4, seconds: 0).Concat(Read(7, seconds: 20))));
+        Assert.Equal(7, Diagnosis.Attempt.CountDistinct(Read(4, seconds: 0).Concat(Read(7, seconds: 20))));
 
         IEnumerable<Attempt> Read(long count, int seconds)
         {
             var bucket = new AttemptBucket(null, new OutcomeCount(count, _clock.Now, _clock.Now.AddSeconds(seconds)));
-            return Diagnosis.Attempt.In([new(_a.Name, new NodeAttempts(true, [new FlowAttempts(_flow, [bucket])], []))], new EvidenceQuery(_clock.Now, null));
+            return Diagnosis.Attempt.Extract([new(_a.Name, new NodeAttempts(true, [new FlowAttempts(_flow, [bucket])], []))], new EvidenceQuery(_clock.Now, null));
         }
     }
 
@@ -212,7 +212,7 @@ public sealed class RecordedIncidentTests : IAsyncLifetime
         _flow = _flow with { Target = await AttachAsync(_b, "other"), Service = Flows.Service };
         Assert.Equal(next, _flow.Target.Address);
         using (var writer = OpenRecords(_b))
-            writer.Write([], [], _clock.Now, new RecordedPod("shop", "other", Workloads.Parse($"app={app}"), [next],
+            writer.Write([], [], _clock.Now, new RecordedPod("shop", "other", Workloads.ParseSelector($"app={app}"), [next],
                 ImmutableSortedDictionary<string, ImmutableArray<IpAddress>>.Empty, [], _clock.Now, _clock.Now));
         Attempt(TrafficOutcome.Established, _a, _b);
 
@@ -348,7 +348,7 @@ public sealed class RecordedIncidentTests : IAsyncLifetime
     private async Task IsolateAsync(WrittenNode node, string pod, PolicyDirection direction)
     {
         _clock.Pass(TimeSpan.FromMinutes(1));
-        var (policy, isIngress) = (new PolicyRef("NetworkPolicy", "shop", Names.Of(direction)), direction == PolicyDirection.Ingress);
+        var (policy, isIngress) = (new PolicyRef("NetworkPolicy", "shop", EnumNames.Of(direction)), direction == PolicyDirection.Ingress);
         var isolated = new PodPolicies("shop", pod, null, IsClosed: false, isIngress, !isIngress, [])
         {
             IngressPolicies = isIngress ? [policy] : [], EgressPolicies = isIngress ? [] : [policy],

@@ -9,7 +9,7 @@ namespace Fabric.Messages.Tests;
 [Trait("Feature", "diagnosis")]
 public sealed class EvidenceFixtureTests
 {
-    private static readonly EventCatalog s_catalog = new EvidenceEvents().OwnCatalog;
+    private static readonly EventCatalog s_catalog = new EvidenceEvents().SeparateCatalog;
 
     [Fact]
     public void The_fixture_decodes_to_its_event_and_encodes_to_the_same_json()

@@ -9,7 +9,7 @@ namespace Fabric.Node.Tests.DomainNames;
 [Trait("Feature", "domain-names")]
 public sealed class DnsFlowsTests
 {
-    private static readonly WatchedPod s_pod = new(AttachmentId.Parse("web/eth0"), "shop/web", 11, 1450, [IpAddress.Parse("10.244.1.11")], IsHeld: true);
+    private static readonly WatchedPod s_pod = new(AttachmentId.Parse("web/eth0"), "shop/web", 11, 1450, [IpAddress.Parse("10.244.1.11")], HoldsAnswers: true);
 
     [Fact]
     public void The_document_shows_exactly_these_flows()
@@ -20,7 +20,7 @@ public sealed class DnsFlowsTests
 
         Flow[] flows =
             [.. DnsFlows.ForBridge(PipelineExample.Network),
-                .. DnsFlows.For(PipelineExample.Network, s_pod, hasMeters: true).Select(f => f with { Cookie = cookie })];
+                .. DnsFlows.ForPod(PipelineExample.Network, s_pod, hasMeters: true).Select(f => f with { Cookie = cookie })];
 
         Assert.Equal(string.Join('\n', flows.OrderBy(f => f.Table).ThenByDescending(f => f.Priority)), string.Join('\n', documented));
         Assert.All(flows, flow => Assert.Equal(flow, Flow.Parse(flow.ToString())));
@@ -29,5 +29,5 @@ public sealed class DnsFlowsTests
     [Fact]
     public void Without_meters_no_flow_names_one_and_no_denied_packet_is_copied() => Assert.Equal(
         [new ControllerAction(56), new ControllerAction(56)],
-        DnsFlows.For(PipelineExample.Network, s_pod, hasMeters: false).SelectMany(flow => flow.Actions).OfType<ControllerAction>());
+        DnsFlows.ForPod(PipelineExample.Network, s_pod, hasMeters: false).SelectMany(flow => flow.Actions).OfType<ControllerAction>());
 }

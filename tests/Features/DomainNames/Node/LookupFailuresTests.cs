@@ -17,11 +17,11 @@ public sealed class LookupFailuresTests
         var query = new ConnectionTuple(IpAddress.Parse("10.244.1.5"), IpAddress.Parse("10.96.0.10"), PortRange.Udp, 53);
         failures.Add(query, "api.example.org.shop.svc.cluster.local", "NXDOMAIN", now);
         failures.Add(query, "api.example.org.cluster.local", "NXDOMAIN", now);
-        Assert.Empty(failures.TakeFinal(now.AddSeconds(1)));
+        Assert.Empty(failures.TakeConfirmed(now.AddSeconds(1)));
 
         failures.Add(query, "api.example.org", error, now.AddSeconds(1));
 
         Assert.Equal(error is null ? [] : [new LookupFailure(query, new FailedLookup("api.example.org", error), now, 1)],
-            failures.TakeFinal(now.AddSeconds(3)));
+            failures.TakeConfirmed(now.AddSeconds(3)));
     }
 }

@@ -18,7 +18,7 @@ internal sealed class DnsBridge(SimulationRun run, Action<uint, ReadOnlyMemory<b
     public double CrashRate { get; set; }
 
     public IEnumerable<(IpAddress Source, IpAddress Target)> Allowed =>
-        _flows.Keys.Select(key => AddressFlows.Read(key.Match)!.Value).Where(flow => flow.IsValid).Select(flow => (flow.Source, flow.Target));
+        _flows.Keys.Select(key => AddressFlows.ParseMatch(key.Match)!.Value).Where(flow => flow.IsValid).Select(flow => (flow.Source, flow.Target));
 
     public bool IsHolding => run.Loop.Now < _leaseEnd;
 

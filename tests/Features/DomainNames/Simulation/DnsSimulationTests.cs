@@ -208,7 +208,7 @@ public sealed class DnsSimulationTests
             _ = process.Run(async () =>
             {
                 var (time, own, loggers) = (process.Time, new MemoryJournal(), new TraceLogger(process, _ => false));
-                var fold = new NodeFold(own, NodeEvents.Catalog, new HlcClock(time, default));
+                var fold = new NodeProjection(own, NodeEvents.Catalog, new HlcClock(time, default));
                 await own.SaveSnapshotAsync(NodeStateSnapshot.Of(State()), default);
                 await fold.LoadAsync(default);
                 var host = new EntityHost(

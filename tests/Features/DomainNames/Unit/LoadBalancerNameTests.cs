@@ -31,7 +31,7 @@ public sealed class LoadBalancerNameTests
         var state = State(s_name, PolicyAction.Deny, "192.0.2.0/24", s_endpoint);
         Assert.Empty(Flows(LoadBalancerIndex.Empty.Update(state), state));
         var verdict = new PolicyEvaluator(state) { NamesOf = _ => ["lb.test"] }
-            .Evaluate(state.Pods["shop/web"], PolicyDirection.Egress, ServiceEvaluator.To(s_client, s_endpoint));
+            .Evaluate(state.Pods["shop/web"], PolicyDirection.Egress, ServiceEvaluator.ConnectionTo(s_client, s_endpoint));
         Assert.Equal("denied by ClusterNetworkPolicy top, egress[0]", verdict.Reason);
     }
 
@@ -58,9 +58,9 @@ public sealed class LoadBalancerNameTests
 
     private static bool Allows(PolicyState state, PolicyPeer target) =>
         new ServiceEvaluator(new PolicyEvaluator(state) { NamesOf = c => s_service.Block.Contains(c.Target) ? ["lb.test"] : [] }, bridge: null)
-            .Evaluate(state.Pods["shop/web"], PolicyDirection.Egress, ServiceEvaluator.To(s_client, target)).IsAllowed;
+            .Evaluate(state.Pods["shop/web"], PolicyDirection.Egress, ServiceEvaluator.ConnectionTo(s_client, target)).IsAllowed;
 
     private static IEnumerable<string> Flows(LoadBalancerIndex balancers, PolicyState state) =>
         new AddressFlows([s_client], (_, status) => status == DnsAnswerStatus.Valid ? [new(s_name, 90, 1, new ConjunctionAction(1, 2, 3))] : [])
-            .ToEndpoints(balancers, new PolicyEvaluator(state), "shop/web").Select(flow => $"{flow}");
+            .ForEndpoints(balancers, new PolicyEvaluator(state), "shop/web").Select(flow => $"{flow}");
 }

@@ -32,10 +32,10 @@ public sealed class EgressHistoryTests
 
         // The flow that drops leads back to the object's change.
         var exchange = await ExchangeTests.AskAsync("default/web", "198.51.100.1", PacketProtocol.Tcp, false, a);
-        var flow = Assert.IsType<PacketOutcome.Dropped>(exchange.Packet!.End).Verdict.Flow!;
+        var flow = Assert.IsType<PacketOutcome.Dropped>(exchange.Packet!.Outcome).Verdict.Flow!;
         await using var history = await NodeHistory.OpenAsync(a.Path, default);
-        var why = await new Causes(history).OfFlowAsync(flow.ToString(), flow.Cookie, a.State, default);
-        Assert.Equal("EgressAddress billing", why.Words);
+        var why = await new CauseFinder(history).ExplainFlowAsync(flow.ToString(), flow.Cookie, a.State, default);
+        Assert.Equal("EgressAddress billing", why.OwnerName);
         Assert.Contains(why.Chain.Links, l => l.Entity == EgressChanged.Stream(a.Name) && l.SequenceNr == 2);
 
         async Task<string> OutAsync(string pod, params WrittenNode[] nodes) =>
@@ -51,7 +51,7 @@ public sealed class EgressHistoryTests
         await ChangeAsync(node, node.Name, "default/web");
 
         await using var history = await NodeHistory.OpenAsync(node.Path, default);
-        var diff = await NodeDifference.BetweenAsync(history, before, null, new DiffScope(null, null, false), default);
+        var diff = await NodeDifference.ComputeAsync(history, before, null, new DiffScope(null, null, false), default);
 
         var group = Assert.Single(diff.Groups, g => g.Changes.Any(c => c.Kind == "egress address"));
         Assert.Contains(group.Changes, c => c is { Kind: "egress of pod", Name: "default/web" });
@@ -63,7 +63,7 @@ public sealed class EgressHistoryTests
     {
         var (stream, number) = (EgressChanged.Stream(node.Name), new EgressNumber(7));
         await node.ProgramAsync(await node.HappenAsync(ClusterObserver.Id(stream), new EgressChanged(
-            "EgressAddress billing changed", [new EgressPath(number, "billing", [new EgressExit(IpAddress.Parse("192.0.2.77"), holder)])], [],
+            "EgressAddress billing changed", [new EgressPath(number, "billing", [new EgressIpAssignment(IpAddress.Parse("192.0.2.77"), holder)])], [],
             [.. node.State.Ports.Values.Select(p => p.Request!.Pod!).Select(p => new PodEgress(p, pods.Contains($"{p}") ? number : null))], [])
         {
             Source = stream, SequenceNr = _changes[node] = _changes.GetValueOrDefault(node) + 1,

@@ -19,7 +19,7 @@ internal sealed class EgressEventSamples : IEventSamples
     private static EgressChanged Egress() => new("EgressAddress billing changed",
         [
             new EgressPath(new EgressNumber(7), "billing",
-                [new EgressExit(IpAddress.Parse("192.0.2.7"), new NodeName("node-b")), new EgressExit(IpAddress.Parse("2001:db8::7"), null)]),
+                [new EgressIpAssignment(IpAddress.Parse("192.0.2.7"), new NodeName("node-b")), new EgressIpAssignment(IpAddress.Parse("2001:db8::7"), null)]),
         ],
         [new EgressNumber(8)],
         [new PodEgress(new PodRef("default", "web-0", "5d1e"), new EgressNumber(7)), new PodEgress(new PodRef("default", "db-0", "77aa"), null)],

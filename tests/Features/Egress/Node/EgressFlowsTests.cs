@@ -61,7 +61,7 @@ public sealed class EgressFlowsTests
 
     private static readonly ConnectionState s_answered = new(CtStates.Est | CtStates.Rpl, 8);
 
-    private static ImmutableArray<Flow> Flows { get; } = [.. Plan().For(State).Values.SelectMany(f => f).Select(f => f.Flow)];
+    private static ImmutableArray<Flow> Flows { get; } = [.. Plan().Compute(State).Values.SelectMany(f => f).Select(f => f.Flow)];
 
     private static NodeState State
     {
@@ -110,10 +110,10 @@ public sealed class EgressFlowsTests
     public void Without_an_egress_object_there_is_not_one_flow_more()
     {
         var (plan, without) = (Plan(), State.With(EgressState.Empty));
-        var expected = Plan().For(without);
-        plan.For(State);
+        var expected = Plan().Compute(without);
+        plan.Compute(State);
 
-        Assert.Equal(expected.Keys, plan.For(without).Keys);
+        Assert.Equal(expected.Keys, plan.Compute(without).Keys);
         Assert.DoesNotContain(expected.Values.SelectMany(f => f), f => f.Flow.Table == (byte)EgressLayout.AddressTable);
     }
 
@@ -127,8 +127,8 @@ public sealed class EgressFlowsTests
             for (var step = 0; step < 30; step++)
             {
                 state = Any(draw, state);
-                var flows = plan.For(state).Values.SelectMany(f => f).Select(f => f.Text.Text).Order(StringComparer.Ordinal);
-                var expected = Plan().For(state).Values.SelectMany(f => f).Select(f => f.Text.Text).Order(StringComparer.Ordinal);
+                var flows = plan.Compute(state).Values.SelectMany(f => f).Select(f => f.Text.Text).Order(StringComparer.Ordinal);
+                var expected = Plan().Compute(state).Values.SelectMany(f => f).Select(f => f.Text.Text).Order(StringComparer.Ordinal);
                 Assert.True(expected.SequenceEqual(flows), $"seed {seed}, step {step}");
             }
         }
@@ -147,7 +147,7 @@ public sealed class EgressFlowsTests
         var peer = PipelineExample.Peer with { PodCidrs = [PipelineExample.Peer.PodCidrs[0]] };
         IEnumerable<Flow> flows =
         [
-            .. EgressFlows.For(network, [Cidr.Parse("10.96.0.0/12"), Cidr.Parse("172.30.0.1/32"), Cidr.Parse("172.30.0.2/32")], 6),
+            .. EgressFlows.SharedFlows(network, [Cidr.Parse("10.96.0.0/12"), Cidr.Parse("172.30.0.1/32"), Cidr.Parse("172.30.0.2/32")], 6),
             .. EgressFlows.ForPeer(network, peer), EgressFlows.ForPod(network, PipelineExample.Pod, new EgressNumber(7), 7).First(),
             EgressFlows.ForRemoteIp(network, new EgressNumber(7), false, peer, 7), EgressFlows.ForLocalIp(network, new EgressNumber(8), false, 8),
             EgressFlows.ForRemoteIp(network, new EgressNumber(9), false, null, 9),
@@ -178,7 +178,7 @@ public sealed class EgressFlowsTests
         [.. pods.Select(p => new PodEgress(new PodRef("default", p.Pod, $"uid-{p.Pod}"), p.Number is { } n ? new EgressNumber((ushort)n) : null))], []);
 
     private static EgressPath Way(int number, string address, NodeName? node) => new(
-        new EgressNumber((ushort)number), string.Create(CultureInfo.InvariantCulture, $"e{number}"), [new EgressExit(IpAddress.Parse(address), node)]);
+        new EgressNumber((ushort)number), string.Create(CultureInfo.InvariantCulture, $"e{number}"), [new EgressIpAssignment(IpAddress.Parse(address), node)]);
 
     private static string Pod(int host, string to) => string.Create(CultureInfo.InvariantCulture,
         $"in_port={host},tcp,dl_src=0a:58:00:00:00:{host:x2},dl_dst=0a:fa:b0:00:00:01,nw_src=10.244.1.{host},nw_dst={to},nw_ttl=9,tp_dst=80,tcp_flags=syn");

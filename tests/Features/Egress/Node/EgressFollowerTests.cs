@@ -57,7 +57,7 @@ public sealed class EgressFollowerTests
             await Task.Delay(TimeSpan.FromMilliseconds(9), node.Time);
         }
 
-        Assert.Contains("node-egress/node-a keeps repeating", Assert.Single(node.Fold.Repeats.Faults), StringComparison.Ordinal);
+        Assert.Contains("node-egress/node-a keeps repeating", Assert.Single(node.Fold.RepeatLimiter.Faults), StringComparison.Ordinal);
         node.Put("billing", 1, "pods app=web in namespace default");
         await node.SettleAsync();
         Assert.InRange(node.Written.Count, RepeatLimiter.MaxRepeats, RepeatLimiter.MaxRepeats + 50);

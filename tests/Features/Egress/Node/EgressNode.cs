@@ -35,7 +35,7 @@ internal sealed class EgressNode(SimulatedTime time) : IEntityHost, IEgressSourc
 
     public ObservedApi Api { get; } = new(time);
 
-    public NodeFold Fold { get; private set; } = null!;
+    public NodeProjection Fold { get; private set; } = null!;
 
     /// <summary>Every change that is in the journal.</summary>
     public List<EgressChanged> Written { get; } = [];
@@ -86,7 +86,7 @@ internal sealed class EgressNode(SimulatedTime time) : IEntityHost, IEgressSourc
     public void Put(string name, int number, string pods, string? holder = "node-b")
     {
         _objects[name] = new EgressObject(new EgressPath(new EgressNumber((ushort)number), name,
-            [new EgressExit(IpAddress.Parse(string.Create(CultureInfo.InvariantCulture, $"192.0.2.{number}")), holder is null ? null : new NodeName(holder))]),
+            [new EgressIpAssignment(IpAddress.Parse(string.Create(CultureInfo.InvariantCulture, $"192.0.2.{number}")), holder is null ? null : new NodeName(holder))]),
             PeerSelector.Parse(pods).Scope!, DateTimeOffset.UnixEpoch.AddSeconds(number));
         Changes.Raise();
     }
@@ -133,7 +133,7 @@ internal sealed class EgressNode(SimulatedTime time) : IEntityHost, IEgressSourc
     public void Detach(PodRef pod) => Append(Port.Id(AttachmentId.Parse($"{pod.Name}/eth0")), new PortEvent.Detached(1));
 
     /// <summary>The flows follow all that is in the journal.</summary>
-    public void Reconcile() => _follower!.Reconciled(Fold.State.Ordering);
+    public void Reconcile() => _follower!.OnReconciled(Fold.State.Ordering);
 
     public Task<AskResult> AskAsync(PersistenceId to, ICommand command, AskContext context)
     {
@@ -156,15 +156,15 @@ internal sealed class EgressNode(SimulatedTime time) : IEntityHost, IEgressSourc
 
     private async Task StartAsync()
     {
-        Fold = new NodeFold(_journal, NodeEvents.Catalog, new HlcClock(time, default));
+        Fold = new NodeProjection(_journal, NodeEvents.Catalog, new HlcClock(time, default));
         await Fold.LoadAsync(default);
         var pods = new KnownPods(Api.Api, Name, time, Api.Log<KnownPods>(), () => 0);
         var namespaces = new KnownNamespaces(Api.Api, time, Api.Log<KnownNamespaces>(), () => 0);
         _follower = new EgressFollower(this, new PodLabels(Api.Api, pods, namespaces, time), Fold, this, Name, time,
             Api.Log<EgressFollower>())
         {
-            Moved = addresses => Forgotten.AddRange(addresses.Select(a => a.ToString())),
-            Confined = (pod, text) => Told.Add($"{pod}: {text}"),
+            OnPodsMoved = addresses => Forgotten.AddRange(addresses.Select(a => a.ToString())),
+            OnNoEgressRoute = (pod, text) => Told.Add($"{pod}: {text}"),
         };
         _ending = new CancellationTokenSource();
         _running =
@@ -188,6 +188,6 @@ internal sealed class EgressNode(SimulatedTime time) : IEntityHost, IEgressSourc
             Payload = NodeEvents.Catalog.Encode(e), Event = e,
         };
         ImmutableArray<InternedText> texts = [.. e is IInterningEvent interning ? interning.Texts.Select(t => new InternedText(t.Id, t.Text)) : []];
-        Assert.True(_journal.AppendAsync(new Append(stream, head, [envelope.Sealed()], Durability.Process, texts), default).IsCompletedSuccessfully);
+        Assert.True(_journal.AppendAsync(new Append(stream, head, [envelope.WithChecksum()], Durability.Process, texts), default).IsCompletedSuccessfully);
     }
 }

@@ -19,7 +19,7 @@ public sealed class EgressRoutesTests
     {
         bench.Machine.Ip("route", "add", "default", "via", firstRouter, "metric", "100");
         bench.Machine.Ip("route", "add", "default", "via", secondRouter, "metric", "200", "table", table);
-        await bench.NewAddresses().HoldAsync([new(IpAddress.Parse(address)), new(IpAddress.Parse(usual))], TimeSpan.FromHours(1), default);
+        await bench.NewAddresses().ConfigureAsync([new(IpAddress.Parse(address)), new(IpAddress.Parse(usual))], TimeSpan.FromHours(1), default);
         NodeEgress[] egress = [new(1, IpAddress.Parse(address).ToNet()), new(2, IpAddress.Parse(usual).ToNet())];
         using var host = bench.Run(RouteNetlink.Open);
 

@@ -61,7 +61,7 @@ public sealed class EgressTrafficTests(PipelineLab lab) : IClassFixture<Pipeline
 
         await LabWait.UntilAsync(async () =>
         {
-            await holder.SendPacketAsync(EgressRedirects.To(lab.Node2.Parameters, lab.Node1.AsPeer, Egresses.Number, v6)!);
+            await holder.SendPacketAsync(EgressRedirects.CreatePacket(lab.Node2.Parameters, lab.Node1.AsPeer, Egresses.Number, v6)!);
             if ((await LearnedAsync()).Count == 0)
                 return false;
             // A cached flow from before the change would lead to the holder too.

@@ -29,7 +29,7 @@ internal sealed class Egresses(PipelineLab lab)
             var network = node.Parameters;
             ImmutableArray<Flow> flows =
             [
-                .. EgressFlows.For(network, [.. s_services, .. Nodes()], 20), .. EgressFlows.ForPeer(network, peer.AsPeer),
+                .. EgressFlows.SharedFlows(network, [.. s_services, .. Nodes()], 20), .. EgressFlows.ForPeer(network, peer.AsPeer),
                 .. selected.Where(pod => network.Gateway!.PodCidrs.Any(b => b.Contains(pod.Endpoint.Addresses[0])))
                     .SelectMany(pod => EgressFlows.ForPod(network, pod.Endpoint, Number, 20)),
                 .. new[] { false, true }.Select(v6 => holder == node

@@ -42,8 +42,8 @@ public sealed class EgressSimulationTests
             foreach (var pod in world.Pods)
             {
                 var egress = pod.Machine.Agent.Core!.Fold.State.Egress;
-                var exits = egress.Of(pod.Runtime.PodOf(pod.Attachment).Object!)?.Number is { } number ? egress.Ways[number].Exits : [];
-                if (!exits.SequenceEqual(pod.App == _app ? [new EgressExit(s_address, new NodeName(owners[0]))] : []))
+                var exits = egress.FindPod(pod.Runtime.PodOf(pod.Attachment).Object!)?.Number is { } number ? egress.Ways[number].Exits : [];
+                if (!exits.SequenceEqual(pod.App == _app ? [new EgressIpAssignment(s_address, new NodeName(owners[0]))] : []))
                     return $"{pod.App} pod {pod.Name} leaves by '{string.Join(", ", exits)}', and the object selects '{_app}'";
             }
             return null;

@@ -27,11 +27,11 @@ public abstract class WireGuardContract
         await bench.AwaitHandshakeAsync(session);
         Assert.Equal(Delivery.Plaintext, await bench.SendAsync());
 
-        await bench.ApplyAsync([key], isStrict: false, session with { Sends = true });
+        await bench.ApplyAsync([key], isStrict: false, session with { IsActive = true });
         Assert.Equal(Delivery.Encrypted, await bench.SendAsync());
         Assert.Equal([bench.PeerVtep], (await bench.Subject.ReadAsync(default)).RoutedVteps);
         Assert.Equal([bench.PeerVtep], (await bench.Subject.ReadAsync(default)).GuardedVteps);
-        Assert.Empty(await bench.ApplyAsync([key], isStrict: false, session with { Sends = true }));
+        Assert.Empty(await bench.ApplyAsync([key], isStrict: false, session with { IsActive = true }));
 
         await bench.ApplyAsync([], isStrict: false);
         Assert.Equal(Delivery.Plaintext, await bench.SendAsync());
@@ -52,7 +52,7 @@ public abstract class WireGuardContract
         await bench.AwaitHandshakeAsync(after);
         Assert.Equal(Delivery.Encrypted, await bench.SendAsync());
 
-        await bench.ApplyAsync([next], isStrict: false, after with { Sends = true });
+        await bench.ApplyAsync([next], isStrict: false, after with { IsActive = true });
         Assert.Equal(Delivery.Encrypted, await bench.SendAsync());
         Assert.Equal([after.Keys], (await bench.Subject.ReadAsync(default)).Sessions.Keys);
     });
@@ -96,7 +96,7 @@ public abstract class WireGuardBench
     protected abstract PublicKey PeerKey { get; }
 
     public PeerSession SessionOf(OwnKey key, bool sends) =>
-        new(new NodeName("peer"), key.Key, new WireGuardKey(1, PeerKey), [PeerVtep], Port, sends, KeepsAlive: true);
+        new(new NodeName("peer"), key.Key, new WireGuardKey(1, PeerKey), [PeerVtep], Port, sends, HasKeepalive: true);
 
     public Task<ImmutableArray<string>> ApplyAsync(OwnKey[] keys, bool isStrict, params PeerSession[] sessions) =>
         Subject.ApplyAsync(new WireGuardSetup([.. keys], [.. sessions], isStrict, [Cidr.Parse("198.19.0.0/16"), Cidr.Parse("2001:2:0:19::/64")]), default);

@@ -43,7 +43,7 @@ internal static class EncryptedNodes
     }
 
     /// <summary>Asks once a second, because each question costs the guest much.</summary>
-    public static async Task AwaitMeshAsync(EndToEndNode node, string what, Func<MeshAnswer, bool> holds)
+    public static async Task AwaitMeshAsync(EndToEndNode node, string what, Func<MeshResult, bool> holds)
     {
         using var pace = new PeriodicTimer(TimeSpan.FromSeconds(1));
         await LabWait.UntilAsync(async () => await pace.WaitForNextTickAsync() && holds(await NodeAdmin.MeshAsync(node)), $"{node.Lab.Name} {what}", Timeout);

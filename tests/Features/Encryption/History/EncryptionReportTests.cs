@@ -173,7 +173,7 @@ public sealed class EncryptionReportTests : IAsyncLifetime
 
         public async Task JoinAsync()
         {
-            await Journal.HappenAsync(NodeLife.Id(_name), At(5), new NodeEvent.AgentStarted(_name, "uid", 1, "1.0.0", "boot", NewBoot: false));
+            await Journal.HappenAsync(AgentLifecycle.Id(_name), At(5), new NodeEvent.AgentStarted(_name, "uid", 1, "1.0.0", "boot", NewBoot: false));
             await OpenTunnelAsync(10, _peer.Value);
         }
 

@@ -82,9 +82,9 @@ internal sealed class KernelWireGuardBench : WireGuardBench, IAsyncDisposable
 
     public override async Task<Delivery> ReceivePlaintextAsync()
     {
-        var before = (await Subject.ReadAsync(default)).Refused.Received;
+        var before = (await Subject.ReadAsync(default)).PlaintextDrops.Received;
         await _peerSocket.SendToAsync(new byte[100], new IPEndPoint(_vtep.ToNet(), TunnelPort));
-        await LabWait.UntilAsync(async () => _ownSocket.Available > 0 || (await Subject.ReadAsync(default)).Refused.Received > before,
+        await LabWait.UntilAsync(async () => _ownSocket.Available > 0 || (await Subject.ReadAsync(default)).PlaintextDrops.Received > before,
             "the packet arrives or is counted", Timeout);
         return _ownSocket.Available > 0 && await _ownSocket.ReceiveAsync(new byte[100]) > 0 ? Delivery.Plaintext : Delivery.RefusedPlaintext;
     }

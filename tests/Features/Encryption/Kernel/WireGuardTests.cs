@@ -34,7 +34,7 @@ public sealed class WireGuardTests : WireGuardContract
         var (live, random) = (bench.SessionOf(key, sends: true), new Random(1));
         PeerSession[] sessions =
         [
-            live, .. Enumerable.Range(1, 999).Select(i => live with { PeerKey = NewKey(), Vteps = [IpAddress.Parse("198.18.8.0").Plus((uint)i)], KeepsAlive = false }),
+            live, .. Enumerable.Range(1, 999).Select(i => live with { PeerKey = NewKey(), Vteps = [IpAddress.Parse("198.18.8.0").Plus((uint)i)], HasKeepalive = false }),
         ];
         await bench.ApplyAsync([key], isStrict: true, sessions);
         await bench.AcceptAtPeerAsync(live);
@@ -102,7 +102,7 @@ public sealed class WireGuardTests : WireGuardContract
             var status = await next.ReadAsync(default);
             Assert.Empty(status.RoutedVteps);
             Assert.Equal([bench.PeerVtep], status.GuardedVteps);
-            Assert.Equal(1, status.Refused.Sent);
+            Assert.Equal(1, status.PlaintextDrops.Sent);
 
             await bench.ApplyAsync([key], isStrict: false, session);
             Assert.Equal(Delivery.Encrypted, await bench.SendAsync());

@@ -24,7 +24,7 @@ public sealed class KeyFileTests : IDisposable
         Open("uid").Save([]);
         Assert.Empty(Directory.GetFiles(_folder));
 
-        static string Describe(OwnKey key) => $"{key.Key.Generation} {key.Key} {Convert.ToHexString(key.Reveal())} {key.Created:O}";
+        static string Describe(OwnKey key) => $"{key.Key.Generation} {key.Key} {Convert.ToHexString(key.GetPrivateKey())} {key.Created:O}";
     }
 
     [Fact]

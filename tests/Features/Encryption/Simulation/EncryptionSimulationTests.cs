@@ -101,7 +101,7 @@ public sealed class EncryptionSimulationTests
         world.Settle(EncryptionMode.Strict);
 
         bool HasUnusedHandshake() => machine.WireGuard.Setup.Sessions is { Length: 2 } all
-            && all.Any(session => !session.Sends && machine.WireGuard.Read().Sessions[session.Keys].LastHandshake is not null);
+            && all.Any(session => !session.IsActive && machine.WireGuard.Read().Sessions[session.Keys].LastHandshake is not null);
     });
 
     [Fact]

@@ -55,7 +55,7 @@ internal sealed class EncryptionWorld
     public static void RequestRotation(SimulatedCluster cluster, SeededRandom random, SimulatedMachine? of)
     {
         if (random.Pick(cluster.Machines).Agent is { Process: { IsAlive: true } process, Cluster.Entities: { } entities })
-            _ = process.Run(() => entities.Of(ClusterKeys.Stream).AskAsync(
+            _ = process.Run(() => entities.Get(ClusterKeys.Stream).AskAsync(
                 new ClusterKeys.Command.Rotate(of is null ? null : new NodeName(of.Spec.Name), "by a test"), default));
     }
 

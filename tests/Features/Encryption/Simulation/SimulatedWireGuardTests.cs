@@ -45,7 +45,7 @@ public sealed class SimulatedWireGuardTests : WireGuardContract
 
         public override Task AcceptAtPeerAsync(PeerSession session)
         {
-            var reverse = session with { OwnKey = session.PeerKey, PeerKey = session.OwnKey, Vteps = [IpAddress.Parse(_own.Spec.Vtep)], Sends = false };
+            var reverse = session with { OwnKey = session.PeerKey, PeerKey = session.OwnKey, Vteps = [IpAddress.Parse(_own.Spec.Vtep)], IsActive = false };
             _peer.WireGuard.Apply(_peer.WireGuard.Setup with { Sessions = _peer.WireGuard.Setup.Sessions.Add(reverse) });
             return Task.CompletedTask;
         }

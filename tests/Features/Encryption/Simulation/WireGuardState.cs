@@ -22,7 +22,7 @@ internal sealed class WireGuardState(SimulationRun run, SimulatedMachine machine
 
     private IpAddress Vtep => IpAddress.Parse(machine.Spec.Vtep);
 
-    private ImmutableHashSet<IpAddress> Encrypted => [.. Setup.Sessions.Where(session => session.Sends).SelectMany(session => session.Vteps)];
+    private ImmutableHashSet<IpAddress> Encrypted => [.. Setup.Sessions.Where(session => session.IsActive).SelectMany(session => session.Vteps)];
 
     public void Reboot() => Apply(s_none);
 
@@ -36,7 +36,7 @@ internal sealed class WireGuardState(SimulationRun run, SimulatedMachine machine
         return hasChanged;
 
         static IEnumerable<string> Describe(WireGuardSetup of) =>
-            [$"{of.IsStrict}", .. of.Keys.Select(key => $"{key.Key}"), .. of.Sessions.Select(s => $"{s.Keys} {s.Vteps[0]} {s.Sends} {s.KeepsAlive}")];
+            [$"{of.IsStrict}", .. of.Keys.Select(key => $"{key.Key}"), .. of.Sessions.Select(s => $"{s.Keys} {s.Vteps[0]} {s.IsActive} {s.HasKeepalive}")];
     }
 
     private (TimeSpan At, DateTimeOffset WallTime) Now => (run.Loop.Now, machine.Agent.Process.Time.GetUtcNow());
@@ -47,13 +47,13 @@ internal sealed class WireGuardState(SimulationRun run, SimulatedMachine machine
         Encrypted, Setup.IsStrict, Setup.IsStrict) { GuardedVteps = Encrypted };
 
     /// <summary>What becomes of a tunnel packet to another machine.</summary>
-    public Delivery Send(WireGuardState to) => Setup.Sessions.FirstOrDefault(session => session.Sends && session.Vteps.Contains(to.Vtep)) is { } sending
+    public Delivery Send(WireGuardState to) => Setup.Sessions.FirstOrDefault(session => session.IsActive && session.Vteps.Contains(to.Vtep)) is { } sending
         ? FindOtherEnd(sending) is null ? Delivery.Lost : Delivery.Encrypted
         : Setup.IsStrict ? Delivery.Lost : to.Setup.IsStrict ? Delivery.RefusedPlaintext : Delivery.Plaintext;
 
     private DateTimeOffset? LastHandshake(PeerSession session)
     {
-        if (FindOtherEnd(session) is var (peer, reverse) && (session.KeepsAlive || reverse.KeepsAlive)
+        if (FindOtherEnd(session) is var (peer, reverse) && (session.HasKeepalive || reverse.HasKeepalive)
             && !(_handshakes.TryGetValue(session.Keys, out var last) && run.Loop.Now - last.At < RekeyAfter))
             (_handshakes[session.Keys], peer._handshakes[reverse.Keys]) = (Now, peer.Now);
         return _handshakes.TryGetValue(session.Keys, out var known) ? known.WallTime : null;

@@ -10,7 +10,7 @@ public sealed class LiveTrafficTests
     public void A_connection_is_shown_once_although_its_nodes_report_it_in_different_rounds()
     {
         ClusterTraffic[] rounds = [Round(2, 2), Round(3, 2), Round(3, 3), Round(3, 5)];
-        Assert.Equal([1, 0, 2], rounds.Zip(rounds.Skip(1), LiveTraffic.Growth).Select(growth => growth.Records.Sum(r => r.Counts.Connections)));
+        Assert.Equal([1, 0, 2], rounds.Zip(rounds.Skip(1), LiveTraffic.Delta).Select(growth => growth.Records.Sum(r => r.Counts.Connections)));
     }
 
     private static ClusterTraffic Round(int atSource, int atTarget) =>

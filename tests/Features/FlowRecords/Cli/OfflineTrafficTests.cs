@@ -13,7 +13,7 @@ public sealed class OfflineTrafficTests
     {
         var clock = new WrittenClock();
         await using WrittenNode a = await WrittenNode.MakeAsync(1, clock), b = await WrittenNode.MakeAsync(2, clock);
-        using (var writer = TrafficWriter.Open(TrafficFile.Beside(a.Path)))
+        using (var writer = TrafficWriter.Open(TrafficFile.PathForJournal(a.Path)))
             writer.Write([Record(Direct, 3, a.Name), Record(Direct with { Port = 22, Egress = Denial }, 1, a.Name)], [], Noon);
 
         var denied = await CliBinary.RunAsync("/nonexistent.sock", "observe", "--journal", a.Path, "--verdict", "denied");

@@ -13,14 +13,14 @@ public sealed class PolicySuggestionTests
 {
     private static readonly ServiceTranslation s_translation = new([IpAddress.Parse("10.244.1.1"), IpAddress.Parse("10.244.2.1")])
     {
-        ServiceCidrs = [Cidr.Parse("10.96.0.0/16")], ClusterWide = ["shop/everywhere"],
+        ServiceCidrs = [Cidr.Parse("10.96.0.0/16")], ClusterPolicyServices = ["shop/everywhere"],
     };
 
     [Fact]
     public void Each_workload_gets_a_policy_with_its_peers_and_ports()
     {
         var dns = Pod("dns-1", "10.244.2.9", B, "kube-system") with { Labels = "k8s-app=dns,version=1.10" };
-        var yaml = ManifestText.Of(Suggest(
+        var yaml = ManifestText.Format(Suggest(
             Direct, new(Web, dns, PortRange.Udp, 53), new(Web, dns, PortRange.Tcp, 53), Direct with { Port = 22, Ingress = Denial },
             new(new TrafficEnd(IpAddress.Parse("10.244.1.2"), TrafficEndKind.Node, A), Web, PortRange.Tcp, 8080)).Policies.Skip(1), isJson: false);
         Assert.Equal("""
@@ -62,8 +62,8 @@ public sealed class PolicySuggestionTests
     }
 
     [Theory]
-    [InlineData(PolicySuggestion.FewAddresses, PolicySuggestion.FewAddresses, "/32", null)]
-    [InlineData(PolicySuggestion.FewAddresses + 1, PolicySuggestion.FewAddresses + 1, "/32", "only from the 17 recorded addresses")]
+    [InlineData(PolicySuggestion.AddressWarningThreshold, PolicySuggestion.AddressWarningThreshold, "/32", null)]
+    [InlineData(PolicySuggestion.AddressWarningThreshold + 1, PolicySuggestion.AddressWarningThreshold + 1, "/32", "only from the 17 recorded addresses")]
     [InlineData(PolicySuggestion.MaxAddresses, PolicySuggestion.MaxAddresses, "/32", "only from the 1000 recorded addresses")]
     [InlineData(PolicySuggestion.MaxAddresses + 1, 1, "0.0.0.0/0", "open to all addresses")]
     public void External_clients_are_listed_unless_they_are_too_many(int clients, int blocks, string ending, string? note)
@@ -117,7 +117,7 @@ public sealed class PolicySuggestionTests
             note => Assert.Contains("web-canary in namespace shop have the same labels", note, StringComparison.Ordinal));
 
         static RecordedPod Seen(string name, string labels) =>
-            new("shop", name, Workloads.Parse(labels), [], ImmutableSortedDictionary<string, ImmutableArray<IpAddress>>.Empty, [], Noon, Noon);
+            new("shop", name, Workloads.ParseSelector(labels), [], ImmutableSortedDictionary<string, ImmutableArray<IpAddress>>.Empty, [], Noon, Noon);
     }
 
     [Theory]

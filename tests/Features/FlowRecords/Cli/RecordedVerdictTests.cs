@@ -44,17 +44,17 @@ public sealed class RecordedVerdictTests
             await using var journals = await JournalSet.OpenAsync([a.Path, b.Path], default);
             foreach (var record in records)
             {
-                var (source, target) = TrafficWords.Ends(record.Flow);
+                var (source, target) = TrafficFormat.EndpointArguments(record.Flow);
                 var question = new PacketQuery(End(source), End(target), PacketProtocol.Tcp, 5432, IsEstablished: false);
-                var story = await Verdicts.SinceAsync(journals.Histories, question, new EventBound(null, since), default);
+                var story = await Verdicts.BuildHistoryAsync(journals.Histories, question, new EventBound(null, since), default);
                 var told = story.Flips.LastOrDefault(flip => flip.Event.Envelope.Hlc.Time <= record.Last)?.After ?? story.First;
-                Assert.True(record.Flow.Verdict == TrafficVerdict.Allowed ? told.IsAnswered : told.Fault is PacketOutcome.Dropped { Ruling: not null },
+                Assert.True(record.Flow.Verdict == TrafficVerdict.Allowed ? told.IsAnswered : told.Fault is PacketOutcome.Dropped { PolicyVerdict: not null },
                     $"seed {seed}: {record.Flow.Source} was {record.Flow.Verdict} at {record.Last:T}, but why says: {told}");
             }
         }
     }
 
-    private static PacketEnd End(string text) => IpAddress.TryParse(text, null, out var address) ? new(null, address) : new(text, null);
+    private static PacketEndpoint End(string text) => IpAddress.TryParse(text, null, out var address) ? new(null, address) : new(text, null);
 
     private static TrafficEnd PodOn(WrittenNode node) => node.State.Ports.Values.Select(port =>
         new TrafficEnd(port.Addresses[0].Address, TrafficEndKind.Pod, node.Name) { Namespace = "shop", Pod = port.Request!.Pod!.Name }).Single();

@@ -84,7 +84,7 @@ public sealed class RecordedConnectionsTests : IDisposable
             TrafficReader.Read(File, A, new TrafficQuery(DateTimeOffset.UnixEpoch, null, TrafficFilter.All), default).Records;
 
         IEnumerable<string> Lines() => Records().Select(r =>
-            $"{r.Flow.Source} {r.Flow.Target} {r.Flow.Service?.Name ?? "-"} {r.Flow.PortName} {r.Counts.Connections} {Names.Of(r.Flow.Verdict)}").Order(StringComparer.Ordinal);
+            $"{r.Flow.Source} {r.Flow.Target} {r.Flow.Service?.Name ?? "-"} {r.Flow.PortName} {r.Counts.Connections} {EnumNames.Of(r.Flow.Verdict)}").Order(StringComparer.Ordinal);
     }
 
     private static string Stored([CallerFilePath] string self = "") => Path.Combine(Path.GetDirectoryName(self)!, "Stored");
@@ -95,7 +95,7 @@ public sealed class RecordedConnectionsTests : IDisposable
         writer.Write(flows.Select(flow => Record(flow)), [], Noon, s_web);
     }
 
-    private ConnectionsAnswer Read(Func<TrafficFlow, bool>? isOpen = null, Func<RecordedPod, bool>? isWanted = null, int limit = 100,
+    private ConnectionsResult Read(Func<TrafficFlow, bool>? isOpen = null, Func<RecordedPod, bool>? isWanted = null, int limit = 100,
         DateTimeOffset? at = null) =>
         RecordedConnections.Read(File, A, at ?? Noon.AddMinutes(1), isOpen ?? (_ => false), isWanted, null, limit, default);
 }

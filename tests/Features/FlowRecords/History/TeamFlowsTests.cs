@@ -30,10 +30,10 @@ public sealed class TeamFlowsTests
             OutboundSource = IpAddress.Parse("192.0.2.9"),
         };
 
-        var seen = _team.Of([Flows.Record(outbound), Flows.Record(inbound)]).ToList();
+        var seen = _team.Restrict([Flows.Record(outbound), Flows.Record(inbound)]).ToList();
 
         Assert.Equal(["shop/web-1 bank/vault", "bank/vault shop/db-0"], seen.Select(record => $"{record.Flow.Source} {record.Flow.Target}"));
-        Assert.All(seen, record => Assert.Equal(reason, record.Flow.Decisive?.Reason));
+        Assert.All(seen, record => Assert.Equal(reason, record.Flow.EffectiveDecision?.Reason));
         Assert.All(seen, record => Assert.DoesNotMatch($"{Marker}|192", JsonSerializer.Serialize(record, TrafficJson.Default.TrafficRecord)));
     }
 
@@ -41,11 +41,11 @@ public sealed class TeamFlowsTests
     public void A_teams_own_record_stays_whole()
     {
         var record = Flows.Record(Flows.Direct with { Service = Flows.Service, Ingress = Flows.Denial, Target = Flows.Db with { Domain = "db.shop" } });
-        Assert.Equal([record], _team.Of([record]));
+        Assert.Equal([record], _team.Restrict([record]));
     }
 
     [Fact]
-    public void Other_traffic_and_lookups_and_an_earlier_namespace_are_left_out() => Assert.Empty(_team.Of(
+    public void Other_traffic_and_lookups_and_an_earlier_namespace_are_left_out() => Assert.Empty(_team.Restrict(
     [
         Flows.Record(Flows.Direct with { Source = s_peer, Target = s_peer, Service = Flows.Service with { Name = "shopping/db" } }),
         Flows.Record(Flows.Direct with { Source = s_peer, Lookup = new FailedLookup(Marker, FailedLookup.NoSuchName) }),

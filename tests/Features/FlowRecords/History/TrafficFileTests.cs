@@ -35,7 +35,7 @@ public sealed class TrafficFileTests : IDisposable
         var later = Noon.AddHours(2);
         Write([With(TrafficOutcome.Refused, 1, Noon), With(TrafficOutcome.Refused, 1, later), With(TrafficOutcome.Established, 2, later)]);
 
-        var failed = TrafficMerge.Of(Read(Noon).Records).Where(new TrafficFilter { IsFailed = true }.Matches);
+        var failed = TrafficMerge.Merge(Read(Noon).Records).Where(new TrafficFilter { OnlyFailed = true }.Matches);
 
         Assert.Equal(TrafficOutcomes.Of(TrafficOutcome.Refused, new OutcomeCount(6, Noon, later)), Assert.Single(failed).Outcomes);
 
@@ -47,7 +47,7 @@ public sealed class TrafficFileTests : IDisposable
     public void The_limit_keeps_denied_flows_and_the_largest()
     {
         Write([.. Enumerable.Range(1, 5).Select(n => Record(Direct with { Port = (ushort)n }, n)), Record(Direct with { Ingress = Denial })]);
-        var answer = TrafficReader.Read(File, A, new TrafficQuery(Noon, null, TrafficFilter.All) { Limit = 3, HasDenials = true }, default);
+        var answer = TrafficReader.Read(File, A, new TrafficQuery(Noon, null, TrafficFilter.All) { Limit = 3, IncludeDenials = true }, default);
         Assert.Equal([5432, 5, 4], answer.Records.Select(r => (int)r.Flow.Port));
         Assert.Equal((3, new DeniedMinute(Noon, 1)), (answer.LeftOut, answer.Denials.Single()));
     }
@@ -123,7 +123,7 @@ public sealed class TrafficFileTests : IDisposable
              "target":{"address":"192.0.2.1","kind":"external","domain":"a.example.org","otherDomains":"b.example.org,c.example.org"}}
             """;
         var flow = System.Text.Json.JsonSerializer.Deserialize(Stored, StoredTrafficJson.Default.TrafficFlow)!;
-        Assert.Equal(["a.example.org", "b.example.org", "c.example.org"], flow.Target.Questions);
+        Assert.Equal(["a.example.org", "b.example.org", "c.example.org"], flow.Target.QueriedNames);
     }
 
     [Fact]
@@ -133,7 +133,7 @@ public sealed class TrafficFileTests : IDisposable
         var sent = Record(Direct with { Target = Unnamed(Db), Service = Service });
         var onItsNode = Record(Direct with { Port = 9 }) with { Node = Db.Node!.Value };
 
-        Assert.Equal([Direct with { Service = Service }, onItsNode.Flow], TrafficEnds.Correct([pickedUpAtReply, sent, onItsNode]).Select(r => r.Flow));
+        Assert.Equal([Direct with { Service = Service }, onItsNode.Flow], TrafficEndpointCorrector.Correct([pickedUpAtReply, sent, onItsNode]).Select(r => r.Flow));
     }
 
     private void Write(TrafficRecord[] records)
@@ -142,6 +142,6 @@ public sealed class TrafficFileTests : IDisposable
         writer.Write(records, [], Noon);
     }
 
-    private TrafficAnswer Read(DateTimeOffset since, DateTimeOffset? until = null) =>
+    private TrafficResult Read(DateTimeOffset since, DateTimeOffset? until = null) =>
         TrafficReader.Read(File, A, new TrafficQuery(since, until, TrafficFilter.All), default);
 }

@@ -12,7 +12,7 @@ public sealed class TrafficMergeTests
     public void Two_views_become_one_record_with_what_each_node_knows()
     {
         var accepted = new TrafficDecision(TrafficVerdict.Allowed, "allowed", "NetworkPolicy shop/db", "ingress[0]");
-        var merged = Assert.Single(TrafficMerge.Of(
+        var merged = Assert.Single(TrafficMerge.Merge(
         [
             Record(Direct with { Target = Unnamed(Db), Service = Service }, 5), Record(Direct with { Source = Unnamed(Web), Ingress = accepted }, 5, B),
         ]));
@@ -22,7 +22,7 @@ public sealed class TrafficMergeTests
     [Fact]
     public void The_targets_node_says_how_many_were_denied_after_a_change()
     {
-        var merged = TrafficMerge.Of([Record(Direct with { Service = Service }, 10), Record(Direct, 6, B), Record(Direct with { Ingress = Denial }, 4, B)]);
+        var merged = TrafficMerge.Merge([Record(Direct with { Service = Service }, 10), Record(Direct, 6, B), Record(Direct with { Ingress = Denial }, 4, B)]);
         Assert.Equal([(TrafficVerdict.Allowed, 6, Service), (TrafficVerdict.Denied, 4, Service)],
             merged.Select(r => (r.Flow.Verdict, r.Counts.Connections, r.Flow.Service)));
     }
@@ -30,19 +30,19 @@ public sealed class TrafficMergeTests
     [Fact]
     public void The_sources_node_says_how_many_used_the_Service()
     {
-        var merged = TrafficMerge.Of([Record(Direct with { Service = Service }, 3), Record(Direct, 2), Record(Direct, 5, B)]);
+        var merged = TrafficMerge.Merge([Record(Direct with { Service = Service }, 3), Record(Direct, 2), Record(Direct, 5, B)]);
         Assert.Equal([(Service, 3), (null, 2)], merged.Select(r => (r.Flow.Service, r.Counts.Connections)));
     }
 
     [Fact]
     public void What_the_source_denied_is_not_part_of_the_targets_count() => Assert.Equal([2, 5],
-        TrafficMerge.Of([Record(Direct with { Egress = Denial }, 2), Record(Direct, 5), Record(Direct, 5, B)]).Select(r => r.Counts.Connections));
+        TrafficMerge.Merge([Record(Direct with { Egress = Denial }, 2), Record(Direct, 5), Record(Direct, 5, B)]).Select(r => r.Counts.Connections));
 
     [Fact]
     public void A_later_pod_with_the_same_address_has_its_own_record()
     {
         var (later, next) = (Noon.AddHours(1), Direct with { Source = Web with { Pod = "web-2" } });
-        var merged = TrafficMerge.Of(
+        var merged = TrafficMerge.Merge(
             [Record(Direct, 1), Record(Direct, 1, B), Record(next, 2, A, later), Record(next with { Source = Unnamed(Web) }, 2, B, later)]);
         Assert.Equal([("web-1", 1), ("web-2", 2)], merged.Select(r => (r.Flow.Source.Pod, r.Counts.Connections)));
     }
@@ -51,7 +51,7 @@ public sealed class TrafficMergeTests
     public void Masqueraded_clients_keep_their_addresses_and_count_once()
     {
         var gateway = new TrafficEnd(IpAddress.Parse("10.244.1.1"), TrafficEndKind.Node, A);
-        var merged = TrafficMerge.Of(
+        var merged = TrafficMerge.Merge(
         [
             .. new[] { "192.0.2.1", "192.0.2.2" }.Select(client => Record(Direct with { Source = External(client), TranslatedSource = gateway.Address }, 2)),
             Record(Direct with { Source = gateway }, 4, B),
@@ -75,7 +75,7 @@ public sealed class TrafficMergeTests
         var filter = TrafficFilter.Parse(asked => asked == name ? value : null);
         TrafficRecord[] views =
             [Record(Direct with { Target = Unnamed(Db), Service = Service }), Record(Direct with { Source = Unnamed(Web), Ingress = Denial }, 1, B)];
-        var found = TrafficMerge.Of(views.Where(r => filter.MayMatch(r.Flow))).Where(r => filter.Matches(r.Flow));
+        var found = TrafficMerge.Merge(views.Where(r => filter.MayMatch(r.Flow))).Where(r => filter.Matches(r.Flow));
         Assert.Equal(Enumerable.Repeat(Direct with { Service = Service, Ingress = Denial }, expected), found.Select(r => r.Flow));
     }
 
@@ -90,7 +90,7 @@ public sealed class TrafficMergeTests
                 .Select(n => Direct with { Egress = n >= egressFrom ? audit : null, Ingress = n >= ingressFrom ? ingress : null })
                 .ToArray();
 
-            var merged = TrafficMerge.Of([.. SeenBy(A, flow => flow with { Ingress = null }), .. SeenBy(B, flow => flow with { Egress = null })]);
+            var merged = TrafficMerge.Merge([.. SeenBy(A, flow => flow with { Ingress = null }), .. SeenBy(B, flow => flow with { Egress = null })]);
 
             Assert.Equal(flows.CountBy(flow => flow).ToDictionary(), merged.ToDictionary(r => r.Flow, r => (int)r.Counts.Connections));
 

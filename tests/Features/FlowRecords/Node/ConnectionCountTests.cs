@@ -20,7 +20,7 @@ public sealed class ConnectionCountTests
     private readonly FakeTimeProvider _time = new(Noon);
     private readonly ConnectionSums _sums;
 
-    public ConnectionCountTests() => _sums = new ConnectionSums(A, _time) { Inside = [Cidr.Parse("10.244.0.0/16")] };
+    public ConnectionCountTests() => _sums = new ConnectionSums(A, _time) { InternalCidrs = [Cidr.Parse("10.244.0.0/16")] };
 
     [Fact]
     public void A_flood_from_outside_is_summed_and_displaces_no_flow_of_the_cluster()
@@ -29,7 +29,7 @@ public sealed class ConnectionCountTests
             _sums.Add(new ConnectionKey(0, 6, IpAddress.V4(0xc612_0000 + client), Db.Address, 443), new TrafficCounts(1), Noon);
         _sums.Add(new ConnectionKey(0, 6, Web.Address, Db.Address, 443), new TrafficCounts(1), Noon);
 
-        var sums = _sums.Take();
+        var sums = _sums.Drain();
         Assert.Equal((ConnectionSums.MaxExternalAddresses + 2, 100_001), (sums.Count, sums.Sum(s => s.Value.Counts.Connections)));
         Assert.Empty(_sums.TakeLosses());
     }
@@ -53,13 +53,13 @@ public sealed class ConnectionCountTests
             _time.Advance(TimeSpan.FromSeconds(seconds));
             var match = Match.Any.With(OxmField.CtNwSrc, Web.Address.Bits).With(OxmField.CtNwDst, Db.Address.Bits).With(OxmField.CtNwProto, 6)
                 .With(OxmField.CtTpSrc, (uint)port).With(OxmField.CtTpDst, 5432);
-            denied.Take(new PacketIn((byte)PipelineTable.IngressDefault, 0, match) { Length = 74 });
+            denied.Enqueue(new PacketIn((byte)PipelineTable.IngressDefault, 0, match) { Length = 74 });
         }
-        denied.Read();
+        denied.ProcessQueue();
         dropped += 30;
         await denied.CountLossesAsync(default);
 
-        Assert.Equal(new TrafficCounts(3, 0, 6, 360), Assert.Single(_sums.Take()).Value.Counts);
+        Assert.Equal(new TrafficCounts(3, 0, 6, 360), Assert.Single(_sums.Drain()).Value.Counts);
         Assert.Equal((TrafficLossKind.Denied, 30), _sums.TakeLosses().Select(loss => (loss.Kind, loss.Count)).Single());
     }
 
@@ -88,7 +88,7 @@ public sealed class ConnectionCountTests
                 socket.SendTo([0], new IPEndPoint(IPAddress.Parse("127.0.0.9"), ++port));
             _time.Advance(TimeSpan.FromSeconds(1));
             kernel.ReadEvents();
-            return _sums.Take().Sum(sum => sum.Value.Counts.Connections);
+            return _sums.Drain().Sum(sum => sum.Value.Counts.Connections);
         }
     }
 

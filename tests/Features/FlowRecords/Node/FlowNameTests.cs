@@ -20,7 +20,7 @@ public sealed class FlowNameTests
         var (time, successor) = (new FakeTimeProvider(Noon), Db with { Pod = "cache-0" });
         PodName[] pods = [new(null, Db)];
         var namer = new FlowNamer(new RemotePodNames(
-            (_, _, _) => Task.FromResult(JsonSerializer.SerializeToUtf8Bytes(new PodNamesAnswer([.. pods]), PodNamesJson.Default.PodNamesAnswer)), time));
+            (_, _, _) => Task.FromResult(JsonSerializer.SerializeToUtf8Bytes(new PodNamesResult([.. pods]), PodNamesJson.Default.PodNamesResult)), time));
         Assert.Equal(["db-0"], await NamesAsync((0, 0)));
 
         time.Advance(TimeSpan.FromSeconds(10));
@@ -28,7 +28,7 @@ public sealed class FlowNameTests
 
         Assert.Equal(["db-0", null, "cache-0"], await NamesAsync((1, 3), (2, 8), (8, 10)));
 
-        async Task<IEnumerable<string?>> NamesAsync(params (int First, int Last)[] seconds) => (await namer.NameAsync(A,
+        async Task<IEnumerable<string?>> NamesAsync(params (int First, int Last)[] seconds) => (await namer.ResolveNamesAsync(A,
             [.. seconds.Select(s => Record(Direct with { Target = Unnamed(Db) }) with { First = Noon.AddSeconds(s.First), Last = Noon.AddSeconds(s.Last) })],
             default)).Select(record => record.Flow.Target.Pod);
     }

@@ -11,7 +11,7 @@ public sealed class PendingAttemptsTests
 {
     private static readonly ConnectionKey s_key = new(4011, PortRange.Tcp, Web.Address, Db.Address, 5432);
 
-    private readonly ConnectionSums _sums = new(A, new FakeTimeProvider(Noon)) { Inside = [Cidr.Parse("10.244.0.0/16")] };
+    private readonly ConnectionSums _sums = new(A, new FakeTimeProvider(Noon)) { InternalCidrs = [Cidr.Parse("10.244.0.0/16")] };
     private readonly OutcomeHints _hints = new();
     private readonly PendingAttempts _attempts;
 
@@ -27,7 +27,7 @@ public sealed class PendingAttemptsTests
         var key = s_key with { Protocol = protocol, Port = port };
         _attempts.Begin(1, 1, Noon);
         List(key, isReset, seconds: 20);
-        _attempts.Ended(1, key, 40000, isReset, 1, Noon.AddSeconds(30));
+        _attempts.OnDestroyed(1, key, 40000, isReset, 1, Noon.AddSeconds(30));
 
         Assert.Equal(outcome is null ? [] : [(outcome, 1, Noon)], Counted());
     }
@@ -37,7 +37,7 @@ public sealed class PendingAttemptsTests
     {
         var key = s_key with { Protocol = PortRange.Udp };
         _attempts.Begin(2, 1, Noon);
-        _attempts.Answered(2, key, Noon);
+        _attempts.OnReplied(2, key, Noon);
         _attempts.Begin(1, 1, Noon);
         List(key, isReset: false, seconds: 4);
 
@@ -49,7 +49,7 @@ public sealed class PendingAttemptsTests
     {
         _attempts.Begin(1, 1, Noon);
         List(s_key, isReset: false, seconds: 2);
-        _attempts.Answered(1, s_key, Noon.AddSeconds(4));
+        _attempts.OnReplied(1, s_key, Noon.AddSeconds(4));
 
         Assert.Equal([(TrafficOutcome.Established, 1, Noon)], Counted());
     }
@@ -79,11 +79,11 @@ public sealed class PendingAttemptsTests
     {
         for (var second = 0; second <= seconds; second += 2)
         {
-            _attempts.Waiting(1, key, 40000, isReset, Noon.AddSeconds(second));
-            _attempts.EndListing();
+            _attempts.OnUnreplied(1, key, 40000, isReset, Noon.AddSeconds(second));
+            _attempts.EndDump();
         }
     }
 
     private List<(TrafficOutcome?, long, DateTimeOffset)> Counted() =>
-        [.. _sums.Take().Select(s => (s.Key.Outcome, s.Value.Counts.Connections, s.Value.First))];
+        [.. _sums.Drain().Select(s => (s.Key.Outcome, s.Value.Counts.Connections, s.Value.First))];
 }

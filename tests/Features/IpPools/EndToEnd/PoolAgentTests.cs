@@ -99,7 +99,7 @@ public sealed class PoolAgentTests(PoolLab lab) : IClassFixture<PoolLab>
                 await pod.MustServeAsync(client.Sandbox);
             var state = await lab.Second.StateAsync();
             Assert.Equal(podCidrs.AsEnumerable(), state.PodCidrs);
-            Assert.Empty(state.Stranded);
+            Assert.Empty(state.StrandedAttachments);
         }
         await using var moved = await PoolPod.StartAsync(lab, lab.First, "db-2");
         await moved.MustServeAsync(web.Sandbox);

@@ -165,7 +165,7 @@ public sealed class BlockPoolTests
 
         Assert.Equal(2, pods.Count(pod => pod.Addresses.StartsWith("10.60.1.", StringComparison.Ordinal)));
         Assert.All(pods, pod => Assert.Contains(" 2001:db8:", pod.Addresses, StringComparison.Ordinal));
-        Assert.True(pods[0].Machine.Agent.Core!.Readiness.Now().IsReady);
+        Assert.True(pods[0].Machine.Agent.Core!.Readiness.Check().IsReady);
         world.AwaitReachable([.. pods, world.Start("far", 1, "web")]);
     });
 

@@ -55,7 +55,7 @@ public sealed class ClaimTests
         // The operator was wrong, and the old pod still runs.
         old.Machine.PowerOn();
         world.AwaitEvent("FabricAddressLost", "delete the pod");
-        world.Await(() => !old.IsUp && old.Machine.Agent.Core!.Readiness.Now().IsReady, "the old pod is cut off");
+        world.Await(() => !old.IsUp && old.Machine.Agent.Core!.Readiness.Check().IsReady, "the old pod is cut off");
         world.AwaitReachable(next, world.Start("client", 0, "other"));
     });
 

@@ -21,7 +21,7 @@ internal sealed class PoolWorld
         Operator = new ClusterOperator(run, Cluster);
         foreach (var machine in Cluster.Machines)
             machine.Taken += (_, address, attachment) => CheckUnused(machine, address, attachment);
-        Await(() => Cluster.Machines.All(machine => machine.Agent.Core?.Readiness.Now().IsReady == true), "the nodes are ready");
+        Await(() => Cluster.Machines.All(machine => machine.Agent.Core?.Readiness.Check().IsReady == true), "the nodes are ready");
     }
 
     public SimulatedKubernetes Kubernetes { get; }

@@ -33,7 +33,7 @@ public sealed class PolicyTestTests : IDisposable
         using var process = CliBinary.Start(admin.SocketPath, "policy", "test", "-f", "-", "-o", "json");
         await process.StandardInput.WriteAsync("""{"kind": "List", "items": [{"apiVersion": "networking.k8s.io/v1", "kind": "NetworkPolicy", "metadata": {"name": "x"}, "spec": {}}]}""");
         process.StandardInput.Close();
-        var answer = JsonSerializer.Deserialize(await process.StandardOutput.ReadToEndAsync(), PolicyAnswerJson.Default.PolicyTestAnswer)!;
+        var answer = JsonSerializer.Deserialize(await process.StandardOutput.ReadToEndAsync(), PolicyResultJson.Default.PolicyTestResult)!;
         await process.WaitForExitAsync();
 
         Assert.Equal((4, "NetworkPolicy default/x"), (process.ExitCode, $"{Assert.Single(answer.Policies).Policy}"));

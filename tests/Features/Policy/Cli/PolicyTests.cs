@@ -63,5 +63,5 @@ public sealed class PolicyTests : IAsyncLifetime
 
     private Task<CliRun> AskAsync(params string[] arguments) => CliBinary.RunAsync("/nonexistent.sock", [.. arguments, "--journal", _node.Path]);
 
-    private static PoliciesAnswer Answer(CliRun run) => JsonSerializer.Deserialize(run.Stdout, PolicyAnswerJson.Default.PoliciesAnswer)!;
+    private static PoliciesResult Answer(CliRun run) => JsonSerializer.Deserialize(run.Stdout, PolicyResultJson.Default.PoliciesResult)!;
 }

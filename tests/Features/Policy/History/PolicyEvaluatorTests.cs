@@ -32,7 +32,7 @@ public sealed class PolicyEvaluatorTests
             [
                 "NetworkPolicy default/db, ingress[1] allows pods role=admin in every namespace, but only on tcp/22, tcp/9000-9010",
                 "NetworkPolicy default/db, ingress[0] allows tcp/5432, but only pods app=web in namespace default",
-            ], otherPort.Closest.Select(c => c.ToString()));
+            ], otherPort.NearMisses.Select(c => c.ToString()));
         Assert.StartsWith("add a separate rule for only tcp/5432 from ", otherPort.Remedy, StringComparison.Ordinal);
     }
 
@@ -81,7 +81,7 @@ public sealed class PolicyEvaluatorTests
     public void A_service_outside_is_judged_by_each_of_its_endpoints(string node, string endpoints, PolicyOutcome outcome)
     {
         var service = PolicyPeer.Parse("10.96.0.10/32 udp/5000");
-        var state = s_state.Apply(2, new PoliciesChanged("a Service", [], [], [new PeerSetChanged(ServiceSets.Outside, [service], []),
+        var state = s_state.Apply(2, new PoliciesChanged("a Service", [], [], [new PeerSetChanged(ServiceSets.NonPodServices, [service], []),
             new PeerSetChanged(ServiceSets.EndpointsOf(service), [.. endpoints.Split(", ").Select(e => PolicyPeer.Parse(e))], [])], [], [], []));
         var connection = new ConnectionTuple(IpAddress.Parse("10.244.1.20"), service.Block.Network, PortRange.Udp, 5000);
         var judge = new ServiceEvaluator(new PolicyEvaluator(state), node.Length == 0 ? [] : [IpAddress.Parse(node)]);

@@ -92,8 +92,8 @@ public sealed class PolicyHistoryTests : IAsyncLifetime
         await using var history = await NodeHistory.OpenAsync(_node.Path, s_none);
         var since = new EventBound(null, _open);
 
-        var story = await Verdicts.SinceAsync([history], Question("default/cache", "default/db", 5432), since, s_none);
-        var answer = await WhyReport.OfAsync(story, since, new Dictionary<VerdictFlip, bool>(), s_none);
+        var story = await Verdicts.BuildHistoryAsync([history], Question("default/cache", "default/db", 5432), since, s_none);
+        var answer = await WhyReport.BuildAsync(story, since, new Dictionary<VerdictFlip, bool>(), s_none);
 
         var flip = Assert.Single(answer.Flips);
         Assert.True(answer.WasAnswered && flip.IsDecisive);
@@ -110,7 +110,7 @@ public sealed class PolicyHistoryTests : IAsyncLifetime
         await foreach (var e in new EventReader(history.Journal, query, new EventFilter(query, NodeHistory.Catalog)).ReadAsync(long.MaxValue, s_none))
             found.Add(EventEntries.Of(e, NodeHistory.Catalog, withPayload: false).Text);
 
-        var diff = await NodeDifference.BetweenAsync(history, new EventBound(null, _open), null, new DiffScope("default/db", null, false), s_none);
+        var diff = await NodeDifference.ComputeAsync(history, new EventBound(null, _open), null, new DiffScope("default/db", null, false), s_none);
 
         Assert.Contains("policies/node-a #1: NetworkPolicy default/db was created: 4 pods, 8 rules, 7 peers", found);
         var change = Assert.Single(diff.Groups.SelectMany(g => g.Changes), c => c.Kind == "policies of pod");
@@ -131,7 +131,7 @@ public sealed class PolicyHistoryTests : IAsyncLifetime
                 path = await JournalBundle.UnpackAsync(bundle, Path.Combine(folder.FullName, "there"), s_none);
             }
             await using var there = await NodeHistory.OpenAsync(path, s_none);
-            var (was, now) = (_node.State.Policies, (await there.StateAsync((EventBound?)null, s_none)).State.Policies);
+            var (was, now) = (_node.State.Policies, (await there.StateAtAsync((EventBound?)null, s_none)).State.Policies);
 
             Assert.Equal(was.Pods.Values.Select(p => (p.IsClosed, p.IsIngressIsolated, p.Rules.Length)).Order(),
                 now.Pods.Values.Select(p => (p.IsClosed, p.IsIngressIsolated, p.Rules.Length)).Order());
@@ -147,20 +147,20 @@ public sealed class PolicyHistoryTests : IAsyncLifetime
         }
     }
 
-    private async Task<(Exchange Exchange, TraceAnswer Answer)> AskAsync(string source, string target, int port)
+    private async Task<(Exchange Exchange, TraceResult Answer)> AskAsync(string source, string target, int port)
     {
         await using var history = await NodeHistory.OpenAsync(_node.Path, s_none);
-        var past = await PastNode.ReadAsync(history, await history.MomentAsync(null, s_none), new FlowTexts(history), s_none);
+        var past = await PastNode.ReadAsync(history, await history.FindMomentAsync(null, s_none), new FlowTexts(history), s_none);
         var question = Question(source, target, port);
-        var exchange = await new ExchangeSimulator(new RecordedTracer()).SendAsync([past], question, s_none);
+        var exchange = await new ExchangeSimulator(new RecordedTracer()).SimulateAsync([past], question, s_none);
         var report = new TraceReport(new Dictionary<NodeName, NodeHistory> { [past.Name] = history });
-        return (exchange, await report.OfAsync(question, exchange, [], "the test", s_none));
+        return (exchange, await report.BuildAsync(question, exchange, [], "the test", s_none));
     }
 
     private static PacketQuery Question(string source, string target, int port)
     {
-        Assert.True(PacketEnd.TryParse(source, out var from));
-        Assert.True(PacketEnd.TryParse(target, out var to));
+        Assert.True(PacketEndpoint.TryParse(source, out var from));
+        Assert.True(PacketEndpoint.TryParse(target, out var to));
         return new PacketQuery(from, to, PacketProtocol.Tcp, (ushort)port, false);
     }
 }

@@ -32,12 +32,12 @@ public sealed class DropLogTests
     public void The_first_packet_is_named_at_once_and_the_others_are_counted() => Run(async (drops, lines, time) =>
     {
         for (var i = 0; i < 6; i++)
-            drops.Take(Dropped("10.244.1.11", "10.244.1.20", 5432));
+            drops.Enqueue(Dropped("10.244.1.11", "10.244.1.20", 5432));
         await Task.Delay(TimeSpan.FromSeconds(1), time);
         Assert.Equal($"dropped tcp/5432 from pod default/web to pod default/db, ingress: {Reason}", Assert.Single(lines));
         await Task.Delay(TimeSpan.FromMinutes(5), time);
         Assert.Equal($"{lines[0]} (5 more in 60 s)", Assert.Single(lines.Skip(1)));
-        drops.Take(Dropped("10.244.1.11", "10.244.1.20", 5432));
+        drops.Enqueue(Dropped("10.244.1.11", "10.244.1.20", 5432));
         await Task.Delay(TimeSpan.FromSeconds(1), time);
         Assert.Equal(lines[0], Assert.Single(lines.Skip(2)));
     });
@@ -45,7 +45,7 @@ public sealed class DropLogTests
     [Fact]
     public void A_copy_that_is_only_for_flow_records_is_not_logged() => Run(async (drops, lines, time) =>
     {
-        drops.Take(Dropped("10.244.1.20", "10.244.1.11", 80));
+        drops.Enqueue(Dropped("10.244.1.20", "10.244.1.11", 80));
         await Task.Delay(TimeSpan.FromMinutes(5), time);
         Assert.Empty(lines);
     }, State.With(new PoliciesChanged("b", [], [], [], [], [new PodPolicies("default", "web", null, false, true, true, [])], [])));
@@ -54,11 +54,11 @@ public sealed class DropLogTests
     public void Other_ends_have_their_names_as_far_as_somebody_knows_them() => Run(async (drops, lines, time) =>
     {
         foreach (var source in (string[])["10.244.2.7", "10.244.2.8", "10.244.2.9", "10.244.2.2", "172.30.0.2", "198.51.100.1"])
-            drops.Take(Dropped(source, "10.244.1.20", 80));
-        drops.Take(Dropped("fd00:10:244:1::14", "2001:db8::1", 53, PortRange.Udp, PipelineTable.EgressDefault));
+            drops.Enqueue(Dropped(source, "10.244.1.20", 80));
+        drops.Enqueue(Dropped("fd00:10:244:1::14", "2001:db8::1", 53, PortRange.Udp, PipelineTable.EgressDefault));
         // Allowed by now, and no pod of this node any more.
-        drops.Take(Dropped("10.244.1.20", "10.244.1.11", 80));
-        drops.Take(Dropped("10.244.1.20", "10.244.1.99", 80));
+        drops.Enqueue(Dropped("10.244.1.20", "10.244.1.11", 80));
+        drops.Enqueue(Dropped("10.244.1.20", "10.244.1.99", 80));
         await Task.Delay(TimeSpan.FromSeconds(10), time);
         Assert.Equal(
         [
@@ -80,12 +80,12 @@ public sealed class DropLogTests
             PolicyAction.Deny, null, ["api"], null) { LogsDrops = true };
         var state = State.With(new PoliciesChanged("b", [rule], [],
             [
-                new PeerSetChanged("api", [PolicyPeer.Parse("172.18.0.2/32")], []), new PeerSetChanged(ServiceSets.Outside, [service], []),
+                new PeerSetChanged("api", [PolicyPeer.Parse("172.18.0.2/32")], []), new PeerSetChanged(ServiceSets.NonPodServices, [service], []),
                 new PeerSetChanged(ServiceSets.EndpointsOf(service), [PolicyPeer.Parse("172.18.0.2/32 tcp/6443")], []),
             ], [], [new PodPolicies("default", "web", null, false, false, false, [new AppliedRule(1)])], []));
         Run(async (drops, lines, time) =>
         {
-            drops.Take(Dropped("10.244.1.11", "10.96.0.1", 443, table: PipelineTable.EgressAdmin));
+            drops.Enqueue(Dropped("10.244.1.11", "10.96.0.1", 443, table: PipelineTable.EgressAdmin));
             await Task.Delay(TimeSpan.FromSeconds(1), time);
             Assert.Equal("dropped tcp/443 from pod default/web to 10.96.0.1, egress: denied by ClusterNetworkPolicy no-api, egress[0]; "
                 + "the Service at 10.96.0.1 port 443 forwards to 172.18.0.2 port 6443", Assert.Single(lines));
@@ -99,7 +99,7 @@ public sealed class DropLogTests
         var former = web with { Stage = PortStage.Releasing, Request = web.Request! with { Pod = new PodRef("default", "former", "") } };
         Run(async (drops, lines, time) =>
         {
-            drops.Take(Dropped("10.244.1.11", "10.244.1.20", 5432));
+            drops.Enqueue(Dropped("10.244.1.11", "10.244.1.20", 5432));
             await Task.Delay(TimeSpan.FromSeconds(1), time);
             Assert.Equal($"dropped tcp/5432 from pod default/web to pod default/db, ingress: {Reason}", Assert.Single(lines));
         }, State with { Ports = State.Ports.Add(AttachmentId.Parse("0/eth0"), former) });
@@ -110,7 +110,7 @@ public sealed class DropLogTests
     {
         for (var port = 1; port <= 10_000; port++)
         {
-            drops.Take(Dropped("10.244.1.11", "10.244.1.20", port));
+            drops.Enqueue(Dropped("10.244.1.11", "10.244.1.20", port));
             if (port % 100 == 0)
                 await Task.Delay(TimeSpan.FromMilliseconds(1), time);
         }
@@ -122,7 +122,7 @@ public sealed class DropLogTests
     private static void Run(Func<DropLog, List<string>, TimeProvider, Task> test, NodeState? state = null) => SimulatedLoop.Run(async time =>
     {
         var lines = new List<string>();
-        var drops = new DropLog(() => state ?? State, time, new ListLogger<DropLog>(lines)) { PodAt = FindAsync };
+        var drops = new DropLog(() => state ?? State, time, new ListLogger<DropLog>(lines)) { FindRemotePod = FindAsync };
         using var end = new CancellationTokenSource();
         var running = drops.RunAsync(end.Token);
         await test(drops, lines, time);

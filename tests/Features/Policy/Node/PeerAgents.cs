@@ -55,7 +55,7 @@ internal sealed class PeerAgents(SimulatedTime time)
         agent.Peers = new SharedPeers(watched, agent, () => agent.IsSingleton, time, _api.Log<SharedPeers>(), () => 0)
         {
             Changed = (_, because) => agent.Reasons.Add(because),
-            Nodes = () => Nodes,
+            NodeCount = () => Nodes,
         };
         _running.Add(agent.Peers.RunAsync(_ending.Token));
         return agent;
@@ -121,21 +121,21 @@ internal sealed class PeerAgent(SimulatedTime time) : IPeerSource
     }
 
     public async Task FollowAsync(
-        ImmutableSortedDictionary<string, string?> sets, Action begun, Action<PolicyPeersLine> told, CancellationToken cancellationToken)
+        ImmutableSortedDictionary<string, string?> sets, Action onAccepted, Action<PolicyPeersLine> onLine, CancellationToken cancellationToken)
     {
         Requested.Add(sets.Count);
         if (Asks is not { IsSilent: false } asked)
             throw new IOException("nobody answers");
         using var call = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        var telling = asked.Peers.TellAsync(sets, HasSeat, lines =>
+        var telling = asked.Peers.ServeAsync(sets, HasSeat, lines =>
         {
             if (asked.IsSilent)
                 call.Cancel();
             else if (lines.Count == 0)
-                begun();
+                onAccepted();
             Lines.AddRange(lines);
             foreach (var line in lines)
-                told(line);
+                onLine(line);
             return Task.CompletedTask;
         }, call.Token);
         _ = WatchAsync(asked, call);
@@ -154,7 +154,7 @@ internal sealed class PeerAgent(SimulatedTime time) : IPeerSource
         }
     }
 
-    public async Task<bool> CopyPodsAsync(Action<PodIndexLine> take, CancellationToken cancellationToken)
+    public async Task<bool> CopyPodsAsync(Action<PodIndexLine> onLine, CancellationToken cancellationToken)
     {
         if (Asks is { IsOlderRelease: true })
             return false;
@@ -162,7 +162,7 @@ internal sealed class PeerAgent(SimulatedTime time) : IPeerSource
             throw new IOException("nobody answers");
         foreach (var line in PodIndexLine.Of(pods))
         {
-            take(JsonSerializer.Deserialize(JsonSerializer.Serialize(line, PodIndexJson.Default.PodIndexLine), PodIndexJson.Default.PodIndexLine)!);
+            onLine(JsonSerializer.Deserialize(JsonSerializer.Serialize(line, PodIndexJson.Default.PodIndexLine), PodIndexJson.Default.PodIndexLine)!);
             await asked.SentPods();
         }
         return true;

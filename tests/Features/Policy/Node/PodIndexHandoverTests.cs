@@ -150,7 +150,7 @@ public sealed class PodIndexHandoverTests
             plain, plain, plain with { IsHostNetwork = true }, plain with { Labels = labels.Clear() },
             plain with { Addresses = [IpAddress.Parse("10.244.0.2"), IpAddress.Parse("fd00::2")], Ports = [new("http", new PortRange(PortRange.Tcp, 80))] },
             plain with { Networks = plain.Networks.Add("shop/vlan", [IpAddress.Parse("192.0.2.7")]) },
-            plain with { Claim = new AddressPrecedence(IsAttached: false, IsLeaving: true, DateTimeOffset.UnixEpoch.AddDays(3)) },
+            plain with { Precedence = new AddressPrecedence(IsAttached: false, IsTerminating: true, DateTimeOffset.UnixEpoch.AddDays(3)) },
         ];
         var pods = Enumerable.Range(0, 1200)
             .Select(n => new WatchedPod(kinds[n % kinds.Length] with { Namespace = $"ns-{n / 100}", Name = $"pod-{n:0000}" }, n % 5 == 0 ? null : $"node-{n % 3}"))

@@ -77,6 +77,6 @@ public sealed class PolicyAnswerTests
         });
     }
 
-    private static async Task<PoliciesAnswer> GetAsync(HttpClient client, string query) =>
-        JsonSerializer.Deserialize(await client.GetStringAsync(PolicyPaths.Policies + query), PolicyAnswerJson.Default.PoliciesAnswer)!;
+    private static async Task<PoliciesResult> GetAsync(HttpClient client, string query) =>
+        JsonSerializer.Deserialize(await client.GetStringAsync(PolicyPaths.Policies + query), PolicyResultJson.Default.PoliciesResult)!;
 }

@@ -136,7 +136,7 @@ public sealed class PolicyDryRunTests : IAsyncLifetime
     [Fact]
     public async Task A_policy_to_delete_that_does_not_exist_is_refused()
     {
-        var unknown = await Assert.ThrowsAsync<PolicyTrialException>(() => TestAsync([], "none"));
+        var unknown = await Assert.ThrowsAsync<PolicyDryRunException>(() => TestAsync([], "none"));
 
         Assert.Equal(("delete", "none"), (unknown.Parameter, unknown.Value));
     }
@@ -301,14 +301,14 @@ public sealed class PolicyDryRunTests : IAsyncLifetime
         Assert.Equal("denied by ClusterNetworkPolicy no-nodes, egress[0]", Assert.Single(answer.Cut).Reason);
     }
 
-    private async Task<PolicyTestAnswer> TestAsync(string[] policies, params string[] deleted)
+    private async Task<PolicyTestResult> TestAsync(string[] policies, params string[] deleted)
     {
         var api = new SimulatedKubernetesApi(_api);
-        var followed = new FollowedPolicies(
+        var followed = new WatchedPolicyObjects(
             [.. (await api.ListAsync(NetworkPolicyObject.Resource, ObjectQuery.All, 0, null, null, default)).Items.Select(PolicyReader.Read)],
             ImmutableSortedDictionary<string, ImmutableSortedDictionary<string, string>>.Empty.Add("shop", ImmutableSortedDictionary<string, string>.Empty),
                 null);
-        ConnectionsAnswer Node(string name) => new(s_start, new NodeName(name), s_start, null, 0, [.. _remembered], [.. _seen]);
+        ConnectionsResult Node(string name) => new(s_start, new NodeName(name), s_start, null, 0, [.. _remembered], [.. _seen]);
         var all = new ClusterRecords([Node("node-a"), Node("node-b")], [new(new NodeName("node-c"), "it sleeps"), new(new NodeName("node-d"), "it sleeps")],
             [Cidr.Parse("10.244.0.0/16")], [IpAddress.Parse("10.244.3.2")])
         {
@@ -316,7 +316,7 @@ public sealed class PolicyDryRunTests : IAsyncLifetime
             Vteps = ImmutableDictionary<NodeName, ImmutableArray<IpAddress>>.Empty.Add(new NodeName("node-a"), [IpAddress.Parse(NodeAddress)]),
         };
         var trials = new PolicyDryRun(
-            api, new NodeName("node-a"), () => Task.FromResult<FollowedPolicies?>(followed), (_, _) => Task.FromResult(all), TimeProvider.System);
+            api, new NodeName("node-a"), () => Task.FromResult<WatchedPolicyObjects?>(followed), (_, _) => Task.FromResult(all), TimeProvider.System);
         return await trials.TestAsync([.. policies.Select(p => PolicyManifest.Read(JsonDocument.Parse(p).RootElement, "shop")!)], [.. deleted], "shop", null,
             default);
     }

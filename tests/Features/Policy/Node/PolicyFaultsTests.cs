@@ -65,7 +65,7 @@ public sealed class PolicyFaultsTests
         Assert.True(said is { Type: "Warning", Reason: "FabricPolicyFault", InvolvedObject: { Kind: "NetworkPolicy", Name: "faulty" } });
         Assert.Contains("spec.ingress[0].from[0].ipBlock.cidr", said.Message, StringComparison.Ordinal);
         Assert.Contains("10.0.0.0/40", said.Message, StringComparison.Ordinal);
-        Assert.Equal("spec.ingress[0].from[0].ipBlock.cidr", Assert.Single(node.Follower.Read().Faults).Field);
+        Assert.Equal("spec.ingress[0].from[0].ipBlock.cidr", Assert.Single(node.Follower.GetStatus().Faults).Field);
         Assert.Contains("10.1.0.0/16", node.State.Sets.Keys);
         await node.RestartAsync();
         await node.SettleAsync();
@@ -78,7 +78,7 @@ public sealed class PolicyFaultsTests
         node.Apply(Faulty);
         await node.SettleAsync();
         Assert.Empty(await EventsAsync(node));
-        Assert.Single(node.Follower.Read().Faults);
+        Assert.Single(node.Follower.GetStatus().Faults);
         node.IsSingleton = true;
         await node.SettleAsync();
         Assert.Single(await EventsAsync(node));
@@ -92,7 +92,7 @@ public sealed class PolicyFaultsTests
         await node.SettleAsync();
         Assert.True(node.State.AreRead);
         Assert.Empty(node.Api.Lines);
-        Assert.Empty(node.Follower.Read().Conditions);
+        Assert.Empty(node.Follower.GetStatus().Conditions);
         node.Apply(Definitions);
         node.Apply(Cluster("Accept"));
         await node.UntilAsync(s => s.Rules.Count == 1);
@@ -119,7 +119,7 @@ public sealed class PolicyFaultsTests
         await node.RestartAsync();
         await node.SettleAsync();
         Assert.Single(node.State.Rules);
-        Assert.Contains(node.Follower.Read().Conditions,
+        Assert.Contains(node.Follower.GetStatus().Conditions,
             c => c.StartsWith("policies can't be updated, so the last known ones stay in effect", StringComparison.Ordinal));
     });
 
@@ -133,7 +133,7 @@ public sealed class PolicyFaultsTests
         await node.SettleAsync();
         Assert.Null(await node.AddAsync(node.PodRef("db-0"), "10.244.1.5"));
         Assert.Empty(node.Closed);
-        Assert.Contains(node.Follower.Read().Conditions, c => c.Contains("ClusterRole", StringComparison.Ordinal));
+        Assert.Contains(node.Follower.GetStatus().Conditions, c => c.Contains("ClusterRole", StringComparison.Ordinal));
     }, isStarted: false);
 
     [Theory]
@@ -144,7 +144,7 @@ public sealed class PolicyFaultsTests
         node.Apply($$$"""{"apiVersion": "networking.k8s.io/v1", "kind": "ServiceCIDR", "metadata": {"name": "kubernetes"}, "spec": {"cidrs": ["{{{real}}}"]}}""");
         await node.RestartAsync();
         await node.SettleAsync();
-        Assert.Equal(isNamed, node.Follower.Read().Conditions.Any(c => c.Contains("--service-cidr", StringComparison.Ordinal) && c.Contains(real, StringComparison.Ordinal)));
+        Assert.Equal(isNamed, node.Follower.GetStatus().Conditions.Any(c => c.Contains("--service-cidr", StringComparison.Ordinal) && c.Contains(real, StringComparison.Ordinal)));
         Assert.Equal(isNamed ? 1 : 0, node.Api.Lines.Count(l => l.Contains("--service-cidr", StringComparison.Ordinal)));
     });
 
@@ -154,7 +154,7 @@ public sealed class PolicyFaultsTests
         node.Apply("""{"apiVersion": "v1", "kind": "Service", "metadata": {"name": "kubernetes", "namespace": "default"}, "spec": {"clusterIP": "10.43.0.1", "clusterIPs": ["10.43.0.1"], "ports": [{"port": 443}]}}""");
         await node.RestartAsync();
         await node.SettleAsync();
-        Assert.Contains(node.Follower.Read().Conditions, c => c.Contains("10.43.0.1/32", StringComparison.Ordinal));
+        Assert.Contains(node.Follower.GetStatus().Conditions, c => c.Contains("10.43.0.1/32", StringComparison.Ordinal));
     });
 
     [Fact]

@@ -66,7 +66,7 @@ public sealed class PolicyFollowerTests
                 node.PutPod($"web-{pod}", round % 2 == 0 ? "app: web" : "app: other", $"10.244.2.{3 + pod}", "node-b");
             await node.PassAsync(TimeSpan.FromMilliseconds(2));
         }
-        Assert.Single(node.Fold.Repeats.Looping);
+        Assert.Single(node.Fold.RepeatLimiter.LoopingStreams);
 
         node.PutPolicy("late", Web);
         await node.SettleAsync();
@@ -79,13 +79,13 @@ public sealed class PolicyFollowerTests
     {
         node.PutPod("db-0", "app: db");
         await node.SettleAsync();
-        node.Follower.Reconciled(node.Fold.State.Ordering);
+        node.Follower.OnReconciled(node.Fold.State.Ordering);
         node.Applied.Clear();
         node.PutPolicy("db", Web);
         await node.SettleAsync();
-        node.Follower.Reconciled(node.Fold.State.Ordering - 1);
+        node.Follower.OnReconciled(node.Fold.State.Ordering - 1);
         Assert.Empty(node.Applied);
-        node.Follower.Reconciled(node.Fold.State.Ordering);
+        node.Follower.OnReconciled(node.Fold.State.Ordering);
         Assert.Equal(TimeSpan.FromSeconds(5), Assert.Single(node.Applied));
     });
 
@@ -241,7 +241,7 @@ public sealed class PolicyFollowerTests
     private sealed class NoOtherAgent : IPeerSource
     {
         public Task FollowAsync(
-            ImmutableSortedDictionary<string, string?> sets, Action begun, Action<PolicyPeersLine> told, CancellationToken cancellationToken) =>
+            ImmutableSortedDictionary<string, string?> sets, Action onAccepted, Action<PolicyPeersLine> onLine, CancellationToken cancellationToken) =>
             Task.FromException(new IOException("no other agent answers"));
     }
 

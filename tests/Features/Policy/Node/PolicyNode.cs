@@ -36,7 +36,7 @@ internal sealed class PolicyNode(SimulatedTime time) : IEntityHost
 
     public PolicyFollower Follower { get; private set; } = null!;
 
-    public NodeFold Fold { get; private set; } = null!;
+    public NodeProjection Fold { get; private set; } = null!;
 
     /// <summary>The pods that were closed because nobody could say what selects them.</summary>
     public List<string> Closed { get; } = [];
@@ -72,14 +72,14 @@ internal sealed class PolicyNode(SimulatedTime time) : IEntityHost
 
     public async Task StartAsync()
     {
-        Fold = new NodeFold(_journal, NodeEvents.Catalog, new HlcClock(time, default));
+        Fold = new NodeProjection(_journal, NodeEvents.Catalog, new HlcClock(time, default));
         await Fold.LoadAsync(default);
         var pods = new KnownPods(Api.Api, Name, time, Api.Log<KnownPods>(), () => 0);
         Follower = new PolicyFollower(Api.Api, pods, SampleOptions.Parameters(Name.Value).Options, Fold, this, Others, time, Api.Loggers, () => 0)
         {
-            Closed = (pod, _) => Closed.Add($"{pod}"),
-            IsSingleton = () => IsSingleton,
-            Applied = Applied.Add,
+            OnPodClosed = (pod, _) => Closed.Add($"{pod}"),
+            IsLeader = () => IsSingleton,
+            OnApplied = Applied.Add,
         };
         _ending = new CancellationTokenSource();
         _running = Task.WhenAll(Fold.RunAsync(_ending.Token), pods.RunAsync(_ending.Token), Follower.RunAsync(_ending.Token));
@@ -212,6 +212,6 @@ internal sealed class PolicyNode(SimulatedTime time) : IEntityHost
             Payload = NodeEvents.Catalog.Encode(e), Event = e,
         };
         ImmutableArray<InternedText> texts = [.. e is IInterningEvent interning ? interning.Texts.Select(t => new InternedText(t.Id, t.Text)) : []];
-        Assert.True(_journal.AppendAsync(new Append(stream, head, [envelope.Sealed()], Durability.Process, texts), default).IsCompletedSuccessfully);
+        Assert.True(_journal.AppendAsync(new Append(stream, head, [envelope.WithChecksum()], Durability.Process, texts), default).IsCompletedSuccessfully);
     }
 }

@@ -24,7 +24,7 @@ public sealed class PolicyPlanTests
         {
             for (var changes = step % 3; changes >= 0; changes--)
                 state = random.Change(state);
-            Assert.Equal(Texts(AgentTestOptions.NewFlowPlan().For(state)), Texts(grown.For(state)));
+            Assert.Equal(Texts(AgentTestOptions.NewFlowPlan().Compute(state)), Texts(grown.Compute(state)));
         }
     }
 
@@ -33,8 +33,8 @@ public sealed class PolicyPlanTests
     {
         var state = Selected(Enumerable.Range(0, 2000));
         var (plan, programmed) = (AgentTestOptions.NewFlowPlan(), new ProgrammedFlows());
-        programmed.Reset(plan.For(state));
-        var change = programmed.ChangeTo(plan.For(state.With(Members([PeerAt(7777)], []))));
+        programmed.Reset(plan.Compute(state));
+        var change = programmed.Diff(plan.Compute(state.With(Members([PeerAt(7777)], []))));
         Assert.Equal("rule/10.244.30.0/24", Assert.Single(change.Owners).ToString());
         Assert.Contains("ct_nw_src=10.244.30.97,", Assert.Single(change.Added).Text.Text, StringComparison.Ordinal);
         Assert.Empty(change.Removed);
@@ -44,10 +44,10 @@ public sealed class PolicyPlanTests
     public void Many_members_that_go_at_once_leave_the_others()
     {
         var (plan, state) = (AgentTestOptions.NewFlowPlan(), Selected(Enumerable.Range(0, 2000)));
-        _ = plan.For(state);
+        _ = plan.Compute(state);
         var rest = state.With(Members([PeerAt(9999)], [.. Enumerable.Range(0, 1500).Select(PeerAt)]));
-        Assert.Equal(Texts(AgentTestOptions.NewFlowPlan().For(rest)), Texts(plan.For(rest)));
-        Assert.Equal(501, plan.For(rest).Values.SelectMany(f => f).Count(f => f.Text.Text.Contains("conjunction(1,2/3)", StringComparison.Ordinal)));
+        Assert.Equal(Texts(AgentTestOptions.NewFlowPlan().Compute(rest)), Texts(plan.Compute(rest)));
+        Assert.Equal(501, plan.Compute(rest).Values.SelectMany(f => f).Count(f => f.Text.Text.Contains("conjunction(1,2/3)", StringComparison.Ordinal)));
     }
 
     [Theory]
@@ -56,7 +56,7 @@ public sealed class PolicyPlanTests
     [InlineData("10.96.0.0/20,10.100.1.0/24,192.0.2.0/24", "10.100.1.0/24,10.96.0.0/20")]
     public void Of_the_given_addresses_only_those_are_services_that_the_API_gives_them(string told, string expected)
     {
-        var addresses = new PeerSetChanged(ServiceSets.Addresses,
+        var addresses = new PeerSetChanged(ServiceSets.ServiceCidrs,
             [.. told.Split(',', StringSplitOptions.RemoveEmptyEntries).Select(b => PolicyPeer.Parse(b))], []);
         var isolated = new PodPolicies("default", "db", null, IsClosed: false, IsIngressIsolated: false, IsEgressIsolated: true, []);
         var flows = PolicyStates.PolicyFlowsOf(RandomPolicies.Start.With(new PoliciesChanged("a ServiceCIDR", [], [], [addresses], [], [isolated], [])));
@@ -70,8 +70,8 @@ public sealed class PolicyPlanTests
     {
         var state = Selected([1]).WithoutPod("db");
         var (plan, programmed) = (AgentTestOptions.NewFlowPlan(), new ProgrammedFlows());
-        programmed.Reset(plan.For(state));
-        var change = programmed.ChangeTo(plan.For(state.WithPod("db", 20, [IpAddress.Parse("10.244.1.20")])));
+        programmed.Reset(plan.Compute(state));
+        var change = programmed.Diff(plan.Compute(state.WithPod("db", 20, [IpAddress.Parse("10.244.1.20")])));
         Assert.Equal(["port/db/eth0", "rule/10.244.1.0/24"], change.Owners.Select(o => o.ToString()));
         Assert.Contains(change.Added, f => f.Flow is { Table: (byte)PipelineTable.IngressDefault, Actions.Count: 0 });
     }
@@ -113,8 +113,8 @@ public sealed class PolicyPlanTests
         var state = RandomPolicies.Start.WithPod("db", 20, [IpAddress.Parse("10.244.1.20")]);
         Assert.Empty(PolicyStates.PolicyFlowsOf(state));
         var plan = AgentTestOptions.NewFlowPlan();
-        _ = plan.For(state.With(new PoliciesChanged("a", [], [], [], [], [new PodPolicies("default", "db", null, true, false, false, [])], [])));
-        Assert.Equal(Texts(AgentTestOptions.NewFlowPlan().For(state)), Texts(plan.For(state)));
+        _ = plan.Compute(state.With(new PoliciesChanged("a", [], [], [], [], [new PodPolicies("default", "db", null, true, false, false, [])], [])));
+        Assert.Equal(Texts(AgentTestOptions.NewFlowPlan().Compute(state)), Texts(plan.Compute(state)));
     }
 
     [Fact]
@@ -125,12 +125,12 @@ public sealed class PolicyPlanTests
             [new PodPolicies("default", "db", null, false, true, true, [new AppliedRule(1), new AppliedRule(2)])], []));
         var logging = silent.With(new PoliciesChanged("b", [denying with { LogsDrops = true }], [], [], [],
             [silent.Policies.Pods.Values.Single() with { LogsDrops = true }], []));
-        var (plan, off) = (AgentTestOptions.NewFlowPlan(("log-drops", "annotated")), Texts(AgentTestOptions.NewFlowPlan().For(silent)).ToHashSet());
-        Assert.Equal(off, Texts(plan.For(logging)).ToHashSet());
+        var (plan, off) = (AgentTestOptions.NewFlowPlan(("log-drops", "annotated")), Texts(AgentTestOptions.NewFlowPlan().Compute(silent)).ToHashSet());
+        Assert.Equal(off, Texts(plan.Compute(logging)).ToHashSet());
 
         plan.HasMeters = true;
-        Assert.Equal(off, Texts(plan.For(silent)).ToHashSet());
-        var on = Texts(plan.For(logging)).ToHashSet();
+        Assert.Equal(off, Texts(plan.Compute(silent)).ToHashSet());
+        var on = Texts(plan.Compute(logging)).ToHashSet();
         var changed = on.Except(off).Order(StringComparer.Ordinal).ToArray();
         Assert.Equal(3, changed.Length);
         Assert.Equal(off.Except(on).Order(StringComparer.Ordinal), changed.Select(t => t.Replace("actions=CONTROLLER:0", "actions=drop", StringComparison.Ordinal)));

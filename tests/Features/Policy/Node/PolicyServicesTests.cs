@@ -28,11 +28,11 @@ public sealed class PolicyServicesTests
 
         Isolate(node);
         await node.UntilAsync(s => s.Sets.Count == 6);
-        Assert.Equal([ApiServer, "10.96.0.5/32 tcp/1", "10.96.0.5/32 udp/2"], Members(node, ServiceSets.Outside));
+        Assert.Equal([ApiServer, "10.96.0.5/32 tcp/1", "10.96.0.5/32 udp/2"], Members(node, ServiceSets.NonPodServices));
         Assert.Equal(["172.18.0.2/32 tcp/6443"], Members(node, $"endpoints of {ApiServer}"));
         Assert.Equal(["172.18.0.7/32 tcp/5432"], Members(node, "endpoints of 10.96.0.5/32 tcp/1"));
         Assert.Equal(["172.18.0.7/32 udp/99"], Members(node, "endpoints of 10.96.0.5/32 udp/2"));
-        Assert.Equal(["10.96.0.0/20"], Members(node, ServiceSets.Addresses));
+        Assert.Equal(["10.96.0.0/20"], Members(node, ServiceSets.ServiceCidrs));
 
         PutApiServer(node, "172.18.0.2", "172.18.0.3");
         await node.UntilAsync(s => s.Sets[$"endpoints of {ApiServer}"].Count == 2);
@@ -74,12 +74,12 @@ public sealed class PolicyServicesTests
         await node.SettleAsync();
         const string missing = "this agent may not read Services and EndpointSlices: apply the ClusterRole of this release's manifests";
         Assert.Equal($"isolated pods reach every Service that has endpoints outside of the pods' addresses, because {missing}",
-            Assert.Single(node.Follower.Read().Conditions));
+            Assert.Single(node.Follower.GetStatus().Conditions));
         Assert.Contains(node.Api.Lines, line => line.Contains("apply the ClusterRole of this release's manifests", StringComparison.Ordinal));
 
         node.Api.Api.Before = null;
         await node.UntilAsync(s => s.Sets.ContainsKey($"endpoints of {ApiServer}"));
-        Assert.Empty(node.Follower.Read().Conditions);
+        Assert.Empty(node.Follower.GetStatus().Conditions);
     });
 
     private static IEnumerable<string> Members(PolicyNode node, string set) => node.State.Sets[set].Select(m => m.ToString());

@@ -10,8 +10,8 @@ public sealed class ReceivedPoliciesTests
     {
         var policies = new ReceivedPolicies(_ => null);
         for (var i = 0; i < 18; i++)
-            policies.Hear($"Pod shop/p{i % 9} changed", 0, _ => { });
-        policies.Hear("NetworkPolicy shop/db changed", 0, _ => { });
+            policies.Enqueue($"Pod shop/p{i % 9} changed", 0, _ => { });
+        policies.Enqueue("NetworkPolicy shop/db changed", 0, _ => { });
 
         Assert.Matches("^NetworkPolicy shop/db changed(; Pod shop/p. changed){7}; and 2 more$", policies.DescribeQueued());
     }

@@ -122,7 +122,7 @@ public sealed class SharedPeersTests
         guest.Peers.Follow([Web]);
         member.Peers.Follow([Db]);
         await guest.UntilAsync(Web, "10.244.9.1/32");
-        guest.Peers.SetOwn(new PodInfo("default", "web-9", ImmutableSortedDictionary<string, string>.Empty.Add("app", "web"), [IpAddress.Parse("10.244.3.3")], []));
+        guest.Peers.SetLocalPod(new PodInfo("default", "web-9", ImmutableSortedDictionary<string, string>.Empty.Add("app", "web"), [IpAddress.Parse("10.244.3.3")], []));
         await guest.UntilAsync(Web, "10.244.3.3/32", "10.244.9.1/32");
         Assert.False(member.Peers.IsWatching);
     });
@@ -137,9 +137,9 @@ public sealed class SharedPeersTests
         await api.PutAsync("web-1", "web", "10.244.9.1");
         member.Peers.Follow([Web]);
         await member.UntilAsync(Web, "10.244.3.3/32", "10.244.9.1/32");
-        member.Peers.SetOwn(new PodInfo("default", "job", ImmutableSortedDictionary<string, string>.Empty.Add("app", "job"), [IpAddress.Parse("10.244.3.3")], [])
+        member.Peers.SetLocalPod(new PodInfo("default", "job", ImmutableSortedDictionary<string, string>.Empty.Add("app", "job"), [IpAddress.Parse("10.244.3.3")], [])
         {
-            Claim = new AddressPrecedence(IsAttached: true, false, default),
+            Precedence = new AddressPrecedence(IsAttached: true, false, default),
         });
         Assert.Equal("10.244.9.1/32", member.Text(Web));
         Assert.Equal("Pod default/job changed", member.Reasons[^1]);

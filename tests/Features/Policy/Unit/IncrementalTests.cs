@@ -41,7 +41,7 @@ public sealed class IncrementalTests
             Assert.True(restart.IsEmpty, $"after change {change} a restarted agent finds another state: {JsonSerializer.Serialize(restart, PolicyJson.Default.PoliciesChanged)}");
             var expected = PolicyState.Empty.Apply(change, fresh.ChangeFrom(PolicyState.Empty, "from scratch"));
             Assert.Equal(Text(expected), Text(state));
-            Assert.All(_node.Followed, selector => Assert.Equal(peers.Members(selector), _peers.Members(selector)));
+            Assert.All(_node.FollowedSelectors, selector => Assert.Equal(peers.Members(selector), _peers.Members(selector)));
             (mostRules, mostPods) = (Math.Max(mostRules, state.Rules.Count), Math.Max(mostPods, state.Pods.Count));
         }
         Assert.True(mostRules > 20 && mostPods > 10, $"the changes never led to more than {mostRules} rules and {mostPods} pods");
@@ -88,7 +88,7 @@ public sealed class IncrementalTests
     private void Close(PodInfo pod)
     {
         _pods[(pod.Namespace, pod.Name)] = null;
-        _node.Close(pod.Namespace, pod.Name);
+        _node.ClosePod(pod.Namespace, pod.Name);
         _peers.RemovePod(pod.Namespace, pod.Name);
     }
 
@@ -139,7 +139,7 @@ public sealed class IncrementalTests
         foreach (var pod in _pods)
         {
             if (pod.Value is null)
-                node.Close(pod.Key.Item1, pod.Key.Item2);
+                node.ClosePod(pod.Key.Item1, pod.Key.Item2);
             else
                 node.SetPod(pod.Value);
             if (pod.Value is not null)
@@ -163,7 +163,7 @@ public sealed class IncrementalTests
     /// <summary>As between agents: what is followed is told when it begins to be, and when it changes.</summary>
     private static void Tell(NodePolicies node, PeerIndex peers)
     {
-        foreach (var selector in node.Awaited)
+        foreach (var selector in node.PendingSelectors)
         {
             peers.Follow(selector);
             node.SetMembers(selector, peers.Members(selector));

@@ -84,7 +84,7 @@ public sealed class MultiNetworkPolicyTests
     public void A_pod_of_unknown_labels_is_closed_on_the_networks_of_its_namespaces_policies()
     {
         _cluster.Policies.SetAttachmentNetwork("shop/lan", Lan);
-        _cluster.Policies.Close("shop", "new");
+        _cluster.Policies.ClosePod("shop", "new");
         _cluster.Policy(MultiPolicy("shop/p", "lan", OnlyWeb)).Settle();
         Assert.True(_cluster.State.Pods["shop/new"].IsClosed);
         Assert.True(_cluster.State.Pods["shop/new@lan"].IsClosed);

@@ -20,7 +20,7 @@ public sealed class NodePoliciesTests
         again.SetPod(PodOf("shop/web", "app=web", "10.0.0.2"));
         again.SetPod(PodOf("shop/db", "app=db", "10.0.0.1"));
         Assert.True(again.ChangeFrom(_cluster.State, "a restart").IsEmpty);
-        Assert.Equal(["pods app=web in namespace shop"], again.Awaited.Select(s => s.ToString()));
+        Assert.Equal(["pods app=web in namespace shop"], again.PendingSelectors.Select(s => s.ToString()));
     }
 
     [Fact]
@@ -89,30 +89,30 @@ public sealed class NodePoliciesTests
         again.Set(NetworkPolicy("shop/p", FromWeb));
         again.SetPod(PodOf("shop/db", "app=db", "10.0.0.1"));
         again.SetPod(PodOf("shop/web", "app=web", "10.0.0.2"));
-        var selector = Assert.Single(again.Followed);
+        var selector = Assert.Single(again.FollowedSelectors);
         again.SetMembers(selector, [PolicyPeer.Parse("10.0.0.9/32")]);
         var change = Assert.Single(again.ChangeFrom(_cluster.State, "an answer").Sets);
         Assert.Equal("10.0.0.9/32", Assert.Single(change.Added).ToString());
         Assert.Equal("10.0.0.2/32", Assert.Single(change.Removed).ToString());
-        Assert.Empty(again.Awaited);
+        Assert.Empty(again.PendingSelectors);
     }
 
     [Fact]
     public void Blocks_of_addresses_are_not_followed()
     {
         _cluster.Policy(NetworkPolicy("shop/p", """{"ingress": [{"from": [{"ipBlock": {"cidr": "10.0.0.0/8", "except": ["10.0.0.0/9"]}}]}]}""")).Settle();
-        Assert.Empty(_cluster.Policies.Followed);
+        Assert.Empty(_cluster.Policies.FollowedSelectors);
         Assert.Equal("10.128.0.0/9", Assert.Single(_cluster.State.Sets["10.0.0.0/8 except 10.0.0.0/9"]).ToString());
     }
 
     [Fact]
     public void A_pod_of_unknown_labels_is_closed_until_they_are_known()
     {
-        _cluster.Policies.Close("shop", "new");
+        _cluster.Policies.ClosePod("shop", "new");
         _cluster.Settle();
         Assert.Equal(new PodPolicies("shop", "new", null, true, true, true, []), Assert.Single(_cluster.State.Pods).Value);
         Assert.True(_cluster.Pod("shop/new", "", "10.0.0.4").Settle().State.IsEmpty);
-        _cluster.Policies.Close("shop", "new");
+        _cluster.Policies.ClosePod("shop", "new");
         Assert.False(_cluster.Allows("shop/web", "shop/new", "tcp/80"));
         _cluster.Policies.RemovePod("shop", "new");
         Assert.True(_cluster.Settle().State.IsEmpty);

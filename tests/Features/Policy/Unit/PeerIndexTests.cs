@@ -89,17 +89,17 @@ public sealed class PeerIndexTests
         var began = DateTimeOffset.UnixEpoch;
         var (old, @new) = (PodOf("shop/old", "app=web", "10.0.0.7,10.0.0.8"), PodOf("shop/new", "app=db", "10.0.0.7"));
         // The old one's object stays, as finalizers or a long end make it.
-        _index.SetPod(old with { Claim = new AddressPrecedence(false, IsLeaving: true, began.AddHours(1)) });
+        _index.SetPod(old with { Precedence = new AddressPrecedence(false, IsTerminating: true, began.AddHours(1)) });
         AssertMembers(Web, "10.0.0.1/32", "10.0.0.7/32", "10.0.0.8/32", "fd00::1/128");
         _index.TakeChanged();
-        _index.SetPod(@new with { Claim = new AddressPrecedence(false, false, began) });
+        _index.SetPod(@new with { Precedence = new AddressPrecedence(false, false, began) });
         AssertMembers(Web, "10.0.0.1/32", "10.0.0.8/32", "fd00::1/128");
         AssertChanged(Web);
         // Neither is being deleted: the later one has it.
-        _index.SetPod(old with { Claim = new AddressPrecedence(false, false, began.AddHours(1)) });
+        _index.SetPod(old with { Precedence = new AddressPrecedence(false, false, began.AddHours(1)) });
         AssertMembers(Web, "10.0.0.1/32", "10.0.0.7/32", "10.0.0.8/32", "fd00::1/128");
         // The node itself says who.
-        _index.SetPod(@new with { Claim = new AddressPrecedence(IsAttached: true, false, began) });
+        _index.SetPod(@new with { Precedence = new AddressPrecedence(IsAttached: true, false, began) });
         AssertMembers(Web, "10.0.0.1/32", "10.0.0.8/32", "fd00::1/128");
         _index.SetPod(old with { Addresses = [IpAddress.Parse("10.0.0.8")] });
         _index.RemovePod("shop", "new");

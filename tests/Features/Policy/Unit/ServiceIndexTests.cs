@@ -11,7 +11,7 @@ public sealed class ServiceIndexTests
 
     public ServiceIndexTests()
     {
-        _index.Follow(PeerSelector.OutsideServices);
+        _index.Follow(PeerSelector.NonPodServices);
         _index.Follow(PeerSelector.LoadBalancers);
         _index.SetClusterCidrs([Cidr.Parse("10.244.0.0/16")]);
         _index.SetEndpoints("shop", "web-1", new SliceEndpoints("web", [IpAddress.Parse("10.245.0.5")], [new NamedPort("", PortRange.Parse("tcp/8443"))]));
@@ -21,18 +21,18 @@ public sealed class ServiceIndexTests
     public void An_endpoint_in_an_added_range_is_a_pod()
     {
         SetService("VIP");
-        Assert.Single(_index.Members(PeerSelector.OutsideServices));
+        Assert.Single(_index.Members(PeerSelector.NonPodServices));
 
         _index.SetClusterCidrs([Cidr.Parse("10.244.0.0/16"), Cidr.Parse("10.245.0.0/16")]);
 
-        Assert.Empty(_index.Members(PeerSelector.OutsideServices));
+        Assert.Empty(_index.Members(PeerSelector.NonPodServices));
         Assert.Equal([PolicyPeer.Parse("10.245.0.5/32 tcp/8443")], _index.Members(PeerSelector.EndpointsOf(_index.Members(PeerSelector.LoadBalancers)[0])));
     }
 
     [Theory]
     [InlineData(null, "", 1)]
     [InlineData("Proxy", "", 0)]
-    [InlineData("VIP", $"{ServiceObject.ProxyName}=other", 0)]
+    [InlineData("VIP", $"{ServiceObject.ProxyNameLabel}=other", 0)]
     public void A_LoadBalancer_IP_counts_only_if_the_node_translates_it(string? mode, string labels, int count)
     {
         SetService(mode, labels);

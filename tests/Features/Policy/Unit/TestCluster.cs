@@ -99,7 +99,7 @@ internal sealed class TestCluster
     /// <summary>Brings the state up to date, as an agent does.</summary>
     public TestCluster Settle()
     {
-        foreach (var selector in Policies.Followed)
+        foreach (var selector in Policies.FollowedSelectors)
             Policies.SetMembers(selector, Peers.Members(selector));
         Change = Policies.ChangeFrom(State, "a test");
         State = State.Apply(++_sequenceNr, Change);

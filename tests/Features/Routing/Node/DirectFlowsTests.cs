@@ -16,8 +16,8 @@ public sealed class DirectFlowsTests
         var network = PipelineExample.Network with { Gateway = PipelineExample.Network.Gateway with { PodCidrs = [own] } };
         IEnumerable<Flow> flows =
         [
-            .. DirectFlows.For(network, 9), DirectFlows.From(network, peer, 9),
-            DirectFlows.ProbesTo(network, own, peer, 9), DirectFlows.To(network, own, peer, 9),
+            .. DirectFlows.Shared(network, 9), DirectFlows.FromPeer(network, peer, 9),
+            DirectFlows.ProbesTo(network, own, peer, 9), DirectFlows.ToPeer(network, own, peer, 9),
             .. OversizeFlows.For(network, 1450, 9),
         ];
 

@@ -86,7 +86,7 @@ public sealed class ServiceTests : IAsyncLifetime
         {
             Scope = ServiceScope.All,
         });
-        var own = OwnAddresses.Of(_node.State.Bridge.Configured).First(a => !a.IsV6).ToString();
+        var own = LocalNodeAddresses.Of(_node.State.Bridge.Configured).First(a => !a.IsV6).ToString();
         Assert.EndsWith($"Service shop/web:http at {own} port 30080 has 1 endpoint\n✓ delivered to pod shop/web-0 on node-a, and answered\n",
             (await AskAsync("trace", "shop/client", own, "--port", "30080")).Stdout, StringComparison.Ordinal);
 
@@ -256,7 +256,7 @@ public sealed class ServiceTests : IAsyncLifetime
 
     private Task<CliRun> AskAsync(params string[] arguments) => CliBinary.RunAsync("/nonexistent.sock", [.. arguments, "--journal", _node.Path]);
 
-    private static ServicesAnswer Answer(CliRun run) => JsonSerializer.Deserialize(run.Stdout, ServiceAnswerJson.Default.ServicesAnswer)!;
+    private static ServicesResult Answer(CliRun run) => JsonSerializer.Deserialize(run.Stdout, ServiceResultJson.Default.ServicesResult)!;
 
     private Task HappenAsync(ServicesChanged change) => WrittenFeatureJournal.AppendAsync(ServiceHistory.Instance, _node, ++_last, _clock.Next(), change);
 }

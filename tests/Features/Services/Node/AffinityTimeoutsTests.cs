@@ -14,13 +14,13 @@ public sealed class AffinityTimeoutsTests
     public void An_expired_flow_comes_back_once_for_the_rest_of_a_long_timeout()
     {
         var (services, learned) = (ServicesWith(86_400), Learned(65_535));
-        Assert.Empty(_kept.Look([learned], services));
+        Assert.Empty(_kept.Reconcile([learned], services));
 
-        var back = Assert.Single(_kept.Look([], services));
+        var back = Assert.Single(_kept.Reconcile([], services));
         Assert.Equal(learned with { IdleTimeout = 86_400 - 65_535 }, back);
 
-        Assert.Empty(_kept.Look([back], services));
-        Assert.Empty(_kept.Look([], services));
+        Assert.Empty(_kept.Reconcile([back], services));
+        Assert.Empty(_kept.Reconcile([], services));
     }
 
     [Theory]
@@ -28,8 +28,8 @@ public sealed class AffinityTimeoutsTests
     [InlineData(10_800)]
     public void A_flow_that_can_count_to_the_timeout_does_not_come_back(int seconds)
     {
-        Assert.Empty(_kept.Look([Learned((ushort)seconds)], ServicesWith(seconds)));
-        Assert.Empty(_kept.Look([], ServicesWith(seconds)));
+        Assert.Empty(_kept.Reconcile([Learned((ushort)seconds)], ServicesWith(seconds)));
+        Assert.Empty(_kept.Reconcile([], ServicesWith(seconds)));
     }
 
     [Theory]
@@ -39,15 +39,15 @@ public sealed class AffinityTimeoutsTests
     [InlineData(65_535, 10, 10)]
     public void A_changed_timeout_reaches_known_clients(ushort before, int seconds, ushort after)
     {
-        Assert.Equal(Learned(after), Assert.Single(_kept.Look([Learned(before)], ServicesWith(seconds))));
-        Assert.Empty(_kept.Look([Learned(after)], ServicesWith(seconds)));
+        Assert.Equal(Learned(after), Assert.Single(_kept.Reconcile([Learned(before)], ServicesWith(seconds))));
+        Assert.Empty(_kept.Reconcile([Learned(after)], ServicesWith(seconds)));
     }
 
     [Fact]
     public void A_client_of_a_Service_that_is_gone_keeps_nothing()
     {
-        Assert.Empty(_kept.Look([Learned(65_535)], ServicesWith(86_400)));
-        Assert.Empty(_kept.Look([], ServiceState.Empty));
+        Assert.Empty(_kept.Reconcile([Learned(65_535)], ServicesWith(86_400)));
+        Assert.Empty(_kept.Reconcile([], ServiceState.Empty));
     }
 
     // The group has only the node's own endpoints, which is one more bit.

@@ -30,7 +30,7 @@ public sealed class KnownApiServersTests : IDisposable
         var configured = Kubeconfig.Of(server, "valid").Replace(server.Url, "https://127.0.0.1:1", StringComparison.Ordinal);
         await File.WriteAllTextAsync(kubeconfig, configured);
         var known = new KnownApiServers(Path.Combine(_folder.FullName, "journal.db"), _time);
-        using var api = Fabric.Kubernetes.KubernetesApi.Open(known.Behind(new KubernetesTarget(Kubeconfig: kubeconfig)), _time);
+        using var api = Fabric.Kubernetes.KubernetesApi.Open(known.ApplyTo(new KubernetesTarget(Kubeconfig: kubeconfig)), _time);
         Assert.Equal(ApiFault.Unreachable, (await Assert.ThrowsAsync<KubernetesException>(() => ListAsync(api))).Fault);
 
         await WriteAsync(ServiceEndpoint.Parse($"127.0.0.1:{new Uri(server.Url).Port}"));
@@ -48,7 +48,7 @@ public sealed class KnownApiServersTests : IDisposable
         var read = await StartOptions.ReadAsync(raw, errors, "host", _ => { }, _time, default);
         Assert.Empty(errors);
         // The agent has two ways to the API: its own, and the cluster store's.
-        foreach (var place in (KubernetesTarget[])[read!.Kubernetes!, ((ClusterStoreUri.Kubernetes)read.ClusterStore).Place])
+        foreach (var place in (KubernetesTarget[])[read!.Kubernetes!, ((ClusterStoreUri.Kubernetes)read.ClusterStore).Target])
             Assert.Equal("192.0.2.10:6443, 192.0.2.11:6443", string.Join(", ", await place.Servers!(default)));
     }
 

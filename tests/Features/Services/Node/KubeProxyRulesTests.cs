@@ -18,15 +18,15 @@ public sealed class KubeProxyRulesTests
         Skip.If(missing is not null, missing);
         using var node = LabNamespace.Create("node");
         using var entered = NetworkNamespace.Open(node.NetnsPath);
-        Assert.Null(entered.Run(KubeProxyRules.Find));
+        Assert.Null(entered.Run(KubeProxyRules.FindCleanupCommands));
         new LabKubeProxy(new Node(node), mode).Program(
             [new KubeProxyService("default/web:http", "10.96.0.1", 80, new KubeProxyEndpoint("10.244.0.9", 80, "node"))]);
 
-        var commands = entered.Run(KubeProxyRules.Find);
+        var commands = entered.Run(KubeProxyRules.FindCleanupCommands);
 
         Assert.NotNull(commands);
         node.Run("sh", "-c", commands);
-        Assert.Null(entered.Run(KubeProxyRules.Find));
+        Assert.Null(entered.Run(KubeProxyRules.FindCleanupCommands));
     }
 
     [Fact]

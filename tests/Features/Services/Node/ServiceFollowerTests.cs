@@ -119,7 +119,7 @@ public sealed class ServiceFollowerTests
         Assert.Equal("10.244.2.5:8080", node.Endpoints);
         var events = await node.Api.Api.ListAsync(EventObject.Resource, ObjectQuery.All, 0, null, null, default);
         var told = Assert.Single(events.Items);
-        Assert.Equal((ServiceFaults.Reason, "web"), (told.Reason, told.InvolvedObject.Name));
+        Assert.Equal((ServiceFaultReporter.Reason, "web"), (told.Reason, told.InvolvedObject.Name));
         Assert.Contains("endpoints[0].addresses[0] is 127.0.0.1: a loopback address", told.Message, StringComparison.Ordinal);
     });
 }

@@ -28,7 +28,7 @@ public sealed class ServiceHealthTests : IAsyncLifetime
     private readonly ReservedPort _port = new();
     private readonly ReservedPort _servicePort = new();
     private bool _isInStep = true;
-    private NodeFold _fold = null!;
+    private NodeProjection _fold = null!;
     private Task _running = Task.CompletedTask;
 
     public Task InitializeAsync() => Task.CompletedTask;
@@ -79,7 +79,7 @@ public sealed class ServiceHealthTests : IAsyncLifetime
         }
         await _loop.RunAsync(() =>
         {
-            _fold.Set(_fold.State.Services.With([], [1, 2]));
+            _fold.SetSlice(_fold.State.Services.With([], [1, 2]));
             return Task.CompletedTask;
         });
         await UntilAsync(() => Task.FromResult(IsFree(_servicePort.Number)));
@@ -111,7 +111,7 @@ public sealed class ServiceHealthTests : IAsyncLifetime
 
     private void Begin() => _running = _loop.RunAsync(() =>
     {
-        _fold = new NodeFold(new MemoryJournal(), NodeEvents.Catalog, new HlcClock(_time, default));
+        _fold = new NodeProjection(new MemoryJournal(), NodeEvents.Catalog, new HlcClock(_time, default));
         var own = new OwnNode(_api.Api, new NodeName("node-a"), TimeProvider.System, _api.Log<OwnNode>());
         var health = new ServiceHealth(_port.EndPoint, _loop, _fold, () => _isInStep, own, _time, _api.Log<ServiceHealth>());
         return Task.WhenAll(own.RunAsync(_end.Token), health.RunAsync(_end.Token));
@@ -124,7 +124,7 @@ public sealed class ServiceHealthTests : IAsyncLifetime
     {
         var frontend = new ServiceFrontend(1, "shop", "web", "http", PortRange.Tcp, 80, [ServiceAddress.Parse("10.96.0.10")], 30080,
             [.. endpoints.Select(e => ServiceEndpoint.Parse(e))]) { HealthCheckNodePort = (ushort)_servicePort.Number };
-        _fold.Set(_fold.State.Services.With([frontend, frontend with { Id = 2, PortName = "https", Port = 443 }], []));
+        _fold.SetSlice(_fold.State.Services.With([frontend, frontend with { Id = 2, PortName = "https", Port = 443 }], []));
         return Task.CompletedTask;
     });
 

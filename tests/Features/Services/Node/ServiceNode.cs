@@ -38,7 +38,7 @@ internal sealed class ServiceNode
 
     public ServiceFollower Follower { get; private set; } = null!;
 
-    public NodeFold Fold { get; private set; } = null!;
+    public NodeProjection Fold { get; private set; } = null!;
 
     public ServiceState State => Fold.State.Services;
 
@@ -72,7 +72,7 @@ internal sealed class ServiceNode
 
     public async Task StartAsync()
     {
-        Fold = new NodeFold(new MemoryJournal(), NodeEvents.Catalog, new HlcClock(_time, default));
+        Fold = new NodeProjection(new MemoryJournal(), NodeEvents.Catalog, new HlcClock(_time, default));
         var own = new OwnNode(Api.Api, Options.NodeName, _time, Api.Log<OwnNode>());
         _host = HostOf(++_incarnation, Fold.Clock, _time);
         Follower = new ServiceFollower(Api.Api, own, Options, Fold,

@@ -77,6 +77,6 @@ public sealed class RandomServicesTests
             return null;
         var isInternal = frontend.Addresses.Any(a => a.Address == address && a.Kind == ServiceAddressKind.Cluster);
         var policy = isInternal ? frontend.InternalPolicy : asked.IsFromOutside ? frontend.ExternalPolicy : TrafficPolicy.Cluster;
-        return new SortedSet<string>(frontend.EndpointsBy(policy).Select(e => $"{e.Address} {e.Port}"), StringComparer.Ordinal);
+        return new SortedSet<string>(frontend.EndpointsFor(policy).Select(e => $"{e.Address} {e.Port}"), StringComparer.Ordinal);
     }
 }

@@ -46,7 +46,7 @@ public sealed class ServiceStateTests
             300, [ServiceEndpoint.Parse("10.244.2.5:8080 terminating"), ServiceEndpoint.Parse("10.244.0.9:8080")], [ServiceEndpoint.Parse("10.244.1.5:8080")]);
         var after = before.Apply(2, Nothing with { Endpoints = [change] });
         Assert.Equal(["10.244.0.9:8080", "10.244.2.5:8080 terminating"], after.Find(300)!.Endpoints.Select(e => e.ToString()));
-        Assert.True(Web.IsSameButEndpoints(after.Find(300)));
+        Assert.True(Web.EqualsExceptEndpoints(after.Find(300)));
         Assert.Equal([new FrontendChange(Web, after.Find(300))], after.ChangesSince(before));
         Assert.Equal((2, ServiceScope.Pods, true), (after.SequenceNr, after.Scope, after.AreRead));
     }

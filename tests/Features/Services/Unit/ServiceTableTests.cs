@@ -85,7 +85,7 @@ public sealed class ServiceTableTests
         {
             PutSlice("a", "IPv4", $$$"""{"addresses": ["10.244.2.5"], "nodeName": "node-b", "conditions": {"ready": {{{ready}}}}}""");
             Settle();
-            Assert.Equal((0, drops), (_state.Find(1)!.Endpoints.Length, _state.Find(1)!.DropsUnder(TrafficPolicy.Local)));
+            Assert.Equal((0, drops), (_state.Find(1)!.Endpoints.Length, _state.Find(1)!.DropsWithoutEndpoints(TrafficPolicy.Local)));
         }
     }
 
@@ -146,7 +146,7 @@ public sealed class ServiceTableTests
         ImmutableArray<EndpointDefinition> many =
         [
             .. Enumerable.Range(0, ServiceFrontend.MaxEndpoints).Select(i => new EndpointDefinition(first.Plus((UInt128)i), EndpointTraits.IsReady)),
-            new EndpointDefinition(IpAddress.Parse("10.244.1.5"), EndpointTraits.IsReady | EndpointTraits.IsHere),
+            new EndpointDefinition(IpAddress.Parse("10.244.1.5"), EndpointTraits.IsReady | EndpointTraits.IsLocal),
         ];
         _services.SetSlice("shop", "web-4", new SliceDefinition("web", false, [new PortDefinition("http", PortRange.Tcp, 8080)], many));
         Settle();

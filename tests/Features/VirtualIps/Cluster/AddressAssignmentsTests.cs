@@ -19,7 +19,7 @@ public sealed class AddressAssignmentsTests
     public void Addresses_spread_over_the_nodes_and_stay_where_they_are()
     {
         Sync("a b c", "192.0.2.1 192.0.2.2 192.0.2.3 192.0.2.4 192.0.2.5 192.0.2.6");
-        Assert.Equal([2, 2, 2], Names("a b c").Select(n => _state.At(n).Length));
+        Assert.Equal([2, 2, 2], Names("a b c").Select(n => _state.AddressesOn(n).Length));
         Assert.Equal("", Sync("a b c", "192.0.2.1 192.0.2.2 192.0.2.3 192.0.2.4 192.0.2.5 192.0.2.6"));
         var before = _state.Places;
         Assert.Equal("node d may announce virtual IPs", Sync("a b c d", "192.0.2.1 192.0.2.2 192.0.2.3 192.0.2.4 192.0.2.5 192.0.2.6"));
@@ -31,7 +31,7 @@ public sealed class AddressAssignmentsTests
     public void A_node_that_fails_loses_its_addresses_until_it_returns()
     {
         Sync("a b", "192.0.2.1");
-        var (first, second) = _state.At(new NodeName("a")).IsEmpty ? ("b", "a") : ("a", "b");
+        var (first, second) = _state.AddressesOn(new NodeName("a")).IsEmpty ? ("b", "a") : ("a", "b");
         Assert.Equal($"node {first} announces no virtual IPs: it is silent; node {second} announces 192.0.2.1: node {first} can't: it is silent",
             Fail(first, "it is silent"));
         Assert.Equal("", Fail(first, "another one says so too"));
@@ -97,7 +97,7 @@ public sealed class AddressAssignmentsTests
         for (var commits = 0; commits < 3; commits++)
             Assert.NotEqual("", Sync("a b c", addresses));
         Assert.Equal("", Sync("a b c", addresses));
-        Assert.Equal([1_500, 1_500, 1_500], Names("a b c").Select(n => _state.At(n).Length));
+        Assert.Equal([1_500, 1_500, 1_500], Names("a b c").Select(n => _state.AddressesOn(n).Length));
     }
 
     /// <summary>Random commands: each address that can be at a node is at one that may and can answer, and stays there without need.</summary>
@@ -114,7 +114,7 @@ public sealed class AddressAssignmentsTests
                 var when = $"seed {seed}, step {step}: {command}: {Do(command)}";
                 foreach (var (address, place) in _state.Places)
                 {
-                    var may = _state.Nodes.Where(n => _state.IsFit(n) && place.Admits(n)).ToList();
+                    var may = _state.Nodes.Where(n => _state.IsReady(n) && place.IsCandidate(n)).ToList();
                     Assert.True(place.Node is { } node ? may.Contains(node) : may.Count == 0, when);
                     if (before.Places.GetValueOrDefault(address)?.Node is { } old && may.Contains(old))
                         Assert.True(old == place.Node, when);
@@ -127,7 +127,7 @@ public sealed class AddressAssignmentsTests
     private static Command Any(Draw draw) => draw.Next(5) switch
     {
         0 => new Command.Fail(Node(draw), "it is silent"),
-        1 => new Command.Return(Node(draw)),
+        1 => new Command.RecoverNode(Node(draw)),
         _ => new Command.Sync(
             Enumerable.Range(1, 5).Where(_ => draw.Next(3) > 0).ToImmutableSortedDictionary(i => IpAddress.Parse($"192.0.2.{i}"),
                 _ => draw.Next(3) == 0 ? Names("a b c d").Where(_ => draw.Next(2) == 0).ToImmutableArray() : (ImmutableArray<NodeName>?)null),
@@ -152,7 +152,7 @@ public sealed class AddressAssignmentsTests
     private string Fail(string node, string reason, string? by = null) =>
         Do(new Command.Fail(new NodeName(node), reason, by is null ? null : new NodeName(by)));
 
-    private string Return(string node) => Do(new Command.Return(new NodeName(node)));
+    private string Return(string node) => Do(new Command.RecoverNode(new NodeName(node)));
 
     private string Do(Command command)
     {

@@ -131,7 +131,7 @@ public sealed class AddressCandidatesTests
         ? new(name, hasLink, [IpAddress.Parse(own)], [new Cidr(IpAddress.Parse(own), int.Parse(length, null))])
         : new(name, hasLink, [], []);
 
-    private static void Publish(NetworkWorld world, int node, params NodeInterface[] interfaces) => world.Nodes[node].Lease!.Publish([.. interfaces]);
+    private static void Publish(NetworkWorld world, int node, params NodeInterface[] interfaces) => world.Nodes[node].Lease!.PublishInterfaces([.. interfaces]);
 
     /// <summary>Shorter than the time between two renewals of a lease.</summary>
     private static Task SettleAsync(NetworkWorld world) => Task.Delay(TimeSpan.FromSeconds(0.5), world.Time);

@@ -155,8 +155,8 @@ public sealed class ClusterAddressesTests
             10 => new Command.EndQuarantine(_state.Quarantined),
             0 => new Command.SetPool($"p{draw.Next(2)}", [new AddressRange(IpAddress.Parse("192.0.2.1"), address)]),
             1 => new Command.RemovePool($"p{draw.Next(2)}", "gone"),
-            2 or 3 => new Command.Return(Holder(name), address, "gone"),
-            _ => new Command.Give(Holder(name), false, draw.Next(2) == 0 ? ["p0", "p1"] : ["p1"], draw.Next(3) == 0 ? address : null,
+            2 or 3 => new Command.ReleaseIp(Holder(name), address, "gone"),
+            _ => new Command.AllocateIp(Holder(name), false, draw.Next(2) == 0 ? ["p0", "p1"] : ["p1"], draw.Next(3) == 0 ? address : null,
                 draw.Next(3) == 0 ? address : null, draw.Next(2) == 0 ? null : new AddressSharing($"k{draw.Next(2)}", [$"TCP/{draw.Next(3)}"])),
         };
     }
@@ -197,8 +197,8 @@ public sealed class ClusterAddressesTests
         foreach (var index in new[] { _state.Index, stored.Index })
         {
             Assert.True(index.ByAge.SequenceEqual(_state.Quarantined.Select(r => (r.Value.Since, r.Key)).OrderBy(r => r.Since)), when);
-            Assert.True(index.FormerOf(Holder("s0", "another")).SequenceEqual(_state.Quarantined.Where(r => r.Value.Holder.Name == "s0").Select(r => r.Key)), when);
-            Assert.True(index.Shared["k0"].SequenceEqual(_state.Held.Where(h => h.Value[0].Sharing?.Key == "k0").Select(h => h.Key)), when);
+            Assert.True(index.QuarantinedFor(Holder("s0", "another")).SequenceEqual(_state.Quarantined.Where(r => r.Value.Holder.Name == "s0").Select(r => r.Key)), when);
+            Assert.True(index.BySharingKey["k0"].SequenceEqual(_state.Held.Where(h => h.Value[0].Sharing?.Key == "k0").Select(h => h.Key)), when);
         }
 
         static IpAddress At(int host) => IpAddress.Parse("192.0.2.0").Plus((UInt128)host);
@@ -209,9 +209,9 @@ public sealed class ClusterAddressesTests
     private string Pool(string name, params string[] ranges) => Do(new Command.SetPool(name, [.. ranges.Select(r => AddressRange.Parse(r))]));
 
     private string Give(string name, bool isV6 = false, ImmutableArray<string>? pools = null, string? wished = null, AddressSharing? sharing = null,
-        string? uid = null) => Do(new Command.Give(Holder(name, uid), isV6, pools ?? ["a", "b"], wished is null ? null : IpAddress.Parse(wished), null, sharing));
+        string? uid = null) => Do(new Command.AllocateIp(Holder(name, uid), isV6, pools ?? ["a", "b"], wished is null ? null : IpAddress.Parse(wished), null, sharing));
 
-    private string Return(string name, string address) => Do(new Command.Return(Holder(name), IpAddress.Parse(address), "it is gone"));
+    private string Return(string name, string address) => Do(new Command.ReleaseIp(Holder(name), IpAddress.Parse(address), "it is gone"));
 
     private string Do(Command command, TimeSpan later = default)
     {

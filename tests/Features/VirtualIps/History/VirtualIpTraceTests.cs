@@ -31,7 +31,7 @@ public sealed class VirtualIpTraceTests : IAsyncLifetime
         await _a.ServeAsync(shop);
         await _b.ServeAsync(shop with { Endpoints = [ServiceEndpoint.Parse("10.244.1.11:80"), ServiceEndpoint.Parse("10.244.2.11:80 local")] });
         await HearAsync(new ClusterAddressEvent.AddressPoolSet("public", [AddressRange.Parse("198.51.100.64-198.51.100.79")]));
-        await HearAsync(new ClusterAddressEvent.AddressGiven(s_address, "public", s_shop, _clock.Next()));
+        await HearAsync(new ClusterAddressEvent.VirtualIpAllocated(s_address, "public", s_shop, _clock.Next()));
     }
 
     public async Task DisposeAsync()
@@ -62,7 +62,7 @@ public sealed class VirtualIpTraceTests : IAsyncLifetime
         Assert.Equal("no node announces 198.51.100.65: no node may announce virtual IPs", $"{exchange}");
 
         await using var history = await NodeHistory.OpenAsync(_a.Path, default);
-        var past = await history.StateAsync((EventBound?)null, default);
+        var past = await history.StateAtAsync((EventBound?)null, default);
         var finding = Assert.Single(await new AddressCauses(history).ExplainAsync(s_address, past, default));
         Assert.Equal("198.51.100.65 belongs to Service default/shop, and no node announces it: no node may announce virtual IPs", finding.Text);
         Assert.Equal(
@@ -92,16 +92,16 @@ public sealed class VirtualIpTraceTests : IAsyncLifetime
         await using var here = await NodeHistory.OpenAsync(_a.Path, default);
         await using var there = await NodeHistory.OpenAsync(_b.Path, default);
 
-        var story = await Verdicts.SinceAsync([here, there], Question, new EventBound(null, _placed), default);
+        var story = await Verdicts.BuildHistoryAsync([here, there], Question, new EventBound(null, _placed), default);
 
         Assert.True(story.First.IsAnswered, $"{story.First}");
         var flip = Assert.Single(story.Flips);
         Assert.Equal("no node announces 198.51.100.65: none of node-a (its Open vSwitch does not answer) can", $"{flip.After}");
-        Assert.Contains("no node announces", (await new Causes(flip.History).OfEventAsync(flip.Event, default)).Links[0].Text, StringComparison.Ordinal);
+        Assert.Contains("no node announces", (await new CauseFinder(flip.History).ExplainEventAsync(flip.Event, default)).Links[0].Text, StringComparison.Ordinal);
     }
 
     private static PacketQuery Question =>
-        new(new PacketEnd(null, IpAddress.Parse("203.0.113.9")), new PacketEnd(null, s_address), PacketProtocol.Tcp, 80, false);
+        new(new PacketEndpoint(null, IpAddress.Parse("203.0.113.9")), new PacketEndpoint(null, s_address), PacketProtocol.Tcp, 80, false);
 
     private static async Task<Exchange> AskAsync(params WrittenNode[] nodes)
     {
@@ -109,9 +109,9 @@ public sealed class VirtualIpTraceTests : IAsyncLifetime
         foreach (var node in nodes)
         {
             await using var history = await NodeHistory.OpenAsync(node.Path, default);
-            past.Add(await PastNode.ReadAsync(history, await history.MomentAsync(null, default), new FlowTexts(history), default));
+            past.Add(await PastNode.ReadAsync(history, await history.FindMomentAsync(null, default), new FlowTexts(history), default));
         }
-        return await new ExchangeSimulator(new RecordedTracer()).SendAsync([.. past], Question, default);
+        return await new ExchangeSimulator(new RecordedTracer()).SimulateAsync([.. past], Question, default);
     }
 
     private async Task PlaceAsync(NodeName? node, string reason)

@@ -46,21 +46,21 @@ public sealed class AddressWatchTests
         world.HasSwitch = false;
         Assert.InRange((await world.UntilAsync(() => world.Told.Count > 0)).TotalSeconds, 1.5, 3);
         Assert.Equal("node b announces no virtual IPs: its Open vSwitch does not answer", world.Told[0]);
-        Assert.Equal("its Open vSwitch does not answer", world.Watch.Trouble);
+        Assert.Equal("its Open vSwitch does not answer", world.Watch.WithdrawReason);
         world.HasSwitch = true;
         Assert.InRange((await world.UntilAsync(() => world.Told.Count > 1)).TotalSeconds, 10, 12);
         Assert.Equal("node b can announce virtual IPs again", world.Told[1]);
-        Assert.Null(world.Watch.Trouble);
+        Assert.Null(world.Watch.WithdrawReason);
     });
 
     [Fact]
     public void A_node_that_reaches_neither_its_guards_nor_the_store_may_not_answer_soon_after() => AddressWorld.Play("a b c", async world =>
     {
         (world.CanAsk, world.HasStore) = (false, false);
-        Assert.InRange(await world.UntilAsync(() => world.Watch.Trouble is not null), TimeSpan.Zero, AddressAssignments.MaxOverlap);
+        Assert.InRange(await world.UntilAsync(() => world.Watch.WithdrawReason is not null), TimeSpan.Zero, AddressAssignments.MaxOverlap);
         Assert.Empty(world.Told);
         (world.CanAsk, world.HasStore) = (true, true);
-        await world.UntilAsync(() => world.Watch.Trouble is null);
+        await world.UntilAsync(() => world.Watch.WithdrawReason is null);
     });
 
     [Fact]
@@ -68,11 +68,11 @@ public sealed class AddressWatchTests
     {
         world.Place("192.0.2.1", AddressWorld.Self);
         (world.CanAsk, world.HasStore) = (false, false);
-        await world.UntilAsync(() => world.Watch.Trouble is not null);
+        await world.UntilAsync(() => world.Watch.WithdrawReason is not null);
         world.Place("192.0.2.1", "a");
         (world.CanAsk, world.HasStore) = (true, true);
-        await world.UntilAsync(() => world.Watch.Trouble is null);
-        Assert.Empty(world.State!.At(Self));
+        await world.UntilAsync(() => world.Watch.WithdrawReason is null);
+        Assert.Empty(world.State!.AddressesOn(Self));
     });
 
     [Fact]
@@ -81,7 +81,7 @@ public sealed class AddressWatchTests
         (world.HasStore, world.HasAgents) = (false, true);
         world.Silent.Add("c");
         await world.PassAsync(60);
-        Assert.Null(world.Watch.Trouble);
+        Assert.Null(world.Watch.WithdrawReason);
         world.HasStore = true;
         Assert.InRange((await world.UntilAsync(() => world.Told.Count > 0)).TotalSeconds, 0, 2);
     });
@@ -93,8 +93,8 @@ public sealed class AddressWatchTests
         (world.HasStore, world.HasAgents) = (false, true);
         await world.PassAsync(10);
         world.Place("192.0.2.1", "a");
-        Assert.Single(world.State!.At(Self));
-        Assert.InRange(await world.UntilAsync(() => world.State.At(Self).IsEmpty), TimeSpan.Zero, AddressAssignments.MaxOverlap);
+        Assert.Single(world.State!.AddressesOn(Self));
+        Assert.InRange(await world.UntilAsync(() => world.State.AddressesOn(Self).IsEmpty), TimeSpan.Zero, AddressAssignments.MaxOverlap);
     });
 
     [Fact]
@@ -105,7 +105,7 @@ public sealed class AddressWatchTests
         var before = world.Reads;
         await world.PassAsync(20);
         Assert.InRange(world.Reads - before, 7, 10);
-        Assert.Null(world.Watch.Trouble);
+        Assert.Null(world.Watch.WithdrawReason);
     });
 
     [Fact]
@@ -127,8 +127,8 @@ public sealed class AddressWatchTests
         (world.HasStore, world.HasAgents) = (false, true);
         world.Silent.Add("a");
         await world.PassAsync(10);
-        Assert.Null(world.Watch.Trouble);
+        Assert.Null(world.Watch.WithdrawReason);
         (world.CanAsk, world.HasAgents) = (false, false);
-        Assert.InRange(await world.UntilAsync(() => world.Watch.Trouble is not null), TimeSpan.Zero, AddressAssignments.MaxOverlap);
+        Assert.InRange(await world.UntilAsync(() => world.Watch.WithdrawReason is not null), TimeSpan.Zero, AddressAssignments.MaxOverlap);
     });
 }

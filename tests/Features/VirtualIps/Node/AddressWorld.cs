@@ -15,7 +15,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace Fabric.Node.Tests.Addresses;
 
 /// <summary>Node b among a, c, d and e, whose machines fall silent, and a cluster store that may not answer it.</summary>
-internal sealed class AddressWorld(SimulatedTime time) : IAddressAssignments, IMachineProbe, IVirtualIpDriver
+internal sealed class AddressWorld(SimulatedTime time) : IAddressAssignments, IHostProbe, IVirtualIpDriver
 {
     public const string Self = "b";
 
@@ -48,7 +48,7 @@ internal sealed class AddressWorld(SimulatedTime time) : IAddressAssignments, IM
 
     public bool HasSwitch { get; set; } = true;
 
-    public bool IsAlone { get; set; }
+    public bool IsCutOff { get; set; }
 
     public AddressWatch Watch { get; private set; } = null!;
 
@@ -64,7 +64,7 @@ internal sealed class AddressWorld(SimulatedTime time) : IAddressAssignments, IM
 
     public AddressAssignments.State? State { get; private set; }
 
-    public bool IsInterrupted => !HasStore;
+    public bool IsWatchInterrupted => !HasStore;
 
     /// <param name="nodes">Those of the cluster, which may answer for addresses.</param>
     /// <param name="kernelFault">What the kernel answers from the start.</param>
@@ -116,7 +116,7 @@ internal sealed class AddressWorld(SimulatedTime time) : IAddressAssignments, IM
         return State;
     }
 
-    public async Task<bool> AskAgentsAsync(ImmutableArray<NodeName> nodes, CancellationToken cancellationToken)
+    public async Task<bool> QueryAgentsAsync(ImmutableArray<NodeName> nodes, CancellationToken cancellationToken)
     {
         if (HasAgents)
         {
@@ -134,21 +134,21 @@ internal sealed class AddressWorld(SimulatedTime time) : IAddressAssignments, IM
         return false;
     }
 
-    public async Task<PingResult> PingAsync(IpAddress machine, TimeSpan timeout, CancellationToken cancellationToken)
+    public async Task<PingResult> PingAsync(IpAddress host, TimeSpan timeout, CancellationToken cancellationToken)
     {
         if (Paused is { } paused)
             await paused.Task;
         if (!CanAsk)
             return PingResult.Unknown;
-        if (!Silent.Any(n => AddressOf(n) == machine))
+        if (!Silent.Any(n => AddressOf(n) == host))
             return PingResult.Alive;
         await Task.Delay(timeout, time, cancellationToken);
         return PingResult.Silent;
     }
 
-    public Task HoldAsync(ImmutableArray<VirtualIp> addresses, TimeSpan atMost, CancellationToken cancellationToken)
+    public Task ConfigureAsync(ImmutableArray<VirtualIp> addresses, TimeSpan lifetime, CancellationToken cancellationToken)
     {
-        Assert.Equal(AddressAssignments.AddressLifetime, atMost);
+        Assert.Equal(AddressAssignments.AddressLifetime, lifetime);
         Holds++;
         if (KernelFault is { } fault)
             throw fault;
@@ -156,8 +156,8 @@ internal sealed class AddressWorld(SimulatedTime time) : IAddressAssignments, IM
         return Task.CompletedTask;
     }
 
-    public Task RenewAsync(TimeSpan atMost, CancellationToken cancellationToken) =>
-        HoldAsync([.. Held.Select(a => new VirtualIp(a))], atMost, cancellationToken);
+    public Task RenewAsync(TimeSpan lifetime, CancellationToken cancellationToken) =>
+        ConfigureAsync([.. Held.Select(a => new VirtualIp(a))], lifetime, cancellationToken);
 
     public Task<ImmutableArray<IpAddress>> ReadAsync(CancellationToken cancellationToken) => KernelFault is { } fault ? throw fault : Task.FromResult(Held);
 
@@ -175,7 +175,7 @@ internal sealed class AddressWorld(SimulatedTime time) : IAddressAssignments, IM
         await PassAsync(1);
     }
 
-    private static async Task<NodeFold> FoldAsync(IEnumerable<string> peers)
+    private static async Task<NodeProjection> FoldAsync(IEnumerable<string> peers)
     {
         var (journal, clock) = (new MemoryJournal(), new HlcClock(TimeProvider.System, default));
         foreach (var peer in peers)
@@ -187,9 +187,9 @@ internal sealed class AddressWorld(SimulatedTime time) : IAddressAssignments, IM
                 Manifest = NodeEvents.Catalog.ManifestOf(e), Correlation = CorrelationId.None, Crc32C = 0, Payload = NodeEvents.Catalog.Encode(e), Event = e,
             };
             ImmutableArray<InternedText> texts = [.. e.Texts.Select(t => new InternedText(t.Id, t.Text))];
-            Assert.IsType<AppendOutcome.Appended>(await journal.AppendAsync(new Append(stream, 0, [envelope.Sealed()], Durability.Process, texts), default));
+            Assert.IsType<AppendOutcome.Appended>(await journal.AppendAsync(new Append(stream, 0, [envelope.WithChecksum()], Durability.Process, texts), default));
         }
-        var fold = new NodeFold(journal, NodeEvents.Catalog, clock);
+        var fold = new NodeProjection(journal, NodeEvents.Catalog, clock);
         await fold.LoadAsync(default);
         return fold;
     }

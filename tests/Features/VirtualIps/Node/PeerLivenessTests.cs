@@ -8,7 +8,7 @@ namespace Fabric.Node.Tests.Addresses;
 
 /// <summary>How long a machine has been silent, by what it was asked.</summary>
 [Trait("Feature", "load-balancer")]
-public sealed class PeerLivenessTests : IMachineProbe
+public sealed class PeerLivenessTests : IHostProbe
 {
     private static readonly NodeName A = new("a"), B = new("b");
 
@@ -42,7 +42,7 @@ public sealed class PeerLivenessTests : IMachineProbe
         await AskAsync(machines, PingResult.Silent, times: 10, time);
         Assert.Null(machines.UnansweredFor(A));
         Assert.Null(machines.UnreachableFor(A));
-        Assert.False(machines.Answers(A));
+        Assert.False(machines.IsReachable(A));
     });
 
     [Fact]
@@ -59,11 +59,11 @@ public sealed class PeerLivenessTests : IMachineProbe
     {
         (_answers[AddressOf(A)], _answers[AddressOf(B)]) = (PingResult.Silent, PingResult.Alive);
         await AskAsync(machines, A, B);
-        Assert.True(machines.AnyAnswersBut(A));
-        Assert.False(machines.AnyAnswersBut(B));
+        Assert.True(machines.AnyReachableExcept(A));
+        Assert.False(machines.AnyReachableExcept(B));
         _answers[AddressOf(B)] = PingResult.Silent;
         await AskAsync(machines, A, B);
-        Assert.False(machines.AnyAnswersBut(A));
+        Assert.False(machines.AnyReachableExcept(A));
     });
 
     [Fact]
@@ -75,13 +75,13 @@ public sealed class PeerLivenessTests : IMachineProbe
         Assert.Null(machines.UnansweredFor(A));
     });
 
-    public Task<PingResult> PingAsync(IpAddress machine, TimeSpan timeout, CancellationToken cancellationToken) =>
-        Task.FromResult(_answers.GetValueOrDefault(machine, PingResult.Alive));
+    public Task<PingResult> PingAsync(IpAddress host, TimeSpan timeout, CancellationToken cancellationToken) =>
+        Task.FromResult(_answers.GetValueOrDefault(host, PingResult.Alive));
 
     private static IpAddress AddressOf(NodeName node) => IpAddress.Parse(node == A ? "172.30.0.1" : "172.30.0.2");
 
     private static Task AskAsync(PeerLiveness machines, params NodeName[] nodes) =>
-        machines.AskAsync(nodes.ToImmutableSortedDictionary(n => n, AddressOf), TimeSpan.FromSeconds(1), default);
+        machines.ProbeAsync(nodes.ToImmutableSortedDictionary(n => n, AddressOf), TimeSpan.FromSeconds(1), default);
 
     private void Play(Func<PeerLiveness, SimulatedTime, Task> act) => SimulatedLoop.Run(time => act(new PeerLiveness(this, time), time));
 

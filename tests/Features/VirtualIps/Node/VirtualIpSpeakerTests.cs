@@ -13,8 +13,8 @@ public sealed class VirtualIpSpeakerTests
     private const string Address = "192.0.2.1";
 
     [Theory]
-    [InlineData("a b", AddressCandidates.Excluded, false, true)]
-    [InlineData("a b c d", AddressCandidates.Excluded, false, true)]
+    [InlineData("a b", AddressCandidates.ExcludeLabelReason, false, true)]
+    [InlineData("a b c d", AddressCandidates.ExcludeLabelReason, false, true)]
     [InlineData("a b", null, true, true)]
     [InlineData("a b", null, false, false)]
     [InlineData("a b", "its agent is down", false, false)]

@@ -15,12 +15,12 @@ internal sealed class AddressLedger(SimulationRun run)
         {
             switch (e)
             {
-                case ClusterAddressEvent.AddressGiven given:
+                case ClusterAddressEvent.VirtualIpAllocated given:
                     run.Check(!_holders.ContainsKey(given.Address), $"{given.Address} is nobody's when {given.Holder} gets it");
                     run.Check(!_holders.ContainsValue(given.Holder.Uid), $"{given.Holder} has no address yet when it gets {given.Address}");
                     _holders[given.Address] = given.Holder.Uid;
                     break;
-                case ClusterAddressEvent.AddressReturned returned:
+                case ClusterAddressEvent.VirtualIpReleased returned:
                     run.Check(_holders.Remove(returned.Address, out var holder) && holder == returned.Holder.Uid,
                         $"{returned.Address} is {returned.Holder}'s to return");
                     break;

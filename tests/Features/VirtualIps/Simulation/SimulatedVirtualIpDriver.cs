@@ -8,15 +8,15 @@ namespace Fabric.Simulation;
 /// <summary>The machine's floating addresses as one agent reaches them; they outlive it, and end by the machine's clock.</summary>
 internal sealed class SimulatedVirtualIpDriver(SimulationRun run, SimulatedProcess process, SimulatedMachine machine) : IVirtualIpDriver
 {
-    public Task HoldAsync(ImmutableArray<VirtualIp> addresses, TimeSpan atMost, CancellationToken cancellationToken) =>
-        PutAsync([.. addresses.Select(a => a.Address)], atMost);
+    public Task ConfigureAsync(ImmutableArray<VirtualIp> addresses, TimeSpan lifetime, CancellationToken cancellationToken) =>
+        PutAsync([.. addresses.Select(a => a.Address)], lifetime);
 
-    public Task RenewAsync(TimeSpan atMost, CancellationToken cancellationToken) => PutAsync(machine.Kernel.VirtualIps, atMost);
+    public Task RenewAsync(TimeSpan lifetime, CancellationToken cancellationToken) => PutAsync(machine.Kernel.VirtualIps, lifetime);
 
     private async Task PutAsync(ImmutableArray<IpAddress> addresses, TimeSpan atMost)
     {
-        ArgumentOutOfRangeException.ThrowIfLessThan(atMost, IVirtualIpDriver.Shortest);
-        ArgumentOutOfRangeException.ThrowIfGreaterThan(atMost, IVirtualIpDriver.Longest);
+        ArgumentOutOfRangeException.ThrowIfLessThan(atMost, IVirtualIpDriver.MinLifetime);
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(atMost, IVirtualIpDriver.MaxLifetime);
         var latest = run.Loop.Now + process.Time.ToWorld(atMost);
         await StepAsync("add virtual IPs");
         var own = IpAddress.Parse(machine.Spec.Vtep);

@@ -8,28 +8,28 @@ internal static class FrrChanges
     /// </summary>
     public const string DefaultShutdown = "bgp default shutdown";
 
-    public static List<string> From(FrrState running, FrrConfiguration wanted)
+    public static List<string> Compute(FrrState running, FrrConfiguration desired)
     {
         var commands = new List<string>();
-        foreach (var (filter, definition) in wanted.Filters.Where(filter => running.Filters.GetValueOrDefault(filter.Key) != filter.Value.Length))
+        foreach (var (filter, definition) in desired.Filters.Where(filter => running.Filters.GetValueOrDefault(filter.Key) != filter.Value.Length))
             commands.AddRange([.. running.Filters.ContainsKey(filter) ? [$"no {filter}"] : Array.Empty<string>(), .. definition]);
-        if (running.Asn is { } other && other != wanted.Asn)
+        if (running.Asn is { } other && other != desired.Asn)
             commands.Add($"no router bgp {other}");
-        if (wanted.Asn is { } asn && OfInstance(running.Asn == asn ? running : new FrrState(), wanted) is [_, ..] changes)
+        if (desired.Asn is { } asn && InstanceChanges(running.Asn == asn ? running : new FrrState(), desired) is [_, ..] changes)
             commands.AddRange([$"router bgp {asn}", .. changes, "exit"]);
         // Route maps first, because they name prefix lists.
-        commands.AddRange(running.Filters.Keys.Except(wanted.Filters.Keys).OrderDescending(StringComparer.Ordinal).Select(filter => $"no {filter}"));
+        commands.AddRange(running.Filters.Keys.Except(desired.Filters.Keys).OrderDescending(StringComparer.Ordinal).Select(filter => $"no {filter}"));
         return commands;
     }
 
-    private static List<string> OfInstance(FrrState running, FrrConfiguration wanted)
+    private static List<string> InstanceChanges(FrrState running, FrrConfiguration desired)
     {
-        List<string> commands = [.. wanted.Settings.Append(DefaultShutdown).Where(setting => !Has(running, setting))];
-        var stale = running.Neighbors.Where(n => n.Value is null || n.Value != wanted.Neighbors.GetValueOrDefault(n.Key)?[^1]).Select(n => n.Key).ToHashSet();
-        string[] added = [.. wanted.Neighbors.Keys.Where(key => stale.Contains(key) || !running.Neighbors.ContainsKey(key))];
+        List<string> commands = [.. desired.Settings.Append(DefaultShutdown).Where(setting => !HasSetting(running, setting))];
+        var stale = running.Neighbors.Where(n => n.Value is null || n.Value != desired.Neighbors.GetValueOrDefault(n.Key)?[^1]).Select(n => n.Key).ToHashSet();
+        string[] added = [.. desired.Neighbors.Keys.Where(key => stale.Contains(key) || !running.Neighbors.ContainsKey(key))];
         commands.AddRange(stale.Select(key => $"no neighbor {key}"));
-        commands.AddRange(added.SelectMany(key => wanted.Neighbors[key]));
-        foreach (var (isV6, lines) in wanted.Families)
+        commands.AddRange(added.SelectMany(key => desired.Neighbors[key]));
+        foreach (var (isV6, lines) in desired.Families)
         {
             var present = running.Families[isV6];
             var prefixes = lines.Select(PrefixOf).ToHashSet();
@@ -40,15 +40,15 @@ internal static class FrrChanges
                 .. lines.Where(line => !present.Contains(line) || stale.Any(key => line.StartsWith($"neighbor {key} ", StringComparison.Ordinal))),
             ];
             if (changes.Length > 0)
-                commands.AddRange([FrrConfiguration.FamilyOf(isV6), .. changes, "exit-address-family"]);
+                commands.AddRange([FrrConfiguration.FamilyCommand(isV6), .. changes, "exit-address-family"]);
         }
-        commands.AddRange(wanted.Neighbors.Keys.Where(key => added.Contains(key) || running.Settings.Contains($"neighbor {key} shutdown"))
+        commands.AddRange(desired.Neighbors.Keys.Where(key => added.Contains(key) || running.Settings.Contains($"neighbor {key} shutdown"))
             .Select(key => $"no neighbor {key} shutdown"));
         return commands;
     }
 
     /// <summary>Whether a setting is in effect. FRR does not print the default restart time.</summary>
-    private static bool Has(FrrState running, string setting)
+    private static bool HasSetting(FrrState running, string setting)
     {
         const string RestartTime = "bgp graceful-restart restart-time ";
         return running.Settings.Contains(setting) || setting == $"{RestartTime}{BgpNeighbor.DefaultRestartSeconds}"

@@ -17,18 +17,18 @@ internal sealed class FrrConfiguration
 
     private const int ConnectRetrySeconds = 5;
 
-    public FrrConfiguration(BgpPlan plan, ImmutableArray<BgpExport> former)
+    public FrrConfiguration(BgpPlan plan, ImmutableArray<BgpExport> previousExports)
     {
         if (plan.Neighbors.IsEmpty)
             return;
         Asn = plan.Neighbors[0].LocalAsn;
         RouterId = plan.RouterId;
         RestartSeconds = plan.Neighbors.Max(neighbor => neighbor.RestartSeconds) ?? BgpNeighbor.DefaultRestartSeconds;
-        BgpExport[] exports = [.. plan.Exports.Concat(former).DistinctBy(export => export.Tag).OrderBy(export => export.Tag)];
+        BgpExport[] exports = [.. plan.Exports.Concat(previousExports).DistinctBy(export => export.Tag).OrderBy(export => export.Tag)];
         foreach (var neighbor in plan.Neighbors)
-            Add(neighbor, plan, exports);
+            AddNeighbor(neighbor, plan, exports);
         // A route gets its tag when it is added. So a changed Service changes one line, and no filter.
-        var tagging = exports.ToDictionary(export => export.Tag, export => RouteMap([["permit", $"set tag {export.Tag}"]]));
+        var tagging = exports.ToDictionary(export => export.Tag, export => AddRouteMap([["permit", $"set tag {export.Tag}"]]));
         foreach (var route in plan.Routes.Values)
             Families[route.Prefix.IsV6].Add($"network {route.Prefix} route-map {tagging[route.Export]}");
     }
@@ -58,37 +58,37 @@ internal sealed class FrrConfiguration
         "bgp graceful-restart preserve-fw-state", $"bgp graceful-restart restart-time {RestartSeconds}",
     ];
 
-    public static string FamilyOf(bool isV6) => $"address-family {(isV6 ? "ipv6" : "ipv4")} unicast";
+    public static string FamilyCommand(bool isV6) => $"address-family {(isV6 ? "ipv6" : "ipv4")} unicast";
 
     /// <summary>The file that bgpd starts with. It opens no session before it has read all of it, so its End-of-RIB comes after all routes.</summary>
     public string BgpdFile() => Asn is null ? "" : Lines(
     [
         .. Filters.Values.SelectMany(commands => commands), $"router bgp {Asn}", .. Settings, .. Neighbors.Values.SelectMany(commands => commands),
-        FrrChanges.DefaultShutdown, .. Families.SelectMany(family => (string[])[FamilyOf(family.Key), .. family.Value, "exit-address-family"]), "exit",
+        FrrChanges.DefaultShutdown, .. Families.SelectMany(family => (string[])[FamilyCommand(family.Key), .. family.Value, "exit-address-family"]), "exit",
     ]);
 
     public string BfddFile() => Profiles.Count == 0 ? "" : Lines(["bfd", .. Profiles.Values.SelectMany(commands => commands), "exit"]);
 
     private static string Lines(IEnumerable<string> commands) => string.Join('\n', commands) + '\n';
 
-    private static string NameOf(IEnumerable<string> content) => $"fabric-{Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(Lines(content))), 0, 8)}";
+    private static string HashName(IEnumerable<string> content) => $"fabric-{Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(Lines(content))), 0, 8)}";
 
-    private void Add(BgpNeighbor neighbor, BgpPlan plan, BgpExport[] exports)
+    private void AddNeighbor(BgpNeighbor neighbor, BgpPlan plan, BgpExport[] exports)
     {
         string[] settings = [.. SettingsOf(neighbor).OfType<string>().Select(setting => $"neighbor {neighbor.Key} {setting}")];
-        Neighbors[neighbor.Key] = [.. settings, $"neighbor {neighbor.Key} description {NameOf([.. settings, string.Join(' ', neighbor.Families)])}"];
+        Neighbors[neighbor.Key] = [.. settings, $"neighbor {neighbor.Key} description {HashName([.. settings, string.Join(' ', neighbor.Families)])}"];
         foreach (var isV6 in neighbor.Families)
         {
             // On an unnumbered session, IPv4 routes have the IPv6 next hop too.
-            var nextHop = neighbor.Ipv6NextHop is { } own && (isV6 || neighbor.Interface is not null) ? $"set ipv6 next-hop global {own}" : null;
-            var outbound = RouteMap(
+            var nextHop = neighbor.Ipv6NextHop is { } address && (isV6 || neighbor.Interface is not null) ? $"set ipv6 next-hop global {address}" : null;
+            var outbound = AddRouteMap(
             [
                 .. from export in exports
                    from target in export.Targets
                    where target.Session == neighbor.Name
                    select (string[])["permit", $"match tag {export.Tag}", .. ActionsOf(target).Append(nextHop).OfType<string>()],
             ]);
-            Families[isV6].AddRange(((string[])[$"route-map {Inbound(neighbor, plan, isV6)} in", $"route-map {outbound} out",
+            Families[isV6].AddRange(((string[])[$"route-map {AddInboundMap(neighbor, plan, isV6)} in", $"route-map {outbound} out",
                 $"maximum-prefix {MaxLearnedRoutes} restart 1", "activate"]).Select(setting => $"neighbor {neighbor.Key} {setting}"));
         }
     }
@@ -97,7 +97,7 @@ internal sealed class FrrConfiguration
     [
         $"{(neighbor.Interface is null ? "" : "interface v6only ")}remote-as {neighbor.PeerAsn?.ToString(null, null) ?? "external"}",
         neighbor.Port == BgpNeighbor.DefaultPort ? null : $"port {neighbor.Port}",
-        neighbor is { Hops: { } hops, IsInternal: false } ? $"ebgp-multihop {hops}" : null,
+        neighbor is { MultihopTtl: { } hops, IsInternal: false } ? $"ebgp-multihop {hops}" : null,
         neighbor.Source is { } source ? $"update-source {source}" : null,
         neighbor.Password is { } password ? $"password {password.Secret}" : null,
         $"timers {neighbor.HoldSeconds / 3} {neighbor.HoldSeconds}",
@@ -106,7 +106,7 @@ internal sealed class FrrConfiguration
         neighbor.Address is { IsV6: true } && neighbor.Families.Contains(false) ? "capability extended-nexthop" : null,
         // FRR announces the capability by default, and some routers then keep the routes of a session that has ended.
         neighbor.RestartSeconds is null ? "graceful-restart-disable" : "graceful-restart",
-        neighbor.Bfd is { } bfd ? $"bfd profile {Profile(bfd)}" : null,
+        neighbor.Bfd is { } bfd ? $"bfd profile {AddBfdProfile(bfd)}" : null,
     ];
 
     private static IEnumerable<string?> ActionsOf(BgpTarget target)
@@ -121,30 +121,30 @@ internal sealed class FrrConfiguration
         ];
     }
 
-    private string Inbound(BgpNeighbor neighbor, BgpPlan plan, bool isV6)
+    private string AddInboundMap(BgpNeighbor neighbor, BgpPlan plan, bool isV6)
     {
-        if (neighbor.Accepted.Where(range => range.Prefix.IsV6 == isV6).Distinct().ToList() is not [_, ..] accepted)
-            return RouteMap([]);
-        var denied = plan.NeverLearned.Where(cidr => cidr.IsV6 == isV6).Select(cidr => new PrefixRange(cidr, cidr.Network.Width)).Distinct();
+        if (neighbor.AcceptedPrefixes.Where(range => range.Prefix.IsV6 == isV6).Distinct().ToList() is not [_, ..] accepted)
+            return AddRouteMap([]);
+        var denied = plan.DeniedPrefixes.Where(cidr => cidr.IsV6 == isV6).Select(cidr => new PrefixRange(cidr, cidr.Network.Width)).Distinct();
         string[] entries = [.. denied.Select(range => $"deny {Text(range)}"), .. accepted.Except(denied).Select(range => $"permit {Text(range)}")];
-        var (family, name) = (isV6 ? "ipv6" : "ip", NameOf(entries));
+        var (family, name) = (isV6 ? "ipv6" : "ip", HashName(entries));
         Filters[$"{family} prefix-list {name}"] = [.. entries.Select((entry, i) => $"{family} prefix-list {name} seq {i + 1} {entry}")];
-        return RouteMap([["permit", $"match {family} address prefix-list {name}"]]);
+        return AddRouteMap([["permit", $"match {family} address prefix-list {name}"]]);
 
         static string Text(PrefixRange range) => range.MaxLength > range.Prefix.PrefixLength ? $"{range.Prefix} le {range.MaxLength}" : $"{range.Prefix}";
     }
 
     /// <param name="entries">Each is permit or deny, and then its clauses. Without any, the map denies all.</param>
     /// <returns>Its name.</returns>
-    private string RouteMap(string[][] entries)
+    private string AddRouteMap(string[][] entries)
     {
         entries = entries.Length == 0 ? [["deny"]] : entries;
-        var name = NameOf(entries.SelectMany(entry => entry));
+        var name = HashName(entries.SelectMany(entry => entry));
         Filters[$"route-map {name}"] = [.. entries.SelectMany((entry, i) => (string[])[$"route-map {name} {entry[0]} {i + 1}", .. entry[1..], "exit"])];
         return name;
     }
 
-    private string Profile(BfdTimers timers)
+    private string AddBfdProfile(BfdTimers timers)
     {
         var (name, interval) = ($"fabric-{timers.IntervalMilliseconds}ms-x{timers.Multiplier}", timers.IntervalMilliseconds);
         Profiles[name] = [$"profile {name}", $"receive-interval {interval}", $"transmit-interval {interval}", $"detect-multiplier {timers.Multiplier}", "exit"];

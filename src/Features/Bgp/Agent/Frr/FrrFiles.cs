@@ -12,13 +12,13 @@ internal static class FrrFiles
     {
         if (!Directory.Exists(directory))
             return;
-        if (Listens(Path.Combine(directory, "bgpd.vty")))
+        if (IsListening(Path.Combine(directory, "bgpd.vty")))
             throw new IOException($"FRR still runs in {directory}: stop the pod or the service fabric-frr");
         foreach (var file in s_patterns.SelectMany(pattern => Directory.GetFiles(directory, pattern)))
             File.Delete(file);
     }
 
-    private static bool Listens(string path)
+    private static bool IsListening(string path)
     {
         using var socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified) { Blocking = false };
         try

@@ -16,12 +16,12 @@ internal sealed class FrrSessions(TimeProvider time)
     public async Task<ImmutableArray<BgpSession>> ReadAsync(VtyConnection bgpd, ImmutableArray<BgpNeighbor> neighbors, CancellationToken cancellationToken)
     {
         var output = await bgpd.ShowAsync("show bgp neighbors json", cancellationToken);
-        var all = neighbors.IsEmpty ? [] : Parse(output, FrrJson.Default.DictionaryStringFrrNeighbor);
+        var reported = neighbors.IsEmpty ? [] : Parse(output, FrrJson.Default.DictionaryStringFrrNeighbor);
         var (sessions, learned) = (ImmutableArray.CreateBuilder<BgpSession>(), new Dictionary<string, (int Count, long At, ImmutableArray<Cidr> Prefixes)>());
-        var unresolved = all.Values.Any(found => found.BgpState != BgpSession.Established) ? await ReadUnresolvedAsync(bgpd, cancellationToken) : [];
+        var unresolved = reported.Values.Any(found => found.BgpState != BgpSession.Established) ? await ReadUnresolvedAsync(bgpd, cancellationToken) : [];
         foreach (var neighbor in neighbors)
         {
-            var found = all.GetValueOrDefault(neighbor.Key) ?? new FrrNeighbor(LastResetDueTo: "FRR has refused its settings");
+            var found = reported.GetValueOrDefault(neighbor.Key) ?? new FrrNeighbor(LastResetDueTo: "FRR has refused its settings");
             var isUp = found.BgpState == BgpSession.Established;
             var count = isUp ? found.AddressFamilyInfo?.Values.Sum(family => family.AcceptedPrefixCounter) ?? 0 : 0;
             if (!_learned.TryGetValue(neighbor.Key, out var routes) || routes.Count != count || time.GetElapsedTime(routes.At) > LearnedRoutesTtl)

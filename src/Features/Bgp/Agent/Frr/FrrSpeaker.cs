@@ -23,10 +23,10 @@ internal sealed class FrrSpeaker(string directory, TimeProvider time) : IBgpSpea
     public static string? WarningFor(Version? version) =>
         version is not null && version < s_minVersion ? $"FRR {version} is not supported: install {s_minVersion} or later" : null;
 
-    public async Task<ImmutableArray<string>> ApplyAsync(BgpPlan plan, ImmutableArray<BgpExport> former, bool isAudit, CancellationToken cancellationToken)
+    public async Task<ImmutableArray<string>> ApplyAsync(BgpPlan plan, ImmutableArray<BgpExport> previousExports, bool isAudit, CancellationToken cancellationToken)
     {
-        var wanted = new FrrConfiguration(plan, former);
-        var (file, profiles) = (wanted.BgpdFile(), wanted.BfddFile());
+        var desired = new FrrConfiguration(plan, previousExports);
+        var (file, profiles) = (desired.BgpdFile(), desired.BfddFile());
         Write("bfdd.conf", profiles);
         Write("bgpd.conf", file);
         var (running, hadProfiles) = (isAudit || !_bgpd.IsOpen ? null : _running, _profiles == profiles);
@@ -40,7 +40,7 @@ internal sealed class FrrSpeaker(string directory, TimeProvider time) : IBgpSpea
         }
         running ??= FrrState.Parse(await _bgpd.ShowAsync("show running-config", cancellationToken));
         _version = running.Version ?? _version;
-        refused.AddRange(await _bgpd.ConfigureAsync(FrrChanges.From(running, wanted), cancellationToken));
+        refused.AddRange(await _bgpd.ConfigureAsync(FrrChanges.Compute(running, desired), cancellationToken));
         if (refused.Count == 0)
             (_running, _profiles) = (FrrState.Parse(file), profiles);
         return [.. refused];
@@ -61,7 +61,7 @@ internal sealed class FrrSpeaker(string directory, TimeProvider time) : IBgpSpea
         {
             // fabric-frr creates the directory, or restricts the one that the kubelet created. Writing earlier would expose the passwords.
             if (Directory.Exists(directory) && (File.GetUnixFileMode(directory) & (UnixFileMode.GroupExecute | UnixFileMode.OtherExecute)) == 0)
-                AtomicFile.Ensure(Path.Combine(directory, name), Encoding.ASCII.GetBytes(text), FileMode);
+                AtomicFile.WriteIfChanged(Path.Combine(directory, name), Encoding.ASCII.GetBytes(text), FileMode);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

@@ -38,14 +38,14 @@ internal sealed class FrrState
                     family.Add(line);
                     break;
                 case ["route-map", var name, ..]:
-                    state.Count(routeMap = $"route-map {name}");
+                    state.CountFilterLine(routeMap = $"route-map {name}");
                     break;
                 case var _ when routeMap is not null:
-                    state.Count(routeMap);
+                    state.CountFilterLine(routeMap);
                     routeMap = line == "exit" ? null : routeMap;
                     break;
                 case [var kind and ("ip" or "ipv6"), "prefix-list", var name, ..]:
-                    state.Count($"{kind} prefix-list {name}");
+                    state.CountFilterLine($"{kind} prefix-list {name}");
                     break;
                 case ["frr", "version", var version]:
                     state.Version = Version.TryParse(version.Split('-', '_', '+')[0], out var number) ? number : null;
@@ -67,5 +67,5 @@ internal sealed class FrrState
         return state;
     }
 
-    private void Count(string filter) => Filters[filter] = Filters.GetValueOrDefault(filter) + 1;
+    private void CountFilterLine(string filter) => Filters[filter] = Filters.GetValueOrDefault(filter) + 1;
 }

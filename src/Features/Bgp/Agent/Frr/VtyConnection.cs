@@ -52,16 +52,16 @@ internal sealed class VtyConnection(string path, TimeProvider time) : IDisposabl
         if (command.Any(char.IsControl))
             throw new ArgumentException("a command must be one line", nameof(command));
         using var deadline = new CancellationTokenSource(Timeout, time);
-        using var both = CancellationTokenSource.CreateLinkedTokenSource(deadline.Token, cancellationToken);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(deadline.Token, cancellationToken);
         try
         {
             if (_socket is null)
             {
                 _socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
-                await _socket.ConnectAsync(new UnixDomainSocketEndPoint(path), both.Token);
-                await ExchangeAsync(_socket, "enable", both.Token);
+                await _socket.ConnectAsync(new UnixDomainSocketEndPoint(path), linked.Token);
+                await ExchangeAsync(_socket, "enable", linked.Token);
             }
-            return await ExchangeAsync(_socket, command, both.Token);
+            return await ExchangeAsync(_socket, command, linked.Token);
         }
         catch (Exception e) when (e is SocketException or ArgumentOutOfRangeException
             || e is OperationCanceledException && !cancellationToken.IsCancellationRequested)
@@ -74,12 +74,12 @@ internal sealed class VtyConnection(string path, TimeProvider time) : IDisposabl
     private static async Task<(bool IsAccepted, string Output)> ExchangeAsync(Socket socket, string command, CancellationToken cancellationToken)
     {
         await socket.SendAsync(Encoding.ASCII.GetBytes($"{command}\0"), cancellationToken);
-        var answer = new ArrayBufferWriter<byte>();
-        while (answer.WrittenSpan is not [.., 0, 0, 0, _])
+        var response = new ArrayBufferWriter<byte>();
+        while (response.WrittenSpan is not [.., 0, 0, 0, _])
         {
-            var count = await socket.ReceiveAsync(answer.GetMemory(Math.Max(256, answer.WrittenCount)), cancellationToken);
-            answer.Advance(count > 0 ? count : throw new SocketException((int)SocketError.ConnectionReset));
+            var count = await socket.ReceiveAsync(response.GetMemory(Math.Max(256, response.WrittenCount)), cancellationToken);
+            response.Advance(count > 0 ? count : throw new SocketException((int)SocketError.ConnectionReset));
         }
-        return (answer.WrittenSpan[^1] == 0, Encoding.UTF8.GetString(answer.WrittenSpan[..^4]));
+        return (response.WrittenSpan[^1] == 0, Encoding.UTF8.GetString(response.WrittenSpan[..^4]));
     }
 }

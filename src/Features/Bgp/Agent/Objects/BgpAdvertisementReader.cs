@@ -31,10 +31,10 @@ internal static class BgpAdvertisementReader
         return new BgpAdvertisement(advertisement.Metadata.Name!,
             [
                 .. kinds.Select((kind, i) => Enum.GetNames<BgpRouteKind>().Contains(kind) ? Enum.Parse<BgpRouteKind>(kind)
-                    : throw new FormatException($"spec.advertise[{i}] must be one of {names}, not '{Short(kind)}'")),
+                    : throw new FormatException($"spec.advertise[{i}] must be one of {names}, not '{Truncate(kind)}'")),
             ],
-            spec.NodeSelector?.Checked("spec.nodeSelector"), spec.PeerSelector?.Checked("spec.peerSelector"),
-                spec.ServiceSelector?.Checked("spec.serviceSelector"),
+            spec.NodeSelector?.ValidateOrNull("spec.nodeSelector"), spec.PeerSelector?.ValidateOrNull("spec.peerSelector"),
+                spec.ServiceSelector?.ValidateOrNull("spec.serviceSelector"),
             spec.AddressPools ?? [], Communities("spec.communities", spec.Communities ?? []),
             spec.LocalPreference is null ? null : Number("spec.localPreference", spec.LocalPreference, 0, uint.MaxValue),
             Number("spec.asPathPrepend", spec.AsPathPrepend ?? 0, 0, MaxPrepend)) { PodIPPools = spec.PodIPPools ?? [] };

@@ -33,7 +33,7 @@ internal static partial class BgpFields
 
     public static uint Number(string field, string text, uint min, uint max) =>
         long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var value)
-            ? Number(field, value, min, max) : throw new FormatException($"{field} must be a number from {min} to {max}, not '{Short(text)}'");
+            ? Number(field, value, min, max) : throw new FormatException($"{field} must be a number from {min} to {max}, not '{Truncate(text)}'");
 
     public static uint Asn(string field, long? value) => Number(field, value, 1, uint.MaxValue - 1) is not AsTrans and var asn
         ? asn : throw new FormatException($"{field} is {AsTrans}, which is reserved: give the real 4-byte AS number");
@@ -41,13 +41,13 @@ internal static partial class BgpFields
     public static uint Asn(string field, string text) => Asn(field, Number(field, text, 1, uint.MaxValue - 1));
 
     public static IpAddress Address(string field, string text) => !IpAddress.TryParse(text, CultureInfo.InvariantCulture, out var address)
-        ? throw new FormatException($"{field} must be an IP address, not '{Short(text)}'")
+        ? throw new FormatException($"{field} must be an IP address, not '{Truncate(text)}'")
         : address.ToNet().IsIPv6LinkLocal ? throw new FormatException($"{field} {address} is link-local: name the interface instead")
         : address.Bits == 0 ? throw new FormatException($"{field} must be a host's address, not {address}")
         : address;
 
     public static InterfaceName Interface(string field, string text) => InterfacePattern().IsMatch(text) ? new InterfaceName(text)
-        : throw new FormatException($"{field} must be a letter and up to 14 letters, digits, '_', '.' or '-', not '{Short(text)}'");
+        : throw new FormatException($"{field} must be a letter and up to 14 letters, digits, '_', '.' or '-', not '{Truncate(text)}'");
 
     /// <summary>A final newline does not count, because editors and <c>echo</c> add one.</summary>
     public static BgpPassword Password(string field, byte[] bytes) => Encoding.Latin1.GetString(bytes).TrimEnd('\r', '\n') is var text
@@ -59,19 +59,19 @@ internal static partial class BgpFields
         ? throw new FormatException($"{field} has {texts.Count} communities: give at most {MaxCommunities}")
         : [.. texts.Select((text, i) => Community($"{field}[{i}]", text))];
 
-    public static string Short(string text) => text.Length <= 60 ? text : $"{text[..59]}…";
+    public static string Truncate(string text) => text.Length <= 60 ? text : $"{text[..59]}…";
 
     private static string Community(string field, string text)
     {
-        if (s_wellKnown.TryGetValue(text, out var known))
-            return known;
+        if (s_wellKnown.TryGetValue(text, out var wellKnown))
+            return wellKnown;
         uint?[] parts = [.. text.Split(':').Select(part => uint.TryParse(part, NumberStyles.None, CultureInfo.InvariantCulture, out var n) ? n : (uint?)null)];
         return parts switch
         {
             [{ } whole] => $"{whole >> 16}:{whole & 0xffff}",
             [<= ushort.MaxValue, <= ushort.MaxValue] or [not null, not null, not null] => string.Join(':', parts),
             _ => throw new FormatException(
-                $"{field} must be A:B with numbers up to 65535, a large community A:B:C, or a name such as no-export, not '{Short(text)}'"),
+                $"{field} must be A:B with numbers up to 65535, a large community A:B:C, or a name such as no-export, not '{Truncate(text)}'"),
         };
     }
 

@@ -24,8 +24,8 @@ internal sealed class BgpObjectSource(IKubernetesApi api, NodeOptions options, T
         new(api, BgpAdvertisementObject.Resource, ObjectQuery.All, o => o, time, log, jitter);
 
     // One watch per Secret, because RBAC grants Secrets by name.
-    private readonly Dictionary<string, FollowedSecret> _secrets = new(StringComparer.Ordinal);
-    private (long Changes, BgpObjectSet Set)? _read;
+    private readonly Dictionary<string, SecretWatch> _secrets = new(StringComparer.Ordinal);
+    private (long Changes, BgpObjectSet Set)? _cached;
 
     public ChangeSignal Changed { get; } = new();
 
@@ -46,14 +46,14 @@ internal sealed class BgpObjectSource(IKubernetesApi api, NodeOptions options, T
         if (!_peers.HasSynced || !_advertisements.HasSynced
             || SecretNames.Any(name => _secrets.GetValueOrDefault(name)?.Informer is not ({ HasSynced: true } or { Fault.IsTransient: false })))
             return null;
-        if (_read is not { } read || read.Changes != Changed.Count)
+        if (_cached is not { } cached || cached.Changes != Changed.Count)
         {
             var faults = ImmutableDictionary.CreateBuilder<string, BgpObjectFault>(StringComparer.Ordinal);
-            _read = read = (Changed.Count, new BgpObjectSet(
-                Valid(Peers, BgpPeerObject.Resource, peer => BgpPeerReader.Read(peer, ReadSecret), faults),
-                Valid(Advertisements, BgpAdvertisementObject.Resource, BgpAdvertisementReader.Read, faults), faults.ToImmutable()));
+            _cached = cached = (Changed.Count, new BgpObjectSet(
+                ReadValid(Peers, BgpPeerObject.Resource, peer => BgpPeerReader.Read(peer, ReadSecret), faults),
+                ReadValid(Advertisements, BgpAdvertisementObject.Resource, BgpAdvertisementReader.Read, faults), faults.ToImmutable()));
         }
-        return read.Set;
+        return cached.Set;
     }
 
     public async Task RunAsync(CancellationToken cancellationToken)
@@ -73,7 +73,7 @@ internal sealed class BgpObjectSource(IKubernetesApi api, NodeOptions options, T
         }
     }
 
-    private static ImmutableArray<TRead> Valid<T, TRead>(
+    private static ImmutableArray<TRead> ReadValid<T, TRead>(
         IEnumerable<T> objects, ResourceKind kind, Func<T, TRead> read, ImmutableDictionary<string, BgpObjectFault>.Builder faults)
         where T : IApiObject
     {
@@ -113,13 +113,13 @@ internal sealed class BgpObjectSource(IKubernetesApi api, NodeOptions options, T
             var informer = new Informer<SecretObject, SecretObject>(
                 api, SecretObject.Resource, new ObjectQuery(Namespace, FieldSelector: $"metadata.name={name}"), o => o, time, NullLogger.Instance, jitter);
             var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-            _secrets[name] = new FollowedSecret(informer, stop);
+            _secrets[name] = new SecretWatch(informer, stop);
             _ = TaskGroup.RunAsync(token => [informer.Changed.SubscribeAsync(Changed.Raise, token), informer.RunAsync(token)], stop.Token);
         }
         Changed.Raise();
     }
 
-    private sealed record FollowedSecret(Informer<SecretObject, SecretObject> Informer, CancellationTokenSource Source)
+    private sealed record SecretWatch(Informer<SecretObject, SecretObject> Informer, CancellationTokenSource Source)
     {
         public void Stop()
         {

@@ -57,7 +57,7 @@ internal sealed record BgpObjectStatus(long? ObservedGeneration = null, Immutabl
 internal sealed record BgpStatusPatch(ObjectMeta Metadata, BgpObjectStatus Status);
 
 [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,
-    Converters = [typeof(WholeSeconds)])]
+    Converters = [typeof(KubernetesTimeConverter)])]
 [JsonSerializable(typeof(BgpPeerObject))]
 [JsonSerializable(typeof(BgpAdvertisementObject))]
 [JsonSerializable(typeof(BgpStatusPatch))]

@@ -27,7 +27,7 @@ internal static class BgpPeerReader
             spec.PeerASN is null ? null : Asn("spec.peerASN", spec.PeerASN), Asn("spec.localASN", spec.LocalASN))
         {
             Port = Number("spec.port", spec.Port ?? BgpNeighbor.DefaultPort, 1, ushort.MaxValue),
-            Hops = spec.EbgpMultihop is null ? null : Number("spec.ebgpMultihop", spec.EbgpMultihop, 2, 255),
+            MultihopTtl = spec.EbgpMultihop is null ? null : Number("spec.ebgpMultihop", spec.EbgpMultihop, 2, 255),
             HoldSeconds = Number("spec.holdTimeSeconds", spec.HoldTimeSeconds ?? BgpNeighbor.DefaultHoldSeconds, 3, ushort.MaxValue),
             Families = spec.Families is { IsEmpty: false } families ? [.. families.Select(IsV6).Distinct().Order()]
                 : address is { } a ? [a.IsV6] : [false, true],
@@ -36,31 +36,31 @@ internal static class BgpPeerReader
                 ? Number("spec.gracefulRestart.restartTimeSeconds", restart.RestartTimeSeconds ?? BgpNeighbor.DefaultRestartSeconds, 1, 4095) : null,
             Bfd = spec.Bfd is not { } bfd ? null : new BfdTimers(
                 Number("spec.bfd.intervalMilliseconds", bfd.IntervalMilliseconds ?? 200, 10, 60_000), Number("spec.bfd.multiplier", bfd.Multiplier ?? 3, 2, 255)),
-            Accepted = Receive(spec.Receive ?? []),
+            AcceptedPrefixes = ReadReceiveRules(spec.Receive ?? []),
         };
-        if (neighbor is { Hops: not null, Interface: not null })
+        if (neighbor is { MultihopTtl: not null, Interface: not null })
             throw new FormatException("spec.ebgpMultihop needs spec.address: an unnumbered session is on one link");
-        return new BgpPeer(neighbor, peer.Metadata.Labels, spec.NodeSelector?.Checked("spec.nodeSelector"));
+        return new BgpPeer(neighbor, peer.Metadata.Labels, spec.NodeSelector?.ValidateOrNull("spec.nodeSelector"));
     }
 
     private static bool IsV6(string family, int index) =>
-        family is "IPv4" or "IPv6" ? family == "IPv6" : throw new FormatException($"spec.families[{index}] must be IPv4 or IPv6, not '{Short(family)}'");
+        family is "IPv4" or "IPv6" ? family == "IPv6" : throw new FormatException($"spec.families[{index}] must be IPv4 or IPv6, not '{Truncate(family)}'");
 
     private static BgpPassword PasswordOf(SecretKeyRef secret, Func<string, ImmutableSortedDictionary<string, byte[]>> readSecret)
     {
         var (name, key) = (secret.Name ?? throw new FormatException("spec.passwordSecret.name is missing"), secret.Key ?? "password");
         return readSecret(name).TryGetValue(key, out var bytes)
-            ? Password($"spec.passwordSecret: the key {Short(key)} of the Secret {name}", bytes)
-            : throw new FormatException($"spec.passwordSecret: the Secret {name} has no key {Short(key)}: add it, or correct spec.passwordSecret.key");
+            ? Password($"spec.passwordSecret: the key {Truncate(key)} of the Secret {name}", bytes)
+            : throw new FormatException($"spec.passwordSecret: the Secret {name} has no key {Truncate(key)}: add it, or correct spec.passwordSecret.key");
     }
 
-    private static ImmutableArray<PrefixRange> Receive(ImmutableArray<ReceiveSpec> rules) => rules.Length > MaxReceiveRules
+    private static ImmutableArray<PrefixRange> ReadReceiveRules(ImmutableArray<ReceiveSpec> rules) => rules.Length > MaxReceiveRules
         ? throw new FormatException($"spec.receive has {rules.Length} entries: give at most {MaxReceiveRules}")
         :
         [
             .. rules.Select((rule, i) => Cidr.TryParse(rule.Prefix, null, out var prefix)
                 ? new PrefixRange(prefix,
                     (int)Number($"spec.receive[{i}].maxLength", rule.MaxLength ?? prefix.PrefixLength, (uint)prefix.PrefixLength, (uint)prefix.Network.Width))
-                : throw new FormatException($"spec.receive[{i}].prefix must be ADDRESS/LENGTH with the host bits zero, not '{Short(rule.Prefix ?? "")}'")),
+                : throw new FormatException($"spec.receive[{i}].prefix must be ADDRESS/LENGTH with the host bits zero, not '{Truncate(rule.Prefix ?? "")}'")),
         ];
 }

@@ -19,15 +19,15 @@ internal sealed class BgpStatusWriter(BgpObjectSource source, ClusterLink cluste
 
     private async Task<bool> TryWriteAsync(CancellationToken cancellationToken)
     {
-        if (!cluster.IsSingleton || source.Read() is not { } read)
+        if (!cluster.IsLeader || source.Read() is not { } objects)
             return true;
         var (peers, advertisements) = (source.Peers.ToList(), source.Advertisements.ToList());
         try
         {
             foreach (var peer in peers)
-                await WriteAsync(BgpPeerObject.Resource, peer.Metadata, peer.Status, read, cancellationToken);
+                await WriteAsync(BgpPeerObject.Resource, peer.Metadata, peer.Status, objects, cancellationToken);
             foreach (var advertisement in advertisements)
-                await WriteAsync(BgpAdvertisementObject.Resource, advertisement.Metadata, advertisement.Status, read, cancellationToken);
+                await WriteAsync(BgpAdvertisementObject.Resource, advertisement.Metadata, advertisement.Status, objects, cancellationToken);
             _loop.Succeeded();
             return true;
         }
@@ -43,15 +43,15 @@ internal sealed class BgpStatusWriter(BgpObjectSource source, ClusterLink cluste
         }
     }
 
-    private async Task WriteAsync<T>(ResourceKind<T> kind, ObjectMeta meta, BgpObjectStatus? old, BgpObjectSet read, CancellationToken cancellationToken)
+    private async Task WriteAsync<T>(ResourceKind<T> kind, ObjectMeta meta, BgpObjectStatus? old, BgpObjectSet objects, CancellationToken cancellationToken)
         where T : class, IApiObject
     {
-        var was = old?.Conditions?.FirstOrDefault(condition => condition.Type == Ready);
-        var ready = read.Faults.GetValueOrDefault(meta.Uid!) is { } fault
+        var previous = old?.Conditions?.FirstOrDefault(condition => condition.Type == Ready);
+        var ready = objects.Faults.GetValueOrDefault(meta.Uid!) is { } fault
             ? new ObjectCondition(Ready, "False", "Invalid", $"{fault.Message}; the object is ignored")
             : new ObjectCondition(Ready, "True", "Valid", "kubectl fabric bgp --all-nodes shows the sessions and routes");
-        ready = ready with { LastTransitionTime = was?.Status == ready.Status ? was.LastTransitionTime : time.GetUtcNow() };
-        if (ready == was && old!.ObservedGeneration == meta.Generation)
+        ready = ready with { LastTransitionTime = previous?.Status == ready.Status ? previous.LastTransitionTime : time.GetUtcNow() };
+        if (ready == previous && old!.ObservedGeneration == meta.Generation)
             return;
         var patch = new BgpStatusPatch(new ObjectMeta(ResourceVersion: meta.ResourceVersion), new BgpObjectStatus(meta.Generation, [ready]));
         await api.PatchAsync(

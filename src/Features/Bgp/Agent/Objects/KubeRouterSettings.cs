@@ -22,14 +22,14 @@ internal sealed record KubeRouterSettings(uint? Asn, ImmutableArray<BgpNeighbor>
 
     /// <summary>Whether a Service's annotation turns the advertisement of an address on or off; null without one.</summary>
     public static bool? IsAdvertised(ObjectMeta service, BgpRouteKind kind) =>
-        service.Annotations?.GetValueOrDefault($"{Prefix}service.advertise.{Names.Of(kind)}") is { } text && bool.TryParse(text, out var isOn) ? isOn : null;
+        service.Annotations?.GetValueOrDefault($"{Prefix}service.advertise.{EnumNames.Of(kind)}") is { } text && bool.TryParse(text, out var isOn) ? isOn : null;
 
     /// <param name="faults">Receives a sentence for each annotation that is invalid, and so ignored.</param>
     public static KubeRouterSettings Of(ObjectMeta node, ICollection<string> faults)
     {
         var asn = Try(() => Text("node.asn") is { } text ? BgpFields.Asn($"{Prefix}node.asn", text) : (uint?)null, null);
         return new KubeRouterSettings(asn,
-            Try(() => [.. (Text("peers") is { } yaml ? PeersIn(yaml) : ListedPeers()).Select(peer => NeighborOf(peer, asn ?? DefaultAsn))],
+            Try(() => [.. (Text("peers") is { } yaml ? ParsePeers(yaml) : ListedPeers()).Select(peer => NeighborOf(peer, asn ?? DefaultAsn))],
                 ImmutableArray<BgpNeighbor>.Empty),
             Try(() => BgpFields.Communities($"{Prefix}node.bgp.communities", List("node.bgp.communities")), []),
             Try(() => Text("path-prepend.as") is not { } text ? [] : ImmutableArray.CreateRange(Enumerable.Repeat(BgpFields.Asn($"{Prefix}path-prepend.as", text),
@@ -46,7 +46,7 @@ internal sealed record KubeRouterSettings(uint? Asn, ImmutableArray<BgpNeighbor>
             return ($"{Prefix}{name}[{i}]", List(name).ElementAtOrDefault(i));
         }));
 
-        T Try<T>(Func<T> read, T otherwise)
+        T Try<T>(Func<T> read, T fallback)
         {
             try
             {
@@ -55,12 +55,12 @@ internal sealed record KubeRouterSettings(uint? Asn, ImmutableArray<BgpNeighbor>
             catch (FormatException e)
             {
                 faults.Add($"an annotation of this Node is ignored: {e.Message}");
-                return otherwise;
+                return fallback;
             }
         }
     }
 
-    private static List<Func<string, (string Field, string? Text)>> PeersIn(string yaml)
+    private static List<Func<string, (string Field, string? Text)>> ParsePeers(string yaml)
     {
         const string Field = $"{Prefix}peers";
         if (yaml.Length > MaxPeersBytes)

@@ -24,18 +24,18 @@ internal static class FlannelNode
             return null;
         if (backend != "vxlan")
             throw new FormatException($"its flannel backend is {backend}, and Fabric can join only vxlan");
-        if (NodeName.Fault(node.Metadata.Name ?? "") is { } wrongName)
-            throw new FormatException(wrongName);
-        Cidr[] blocks = [.. (node.Spec?.PodCIDRs ?? []).Select(text => BlockOf(text, clusterCidrs))];
+        if (NodeName.Validate(node.Metadata.Name ?? "") is { } nameError)
+            throw new FormatException(nameError);
+        Cidr[] blocks = [.. (node.Spec?.PodCIDRs ?? []).Select(text => ParsePodCidr(text, clusterCidrs))];
         var devices = s_devices.Where(d => blocks.Any(b => b.IsV6 == d.IsV6) && annotations.GetValueOrDefault(Prefix + d.Data) is not (null or "null"))
-            .Select(d => (Address: AddressOf(d.Address, d.IsV6, annotations), Link: LinkOf(d.Data, annotations[Prefix + d.Data]))).ToList();
+            .Select(d => (Address: AddressOf(d.Address, d.IsV6, annotations), Link: ParseBackendData(d.Data, annotations[Prefix + d.Data]))).ToList();
         if (devices.Count == 0)
             throw new FormatException($"it has no spec.podCIDRs with a matching {Prefix}backend-data");
         return new TunnelEvent.TunnelOpened(new NodeName(node.Metadata.Name!), Plugin, [.. devices.Select(d => d.Address)],
             [.. blocks.Where(b => devices.Exists(d => d.Address.IsV6 == b.IsV6))], Key: devices[0].Link.Vni, VtepMacs: [.. devices.Select(d => d.Link.Mac)]);
     }
 
-    private static Cidr BlockOf(string text, ImmutableArray<Cidr> clusterCidrs) =>
+    private static Cidr ParsePodCidr(string text, ImmutableArray<Cidr> clusterCidrs) =>
         Cidr.TryParse(text, null, out var block) && clusterCidrs.Any(c => c.Contains(block))
         ? block
         : throw new FormatException($"its pod CIDR {text} is not in --cluster-cidr {string.Join(',', clusterCidrs)}");
@@ -45,7 +45,7 @@ internal static class FlannelNode
             ? address
             : throw new FormatException($"its annotation {Prefix}{key} is not an {(isV6 ? "IPv6" : "IPv4")} address");
 
-    private static (uint Vni, MacAddress Mac) LinkOf(string key, string json)
+    private static (uint Vni, MacAddress Mac) ParseBackendData(string key, string json)
     {
         try
         {

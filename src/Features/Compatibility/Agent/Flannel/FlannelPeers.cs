@@ -15,26 +15,26 @@ namespace Fabric.Compatibility.Agent;
 /// Those nodes need no change. A migrated Node keeps flannel's annotations, so they keep sending its pods' packets to its address, and Fabric's bridge
 /// accepts any destination MAC from a tunnel.
 /// </remarks>
-internal sealed class FlannelPeers(IKubernetesApi api, NodeParameters node, NodeFold fold, IEntityHost host, TimeProvider time, ILogger<FlannelPeers> log)
+internal sealed class FlannelPeers(IKubernetesApi api, NodeParameters node, NodeProjection projection, IEntityHost host, TimeProvider time, ILogger<FlannelPeers> log)
     : IAgentPart
 {
     /// <summary>Refuses leftover flannel devices: they would occupy the overlay port, and their routes are more specific than Fabric's.</summary>
     /// <exception cref="AgentException">The devices still exist on this host.</exception>
-    public static void RefuseLeftovers()
+    public static void ThrowIfDevicesRemain()
     {
         using var netlink = RouteNetlink.Open();
-        string[] left =
+        string[] deleteCommands =
         [
             .. netlink.ListLinks()
                 .Where(link => link is { Kind: "bridge", Name: "cni0" } || link.Kind == "vxlan" && link.Name.StartsWith("flannel", StringComparison.Ordinal))
                 .Select(link => $"ip link delete {link.Name}"),
         ];
-        if (left.Length > 0)
-            throw new AgentException($"flannel's devices are still on this node. Drain it, stop flannel on it, and run: {string.Join("; ", left)}");
+        if (deleteCommands.Length > 0)
+            throw new AgentException($"flannel's devices are still on this node. Drain it, stop flannel on it, and run: {string.Join("; ", deleteCommands)}");
     }
 
     public Task RunAsync(CancellationToken cancellationToken) =>
-        new ForeignTunnels(FlannelNode.Plugin, "its Node no longer has flannel's annotations", fold, host, log).RunAsync(
+        new ForeignTunnels(FlannelNode.Plugin, "its Node no longer has flannel's annotations", projection, host, log).RunAsync(
             new Informer<NodeObject, ForeignPeer>(api, NodeObject.Resource, ObjectQuery.All, Read, time, log), cancellationToken);
 
     private ForeignPeer Read(NodeObject peer)
@@ -59,8 +59,8 @@ internal sealed class FlannelPeers(IKubernetesApi api, NodeParameters node, Node
 }
 
 /// <summary>Prevents startup on a node that still has flannel's devices.</summary>
-internal sealed class FlannelStart : IStartStep
+internal sealed class FlannelStartStep : IStartStep
 {
-    public Task<Action<NodeOptions>?> CompleteAsync(StartContext start, CancellationToken cancellationToken) =>
-        Task.FromResult<Action<NodeOptions>?>(start.Raw.Text("flannel-peers") == "on" ? _ => FlannelPeers.RefuseLeftovers() : null);
+    public Task<Action<NodeOptions>?> ResolveOptionsAsync(StartContext start, CancellationToken cancellationToken) =>
+        Task.FromResult<Action<NodeOptions>?>(start.Raw.Text("flannel-peers") == "on" ? _ => FlannelPeers.ThrowIfDevicesRemain() : null);
 }

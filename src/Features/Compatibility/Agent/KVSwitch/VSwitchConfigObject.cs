@@ -19,6 +19,6 @@ public sealed record VSwitchConfigSpec(
     PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase,
     DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,
     RespectRequiredConstructorParameters = false,
-    Converters = [typeof(WholeSeconds)])]
+    Converters = [typeof(KubernetesTimeConverter)])]
 [JsonSerializable(typeof(VSwitchConfigObject))]
 internal sealed partial class VSwitchConfigJson : JsonSerializerContext;

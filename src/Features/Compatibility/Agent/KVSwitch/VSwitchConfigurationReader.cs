@@ -8,7 +8,7 @@ internal sealed class VSwitchConfigurationReader : ConfigurationReader
     public override bool Serves(string type) => type == "k-vswitch-cni";
 
     public override CniConfiguration Read(ConfigurationInput input) =>
-        base.Read(input) with { IsDefaultGateway = ReadFor(input.Command, () => CniJson.Bool(input.Json, "isDefaultGateway"), false) };
+        base.Read(input) with { IsDefaultGateway = ReadOrDefault(input.Command, () => CniJson.Bool(input.Json, "isDefaultGateway"), false) };
 
     // k-vswitch ignores this key, and existing configurations have values that are too large for a tunnel.
     protected override int Mtu(ConfigurationInput input) => 0;

@@ -10,7 +10,7 @@ using Microsoft.Extensions.Logging;
 namespace Fabric.Compatibility.Agent;
 
 /// <summary>Tunnels to the nodes that still run k-vswitch.</summary>
-public sealed class VSwitchPeers(IKubernetesApi api, NodeOptions options, NodeFold fold, IEntityHost host, TimeProvider time, ILogger<VSwitchPeers> log)
+public sealed class VSwitchPeers(IKubernetesApi api, NodeOptions options, NodeProjection projection, IEntityHost host, TimeProvider time, ILogger<VSwitchPeers> log)
     : IAgentPart
 {
     /// <summary>The key that k-vswitch's tunnels carry.</summary>
@@ -18,7 +18,7 @@ public sealed class VSwitchPeers(IKubernetesApi api, NodeOptions options, NodeFo
 
     private const string Uid = "k-vswitch";
 
-    public Task RunAsync(CancellationToken cancellationToken) => new ForeignTunnels(Uid, "its VSwitchConfig is gone", fold, host, log).RunAsync(
+    public Task RunAsync(CancellationToken cancellationToken) => new ForeignTunnels(Uid, "its VSwitchConfig is gone", projection, host, log).RunAsync(
         new Informer<VSwitchConfigObject, ForeignPeer>(api, VSwitchConfigObject.Resource, ObjectQuery.All, Read, time, log), cancellationToken);
 
     private ForeignPeer Read(VSwitchConfigObject config)
@@ -27,7 +27,7 @@ public sealed class VSwitchPeers(IKubernetesApi api, NodeOptions options, NodeFo
         if (name == options.NodeName.Value)
             return new ForeignPeer(null);
         var overlay = options.Overlay.ToString().ToLowerInvariant();
-        var fault = NodeName.Fault(name) is { } wrong ? wrong
+        var fault = NodeName.Validate(name) is { } nameError ? nameError
             : !Cidr.TryParse(spec.PodCIDR, CultureInfo.InvariantCulture, out var pods) ? $"spec.podCIDR '{spec.PodCIDR}' is not a CIDR"
             : !options.ClusterCidrs.Any(c => c.Overlaps(pods)) ? $"spec.podCIDR {pods} is not in --cluster-cidr {string.Join(',', options.ClusterCidrs)}"
             : !IpAddress.TryParse(spec.OverlayIP, CultureInfo.InvariantCulture, out _) ? $"spec.overlayIP '{spec.OverlayIP}' is not an IP address"

@@ -15,26 +15,26 @@ public sealed record VSwitchSettings(string Source, bool IsOfOneNode, ImmutableS
         [("clusterCIDR", "cluster-cidr"), ("serviceCIDR", "service-cidr"), ("overlayType", "overlay")];
 
     /// <summary>Whether the settings can fill in an unset option, rather than only confirm the options.</summary>
-    public static bool CanAddTo(RawOptions raw) => s_options.Any(o => raw.IsDefault(o.Option));
+    public static bool HasUnsetOptions(RawOptions raw) => s_options.Any(o => raw.IsDefault(o.Option));
 
     /// <summary>Fills each unset option with k-vswitch's value, and reports conflicts between options and settings.</summary>
     /// <returns>The options that were set.</returns>
-    public static IReadOnlyList<string> AddTo(RawOptions raw, IEnumerable<VSwitchSettings> all, ICollection<string> errors)
+    public static IReadOnlyList<string> ApplyTo(RawOptions raw, IEnumerable<VSwitchSettings> settings, ICollection<string> errors)
     {
         var added = new List<string>();
         foreach (var (key, option) in s_options)
         {
             var isGiven = !raw.IsDefault(option);
-            foreach (var (source, isOfOneNode, values) in all)
+            foreach (var (source, isPerNode, values) in settings)
             {
-                if (!values.TryGetValue(key, out var value) || value.Length == 0 || isGiven && isOfOneNode)
+                if (!values.TryGetValue(key, out var value) || value.Length == 0 || isGiven && isPerNode)
                     continue;
                 if (raw.IsDefault(option))
                 {
                     raw.Set(option, value, $"{key} in {source}");
                     added.Add(option);
                 }
-                else if (!Fits(option, raw.Text(option)!, value))
+                else if (!IsCompatible(option, raw.Text(option)!, value))
                 {
                     errors.Add($"{raw.Source(option)} is '{raw.Text(option)}', but {key} in {source} is '{value}': "
                         + $"nodes with k-vswitch and nodes with Fabric need the same value; correct the one that is wrong, or omit {option}");
@@ -45,9 +45,9 @@ public sealed record VSwitchSettings(string Source, bool IsOfOneNode, ImmutableS
     }
 
     /// <summary>The agent's CIDRs may be wider, and have a second family.</summary>
-    private static bool Fits(string option, string own, string theirs) => option == "overlay"
-        ? own == theirs
-        : Cidr.TryParse(theirs, CultureInfo.InvariantCulture, out var cidr) && own.Split(',', StringSplitOptions.TrimEntries).Any(
+    private static bool IsCompatible(string option, string agentValue, string vswitchValue) => option == "overlay"
+        ? agentValue == vswitchValue
+        : Cidr.TryParse(vswitchValue, CultureInfo.InvariantCulture, out var cidr) && agentValue.Split(',', StringSplitOptions.TrimEntries).Any(
             o => Cidr.TryParse(o, CultureInfo.InvariantCulture, out var wide) && wide.Contains(cidr));
 }
 

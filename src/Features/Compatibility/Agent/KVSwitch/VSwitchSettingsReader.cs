@@ -15,7 +15,7 @@ public sealed class VSwitchSettingsReader(IKubernetesApi api, string stateDir, A
     private const string Namespace = "kube-system";
     private const string Name = "k-vswitch";
 
-    private readonly RememberedValue<ImmutableArray<VSwitchSettings>> _last = new(
+    private readonly FileCachedValue<ImmutableArray<VSwitchSettings>> _cache = new(
         Path.Combine(stateDir, "k-vswitch.json"), VSwitchSettingsJson.Default.ImmutableArrayVSwitchSettings, "k-vswitch's settings", report);
 
     /// <returns>Empty if k-vswitch has no settings. Null if the API server is unreachable and no earlier start has stored any.</returns>
@@ -23,24 +23,24 @@ public sealed class VSwitchSettingsReader(IKubernetesApi api, string stateDir, A
     {
         try
         {
-            var found = await ConfigMapAsync(cancellationToken) is { Values.IsEmpty: false } map ? [map] : await ObjectsAsync(cancellationToken);
+            var found = await ReadConfigMapAsync(cancellationToken) is { Values.IsEmpty: false } map ? [map] : await ReadObjectsAsync(cancellationToken);
             // Other nodes still use the stored settings, and a different overlay type would disconnect this node.
-            return found.IsEmpty ? Last() ?? found : found;
+            return found.IsEmpty ? ReadCache() ?? found : found;
         }
         catch (KubernetesException e)
         {
-            var last = Last();
-            report($"k-vswitch's settings can't be read{(last is null ? "" : ", so the cached settings are used")}: {e.Message}");
-            return last;
+            var cached = ReadCache();
+            report($"k-vswitch's settings can't be read{(cached is null ? "" : ", so the cached settings are used")}: {e.Message}");
+            return cached;
         }
     }
 
     /// <summary>Stores the settings for startup without the API server.</summary>
-    public void Remember(ImmutableArray<VSwitchSettings> settings) => _last.Write(settings);
+    public void SaveToCache(ImmutableArray<VSwitchSettings> settings) => _cache.Write(settings);
 
-    private ImmutableArray<VSwitchSettings>? Last() => _last.TryRead(out var settings) ? settings : null;
+    private ImmutableArray<VSwitchSettings>? ReadCache() => _cache.TryRead(out var settings) ? settings : null;
 
-    private async Task<VSwitchSettings?> ConfigMapAsync(CancellationToken cancellationToken)
+    private async Task<VSwitchSettings?> ReadConfigMapAsync(CancellationToken cancellationToken)
     {
         try
         {
@@ -59,13 +59,13 @@ public sealed class VSwitchSettingsReader(IKubernetesApi api, string stateDir, A
         }
     }
 
-    private async Task<ImmutableArray<VSwitchSettings>> ObjectsAsync(CancellationToken cancellationToken)
+    private async Task<ImmutableArray<VSwitchSettings>> ReadObjectsAsync(CancellationToken cancellationToken)
     {
         try
         {
             var page = await api.ListAsync(VSwitchConfigObject.Resource, ObjectQuery.All, 0, null, null, cancellationToken);
             // k-vswitch's controller writes the same settings to all objects.
-            return [.. page.Items.Select(Of).DistinctBy(s => string.Join(' ', s.Values))];
+            return [.. page.Items.Select(ToSettings).DistinctBy(s => string.Join(' ', s.Values))];
         }
         catch (KubernetesException e) when (e.Fault is ApiFault.NotFound)
         {
@@ -73,7 +73,7 @@ public sealed class VSwitchSettingsReader(IKubernetesApi api, string stateDir, A
         }
     }
 
-    private static VSwitchSettings Of(VSwitchConfigObject config) => new($"VSwitchConfig {config.Metadata.Name}", IsOfOneNode: true,
+    private static VSwitchSettings ToSettings(VSwitchConfigObject config) => new($"VSwitchConfig {config.Metadata.Name}", IsOfOneNode: true,
         ImmutableSortedDictionary<string, string>.Empty
             .Add("clusterCIDR", config.Spec?.ClusterCIDR ?? "")
             .Add("serviceCIDR", config.Spec?.ServiceCIDR ?? "")

@@ -54,48 +54,48 @@ public sealed class LinenBridges(Func<OpenVSwitchDatabase?> database, string dat
 
     /// <summary>The attachments that currently need the bridges, according to OVSDB.</summary>
     /// <exception cref="SwitchException">Open vSwitch does not answer.</exception>
-    public IEnumerable<(string Bridge, AttachmentId Attachment, LinenRequirement Need)> Needs() => NeedsOf(Database().View.Bridges.Values);
+    public IEnumerable<(string Bridge, AttachmentId Attachment, LinenRequirement Need)> ListRequirements() => RequirementsOf(Database().View.Bridges.Values);
 
     /// <summary>Records the pod's requirements, and creates any missing bridge and ports. Completes when Open vSwitch has applied the change.</summary>
     /// <param name="members">The other nodes of the cluster.</param>
     /// <exception cref="SwitchException">Open vSwitch rejected the change or does not respond.</exception>
     /// <exception cref="NetlinkException">The kernel refused to connect the bridges.</exception>
-    public Task JoinAsync(string bridge, AttachmentId attachment, LinenRequirement need, ImmutableArray<IpAddress> members,
+    public Task AttachAsync(string bridge, AttachmentId attachment, LinenRequirement requirement, ImmutableArray<IpAddress> members,
         CancellationToken cancellationToken) => WithLockAsync($"join bridge {bridge}", async db =>
         {
-            if (!IsJoined(bridge) && UplinkPorts.AddressOf(new InterfaceName(bridge)) is { } own)
+            if (!HasMaster(bridge) && UplinkPorts.AddressOf(new InterfaceName(bridge)) is { } nodeAddress)
             {
-                throw new SwitchException($"join bridge {bridge}", $"{bridge} has the node's own address {own}, which would be cut off: name another ovsBridge",
+                throw new SwitchException($"join bridge {bridge}", $"{bridge} has the node's own address {nodeAddress}, which would be cut off: name another ovsBridge",
                     isTransient: false);
             }
             if (!db.View.Bridges.ContainsKey(bridge))
                 await db.EnsureBridgeAsync(new BridgeSpec(bridge, datapathType) { FailMode = "standalone", ExternalIds = s_createdIds }, cancellationToken);
-            await ChangeAsync(db, bridge, OvsdbMutation.SetPairs("external_ids", Pair(RequirementKey + attachment, need.ToString())), cancellationToken);
+            await MutateAsync(db, bridge, OvsdbMutation.SetPairs("external_ids", Pair(RequirementKey + attachment, requirement.ToString())), cancellationToken);
             await EnsureAsync(db, bridge, members, cancellationToken);
         }, cancellationToken);
 
     /// <summary>Removes the pod's record. With a bridge's last pod, also removes everything that was created for its pods.</summary>
     /// <exception cref="SwitchException">Open vSwitch rejected the change or does not respond.</exception>
-    public Task LeaveAsync(AttachmentId attachment, CancellationToken cancellationToken) => WithLockAsync($"forget {attachment}", async db =>
+    public Task DetachAsync(AttachmentId attachment, CancellationToken cancellationToken) => WithLockAsync($"forget {attachment}", async db =>
     {
         foreach (var row in db.View.Bridges.Values.Where(b => b.ExternalIds.ContainsKey(RequirementKey + attachment)))
         {
-            if (NeedsOf([row]).Any(n => n.Attachment != attachment))
+            if (RequirementsOf([row]).Any(n => n.Attachment != attachment))
             {
-                await ChangeAsync(db, row.Name, [Without(RequirementKey + attachment)], cancellationToken);
+                await MutateAsync(db, row.Name, [DeleteExternalId(RequirementKey + attachment)], cancellationToken);
                 continue;
             }
-            Join(row.Name, null);
+            SetMaster(row.Name, null);
             if (row.ExternalIds.ContainsKey(CreatedKey))
             {
                 await db.WaitAppliedAsync(await db.CommitAsync(OpenVSwitchTransactions.RemoveBridge(row), cancellationToken), cancellationToken);
                 continue;
             }
-            await db.RemovePortsAsync(row.Name, [.. Made(db.View, row.Name).Select(p => p.Name)], cancellationToken);
+            await db.RemovePortsAsync(row.Name, [.. CreatedPorts(db.View, row.Name).Select(p => p.Name)], cancellationToken);
             if (row.ExternalIds.ContainsKey(ControllerKey))
                 await SetControllerAsync(db, row.Name, null, cancellationToken);
             // Do this last, so that an interrupted DEL is repeated in full.
-            await ChangeAsync(db, row.Name, [Without(RequirementKey + attachment)], cancellationToken);
+            await MutateAsync(db, row.Name, [DeleteExternalId(RequirementKey + attachment)], cancellationToken);
         }
     }, cancellationToken);
 
@@ -104,7 +104,7 @@ public sealed class LinenBridges(Func<OpenVSwitchDatabase?> database, string dat
     /// <exception cref="NetlinkException">The kernel refused to connect the bridges.</exception>
     public Task RepairAsync(ImmutableArray<IpAddress> members, CancellationToken cancellationToken) => WithLockAsync("repair Linen's bridges", async db =>
     {
-        foreach (var bridge in Needs().Select(n => n.Bridge).Distinct().ToArray())
+        foreach (var bridge in ListRequirements().Select(n => n.Bridge).Distinct().ToArray())
             await EnsureAsync(db, bridge, members, cancellationToken);
     }, cancellationToken);
 
@@ -131,41 +131,41 @@ public sealed class LinenBridges(Func<OpenVSwitchDatabase?> database, string dat
             }
             if (transaction.Operations.IsEmpty)
                 continue;
-            await db.WaitAppliedAsync(await db.CommitAsync(transaction.With(WithoutSpanningTree(bridge.Uuid)), cancellationToken), cancellationToken);
+            await db.WaitAppliedAsync(await db.CommitAsync(transaction.With(DisableSpanningTree(bridge.Uuid)), cancellationToken), cancellationToken);
         }
     }
 
-    private static IEnumerable<(string Bridge, AttachmentId Attachment, LinenRequirement Need)> NeedsOf(IEnumerable<BridgeRow> bridges) =>
+    private static IEnumerable<(string Bridge, AttachmentId Attachment, LinenRequirement Need)> RequirementsOf(IEnumerable<BridgeRow> bridges) =>
         from row in bridges
         from pair in row.ExternalIds
         where pair.Key.StartsWith(RequirementKey, StringComparison.Ordinal)
-        let need = LinenRequirement.Parse(pair.Value)
-        where need is not null && AttachmentId.TryParse(pair.Key.AsSpan(RequirementKey.Length), CultureInfo.InvariantCulture, out _)
-        select (row.Name, AttachmentId.Parse(pair.Key.AsSpan(RequirementKey.Length), CultureInfo.InvariantCulture), need);
+        let requirement = LinenRequirement.Parse(pair.Value)
+        where requirement is not null && AttachmentId.TryParse(pair.Key.AsSpan(RequirementKey.Length), CultureInfo.InvariantCulture, out _)
+        select (row.Name, AttachmentId.Parse(pair.Key.AsSpan(RequirementKey.Length), CultureInfo.InvariantCulture), requirement);
 
-    private static IEnumerable<PortRow> Made(OpenVSwitchView view, string bridge) => view.PortsOf(bridge).Where(p => p.ExternalIds.ContainsKey(CreatedKey));
+    private static IEnumerable<PortRow> CreatedPorts(OpenVSwitchView view, string bridge) => view.PortsOf(bridge).Where(p => p.ExternalIds.ContainsKey(CreatedKey));
 
     private static async Task EnsureAsync(OpenVSwitchDatabase db, string bridge, ImmutableArray<IpAddress> members, CancellationToken cancellationToken)
     {
         var view = db.View;
-        if (!view.Bridges.TryGetValue(bridge, out var row) || NeedsOf([row]).Select(n => n.Need).ToArray() is not { Length: > 0 } needs)
+        if (!view.Bridges.TryGetValue(bridge, out var row) || RequirementsOf([row]).Select(n => n.Need).ToArray() is not { Length: > 0 } requirements)
             return;
-        var remotes = needs.SelectMany(n => n.Vteps).Concat(members).Distinct().Where(ip => !Underlay.IsOwn(ip)).ToImmutableSortedSet();
+        var remotes = requirements.SelectMany(n => n.Vteps).Concat(members).Distinct().Where(ip => !Underlay.IsLocalAddress(ip)).ToImmutableSortedSet();
         var tunnelsByRemote = view.PortsOf(bridge).Where(p => view.Interfaces.GetValueOrDefault(p.Name) is { Type: "vxlan" })
             .ToLookup(p => view.Interfaces[p.Name].Options.GetValueOrDefault("remote_ip", ""));
-        var surplus = Made(view, bridge).Where(p => !remotes.Any(r => tunnelsByRemote[r.ToString()].Any(t => t.Uuid == p.Uuid))).Select(p => p.Name);
+        var surplus = CreatedPorts(view, bridge).Where(p => !remotes.Any(r => tunnelsByRemote[r.ToString()].Any(t => t.Uuid == p.Uuid))).Select(p => p.Name);
         await db.RemovePortsAsync(bridge, [.. surplus], cancellationToken);
         ImmutableArray<PortSpec> missing = [.. remotes.Where(r => !tunnelsByRemote[r.ToString()].Any()).Select(TunnelTo)];
         if (!missing.IsEmpty)
         {
             // Linen's own bridges run spanning tree. It would block one of three tunnels, and no other node would forward that traffic.
             await db.WaitAppliedAsync(await db.CommitAsync(
-                OpenVSwitchTransactions.AddPorts(bridge, missing).With(WithoutSpanningTree(row.Uuid)), cancellationToken), cancellationToken);
+                OpenVSwitchTransactions.AddPorts(bridge, missing).With(DisableSpanningTree(row.Uuid)), cancellationToken), cancellationToken);
         }
-        var controller = needs.Select(n => n.Controller).FirstOrDefault(c => c is not null);
+        var controller = requirements.Select(n => n.Controller).FirstOrDefault(c => c is not null);
         if (controller is not null && row.ExternalIds.GetValueOrDefault(ControllerKey) != controller)
             await SetControllerAsync(db, bridge, controller, cancellationToken);
-        Join(bridge, needs[0].LinuxBridge.Value);
+        SetMaster(bridge, requirements[0].LinuxBridge.Value);
     }
 
     private static PortSpec TunnelTo(IpAddress remote) => new(NameOf(remote))
@@ -192,31 +192,31 @@ public sealed class LinenBridges(Func<OpenVSwitchDatabase?> database, string dat
             transaction = transaction.Insert("Controller", OvsdbRow.Empty.With("target", controller), out var row);
             value = OvsdbValue.Of(row);
         }
-        OvsdbMutation[] note = controller is null ? [Without(ControllerKey)] : [.. OvsdbMutation.SetPairs("external_ids", Pair(ControllerKey, controller))];
+        OvsdbMutation[] mutations = controller is null ? [DeleteExternalId(ControllerKey)] : [.. OvsdbMutation.SetPairs("external_ids", Pair(ControllerKey, controller))];
         await db.CommitAsync(transaction.With(
             new OvsdbOperation.Update("Bridge", [OvsdbCondition.Equal("name", bridge)], OvsdbRow.Empty.With("controller", value)),
-            new OvsdbOperation.Mutate("Bridge", [OvsdbCondition.Equal("name", bridge)], [.. note])), cancellationToken);
+            new OvsdbOperation.Mutate("Bridge", [OvsdbCondition.Equal("name", bridge)], [.. mutations])), cancellationToken);
     }
 
-    private static Task ChangeAsync(OpenVSwitchDatabase db, string bridge, IEnumerable<OvsdbMutation> mutations, CancellationToken cancellationToken) =>
+    private static Task MutateAsync(OpenVSwitchDatabase db, string bridge, IEnumerable<OvsdbMutation> mutations, CancellationToken cancellationToken) =>
         db.CommitAsync(OvsdbTransaction.Empty.AssertNamed("Bridge", bridge).With(
             new OvsdbOperation.Mutate("Bridge", [OvsdbCondition.Equal("name", bridge)], [.. mutations])), cancellationToken);
 
-    private static OvsdbOperation WithoutSpanningTree(Guid bridge) =>
+    private static OvsdbOperation DisableSpanningTree(Guid bridge) =>
         new OvsdbOperation.Update("Bridge", [OvsdbCondition.Row(bridge)], OvsdbRow.Empty.With("stp_enable", false));
 
-    private static OvsdbMutation Without(string key) => new("external_ids", OvsdbMutator.Delete, OvsdbValue.Of(key));
+    private static OvsdbMutation DeleteExternalId(string key) => new("external_ids", OvsdbMutator.Delete, OvsdbValue.Of(key));
 
     private static OvsdbValue Pair(string key, string value) => OvsdbValue.TextMap([new(key, value)]);
 
-    private static bool IsJoined(string bridge)
+    private static bool HasMaster(string bridge)
     {
         using var netlink = RouteNetlink.Open();
         return netlink.FindLink(bridge) is { MasterIndex: not 0 };
     }
 
     /// <summary>Attaches the Open vSwitch bridge to the Linux bridge as a port, or detaches it.</summary>
-    private static void Join(string bridge, string? linuxBridge)
+    private static void SetMaster(string bridge, string? linuxBridge)
     {
         using var netlink = RouteNetlink.Open();
         if (netlink.FindLink(bridge) is not { } port)

@@ -15,15 +15,15 @@ public sealed record LinenConfiguration(
 {
     public const string Type = "linen";
 
-    private const string Nested = "runtimeConfig.ovs.";
+    private const string NestedPrefix = "runtimeConfig.ovs.";
 
-    /// <param name="own">Fabric's own bridge, which no other plugin may use.</param>
-    public static (LinenConfiguration? Configuration, CniError? Error) Read(CniRequest request, string own)
+    /// <param name="fabricBridge">Fabric's own bridge, which no other plugin may use.</param>
+    public static (LinenConfiguration? Configuration, CniError? Error) Read(CniRequest request, string fabricBridge)
     {
         using var document = JsonDocument.Parse(request.Configuration.Raw);
         try
         {
-            return (Read(document.RootElement, request.Configuration.PrevResult, own), null);
+            return (Read(document.RootElement, request.Configuration.PrevResult, fabricBridge), null);
         }
         catch (CniJsonException e)
         {
@@ -31,34 +31,34 @@ public sealed record LinenConfiguration(
         }
     }
 
-    private static LinenConfiguration Read(JsonElement json, CniResult? previous, string own)
+    private static LinenConfiguration Read(JsonElement json, CniResult? previous, string fabricBridge)
     {
         var nested = CniJson.Object(json, "runtimeConfig") is { } runtime ? CniJson.Object(runtime, "ovs", "runtimeConfig.") : null;
         if (Find("isMaster", out var path) is { } master && master.ValueKind is not (JsonValueKind.True or JsonValueKind.False))
-            throw CniJson.Wrong(path + "isMaster", master, "true or false");
+            throw CniJson.Invalid(path + "isMaster", master, "true or false");
         var bridge = new InterfaceName("br0");
         if (Find("ovsBridge", out path) is { } name && CniJson.Text(name, path + "ovsBridge").Length > 0
-            && (!InterfaceName.TryParse(name.GetString(), null, out bridge) || bridge.Value == own))
-            throw CniJson.Wrong(path + "ovsBridge", name, $"the name of an Open vSwitch bridge, at most 15 characters, and not Fabric's own {own}");
+            && (!InterfaceName.TryParse(name.GetString(), null, out bridge) || bridge.Value == fabricBridge))
+            throw CniJson.Invalid(path + "ovsBridge", name, $"the name of an Open vSwitch bridge, at most 15 characters, and not Fabric's own {fabricBridge}");
         var vteps = ImmutableArray<IpAddress>.Empty;
         if (Find("vtepIPs", out path) is { } list)
         {
             if (list.ValueKind != JsonValueKind.Array)
-                throw CniJson.Wrong(path + "vtepIPs", list, "a list of IP addresses");
+                throw CniJson.Invalid(path + "vtepIPs", list, "a list of IP addresses");
             vteps = [.. list.EnumerateArray().Select(item => IpAddress.TryParse(CniJson.Text(item, path + "vtepIPs"), null, out var ip)
-                ? ip : throw CniJson.Wrong(path + "vtepIPs", item, "the other nodes' IP addresses, without a prefix length"))];
+                ? ip : throw CniJson.Invalid(path + "vtepIPs", item, "the other nodes' IP addresses, without a prefix length"))];
         }
         string? controller = null;
         if (Find("controller", out path) is { } target && CniJson.Text(target, path + "controller") is { Length: > 0 } text)
         {
             controller = IPEndPoint.TryParse(text, out var endpoint) && endpoint.Port > 0
-                ? $"tcp:{endpoint}" : throw CniJson.Wrong(path + "controller", target, "ADDRESS:PORT of an OpenFlow controller, or absent");
+                ? $"tcp:{endpoint}" : throw CniJson.Invalid(path + "controller", target, "ADDRESS:PORT of an OpenFlow controller, or absent");
         }
         return new LinenConfiguration(bridge, LinuxBridgeOf(previous), vteps, controller);
 
         JsonElement? Find(string key, out string path)
         {
-            path = Nested;
+            path = NestedPrefix;
             if (nested is { } inner && CniJson.Member(inner, key) is { } member)
                 return member;
             path = "";

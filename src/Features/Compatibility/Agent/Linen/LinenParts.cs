@@ -12,6 +12,6 @@ internal static class LinenParts
     public static IServiceCollection AddLinen(this IServiceCollection services) => services.AddPart(s =>
     {
         var (ovs, options) = (s.GetRequiredService<OvsSwitch>(), s.GetRequiredService<NodeOptions>());
-        return s.Make<LinenService>(new LinenBridges(() => ovs.IsConnected ? ovs.Database : null, options.DatapathType), options.Bridge.Value);
+        return s.Create<LinenService>(new LinenBridges(() => ovs.IsConnected ? ovs.Database : null, options.DatapathType), options.Bridge.Value);
     }).AddSingleton<SwitchTakeOver>(LinenBridges.TakeOverAsync).AddSingleton<IChainedPlugin>(s => s.GetRequiredService<LinenService>());
 }

@@ -17,7 +17,7 @@ namespace Fabric.Compatibility.Agent;
 /// Handles CNI calls for the Linen plugin, which is chained after the <c>bridge</c> plugin and connects its pods across nodes. Lives on the event loop.
 /// </summary>
 /// <param name="ownBridge">Fabric's own bridge.</param>
-public sealed class LinenService(LinenBridges bridges, NodeFold fold, string ownBridge, ILogger<LinenService> log, TimeProvider time)
+public sealed class LinenService(LinenBridges bridges, NodeProjection projection, string ownBridge, ILogger<LinenService> log, TimeProvider time)
     : IAgentPart, IChainedPlugin
 {
     /// <summary>Open vSwitch answers within milliseconds unless it is not running.</summary>
@@ -33,11 +33,11 @@ public sealed class LinenService(LinenBridges bridges, NodeFold fold, string own
     public async Task<CniResultFrame> HandleAsync(CniRequest request, CancellationToken cancellationToken)
     {
         using var timeout = new CancellationTokenSource(OvsTimeout, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellationToken);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellationToken);
         CniError error;
         try
         {
-            return await AnswerAsync(request, either.Token);
+            return await DispatchAsync(request, linked.Token);
         }
         catch (SwitchException e)
         {
@@ -58,23 +58,23 @@ public sealed class LinenService(LinenBridges bridges, NodeFold fold, string own
     /// <summary>Tracks the cluster's members and repairs external changes, until cancelled.</summary>
     public async Task RunAsync(CancellationToken cancellationToken)
     {
-        var tunnels = fold.State.Tunnels;
+        var tunnels = projection.State.Tunnels;
         void WakeIfChanged()
         {
-            if (!ReferenceEquals(tunnels, fold.State.Tunnels))
+            if (!ReferenceEquals(tunnels, projection.State.Tunnels))
                 _wake.Set();
         }
-        fold.Changed += WakeIfChanged;
+        projection.Changed += WakeIfChanged;
         try
         {
             string? lastError = null;
             while (true)
             {
-                tunnels = fold.State.Tunnels;
+                tunnels = projection.State.Tunnels;
                 try
                 {
-                    if (bridges.Needs().Any())
-                        await bridges.RepairAsync(Members(), cancellationToken);
+                    if (bridges.ListRequirements().Any())
+                        await bridges.RepairAsync(PeerAddresses(), cancellationToken);
                     lastError = null;
                 }
                 catch (Exception e) when (e is SwitchException or NetlinkException)
@@ -88,43 +88,43 @@ public sealed class LinenService(LinenBridges bridges, NodeFold fold, string own
         }
         finally
         {
-            fold.Changed -= WakeIfChanged;
+            projection.Changed -= WakeIfChanged;
         }
     }
 
-    private async Task<CniResultFrame> AnswerAsync(CniRequest request, CancellationToken cancellationToken)
+    private async Task<CniResultFrame> DispatchAsync(CniRequest request, CancellationToken cancellationToken)
     {
         switch (request.Command)
         {
             case CniCommand.Add or CniCommand.Check:
-                var (wanted, error) = LinenConfiguration.Read(request, ownBridge);
-                if (wanted is null)
+                var (config, error) = LinenConfiguration.Read(request, ownBridge);
+                if (config is null)
                     return Failed(request, error!);
-                if (!IsBridge(wanted.LinuxBridge.Value))
+                if (!IsBridge(config.LinuxBridge.Value))
                 {
-                    return Failed(request, CniErrors.InvalidConfiguration("prevResult.interfaces", $"\"{wanted.LinuxBridge}\"",
+                    return Failed(request, CniErrors.InvalidConfiguration("prevResult.interfaces", $"\"{config.LinuxBridge}\"",
                         "a Linux bridge of this node: put linen after the plugin \"bridge\" in the list of plugins", request.Correlation));
                 }
-                if (request.Command == CniCommand.Check && bridges.Needs().All(n => n.Attachment != request.Attachment))
+                if (request.Command == CniCommand.Check && bridges.ListRequirements().All(n => n.Attachment != request.Attachment))
                     return Failed(request, CniErrors.UnknownContainer(request.Attachment!.Value, request.Configuration.Network, request.Correlation));
-                await bridges.JoinAsync(wanted.OvsBridge.Value, request.Attachment!.Value,
-                    new LinenRequirement(request.Configuration.Network, wanted.LinuxBridge, wanted.Vteps, wanted.Controller), Members(), cancellationToken);
+                await bridges.AttachAsync(config.OvsBridge.Value, request.Attachment!.Value,
+                    new LinenRequirement(request.Configuration.Network, config.LinuxBridge, config.Vteps, config.Controller), PeerAddresses(), cancellationToken);
                 return request.Command == CniCommand.Check ? CniReply.Done
                     : CniReply.Added(request.Configuration.PrevResult!, request.Configuration.CniVersion);
             case CniCommand.Del:
-                await bridges.LeaveAsync(request.Attachment!.Value, cancellationToken);
+                await bridges.DetachAsync(request.Attachment!.Value, cancellationToken);
                 return CniReply.Done;
             case CniCommand.Gc:
                 var valid = request.ValidAttachments.ToHashSet();
-                foreach (var (_, attachment, need) in bridges.Needs().ToArray())
+                foreach (var (_, attachment, requirement) in bridges.ListRequirements().ToArray())
                 {
-                    if (need.Network == request.Configuration.Network && !valid.Contains(attachment))
-                        await bridges.LeaveAsync(attachment, cancellationToken);
+                    if (requirement.Network == request.Configuration.Network && !valid.Contains(attachment))
+                        await bridges.DetachAsync(attachment, cancellationToken);
                 }
                 return CniReply.Done;
             default:
                 // Fails while Open vSwitch does not answer.
-                _ = bridges.Needs();
+                _ = bridges.ListRequirements();
                 return CniReply.Done;
         }
     }
@@ -138,6 +138,6 @@ public sealed class LinenService(LinenBridges bridges, NodeFold fold, string own
     }
 
     /// <summary>One address of each other node.</summary>
-    private ImmutableArray<IpAddress> Members() =>
-        [.. fold.State.Tunnels.Values.Where(t => !t.Vteps.IsEmpty).Select(t => t.Vteps[0]).Distinct().Order()];
+    private ImmutableArray<IpAddress> PeerAddresses() =>
+        [.. projection.State.Tunnels.Values.Where(t => !t.Vteps.IsEmpty).Select(t => t.Vteps[0]).Distinct().Order()];
 }

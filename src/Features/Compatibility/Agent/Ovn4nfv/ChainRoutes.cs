@@ -20,26 +20,26 @@ public sealed class ChainRoutes(Sysctl sysctl)
 
     /// <summary>Applies the given configuration to a pod.</summary>
     /// <param name="interfaces">All of the pod's interfaces that a chain has ever used.</param>
-    /// <param name="alwaysReached">Destinations that keep using the pod's original default route, even if a chain takes all other traffic.</param>
+    /// <param name="bypassCidrs">Destinations that keep using the pod's original default route, even if a chain takes all other traffic.</param>
     /// <returns>The error; null on success.</returns>
-    public string? Set(SandboxRef sandbox, ImmutableSortedDictionary<InterfaceName, ChainUse> interfaces, ImmutableArray<Cidr> alwaysReached)
+    public string? Apply(SandboxRef sandbox, ImmutableSortedDictionary<InterfaceName, ServiceChainConfig> interfaces, ImmutableArray<Cidr> bypassCidrs)
     {
         using var pod = LinuxSandbox.Find(sandbox);
         if (pod is null)
             return $"the pod's network namespace {sandbox.Path} can't be opened: mount that directory in the agent's container at the same path";
         try
         {
-            using var inside = RouteNetlink.OpenIn(pod);
-            var links = inside.ListLinks().ToDictionary(l => l.Name, l => l.Index, StringComparer.Ordinal);
+            using var netlink = RouteNetlink.OpenIn(pod);
+            var links = netlink.ListLinks().ToDictionary(l => l.Name, l => l.Index, StringComparer.Ordinal);
             var present = interfaces.Where(i => links.ContainsKey(i.Key.Value)).ToArray();
-            SetRoutes(inside, [.. present.SelectMany(i => i.Value.Routes.SelectMany(r => RoutesOf(r, links[i.Key.Value])))], alwaysReached);
+            SetRoutes(netlink, [.. present.SelectMany(i => i.Value.Routes.SelectMany(r => RoutesOf(r, links[i.Key.Value])))], bypassCidrs);
             pod.Run(() =>
             {
                 foreach (var (name, use) in present)
                 {
                     // The default value for an unmodified interface.
-                    var usual = sysctl.Read("net/ipv4/conf/default/forwarding");
-                    sysctl.Set($"net/ipv4/conf/{name}/forwarding", use.Forwards ? "1" : usual);
+                    var defaultValue = sysctl.Read("net/ipv4/conf/default/forwarding");
+                    sysctl.Set($"net/ipv4/conf/{name}/forwarding", use.Forwards ? "1" : defaultValue);
                 }
                 return true;
             });
@@ -51,21 +51,21 @@ public sealed class ChainRoutes(Sysctl sysctl)
         }
     }
 
-    private static void SetRoutes(RouteNetlink inside, List<Route> wanted, ImmutableArray<Cidr> alwaysReached)
+    private static void SetRoutes(RouteNetlink netlink, List<Route> desired, ImmutableArray<Cidr> bypassCidrs)
     {
-        var all = inside.ListRoutes(AddressFamily.InterNetwork);
-        if (wanted.Exists(r => r.Destination.PrefixLength == 1) && all.FirstOrDefault(r => r.Destination.PrefixLength == 0) is { } first)
+        var existing = netlink.ListRoutes(AddressFamily.InterNetwork);
+        if (desired.Exists(r => r.Destination.PrefixLength == 1) && existing.FirstOrDefault(r => r.Destination.PrefixLength == 0) is { } defaultRoute)
         {
-            wanted.AddRange(alwaysReached.Where(c => !c.IsV6).Select(c => new Route
+            desired.AddRange(bypassCidrs.Where(c => !c.IsV6).Select(c => new Route
             {
-                Destination = new(c.Network.ToNet(), c.PrefixLength), Gateway = first.Gateway, OnLink = true, LinkIndex = first.LinkIndex, Protocol = Protocol,
+                Destination = new(c.Network.ToNet(), c.PrefixLength), Gateway = defaultRoute.Gateway, OnLink = true, LinkIndex = defaultRoute.LinkIndex, Protocol = Protocol,
             }));
         }
-        foreach (var gone in all.Where(r => r.Protocol == Protocol && !wanted.Exists(w => IsSame(w, r))))
-            inside.DeleteRoute(gone);
+        foreach (var stale in existing.Where(r => r.Protocol == Protocol && !desired.Exists(w => IsSame(w, r))))
+            netlink.DeleteRoute(stale);
         // If the pod has its own route to the same destination, keep it.
-        foreach (var missing in wanted.Where(w => !all.Any(r => r.Destination.Equals(w.Destination) && (r.Protocol != Protocol || IsSame(w, r)))))
-            inside.ReplaceRoute(missing);
+        foreach (var missing in desired.Where(w => !existing.Any(r => r.Destination.Equals(w.Destination) && (r.Protocol != Protocol || IsSame(w, r)))))
+            netlink.ReplaceRoute(missing);
     }
 
     private static bool IsSame(Route a, Route b) => a.Destination.Equals(b.Destination) && Equals(a.Gateway, b.Gateway) && a.LinkIndex == b.LinkIndex;

@@ -8,14 +8,14 @@ namespace Fabric.Compatibility.Agent;
 /// <summary>The spec of a NetworkChaining object: traffic between the networks at its ends passes through a sequence of pods.</summary>
 /// <param name="Namespace">The namespace of the chain's pods.</param>
 /// <param name="Hops">Their label selectors, from left to right.</param>
-/// <param name="Between">The network between each pair of pods, as named in the object.</param>
-/// <param name="Head">The pod-only network before the first pod; null if <paramref name="Left"/> lists all networks at that end.</param>
-/// <param name="Tail">Likewise, after the last pod.</param>
-public sealed record NetworkChain(string Namespace, ImmutableArray<string> Hops, ImmutableArray<string> Between, string? Head, string? Tail,
+/// <param name="InnerNetworks">The network between each pair of pods, as named in the object.</param>
+/// <param name="HeadNetwork">The pod-only network before the first pod; null if <paramref name="Left"/> lists all networks at that end.</param>
+/// <param name="TailNetwork">Likewise, after the last pod.</param>
+public sealed record NetworkChain(string Namespace, ImmutableArray<string> Hops, ImmutableArray<string> InnerNetworks, string? HeadNetwork, string? TailNetwork,
     ImmutableArray<ChainEnd> Left, ImmutableArray<ChainEnd> Right)
 {
     private const string Path = "spec.routingSpec";
-    private const string Rule = "pods' labels and networks in turn, like app=slb,dync-net1,app=ngfw";
+    private const string ExpectedFormat = "pods' labels and networks in turn, like app=slb,dync-net1,app=ngfw";
 
     /// <exception cref="FormatException">A value is wrong; the message names its path.</exception>
     public static NetworkChain Read(Ovn4nfvObject stored)
@@ -33,10 +33,10 @@ public sealed record NetworkChain(string Namespace, ImmutableArray<string> Hops,
         for (var i = 0; i < inner.Length; i++)
         {
             if (IsNetwork(inner[i]) != (i % 2 == 1) || !IsNetwork(inner[i]) && !IsLabel(inner[i]) || i == inner.Length - 1 && i % 2 == 1)
-                throw new FormatException($"{Path}.networkChain must be {Rule}, not '{routing.NetworkChain}': see '{inner[i]}'");
+                throw new FormatException($"{Path}.networkChain must be {ExpectedFormat}, not '{routing.NetworkChain}': see '{inner[i]}'");
         }
         var (leftKey, rightKey) = (routing.Left is null ? "leftNetwork" : "left", routing.Right is null ? "rightNetwork" : "right");
-        var (left, right) = (Ends(leftKey, routing.Left ?? routing.LeftNetwork), Ends(rightKey, routing.Right ?? routing.RightNetwork));
+        var (left, right) = (ReadEnds(leftKey, routing.Left ?? routing.LeftNetwork), ReadEnds(rightKey, routing.Right ?? routing.RightNetwork));
         if (!hasEnds && !(left.Any(e => e.HasNetwork) && right.Any(e => e.HasNetwork)))
         {
             throw new FormatException($"{Path}.{(left.Any(e => e.HasNetwork) ? rightKey : leftKey)} must have an element with subnet or networkName, "
@@ -55,10 +55,10 @@ public sealed record NetworkChain(string Namespace, ImmutableArray<string> Hops,
     private static bool IsLabel(string part) => part.Split('=') is [{ Length: > 0 }, { Length: > 0 }]
         && part.All(c => char.IsAsciiLetterOrDigit(c) || "=-_./".Contains(c, StringComparison.Ordinal));
 
-    private static ImmutableArray<ChainEnd> Ends(string name, ImmutableArray<Ovn4nfvChainEnd>? ends) =>
-        [.. (ends ?? []).Select((e, i) => End(string.Create(CultureInfo.InvariantCulture, $"{Path}.{name}[{i}]"), e))];
+    private static ImmutableArray<ChainEnd> ReadEnds(string name, ImmutableArray<Ovn4nfvChainEnd>? ends) =>
+        [.. (ends ?? []).Select((e, i) => ReadEnd(string.Create(CultureInfo.InvariantCulture, $"{Path}.{name}[{i}]"), e))];
 
-    private static ChainEnd End(string path, Ovn4nfvChainEnd end)
+    private static ChainEnd ReadEnd(string path, Ovn4nfvChainEnd end)
     {
         NetworkName? network = null;
         Cidr? subnet = null;
@@ -79,7 +79,7 @@ public sealed record NetworkChain(string Namespace, ImmutableArray<string> Hops,
                 ? address : throw new FormatException($"{path}.gatewayIp must be an IPv4 address, not '{end.GatewayIp}'");
         }
         return new ChainEnd(
-            path, network, subnet, gateway, end.PodSelector?.Checked($"{path}.podSelector"), end.NamespaceSelector?.Checked($"{path}.namespaceSelector"));
+            path, network, subnet, gateway, end.PodSelector?.ValidateOrNull($"{path}.podSelector"), end.NamespaceSelector?.ValidateOrNull($"{path}.namespaceSelector"));
     }
 }
 
@@ -88,10 +88,10 @@ public sealed record NetworkChain(string Namespace, ImmutableArray<string> Hops,
 /// <param name="Network">The network's name in the object; null if unset.</param>
 /// <param name="Subnet">The network's subnet, which takes precedence over the name; null if unset.</param>
 /// <param name="Gateway">A gateway on that network; null if unset.</param>
-/// <param name="Pods">Selects the pods that send traffic into the chain; null selects none.</param>
-/// <param name="Namespaces">Selects the namespaces of those pods; null selects all.</param>
+/// <param name="PodSelector">Selects the pods that send traffic into the chain; null selects none.</param>
+/// <param name="NamespaceSelector">Selects the namespaces of those pods; null selects all.</param>
 public sealed record ChainEnd(
-    string Path, NetworkName? Network, Cidr? Subnet, IpAddress? Gateway, ObjectSelector? Pods, ObjectSelector? Namespaces)
+    string Path, NetworkName? Network, Cidr? Subnet, IpAddress? Gateway, ObjectSelector? PodSelector, ObjectSelector? NamespaceSelector)
 {
     /// <summary>Whether this end names a network; otherwise it only selects pods.</summary>
     public bool HasNetwork => Network is not null || Subnet is not null;

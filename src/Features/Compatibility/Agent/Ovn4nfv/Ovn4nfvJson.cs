@@ -8,7 +8,7 @@ namespace Fabric.Compatibility.Agent;
     PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase,
     DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,
     RespectRequiredConstructorParameters = false,
-    Converters = [typeof(WholeSeconds)])]
+    Converters = [typeof(KubernetesTimeConverter)])]
 [JsonSerializable(typeof(Ovn4nfvObject))]
 [JsonSerializable(typeof(StatusPatch))]
 internal sealed partial class Ovn4nfvJson : JsonSerializerContext;

@@ -13,7 +13,7 @@ namespace Fabric.Compatibility.Agent;
 public sealed class Ovn4nfvNetworkObjects(IKubernetesApi api, Ovn4nfvKind kind, NodeName node, TimeProvider time, ILogger log)
     : WatchedNetworkObjects<Ovn4nfvObject>(api, kind.Resource, time, log, isOptional: true)
 {
-    private static readonly TimeSpan RetryAfter = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(5);
 
     private readonly Ovn4nfvObjectWriter _writer = new(api, kind, node, time, log);
 
@@ -23,10 +23,10 @@ public sealed class Ovn4nfvNetworkObjects(IKubernetesApi api, Ovn4nfvKind kind, 
         var isDone = true;
         foreach (var stored in objects)
         {
-            if (results.GetValueOrDefault(stored.Metadata.Uid!) is { } answer)
-                isDone &= await _writer.TryWriteAsync(stored, answer, cancellationToken);
+            if (results.GetValueOrDefault(stored.Metadata.Uid!) is { } result)
+                isDone &= await _writer.TryWriteAsync(stored, result, cancellationToken);
         }
-        return isDone ? (null, false) : (RetryAfter, true);
+        return isDone ? (null, false) : (RetryDelay, true);
     }
 
     protected override NetworkObservation Observe(Ovn4nfvObject stored)

@@ -56,17 +56,17 @@ public sealed record Ovn4nfvKind(
 
     public static ImmutableArray<Ovn4nfvKind> All { get; } =
     [
-        new(Of(Group, "v1alpha1", "Network", "networks"), "nfnCleanUpNetwork", IsRouted: true),
-        new(Of(Group, "v1alpha1", "ProviderNetwork", "providernetworks"), "nfnCleanUpProviderNetwork", Caveat:
+        new(NamespacedKind(Group, "v1alpha1", "Network", "networks"), "nfnCleanUpNetwork", IsRouted: true),
+        new(NamespacedKind(Group, "v1alpha1", "ProviderNetwork", "providernetworks"), "nfnCleanUpProviderNetwork", Caveat:
             "its pods reach each other, but no node interface is attached, because spec.providerNetType is missing: set VLAN or DIRECT"),
-        new(Of(Group, "v1alpha1", "NetworkChaining", "networkchainings"), "nfnCleanUpNetworkChain", IsNetwork: false),
-        new(Of("kubernetes.onap.io", "v1", "onapNetwork", "onapnetworks"), NetworkObject.Finalizer, IsRouted: true),
+        new(NamespacedKind(Group, "v1alpha1", "NetworkChaining", "networkchainings"), "nfnCleanUpNetworkChain", IsNetwork: false),
+        new(NamespacedKind("kubernetes.onap.io", "v1", "onapNetwork", "onapnetworks"), NetworkObject.Finalizer, IsRouted: true),
     ];
 
     /// <summary>The VNI of the object's network; null while it has none.</summary>
     public static Vni? VniOf(Ovn4nfvObject stored) =>
         Vni.TryParse(stored.Metadata.Annotations?.GetValueOrDefault(Ovn4nfvObjectWriter.VniKey), null, out var vni) ? vni : null;
 
-    private static ResourceKind<Ovn4nfvObject> Of(string group, string version, string kind, string plural) =>
+    private static ResourceKind<Ovn4nfvObject> NamespacedKind(string group, string version, string kind, string plural) =>
         new(group, version, kind, plural, IsNamespaced: true, Ovn4nfvJson.Default.Ovn4nfvObject);
 }

@@ -19,11 +19,11 @@ internal sealed class Ovn4nfvObjectWriter(IKubernetesApi api, Ovn4nfvKind kind, 
     private string? _lastError;
 
     /// <returns>False if the write must be retried even if the object does not change.</returns>
-    public async Task<bool> TryWriteAsync(Ovn4nfvObject stored, NetworkResult answer, CancellationToken cancellationToken)
+    public async Task<bool> TryWriteAsync(Ovn4nfvObject stored, NetworkResult result, CancellationToken cancellationToken)
     {
         try
         {
-            await WriteAsync(stored, answer, cancellationToken);
+            await WriteAsync(stored, result, cancellationToken);
             _lastError = null;
             return true;
         }
@@ -42,29 +42,29 @@ internal sealed class Ovn4nfvObjectWriter(IKubernetesApi api, Ovn4nfvKind kind, 
         }
     }
 
-    private async Task WriteAsync(Ovn4nfvObject stored, NetworkResult answer, CancellationToken cancellationToken)
+    private async Task WriteAsync(Ovn4nfvObject stored, NetworkResult result, CancellationToken cancellationToken)
     {
         var (ns, name, isDeleted) = (stored.Metadata.Namespace, stored.Metadata.Name!, stored.Metadata.DeletionTimestamp is not null);
-        if (answer.Report is { } report && report.Generation == (stored.Metadata.Generation ?? 0))
+        if (result.Report is { } report && report.Generation == (stored.Metadata.Generation ?? 0))
         {
             if (StateOf(report, isDeleted) is { } state && state != stored.Status?.State)
             {
                 var status = JsonSerializer.SerializeToUtf8Bytes(new StatusPatch(new Ovn4nfvStatus(state)), Ovn4nfvJson.Default.StatusPatch);
                 await api.PatchAsync(kind.Resource, ns, name, new ApiPatch.Merge(status), "status", cancellationToken);
             }
-            if (WarningOf(report, stored) is var (reason, message) && !(isDeleted && !answer.NeedsFinalizer))
+            if (WarningOf(report, stored) is var (reason, message) && !(isDeleted && !result.NeedsFinalizer))
                 await _warnings.WriteAsync(stored, reason, message, cancellationToken);
         }
         ImmutableArray<string> finalizers = stored.Metadata.Finalizers ?? [];
-        var vni = answer.Report?.Vni is { } own ? own.Value.ToString(CultureInfo.InvariantCulture) : null;
-        var isMarked = vni is null || stored.Metadata.Annotations?.GetValueOrDefault(VniKey) == vni;
+        var vni = result.Report?.Vni is { } assigned ? assigned.Value.ToString(CultureInfo.InvariantCulture) : null;
+        var isAnnotated = vni is null || stored.Metadata.Annotations?.GetValueOrDefault(VniKey) == vni;
         var hasFinalizer = finalizers.Contains(kind.Finalizer);
         // An object that is being deleted can't get a new finalizer.
-        if (isMarked && (hasFinalizer == answer.NeedsFinalizer || isDeleted && answer.NeedsFinalizer))
+        if (isAnnotated && (hasFinalizer == result.NeedsFinalizer || isDeleted && result.NeedsFinalizer))
             return;
         var metadata = new ObjectMeta(ResourceVersion: stored.Metadata.ResourceVersion,
-            Annotations: isMarked ? null : ImmutableSortedDictionary<string, string>.Empty.Add(VniKey, vni!),
-            Finalizers: hasFinalizer == answer.NeedsFinalizer ? null : hasFinalizer ? finalizers.Remove(kind.Finalizer) : finalizers.Add(kind.Finalizer));
+            Annotations: isAnnotated ? null : ImmutableSortedDictionary<string, string>.Empty.Add(VniKey, vni!),
+            Finalizers: hasFinalizer == result.NeedsFinalizer ? null : hasFinalizer ? finalizers.Remove(kind.Finalizer) : finalizers.Add(kind.Finalizer));
         await api.PatchAsync(kind.Resource, ns, name, ApiPatch.Merge.Of(metadata), null, cancellationToken);
     }
 

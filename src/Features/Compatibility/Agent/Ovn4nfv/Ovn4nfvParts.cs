@@ -17,7 +17,7 @@ internal static class Ovn4nfvParts
         .AddPart(s =>
         {
             var (ovs, options) = (s.GetRequiredService<OvsSwitch>(), s.GetRequiredService<NodeOptions>());
-            var networks = s.Make<ProviderNetworks>(options.NodeName, new UplinkPorts(() => ovs.IsConnected ? ovs.Database : null, options.Bridge.Value));
+            var networks = s.Create<ProviderNetworks>(options.NodeName, new UplinkPorts(() => ovs.IsConnected ? ovs.Database : null, options.Bridge.Value));
             s.GetRequiredService<NetworkReconciler>().UplinkOf = networks.UplinkOf;
             return networks;
         })
@@ -25,14 +25,14 @@ internal static class Ovn4nfvParts
         {
             var (api, time, log) = (s.GetRequiredService<IKubernetesApi>(), s.GetRequiredService<TimeProvider>(), s.GetLogger<Ovn4nfvNetworkObjects>());
             var node = s.GetRequiredService<NodeOptions>().NodeName;
-            return new AllNetworkObjects([.. Ovn4nfvKind.All.Select(kind => kind.IsNetwork
+            return new CompositeNetworkObjects([.. Ovn4nfvKind.All.Select(kind => kind.IsNetwork
                 ? new Ovn4nfvNetworkObjects(api, kind, node, time, log)
-                : (INetworkObjects)new ChainObjects(api, kind, node, time, log))]);
+                : (INetworkObjects)new ChainStatusWriter(api, kind, node, time, log))]);
         })
         .AddPart(s =>
         {
             var options = s.GetRequiredService<NodeOptions>();
-            return s.Make<NetworkChains>(options.NodeName, new ChainRoutes(new Sysctl(options.SysctlDir)));
+            return s.Create<NetworkChainReconciler>(options.NodeName, new ChainRoutes(new Sysctl(options.SysctlDir)));
         })
-        .AddPart<ChainNeighbors>();
+        .AddPart<ChainNeighborFlusher>();
 }

@@ -22,12 +22,12 @@ internal static class Ovn4nfvSpecReader
                 throw new FormatException($"spec.cniType must be {s_types[0]}, not '{type}'");
             if (spec.Config is { } config)
                 spec = Parse(config);
-            if (spec.Name is { Length: > 0 } other)
-                name = NetworkName.TryParse(other, CultureInfo.InvariantCulture, out var given)
-                    ? given : throw new FormatException($"the network's name can't be '{other}'");
+            if (spec.Name is { Length: > 0 } specName)
+                name = NetworkName.TryParse(specName, CultureInfo.InvariantCulture, out var given)
+                    ? given : throw new FormatException($"the network's name can't be '{specName}'");
             ImmutableArray<NetworkSubnet> subnets = spec.Subnet is not null
-                ? [Subnet("spec", new Ovn4nfvSubnet(spec.Subnet, spec.Gateway))]
-                : [.. First("spec.ipv4Subnets", spec.Ipv4Subnets), .. First("spec.ipv6Subnets", spec.Ipv6Subnets)];
+                ? [ReadSubnet("spec", new Ovn4nfvSubnet(spec.Subnet, spec.Gateway))]
+                : [.. ReadFirstSubnet("spec.ipv4Subnets", spec.Ipv4Subnets), .. ReadFirstSubnet("spec.ipv6Subnets", spec.Ipv6Subnets)];
             // With an invalid provider interface, the network would work only within the cluster.
             _ = ProviderInterface.Read(spec);
             return (name, new DesiredNetwork(null, [.. subnets.OrderBy(s => s.Cidr)]));
@@ -48,33 +48,33 @@ internal static class Ovn4nfvSpecReader
 
     private static Ovn4nfvSpec Parse(JsonElement config)
     {
-        const string Rule = "JSON like {\"name\": \"a\", \"subnet\": \"10.1.20.0/24\", \"gateway\": \"10.1.20.1/24\"}";
+        const string ExpectedFormat = "JSON like {\"name\": \"a\", \"subnet\": \"10.1.20.0/24\", \"gateway\": \"10.1.20.1/24\"}";
         try
         {
             return config.ValueKind == JsonValueKind.String
                 && JsonSerializer.Deserialize(config.GetString()!, Ovn4nfvJson.Default.Ovn4nfvSpec) is { Subnet: not null } spec
                     ? spec
-                    : throw new FormatException($"spec.config must be {Rule}, not {config.GetRawText()}");
+                    : throw new FormatException($"spec.config must be {ExpectedFormat}, not {config.GetRawText()}");
         }
         catch (JsonException e)
         {
-            throw new FormatException($"spec.config must be {Rule}: {e.Message}", e);
+            throw new FormatException($"spec.config must be {ExpectedFormat}: {e.Message}", e);
         }
     }
 
-    private static IEnumerable<NetworkSubnet> First(string path, ImmutableArray<Ovn4nfvSubnet>? subnets) =>
-        subnets is [var first, ..] ? [Subnet($"{path}[0]", first)] : [];
+    private static IEnumerable<NetworkSubnet> ReadFirstSubnet(string path, ImmutableArray<Ovn4nfvSubnet>? subnets) =>
+        subnets is [var first, ..] ? [ReadSubnet($"{path}[0]", first)] : [];
 
-    private static NetworkSubnet Subnet(string path, Ovn4nfvSubnet spec)
+    private static NetworkSubnet ReadSubnet(string path, Ovn4nfvSubnet spec)
     {
         // Its host bits may be set, as in the plugin's own manifests.
         var cidr = AddressPrefix.TryParse(spec.Subnet, CultureInfo.InvariantCulture, out var parsed)
             ? parsed.Subnet
             : throw new FormatException($"{path}.subnet must be ADDRESS/PREFIX, like 172.16.33.0/24, not '{spec.Subnet}'");
-        return new NetworkSubnet(cidr, Gateway(path, spec.Gateway, cidr), Excluded(path, spec.ExcludeIps ?? ""), BlockPrefixLength(cidr));
+        return new NetworkSubnet(cidr, ReadGateway(path, spec.Gateway, cidr), ReadExcluded(path, spec.ExcludeIps ?? ""), BlockPrefixLength(cidr));
     }
 
-    private static IpAddress Gateway(string path, string? text, Cidr cidr)
+    private static IpAddress ReadGateway(string path, string? text, Cidr cidr)
     {
         if (string.IsNullOrEmpty(text))
             return cidr.Size > 1 ? cidr.At(1) : cidr.Network;
@@ -84,20 +84,20 @@ internal static class Ovn4nfvSpecReader
             : throw new FormatException($"{path}.gateway must be an IP address, with or without a prefix length, not '{text}'");
     }
 
-    private static ImmutableArray<Cidr> Excluded(string path, string text) =>
+    private static ImmutableArray<Cidr> ReadExcluded(string path, string text) =>
     [
         .. text.Split([' ', ','], StringSplitOptions.RemoveEmptyEntries).SelectMany(item =>
         {
             var ends = item.Split("..");
             return ends.Length <= 2 && IpAddress.TryParse(ends[0], CultureInfo.InvariantCulture, out var first)
                 && IpAddress.TryParse(ends[^1], CultureInfo.InvariantCulture, out var last) && first.IsV6 == last.IsV6 && first <= last
-                    ? Range(first, last)
+                    ? RangeToCidrs(first, last)
                     : throw new FormatException($"{path}.excludeIps must be addresses and ranges like 172.16.33.5..172.16.33.10, not '{item}'");
         }).Distinct().Order(),
     ];
 
     /// <summary>The smallest set of CIDRs that covers exactly the range from the first to the last address.</summary>
-    private static IEnumerable<Cidr> Range(IpAddress first, IpAddress last)
+    private static IEnumerable<Cidr> RangeToCidrs(IpAddress first, IpAddress last)
     {
         while (true)
         {

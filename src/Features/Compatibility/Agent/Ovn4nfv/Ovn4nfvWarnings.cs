@@ -30,14 +30,14 @@ public sealed class Ovn4nfvWarnings(IKubernetesApi api, Ovn4nfvKind kind, NodeNa
         // The name is deterministic, so another writer does not create a duplicate Event.
         var hash = Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes($"{uid}/{text}")).AsSpan(0, 8));
         var (now, name) = (time.GetUtcNow(), stored.Metadata.Name!);
-        var note = new EventObject(
+        var warning = new EventObject(
             new ObjectMeta($"{(name.Length <= 200 ? name : name[..200].TrimEnd('.', '-'))}.{hash}", stored.Metadata.Namespace),
             new InvolvedObject(kind.Resource.ApiVersion, kind.Resource.Kind, name, stored.Metadata.Namespace, uid),
             reason, message.Length <= MaxCharacters ? message : message[..(MaxCharacters - 1)] + "…", "Warning",
             new EventSource(Component, node.Value), now, now, 1, $"fabric.cni.dev/{Component}", node.Value);
         try
         {
-            await api.CreateAsync(EventObject.Resource, note, cancellationToken);
+            await api.CreateAsync(EventObject.Resource, warning, cancellationToken);
         }
         catch (KubernetesException e) when (e.Fault == ApiFault.AlreadyExists)
         {

@@ -28,11 +28,11 @@ public sealed record ProviderInterface(
                 var name = Interface("spec.vlan.providerInterfaceName", vlan.ProviderInterfaceName);
                 // This is the plugin's default name.
                 var logical = string.IsNullOrEmpty(vlan.LogicalInterfaceName) ? $"{name}.{id}" : vlan.LogicalInterfaceName;
-                return Of(name, Interface("spec.vlan.logicalInterfaceName", logical), id,
+                return Create(name, Interface("spec.vlan.logicalInterfaceName", logical), id,
                     "spec.vlan", "vlanNodeSelector", vlan.VlanNodeSelector, vlan.NodeLabelList);
             case "DIRECT":
                 var direct = spec.Direct ?? throw new FormatException("spec.direct is missing, and spec.providerNetType is DIRECT");
-                return Of(Interface("spec.direct.providerInterfaceName", direct.ProviderInterfaceName), null, null,
+                return Create(Interface("spec.direct.providerInterfaceName", direct.ProviderInterfaceName), null, null,
                     "spec.direct", "directNodeSelector", direct.DirectNodeSelector, direct.NodeLabelList);
             default:
                 throw new FormatException($"spec.providerNetType must be VLAN or DIRECT, not '{spec.ProviderNetType}'");
@@ -40,9 +40,9 @@ public sealed record ProviderInterface(
     }
 
     /// <summary>Whether the interface should be attached on a node with these labels.</summary>
-    public bool IsFor(ImmutableSortedDictionary<string, string>? labels) => Labels.All(l => l.IsMetBy(labels));
+    public bool MatchesNode(ImmutableSortedDictionary<string, string>? labels) => Labels.All(l => l.IsMetBy(labels));
 
-    private static ProviderInterface Of(InterfaceName name, InterfaceName? logical, ushort? vlan, string path, string key, string? selector,
+    private static ProviderInterface Create(InterfaceName name, InterfaceName? logical, ushort? vlan, string path, string key, string? selector,
         ImmutableArray<string>? labels) => selector?.ToUpperInvariant() switch
         {
             "ALL" => new ProviderInterface(name, logical, vlan, IsOptional: false, []),
@@ -53,7 +53,7 @@ public sealed record ProviderInterface(
             _ => throw new FormatException($"{path}.{key} must be all, any or specific, not '{selector}'"),
         };
 
-    private static InterfaceName Interface(string path, string? text) => InterfaceName.Fault(text ?? "") is { } fault
+    private static InterfaceName Interface(string path, string? text) => InterfaceName.Validate(text ?? "") is { } fault
         ? throw new FormatException($"{path} must be an interface's name: {fault}")
         : new InterfaceName(text!);
 }
@@ -67,14 +67,14 @@ public sealed record LabelRequirement(string Key, string? Value, bool IsNegated)
     public static LabelRequirement Read(string path, string text)
     {
         ArgumentNullException.ThrowIfNull(text);
-        var at = text.IndexOf('=', StringComparison.Ordinal);
-        var isNegated = at > 0 && text[at - 1] == '!' || at < 0 && text.StartsWith('!');
-        var key = (at < 0 ? text.TrimStart('!') : text[..at].TrimEnd('!')).Trim();
+        var equalsIndex = text.IndexOf('=', StringComparison.Ordinal);
+        var isNegated = equalsIndex > 0 && text[equalsIndex - 1] == '!' || equalsIndex < 0 && text.StartsWith('!');
+        var key = (equalsIndex < 0 ? text.TrimStart('!') : text[..equalsIndex].TrimEnd('!')).Trim();
         if (key.Length == 0 || key.Any(c => !char.IsAsciiLetterOrDigit(c) && !"-_./".Contains(c, StringComparison.Ordinal)))
             throw new FormatException($"{path} must have labels like kubernetes.io/hostname=node-a, not '{text}'");
-        return new LabelRequirement(key, at < 0 ? null : text[(at + 1)..].TrimStart('=').Trim(), isNegated);
+        return new LabelRequirement(key, equalsIndex < 0 ? null : text[(equalsIndex + 1)..].TrimStart('=').Trim(), isNegated);
     }
 
     public bool IsMetBy(ImmutableSortedDictionary<string, string>? labels) =>
-        (labels?.TryGetValue(Key, out var there) == true && (Value is null || there == Value)) != IsNegated;
+        (labels?.TryGetValue(Key, out var actual) == true && (Value is null || actual == Value)) != IsNegated;
 }

@@ -27,9 +27,9 @@ public sealed class ProviderNetworks : IAgentPart
 
     private static readonly Ovn4nfvKind s_kind = Ovn4nfvKind.All.Single(k => k.Resource.Kind == "ProviderNetwork");
 
-    private readonly OwnNode _own;
+    private readonly OwnNode _ownNode;
     private readonly NodeName _node;
-    private readonly NodeFold _fold;
+    private readonly NodeProjection _projection;
     private readonly IEntityHost _host;
     private readonly Reconciler _reconciler;
     private readonly UplinkPorts _ports;
@@ -45,10 +45,10 @@ public sealed class ProviderNetworks : IAgentPart
     private ImmutableSortedDictionary<Vni, NetworkUplink> _uplinks = ImmutableSortedDictionary<Vni, NetworkUplink>.Empty;
     private string? _lastError;
 
-    public ProviderNetworks(IKubernetesApi api, OwnNode own, NodeName node, NodeFold fold, IEntityHost host, Reconciler reconciler, UplinkPorts ports,
+    public ProviderNetworks(IKubernetesApi api, OwnNode ownNode, NodeName node, NodeProjection projection, IEntityHost host, Reconciler reconciler, UplinkPorts ports,
         TimeProvider time, ILogger<ProviderNetworks> log)
     {
-        (_own, _node, _fold, _host, _reconciler, _ports, _time, _log) = (own, node, fold, host, reconciler, ports, time, log);
+        (_ownNode, _node, _projection, _host, _reconciler, _ports, _time, _log) = (ownNode, node, projection, host, reconciler, ports, time, log);
         // The node that runs the singletons reports failures for all nodes, and a cluster that never had the plugin lacks the CRD.
         _objects =
             new Informer<Ovn4nfvObject, Ovn4nfvObject>(api, s_kind.Resource, ObjectQuery.All, o => o, time, NullLogger.Instance) { ListsFromCache = true };
@@ -61,45 +61,45 @@ public sealed class ProviderNetworks : IAgentPart
     /// <summary>Watches the objects until cancelled.</summary>
     public async Task RunAsync(CancellationToken cancellationToken)
     {
-        var networks = _fold.State.Networks;
+        var networks = _projection.State.Networks;
         void WakeIfChanged()
         {
-            if (!ReferenceEquals(networks, _fold.State.Networks))
+            if (!ReferenceEquals(networks, _projection.State.Networks))
                 _wake.Set();
         }
-        _fold.Changed += WakeIfChanged;
+        _projection.Changed += WakeIfChanged;
         try
         {
             await TaskGroup.RunAsync(token =>
             [
-                _objects.RunAsync(token), _objects.Changed.SubscribeAsync(_wake.Set, token), _own.Changed.SubscribeAsync(_wake.Set, token), FollowAsync(token),
+                _objects.RunAsync(token), _objects.Changed.SubscribeAsync(_wake.Set, token), _ownNode.Changed.SubscribeAsync(_wake.Set, token), ReconcileLoopAsync(token),
             ], cancellationToken);
         }
         finally
         {
-            _fold.Changed -= WakeIfChanged;
+            _projection.Changed -= WakeIfChanged;
         }
 
-        async Task FollowAsync(CancellationToken ended)
+        async Task ReconcileLoopAsync(CancellationToken stopping)
         {
             while (true)
             {
-                await _wake.WaitAsync(PollInterval, _time, ended);
-                networks = _fold.State.Networks;
+                await _wake.WaitAsync(PollInterval, _time, stopping);
+                networks = _projection.State.Networks;
                 // Keep the current state while the API server is unavailable.
-                if (_objects.HasSynced && _own.Current is { } own)
-                    await TryReconcileAsync(own, ended);
+                if (_objects.HasSynced && _ownNode.Current is { } ownNode)
+                    await TryReconcileAsync(ownNode, stopping);
             }
         }
     }
 
-    private async Task TryReconcileAsync(NodeObject own, CancellationToken cancellationToken)
+    private async Task TryReconcileAsync(NodeObject ownNode, CancellationToken cancellationToken)
     {
         try
         {
-            await JoinAsync(own, cancellationToken);
+            await AttachUplinksAsync(ownNode, cancellationToken);
             await JournalUplinksAsync();
-            await ReleaseAsync(cancellationToken);
+            await ReleaseUnusedAsync(cancellationToken);
         }
         catch (Exception e) when (e is SwitchException or NetlinkException)
         {
@@ -110,21 +110,21 @@ public sealed class ProviderNetworks : IAgentPart
         }
     }
 
-    private async Task JoinAsync(NodeObject own, CancellationToken cancellationToken)
+    private async Task AttachUplinksAsync(NodeObject ownNode, CancellationToken cancellationToken)
     {
         var uplinks = ImmutableSortedDictionary.CreateBuilder<Vni, NetworkUplink>();
         foreach (var stored in _objects.Objects.Values.OrderBy(o => Ovn4nfvKind.VniOf(o)))
         {
-            if (Ovn4nfvKind.VniOf(stored) is not { } vni || WantedBy(stored) is not { } wanted || !wanted.IsFor(own.Metadata.Labels))
+            if (Ovn4nfvKind.VniOf(stored) is not { } vni || TryReadInterface(stored) is not { } desired || !desired.MatchesNode(ownNode.Metadata.Labels))
                 continue;
-            var (name, vlan) = wanted.LogicalName is { } logical && UplinkPorts.Exists(logical) ? (logical, null) : (wanted.Name, wanted.VlanId);
-            if (wanted.IsOptional && !UplinkPorts.Exists(name))
+            var (name, vlan) = desired.LogicalName is { } logical && UplinkPorts.Exists(logical) ? (logical, null) : (desired.Name, desired.VlanId);
+            if (desired.IsOptional && !UplinkPorts.Exists(name))
                 continue;
             string? fault = null;
             if (vlan is { } id && UplinkPorts.AddressOf(name) is { } address)
             {
-                fault = MakeVlan(wanted.LogicalName!.Value, name, id, address);
-                (name, vlan) = (wanted.LogicalName.Value, null);
+                fault = CreateVlan(desired.LogicalName!.Value, name, id, address);
+                (name, vlan) = (desired.LogicalName.Value, null);
             }
             fault ??= uplinks.Values.Any(u => u.Interface == name && u.VlanId == vlan)
                 ? $"{name}{(vlan is null ? "" : $" with VLAN {vlan}")} is already attached to another network"
@@ -144,25 +144,25 @@ public sealed class ProviderNetworks : IAgentPart
 
     /// <summary>Creates a VLAN interface, as ovn4nfv always does. The parent interface keeps the node's own address.</summary>
     /// <returns>The error; null on success.</returns>
-    private string? MakeVlan(InterfaceName name, InterfaceName lower, ushort vlan, IpAddress own)
+    private string? CreateVlan(InterfaceName name, InterfaceName parent, ushort vlan, IpAddress nodeAddress)
     {
-        if (VlanInterfaces.Make(name, lower, vlan) is { } refusal)
-            return $"{lower} has the node's own address {own}, so these pods need the VLAN interface {name} on it, and the kernel can't create it: {refusal}";
+        if (VlanInterfaces.Create(name, parent, vlan) is { } error)
+            return $"{parent} has the node's own address {nodeAddress}, so these pods need the VLAN interface {name} on it, and the kernel can't create it: {error}";
         _createdVlans.Add(name);
-        _log.LogInformation("VLAN interface {Interface} created on {Parent}, which has the node's own address {Address}", name, lower, own);
+        _log.LogInformation("VLAN interface {Interface} created on {Parent}, which has the node's own address {Address}", name, parent, nodeAddress);
         return null;
     }
 
     /// <returns>Why the interface can't be a port of the bridge; null if it is one.</returns>
     private async Task<string?> AddAsync(InterfaceName name, CancellationToken cancellationToken)
     {
-        if (_ports.FaultOf(name) is { } fault)
+        if (_ports.Validate(name) is { } fault)
             return fault;
         if (_ports.Read().ContainsKey(name))
             return null;
         try
         {
-            await _ports.AddAsync(name, _fold.State.Networks.Values.Select(n => n.Uplink?.OfPort).OfType<OfPort>(), cancellationToken);
+            await _ports.AddAsync(name, _projection.State.Networks.Values.Select(n => n.Uplink?.OfPort).OfType<OfPort>(), cancellationToken);
             _log.LogInformation("interface {Interface} is connected to its provider networks", name);
             return null;
         }
@@ -188,7 +188,7 @@ public sealed class ProviderNetworks : IAgentPart
         }
     }
 
-    private static ProviderInterface? WantedBy(Ovn4nfvObject stored)
+    private static ProviderInterface? TryReadInterface(Ovn4nfvObject stored)
     {
         try
         {
@@ -203,26 +203,26 @@ public sealed class ProviderNetworks : IAgentPart
 
     private async Task JournalUplinksAsync()
     {
-        foreach (var joined in _fold.State.Networks.Values)
+        foreach (var joined in _projection.State.Networks.Values)
         {
             var uplink = UplinkOf(joined.Vni);
-            if (joined.Uplink == uplink || _fold.State.DoubtfulNetworks.Contains(joined.Network))
+            if (joined.Uplink == uplink || _projection.State.DoubtfulNetworks.Contains(joined.Network))
                 continue;
             await _host.AskAsync(
                 NodeNetworks.Id(_node), new NodeNetworks.Command.SetUplink(joined.Network, uplink), new AskContext(CorrelationId.None, AskTimeout));
         }
     }
 
-    private async Task ReleaseAsync(CancellationToken cancellationToken)
+    private async Task ReleaseUnusedAsync(CancellationToken cancellationToken)
     {
         var used = _uplinks.Values.Select(u => u.Interface)
-            .Concat(_fold.State.Networks.Values.Select(n => n.Uplink?.Interface).OfType<InterfaceName>()).ToHashSet();
+            .Concat(_projection.State.Networks.Values.Select(n => n.Uplink?.Interface).OfType<InterfaceName>()).ToHashSet();
         foreach (var name in _unusedSince.Keys.Where(used.Contains).ToArray())
             _unusedSince.Remove(name);
         foreach (var name in _ports.Read().Keys.Union(_createdVlans).Where(n => !used.Contains(n)).ToArray())
         {
             if (!_unusedSince.TryGetValue(name, out var since))
-                _unusedSince[name] = since = _fold.State.Ordering;
+                _unusedSince[name] = since = _projection.State.Ordering;
             if (!_reconciler.IsInSync || _reconciler.ReconciledOrdering < since)
                 continue;
             await _ports.RemoveAsync(name, cancellationToken);

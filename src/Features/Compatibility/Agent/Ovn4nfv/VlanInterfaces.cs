@@ -12,13 +12,13 @@ public static class VlanInterfaces
     public const uint Group = 0xFAB8;
 
     /// <returns>The error; null on success.</returns>
-    public static string? Make(InterfaceName name, InterfaceName lower, ushort vlan)
+    public static string? Create(InterfaceName name, InterfaceName parent, ushort vlan)
     {
         using var netlink = RouteNetlink.Open();
         try
         {
-            if (netlink.FindLink(lower.Value) is not { } link)
-                return $"there is no interface {lower}";
+            if (netlink.FindLink(parent.Value) is not { } link)
+                return $"there is no interface {parent}";
             netlink.CreateVlan(name.Value, link.Index, vlan, Group);
             // The node is not a host on that LAN.
             netlink.ChangeLink(netlink.FindLink(name.Value)!.Index, new LinkChange { WithoutLinkLocal = true });

@@ -14,7 +14,7 @@ namespace Fabric.Compatibility.Agent;
 public static partial class BridgeCapacity
 {
     /// <summary>Whether the bridge's name is valid in a pod's resource requests (a Kubernetes qualified name).</summary>
-    public static bool CanBeNamed(string bridge) => bridge.Length <= 63 && QualifiedPart().IsMatch(bridge);
+    public static bool IsValidResourceName(string bridge) => bridge.Length <= 63 && QualifiedPart().IsMatch(bridge);
 
     /// <summary>The changes after which the node has exactly these bridges: a resource's new value, or null to remove it.</summary>
     public static ImmutableSortedDictionary<string, string?> Difference(
@@ -22,10 +22,10 @@ public static partial class BridgeCapacity
     {
         var capacity = node.Status?.Capacity ?? ImmutableSortedDictionary<string, string>.Empty;
         var difference = ImmutableSortedDictionary.CreateBuilder<string, string?>(StringComparer.Ordinal);
-        foreach (var bridge in bridges.Where(CanBeNamed))
+        foreach (var bridge in bridges.Where(IsValidResourceName))
         {
             var name = $"{resources.Prefix}/{bridge}";
-            if (!capacity.TryGetValue(name, out var there) || ResourceQuantity.Parse(there) != resources.Capacity)
+            if (!capacity.TryGetValue(name, out var current) || ResourceQuantity.Parse(current) != resources.Capacity)
                 difference[name] = resources.Capacity.ToString(CultureInfo.InvariantCulture);
         }
         foreach (var name in capacity.Keys)

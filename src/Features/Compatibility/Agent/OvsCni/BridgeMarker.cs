@@ -18,7 +18,7 @@ public sealed class BridgeMarker(
     TimeProvider time, ILogger<BridgeMarker> log)
 {
     /// <summary>The number of external changes that are reverted immediately.</summary>
-    private const int PromptRepairs = 3;
+    private const int MaxImmediateRepairs = 3;
 
     private static readonly TimeSpan MaxBackoff = TimeSpan.FromMinutes(1);
 
@@ -28,7 +28,7 @@ public sealed class BridgeMarker(
     private readonly AsyncSignal _wake = new();
     private readonly Backoff _backoff = new(MaxBackoff);
     private readonly HashSet<string> _invalidNames = new(StringComparer.Ordinal);
-    private ImmutableSortedSet<string>? _markedFor;
+    private ImmutableSortedSet<string>? _publishedBridges;
     private (NodeObject Before, NodeObject After)? _written;
     private TimeSpan _notBefore;
     private TimeSpan _lastRepair;
@@ -42,8 +42,8 @@ public sealed class BridgeMarker(
     /// <exception cref="KubernetesException">The resources may still be there.</exception>
     public static async Task RemoveAllAsync(IKubernetesApi api, NodeName node, BridgeResources resources, CancellationToken cancellationToken)
     {
-        var seen = await api.GetAsync(NodeObject.Resource, null, node.Value, cancellationToken);
-        if (resources.Difference(seen, []) is { IsEmpty: false } difference)
+        var current = await api.GetAsync(NodeObject.Resource, null, node.Value, cancellationToken);
+        if (resources.Difference(current, []) is { IsEmpty: false } difference)
             await api.PatchAsync(NodeObject.Resource, null, node.Value, BridgeCapacity.PatchOf(difference), "status", cancellationToken);
     }
 
@@ -54,7 +54,7 @@ public sealed class BridgeMarker(
         {
             if (Difference() is not { IsEmpty: false } difference)
                 await _wake.WaitAsync(cancellationToken);
-            else if (DueIn() is { } wait)
+            else if (TimeUntilNextWrite() is { } wait)
                 await _wake.WaitAsync(wait, time, cancellationToken);
             else
                 await WriteAsync(difference, cancellationToken);
@@ -63,33 +63,33 @@ public sealed class BridgeMarker(
 
     private ImmutableSortedDictionary<string, string?>? Difference()
     {
-        if (observed() is not { } seen || bridges() is not { } names)
+        if (observed() is not { } current || bridges() is not { } names)
             return null;
-        foreach (var name in names.Where(n => !BridgeCapacity.CanBeNamed(n)))
+        foreach (var name in names.Where(n => !BridgeCapacity.IsValidResourceName(n)))
         {
             if (_invalidNames.Add(name))
                 log.LogWarning("bridge {Bridge} is not published as a node resource: its name is not a valid resource name; rename it if pods need it", name);
         }
         // The watch may not have delivered the last write yet.
-        return resources.Difference(_written is { } last && ReferenceEquals(seen, last.Before) ? last.After : seen, names);
+        return resources.Difference(_written is { } last && ReferenceEquals(current, last.Before) ? last.After : current, names);
     }
 
     /// <returns>The time until the next write is due; null if that is now.</returns>
-    private TimeSpan? DueIn()
+    private TimeSpan? TimeUntilNextWrite()
     {
         var now = Now();
         var due = _notBefore;
-        if (IsRepair() && now - _lastRepair < QuietPeriod && _repairs >= PromptRepairs)
-            due = TimeSpan.FromTicks(Math.Max(due.Ticks, (_lastRepair + _backoff.Delay(_repairs - PromptRepairs + 1)).Ticks));
+        if (IsRepair() && now - _lastRepair < QuietPeriod && _repairs >= MaxImmediateRepairs)
+            due = TimeSpan.FromTicks(Math.Max(due.Ticks, (_lastRepair + _backoff.Delay(_repairs - MaxImmediateRepairs + 1)).Ticks));
         return due > now ? due - now : null;
     }
 
     /// <summary>Whether the resources were changed externally, which is the case if the bridges have not changed since the last write.</summary>
-    private bool IsRepair() => _markedFor is { } before && before.SetEquals(bridges()!);
+    private bool IsRepair() => _publishedBridges is { } before && before.SetEquals(bridges()!);
 
     private async Task WriteAsync(ImmutableSortedDictionary<string, string?> difference, CancellationToken cancellationToken)
     {
-        var seen = observed()!;
+        var current = observed()!;
         var names = bridges()!;
         if (IsRepair())
         {
@@ -100,8 +100,8 @@ public sealed class BridgeMarker(
         {
             var after = await api.PatchAsync(
                 NodeObject.Resource, null, node.Value, BridgeCapacity.PatchOf(difference), "status", cancellationToken);
-            _written = (seen, after);
-            _markedFor = names;
+            _written = (current, after);
+            _publishedBridges = names;
             _backoff.Reset();
             _fault = null;
             log.LogInformation("updated the resources of node {Node}: {Changes}",

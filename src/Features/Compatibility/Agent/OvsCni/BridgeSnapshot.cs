@@ -14,7 +14,7 @@ internal static class BridgeSnapshot
             b.Key, b.Value.DatapathType == "netdev", [.. view.PortsOf(b.Key).SelectMany(p => p.Interfaces).Select(i => devices[i])])
         {
             Ports = [.. view.PortsOf(b.Key).Select(p => new PortOnBridge(p.Name, p.Uuid, p.Vlans, p.ExternalIds, FaultOf(view, p.Name)))],
-            Mirrors = [.. PortMirrors.Of(view, b.Value).Select(m => new MirrorOnBridge(m.Name, Names(m.Sources), Names(m.Destinations),
+            Mirrors = [.. PortMirrors.ListMirrors(view, b.Value).Select(m => new MirrorOnBridge(m.Name, Names(m.Sources), Names(m.Destinations),
                 m.Output is { } output ? NameOf(output) : null))],
         }, StringComparer.Ordinal);
 

@@ -12,7 +12,7 @@ namespace Fabric.Compatibility.Agent;
 /// <param name="database">unix: and the absolute path of the database's socket.</param>
 public sealed class BridgeWatch(string database, TimeProvider time, ILogger<BridgeWatch> log)
 {
-    private static readonly TimeSpan RetryAfter = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
 
     /// <summary>A restart of ovsdb-server should not be noticed five seconds late.</summary>
     private static readonly OvsdbClientOptions s_options = new() { MaxBackoff = TimeSpan.FromSeconds(1) };
@@ -32,7 +32,7 @@ public sealed class BridgeWatch(string database, TimeProvider time, ILogger<Brid
         {
             try
             {
-                await FollowAsync(cancellationToken);
+                await WatchAsync(cancellationToken);
             }
             catch (OvsdbException e)
             {
@@ -40,11 +40,11 @@ public sealed class BridgeWatch(string database, TimeProvider time, ILogger<Brid
                     log.LogWarning("the bridges of Open vSwitch can't be watched, so the node's resources are not updated: {Reason}", e.Message);
                 _fault = e.Message;
             }
-            await Task.Delay(RetryAfter, time, cancellationToken);
+            await Task.Delay(RetryDelay, time, cancellationToken);
         }
     }
 
-    private async Task FollowAsync(CancellationToken cancellationToken)
+    private async Task WatchAsync(CancellationToken cancellationToken)
     {
         await using var client = await OvsdbClient.ConnectAsync(database, "Open_vSwitch", time, s_options, cancellationToken);
         await using var monitor = await client.MonitorAsync([new OvsdbMonitorTable("Bridge", ["name"])], cancellationToken);
@@ -56,11 +56,11 @@ public sealed class BridgeWatch(string database, TimeProvider time, ILogger<Brid
             {
             }
             if (monitor.IsCurrent)
-                Take(monitor.Snapshot);
+                ApplySnapshot(monitor.Snapshot);
         }
     }
 
-    private void Take(OvsdbSnapshot snapshot)
+    private void ApplySnapshot(OvsdbSnapshot snapshot)
     {
         _fault = null;
         var names = snapshot["Bridge"].Values.Select(b => b["name"].Text).OfType<string>().ToImmutableSortedSet(StringComparer.Ordinal);

@@ -12,7 +12,7 @@ namespace Fabric.Compatibility.Agent;
 /// </remarks>
 public interface IUserBridges
 {
-    /// <summary>Called on the loop when a port that was passed to <see cref="KeepAsync"/>, or its bridge, may have changed.</summary>
+    /// <summary>Called on the loop when a port that was passed to <see cref="EnsurePortsAsync"/>, or its bridge, may have changed.</summary>
     Action? Changed { get; set; }
 
     /// <summary>The connected databases.</summary>
@@ -24,11 +24,11 @@ public interface IUserBridges
     /// <summary>Creates missing ports, and restores changed ports to the desired state. Returns after the commit.</summary>
     /// <param name="ports">Called after earlier changes to the database have completed. Otherwise a port removed in the meantime would be recreated.</param>
     /// <returns>The differences found, for each port that was not in the desired state.</returns>
-    Task<ImmutableArray<UserPortRepair>> KeepAsync(
-        string database, Func<ImmutableArray<WantedUserPort>> ports, CancellationToken cancellationToken);
+    Task<ImmutableArray<UserPortRepair>> EnsurePortsAsync(
+        string database, Func<ImmutableArray<DesiredUserPort>> ports, CancellationToken cancellationToken);
 
     /// <summary>Finds which of these devices no longer exist on the node. A port without its device can't be repaired.</summary>
-    Task<ImmutableSortedSet<InterfaceName>> FindGoneAsync(ImmutableArray<InterfaceName> devices, CancellationToken cancellationToken);
+    Task<ImmutableSortedSet<InterfaceName>> FindMissingDevicesAsync(ImmutableArray<InterfaceName> devices, CancellationToken cancellationToken);
 
     /// <summary>Completes when Open vSwitch has opened the port's device.</summary>
     /// <param name="needsLink">Whether to wait until its link is up too.</param>
@@ -40,10 +40,10 @@ public interface IUserBridges
     /// Like ovs-cni, it also removes the bridge's empty mirrors that are marked as ovs-cni's. It waits briefly first, because ovs-cni may be about to add
     /// ports to them.
     /// </remarks>
-    Task MirrorAsync(string database, MirrorChange change, CancellationToken cancellationToken);
+    Task UpdateMirrorsAsync(string database, MirrorChange change, CancellationToken cancellationToken);
 
     /// <summary>Removes this node's ports for which <paramref name="isWanted"/> is false. Other ports are left alone.</summary>
-    Task RemoveAsync(string database, Predicate<AttachmentId> isWanted, CancellationToken cancellationToken);
+    Task PrunePortsAsync(string database, Predicate<AttachmentId> isWanted, CancellationToken cancellationToken);
 
     /// <summary>Removes the port that ovs-cni created for a container's interface.</summary>
     /// <param name="sandbox">
@@ -51,13 +51,13 @@ public interface IUserBridges
     /// </param>
     /// <param name="representor">The port's device if the interface is a virtual function, whose representor outlives the pod; otherwise null.</param>
     /// <returns>The port's name; null if there was none.</returns>
-    Task<string?> RemoveForeignAsync(
+    Task<string?> RemoveOvsCniPortAsync(
         string database, string sandbox, InterfaceName ifName, InterfaceName? representor, CancellationToken cancellationToken);
 
     /// <summary>Removes the ports of ovs-cni whose device Open vSwitch could not open, as each ADD of ovs-cni does.</summary>
-    Task RemoveBrokenForeignAsync(string database, CancellationToken cancellationToken);
+    Task PruneOvsCniPortsAsync(string database, CancellationToken cancellationToken);
 
-    /// <summary>The records stored with this node's ports (<see cref="WantedUserPort.Record"/>).</summary>
+    /// <summary>The records stored with this node's ports (<see cref="DesiredUserPort.Record"/>).</summary>
     Task<ImmutableArray<string>> ReadPortRecordsAsync(string database, CancellationToken cancellationToken);
 }
 
@@ -77,7 +77,7 @@ public sealed record PortOnBridge(string Name, Guid Uuid, PortVlans Vlans, Immut
 {
     /// <summary>Whether this is the port of a container's interface, according to the external_ids that ovs-cni and Fabric write.</summary>
     /// <param name="sandbox"><c>CNI_NETNS</c>.</param>
-    public bool IsOf(string sandbox, InterfaceName ifName) => ExternalIds.GetValueOrDefault(OvsCniIds.Owner) == OvsCniIds.OwnerValue
+    public bool BelongsTo(string sandbox, InterfaceName ifName) => ExternalIds.GetValueOrDefault(OvsCniIds.Owner) == OvsCniIds.OwnerValue
         && ExternalIds.GetValueOrDefault(OvsCniIds.Interface) == ifName.Value && ExternalIds.GetValueOrDefault(OvsCniIds.Sandbox) == sandbox;
 }
 
@@ -85,26 +85,26 @@ public sealed record PortOnBridge(string Name, Guid Uuid, PortVlans Vlans, Immut
 /// <param name="Output">The port that receives the mirrored packets; null if there is none.</param>
 public sealed record MirrorOnBridge(string Name, ImmutableSortedSet<string> Sources, ImmutableSortedSet<string> Destinations, string? Output)
 {
-    public bool Has(string port, MirrorUse use) => use.Name == Name && (!use.Ingress || Sources.Contains(port))
+    public bool HasRoles(string port, PortMirrorRole use) => use.Name == Name && (!use.Ingress || Sources.Contains(port))
         && (!use.Egress || Destinations.Contains(port)) && (!use.Output || Output == port);
 }
 
 /// <summary>A change to a port's roles in mirrors.</summary>
 /// <param name="IsConsumer">True if only the output role may change; false if only the source roles may change.</param>
-/// <param name="Uses">The roles to add or keep.</param>
-/// <param name="Left">The names of the mirrors to remove the port from.</param>
-public sealed record MirrorChange(string Bridge, string Port, bool IsConsumer, ImmutableArray<MirrorUse> Uses, ImmutableArray<string> Left);
+/// <param name="Roles">The roles to add or keep.</param>
+/// <param name="RemoveFrom">The names of the mirrors to remove the port from.</param>
+public sealed record MirrorChange(string Bridge, string Port, bool IsConsumer, ImmutableArray<PortMirrorRole> Roles, ImmutableArray<string> RemoveFrom);
 
 /// <summary>The desired state of a pod's port on a user-managed bridge.</summary>
 /// <param name="Sandbox"><c>CNI_NETNS</c>.</param>
 /// <param name="Record">The attachment as JSON, from which a node that lost its journal rebuilds it.</param>
-public sealed record WantedUserPort(InterfaceName Name, AttachmentId Attachment, string Sandbox, UserBridgePort Port, Func<string> Record);
+public sealed record DesiredUserPort(InterfaceName Name, AttachmentId Attachment, string Sandbox, UserBridgePort Port, Func<string> Record);
 
 /// <summary>The problems found on a port.</summary>
 /// <param name="Findings">One sentence for each problem.</param>
 /// <param name="Fault">Why it could not be repaired; null if it was.</param>
-/// <param name="IsMade">Whether the port was missing and has been created.</param>
-public sealed record UserPortRepair(AttachmentId Attachment, ImmutableArray<string> Findings, string? Fault, bool IsMade = false);
+/// <param name="WasCreated">Whether the port was missing and has been created.</param>
+public sealed record UserPortRepair(AttachmentId Attachment, ImmutableArray<string> Findings, string? Fault, bool WasCreated = false);
 
 /// <summary>An open port.</summary>
 public sealed record UserPort(int OfPort, string InterfaceUuid);

@@ -20,7 +20,7 @@ public sealed class OvsCache(string folder, ILogger<OvsCache> log)
     public const string Folder = "/var/lib/cni/ovs-cni/cache";
 
     /// <summary>Only Fabric's files have this member, which ovs-cni ignores.</summary>
-    private const string OwnKey = "fabric.cni.dev/own";
+    private const string FabricMarkerKey = "fabric.cni.dev/own";
 
     /// <summary>The CNI version in which ovs-cni stores results.</summary>
     private const string ResultVersion = "1.0.0";
@@ -28,9 +28,9 @@ public sealed class OvsCache(string folder, ILogger<OvsCache> log)
     private bool _hasFailed;
 
     /// <summary>Writes the attachment's file. A failure is only logged.</summary>
-    public Task WriteAsync(AttachmentId attachment, CniConfiguration configuration, UserBridgePort port) => Task.Run(() => Try(() =>
+    public Task WriteAsync(AttachmentId attachment, CniConfiguration configuration, UserBridgePort port) => Task.Run(() => TryWrite(() =>
     {
-        var netconf = JsonObject.Create(OvsFlatFile.Complete(JsonElement.Parse(configuration.Raw.Span)))!;
+        var netconf = JsonObject.Create(OvsFlatFile.ApplyDefaults(JsonElement.Parse(configuration.Raw.Span)))!;
         netconf.Remove(CniProtocol.FlatFileKey);
         netconf.Remove(CniProtocol.FlatFilePathKey);
         netconf.Remove("prevResult");
@@ -41,7 +41,7 @@ public sealed class OvsCache(string folder, ILogger<OvsCache> log)
             ["OrigIfName"] = port.Function?.NetDevice ?? "",
             ["UserspaceMode"] = port.Function is { NetDevice: null },
             ["VdpaType"] = "",
-            [OwnKey] = true,
+            [FabricMarkerKey] = true,
         };
         Write(PathOf(attachment), cached);
     }));
@@ -53,10 +53,10 @@ public sealed class OvsCache(string folder, ILogger<OvsCache> log)
         {
             using var cached = JsonDocument.Parse(File.ReadAllBytes(PathOf(attachment)));
             var netconf = cached.RootElement.GetProperty("Netconf");
-            var address = cached.RootElement.TryGetProperty(OwnKey, out _) ? "" : CniJson.String(netconf, "deviceID");
+            var address = cached.RootElement.TryGetProperty(FabricMarkerKey, out _) ? "" : CniJson.String(netconf, "deviceID");
             var device = CniJson.String(cached.RootElement, "OrigIfName");
-            var function = PciAddressRule.Holds(address) ? new VirtualFunction(address, device.Length > 0 ? device : null, default, 0) : null;
-            return new OvsCacheEntry(OvsNetworkReader.Database(netconf), function);
+            var function = PciAddressRule.IsValid(address) ? new VirtualFunction(address, device.Length > 0 ? device : null, default, 0) : null;
+            return new OvsCacheEntry(OvsNetworkReader.ReadDatabase(netconf), function);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or JsonException or KeyNotFoundException or InvalidOperationException
             or CniJsonException)
@@ -70,7 +70,7 @@ public sealed class OvsCache(string folder, ILogger<OvsCache> log)
         DeleteAsync(PathOf(attachment), PathOf(attachment, isConsumer: false), PathOf(attachment, isConsumer: true));
 
     /// <summary>Writes the file of a mirror plugin, from which ovs-cni takes the port's name. A failure is only logged.</summary>
-    public Task WriteMirrorsAsync(AttachmentId attachment, bool isConsumer, CniResult previous) => Task.Run(() => Try(() =>
+    public Task WriteMirrorsAsync(AttachmentId attachment, bool isConsumer, CniResult previous) => Task.Run(() => TryWrite(() =>
     {
         var cached = new JsonObject { ["PrevResult"] = JsonNode.Parse(CniResultWriter.Write(previous, ResultVersion)) };
         Write(PathOf(attachment, isConsumer), cached);
@@ -81,7 +81,7 @@ public sealed class OvsCache(string folder, ILogger<OvsCache> log)
 
     public Task DeleteMirrorsAsync(AttachmentId attachment, bool isConsumer) => DeleteAsync(PathOf(attachment, isConsumer));
 
-    private Task DeleteAsync(params ImmutableArray<string> paths) => Task.Run(() => Try(() =>
+    private Task DeleteAsync(params ImmutableArray<string> paths) => Task.Run(() => TryWrite(() =>
     {
         foreach (var path in paths.Where(File.Exists))
             File.Delete(path);
@@ -97,7 +97,7 @@ public sealed class OvsCache(string folder, ILogger<OvsCache> log)
 
     private string PathOf(AttachmentId attachment, bool isConsumer) => PathOf(attachment) + (isConsumer ? "_cons" : "_prod");
 
-    private void Try(Action work)
+    private void TryWrite(Action work)
     {
         try
         {

@@ -19,7 +19,7 @@ internal static class OvsCniParts
             .AddSingleton<IUserBridges>(s => new OvsUserBridges(options.OvsDb, options.NodeName, s.GetRequiredService<TimeProvider>()))
             .AddSingleton(s => new OvsCache(OvsCache.Folder, s.GetLogger<OvsCache>()));
         return options is { Kubernetes: not null, Compatibility.BridgeResources: { } resources }
-            ? services.AddPart(s => s.Make<BridgeMarking>(resources)) : services;
+            ? services.AddPart(s => s.Create<BridgeMarkerService>(resources)) : services;
     }
 
     /// <summary>Adds the plugins that manage pods' ports and mirrors through the registered <see cref="IUserBridges"/>.</summary>
@@ -27,7 +27,7 @@ internal static class OvsCniParts
         .AddSingleton<ConfigurationReader, OvsConfigurationReader>()
         .AddSingleton<IInterfacePlugin, OvsPlugin>()
         .AddSingleton<IChainedPlugin, OvsMirrorPlugin>()
-        .AddSingleton<IPortDriver, UserBridgePlumber>()
+        .AddSingleton<IPortDriver, UserBridgeDriver>()
         .AddSingleton<PortRecordReader>(s => token => s.GetRequiredService<IUserBridges>().ReadPortRecordsAsync("", token))
         .AddPart<UserBridgeReconciler>()
         .AddPart<UserPortPolicies>();

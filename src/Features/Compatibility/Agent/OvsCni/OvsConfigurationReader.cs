@@ -11,29 +11,29 @@ internal sealed class OvsConfigurationReader : ConfigurationReader
 
     public override CniConfiguration Read(ConfigurationInput input)
     {
-        var json = OvsFlatFile.Complete(input.Command, input.Json);
+        var json = OvsFlatFile.ApplyDefaults(input.Command, input.Json);
         return base.Read(input) with
         {
-            Extension = IsPort(input)
+            Extension = IsPortPlugin(input)
                 ? OvsNetworkReader.Read(input.Command, json, input.Frame.Args, input.ArgsCni)
                 : OvsMirrors.Read(input.Command, input.Type, json),
         };
     }
 
     // As in ovs-cni, CNI_ARGS wins over args.cni.
-    protected override MacAddress? ArgsMac(ConfigurationInput input) => IsPort(input) && OvsNetworkReader.Arg(input.Frame.Args, "MAC") is { } given
+    protected override MacAddress? ArgsMac(ConfigurationInput input) => IsPortPlugin(input) && OvsNetworkReader.Arg(input.Frame.Args, "MAC") is { } given
         ? MacRule.TryParse(given, out var mac) ? mac : throw new CniJsonException("CNI_ARGS: mac", $"'{given}'", MacRule.Text)
         : base.ArgsMac(input);
 
     // Requested addresses are the IPAM plugin's concern.
-    protected override ImmutableArray<IpAddress> Ips(ConfigurationInput input) => IsPort(input) ? [] : base.Ips(input);
+    protected override ImmutableArray<IpAddress> Ips(ConfigurationInput input) => IsPortPlugin(input) ? [] : base.Ips(input);
 
     // The node can't reach pods on these bridges.
-    protected override RuntimeConfig Runtime(ConfigurationInput input) => IsPort(input) ? RuntimeConfig.None : base.Runtime(input);
+    protected override RuntimeConfig Runtime(ConfigurationInput input) => IsPortPlugin(input) ? RuntimeConfig.None : base.Runtime(input);
 
-    protected override int Mtu(ConfigurationInput input) => base.Mtu(input with { Json = OvsFlatFile.Complete(input.Command, input.Json) });
+    protected override int Mtu(ConfigurationInput input) => base.Mtu(input with { Json = OvsFlatFile.ApplyDefaults(input.Command, input.Json) });
 
-    private static bool IsPort(ConfigurationInput input) => input.Type == UserBridgePort.PluginType;
+    private static bool IsPortPlugin(ConfigurationInput input) => input.Type == UserBridgePort.PluginType;
 }
 
 internal static class OvsConfiguration
@@ -45,6 +45,6 @@ internal static class OvsConfiguration
         public OvsMirrors? Mirrors => configuration.Extension as OvsMirrors;
 
         /// <summary>Whether the IPAM plugin needs the pod's interface. It then runs after ADD creates the interface, and before DEL removes it.</summary>
-        public bool LeasesLate => configuration.Ipam?.Type == "dhcp";
+        public bool IpamNeedsInterface => configuration.Ipam?.Type == "dhcp";
     }
 }

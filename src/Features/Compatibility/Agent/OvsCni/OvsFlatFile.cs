@@ -14,11 +14,11 @@ internal static class OvsFlatFile
         "link_state_check_interval",
     ];
 
-    /// <summary>Like <see cref="Complete(JsonElement)"/>, but commands that remove attachments tolerate an invalid file.</summary>
-    public static JsonElement Complete(CniCommand command, JsonElement json) => ConfigurationReader.ReadFor(command, () => Complete(json), json);
+    /// <summary>Like <see cref="ApplyDefaults(JsonElement)"/>, but commands that remove attachments tolerate an invalid file.</summary>
+    public static JsonElement ApplyDefaults(CniCommand command, JsonElement json) => ConfigurationReader.ReadOrDefault(command, () => ApplyDefaults(json), json);
 
     /// <summary>The configuration with the file's values for keys that it lacks.</summary>
-    public static JsonElement Complete(JsonElement json)
+    public static JsonElement ApplyDefaults(JsonElement json)
     {
         if (CniJson.Member(json, CniProtocol.FlatFileKey) is not { } member)
             return json;
@@ -35,10 +35,10 @@ internal static class OvsFlatFile
         }
         if (file.ValueKind != JsonValueKind.Object)
             throw new CniJsonException("configuration_path", path, "a file with a JSON object");
-        var whole = JsonObject.Create(json)!;
+        var merged = JsonObject.Create(json)!;
         foreach (var key in s_keys.Where(k => IsUnset(json, k) && CniJson.Member(file, k) is not null))
-            whole[key] = JsonNode.Parse(file.GetProperty(key).GetRawText());
-        return JsonElement.Parse(whole.ToJsonString());
+            merged[key] = JsonNode.Parse(file.GetProperty(key).GetRawText());
+        return JsonElement.Parse(merged.ToJsonString());
     }
 
     // As in ovs-cni an empty value counts as missing, but VLAN 0 does not.

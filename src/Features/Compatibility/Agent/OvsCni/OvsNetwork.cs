@@ -12,7 +12,7 @@ namespace Fabric.Compatibility.Agent;
 /// <param name="IsVdpa">Whether the device plugin offers a vDPA device of that function, and not the function itself.</param>
 /// <param name="LogicalPort">The OVN port; null without one.</param>
 /// <param name="PodUid">Empty if the runtime does not provide it.</param>
-/// <param name="UpWithinMs">How long the port's link may take to come up.</param>
+/// <param name="LinkUpTimeoutMs">How long the port's link may take to come up.</param>
 public sealed record OvsNetwork(
     string Bridge,
     string Database,
@@ -25,12 +25,12 @@ public sealed record OvsNetwork(
     bool IsVdpa,
     string? LogicalPort,
     string PodUid,
-    int UpWithinMs)
+    int LinkUpTimeoutMs)
 {
     /// <summary>The requested port.</summary>
     /// <param name="bridge">The port's bridge, which is needed even if <see cref="Bridge"/> is empty.</param>
     /// <param name="isUserspace">Whether the bridge has the datapath <c>netdev</c>.</param>
     /// <param name="function">As <see cref="UserBridgePort.Function"/>.</param>
     public UserBridgePort ToPort(string bridge, bool isUserspace, VirtualFunction? function = null) => new(
-        Database, bridge, isUserspace, VlanMode, Tag, Trunks, OfPortRequest, InterfaceType, LogicalPort, PodUid, UpWithinMs, Function: function);
+        Database, bridge, isUserspace, VlanMode, Tag, Trunks, OfPortRequest, InterfaceType, LogicalPort, PodUid, LinkUpTimeoutMs, Function: function);
 }

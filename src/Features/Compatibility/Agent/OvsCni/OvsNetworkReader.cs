@@ -12,7 +12,7 @@ internal static class OvsNetworkReader
     /// <summary>The bridge that OVN attaches logical ports to.</summary>
     private const string IntegrationBridge = "br-int";
 
-    private const int HighestVlan = 4095;
+    private const int MaxVlan = 4095;
 
     // ovs-cni's defaults for the number of link checks and the interval between them.
     private const int DefaultRetries = 5, DefaultIntervalMs = 600;
@@ -23,8 +23,8 @@ internal static class OvsNetworkReader
     /// <param name="args"><c>CNI_ARGS</c>, which wins over <c>args.cni</c> here.</param>
     public static OvsNetwork Read(CniCommand command, JsonElement json, string args, JsonElement? cniArgs)
     {
-        var database = Database(command, json);
-        if (ConfigurationReader.Removes(command))
+        var database = ReadDatabase(command, json);
+        if (ConfigurationReader.IsTeardown(command))
             return new OvsNetwork("", database, "trunk", null, [], null, "", "", false, null, "", 0);
         var logicalPort = Arg(args, "OvnPort") ?? FromArgsCni(cniArgs, "ovnPort");
         var device = DeviceId(json);
@@ -39,7 +39,7 @@ internal static class OvsNetworkReader
         return new OvsNetwork(
             bridge, database, mode, tag, trunks,
             CniJson.Int(json, "ofport_request", 0, 65279) is > 0 and var ofPort ? ofPort : null,
-            CniJson.String(json, "interface_type"), device, IsVdpa(json), logicalPort, Arg(args, "K8S_POD_UID") ?? "", UpWithinMs(json));
+            CniJson.String(json, "interface_type"), device, IsVdpa(json), logicalPort, Arg(args, "K8S_POD_UID") ?? "", LinkUpTimeoutMs(json));
     }
 
     /// <summary>The value of a <c>CNI_ARGS</c> key, which is case-insensitive; null if it is missing or empty.</summary>
@@ -55,7 +55,7 @@ internal static class OvsNetworkReader
         if (CniJson.String(json, "deviceID") is not { Length: > 0 } text)
             return "";
         var address = text.ToLowerInvariant();
-        return PciAddressRule.Holds(address) ? address : throw CniJson.Wrong("deviceID", json.GetProperty("deviceID"), PciAddressRule.Text);
+        return PciAddressRule.IsValid(address) ? address : throw CniJson.Invalid("deviceID", json.GetProperty("deviceID"), PciAddressRule.Description);
     }
 
     /// <summary>Reads the device plugin's device information (Network Plumbing Working Group, Device Information Specification).</summary>
@@ -80,11 +80,11 @@ internal static class OvsNetworkReader
         }
     }
 
-    /// <summary>Like <see cref="Database(JsonElement)"/>. If the endpoint is invalid, commands that remove attachments use the agent's own database.</summary>
-    public static string Database(CniCommand command, JsonElement json) => ConfigurationReader.ReadFor(command, () => Database(json), "");
+    /// <summary>Like <see cref="ReadDatabase(JsonElement)"/>. If the endpoint is invalid, commands that remove attachments use the agent's own database.</summary>
+    public static string ReadDatabase(CniCommand command, JsonElement json) => ConfigurationReader.ReadOrDefault(command, () => ReadDatabase(json), "");
 
     /// <summary>The endpoint of <c>socket_file</c>; a path without a scheme is a Unix socket.</summary>
-    public static string Database(JsonElement json)
+    public static string ReadDatabase(JsonElement json)
     {
         const string Key = "socket_file";
         if (CniJson.Member(json, Key) is not { } member || CniJson.Text(member, Key) is not { Length: > 0 } text)
@@ -96,37 +96,37 @@ internal static class OvsNetworkReader
         }
         catch (FormatException) when (endpoint.StartsWith("ssl:", StringComparison.Ordinal))
         {
-            throw CniJson.Wrong(Key, member, "unix:/PATH or tcp:HOST:PORT: Fabric has no certificate for TLS client authentication");
+            throw CniJson.Invalid(Key, member, "unix:/PATH or tcp:HOST:PORT: Fabric has no certificate for TLS client authentication");
         }
         catch (FormatException)
         {
-            throw CniJson.Wrong(Key, member, "unix:/PATH, tcp:HOST:PORT or a socket's absolute path");
+            throw CniJson.Invalid(Key, member, "unix:/PATH, tcp:HOST:PORT or a socket's absolute path");
         }
     }
 
-    private static int UpWithinMs(JsonElement json)
+    private static int LinkUpTimeoutMs(JsonElement json)
     {
-        const int Longest = 600_000;
+        const int MaxTimeoutMs = 600_000;
         var retries = CniJson.Int(json, "link_state_check_retries", 0, 1000) is > 0 and var r ? r : DefaultRetries;
-        var interval = CniJson.Int(json, "link_state_check_interval", 0, Longest) is > 0 and var i ? i : DefaultIntervalMs;
-        return (int)Math.Min(Longest, (long)retries * interval);
+        var interval = CniJson.Int(json, "link_state_check_interval", 0, MaxTimeoutMs) is > 0 and var i ? i : DefaultIntervalMs;
+        return (int)Math.Min(MaxTimeoutMs, (long)retries * interval);
     }
 
     private static (string Mode, int? Tag, ImmutableArray<int> Trunks) Vlans(JsonElement json)
     {
-        var tag = CniJson.Int(json, "vlan", 0, HighestVlan);
+        var tag = CniJson.Int(json, "vlan", 0, MaxVlan);
         var trunks = Trunks(json);
         // As in ovs-cni, a trunk has no tag, even if both are given.
         if (CniJson.Member(json, "vlan_mode") is not { } member || CniJson.Text(member, "vlan_mode") is not { Length: > 0 } mode)
             return tag is null || !trunks.IsEmpty ? ("trunk", null, trunks) : ("access", tag, []);
         if (!s_modes.Contains(mode, StringComparer.Ordinal))
-            throw CniJson.Wrong("vlan_mode", member, string.Join(", ", s_modes[..^1]) + $" or {s_modes[^1]}");
+            throw CniJson.Invalid("vlan_mode", member, string.Join(", ", s_modes[..^1]) + $" or {s_modes[^1]}");
         if (mode == "trunk")
             return (mode, null, trunks);
         if (tag is null)
             throw new CniJsonException("vlan", null, $"the VLAN's number, which vlan_mode {mode} needs");
         return mode == "access" && !trunks.IsEmpty
-            ? throw CniJson.Wrong("trunk", json.GetProperty("trunk"), "absent with vlan_mode access: such a port has one VLAN")
+            ? throw CniJson.Invalid("trunk", json.GetProperty("trunk"), "absent with vlan_mode access: such a port has one VLAN")
             : (mode, tag, trunks);
     }
 
@@ -136,21 +136,21 @@ internal static class OvsNetworkReader
         foreach (var item in CniJson.Array(json, "trunk"))
         {
             if (item.ValueKind != JsonValueKind.Object)
-                throw CniJson.Wrong("trunk", item, "a list of {\"id\": …} and {\"minID\": …, \"maxID\": …}");
+                throw CniJson.Invalid("trunk", item, "a list of {\"id\": …} and {\"minID\": …, \"maxID\": …}");
             var (id, first, last) = (Vlan(item, "id"), Vlan(item, "minID"), Vlan(item, "maxID"));
             if (first > last)
-                throw CniJson.Wrong("trunk", item, "a range whose minID is not above its maxID");
-            if (id is { } one)
-                vlans.Add(one);
+                throw CniJson.Invalid("trunk", item, "a range whose minID is not above its maxID");
+            if (id is { } vlan)
+                vlans.Add(vlan);
             // As in ovs-cni, a range with only one bound is ignored.
             if (first is { } from && last is { } to)
                 vlans.UnionWith(Enumerable.Range(from, to - from + 1));
         }
         // Without any VLAN, the port would carry them all.
         return vlans.Count == 0 && CniJson.Array(json, "trunk").Any()
-            ? throw CniJson.Wrong("trunk", json.GetProperty("trunk"), "a list with at least one id, or one range with minID and maxID")
+            ? throw CniJson.Invalid("trunk", json.GetProperty("trunk"), "a list with at least one id, or one range with minID and maxID")
             : [.. vlans];
     }
 
-    private static int? Vlan(JsonElement item, string name) => CniJson.Int(item, name, 0, HighestVlan, "trunk.");
+    private static int? Vlan(JsonElement item, string name) => CniJson.Int(item, name, 0, MaxVlan, "trunk.");
 }

@@ -16,7 +16,7 @@ namespace Fabric.Compatibility.Agent;
 /// <remarks>Lives on the event loop.</remarks>
 /// <param name="cache">The cache that ovs-cni reads on DEL; null if there is none.</param>
 internal sealed class OvsPlugin(
-    IEntityHost host, NodeFold fold, IUserBridges bridges, UserBridgeReconciler reconciler, IKernel kernel, LinkReconciler links, Func<CniSettings> settings,
+    IEntityHost host, NodeProjection projection, IUserBridges bridges, UserBridgeReconciler reconciler, IKernel kernel, LinkReconciler links, Func<CniSettings> settings,
     BasicReadiness readiness, IEnumerable<IAddStep> steps, PendingAdds pending, Detacher detacher, TimeProvider time, ILogger<OvsPlugin> log,
     OvsCache? cache = null)
     : IInterfacePlugin
@@ -26,7 +26,7 @@ internal sealed class OvsPlugin(
 
     private static readonly TimeSpan CheckTimeout = TimeSpan.FromSeconds(5);
 
-    private readonly OvsPortLocator _locator = new(fold, bridges, kernel, settings);
+    private readonly OvsPortLocator _locator = new(projection, bridges, kernel, settings);
 
     public bool Serves(CniConfiguration configuration) => configuration.Ovs is not null;
 
@@ -34,63 +34,63 @@ internal sealed class OvsPlugin(
         CniRequest request, Sandbox sandbox, IpamInvoker? ipam, CancellationToken cancellationToken)
     {
         var attachment = request.Attachment!.Value;
-        if (await steps.PrepareAsync(request, cancellationToken) is { } unprepared)
-            return (null, unprepared);
-        if (readiness() is { IsReady: false } now)
-            return (null, CniErrors.TryAgainLater(now.Reason, request.Correlation));
+        if (await steps.PrepareAsync(request, cancellationToken) is { } prepareError)
+            return (null, prepareError);
+        if (readiness() is { IsReady: false } status)
+            return (null, CniErrors.TryAgainLater(status.Reason, request.Correlation));
         if (request.Configuration.Ovs!.IsVdpa)
         {
             return (null, CniErrors.UnsupportedField("runtimeConfig.CNIDeviceInfoFile", "a vdpa device",
                 "let the device plugin offer the virtual function itself", request.Correlation));
         }
         await FinishDetachingAsync(request);
-        var (place, refusal) = await _locator.FindAsync(request, cancellationToken);
-        if (place is null)
+        var (location, refusal) = await _locator.FindAsync(request, cancellationToken);
+        if (location is null)
             return (null, refusal);
-        await RemoveBrokenAsync(place.Port.Database, cancellationToken);
+        await RemoveBrokenAsync(location.Port.Database, cancellationToken);
         // There is no interface to assign an address to. The userspace driver of the virtual function must know its address.
-        if (place.Port.Function is { NetDevice: null })
+        if (location.Port.Function is { NetDevice: null })
             ipam = null;
         // A retry during the first attempt's IPAM call waits for that attempt, and then finds the pod attached.
-        using var turn = ipam is null ? null : await pending.TakeAsync(attachment, cancellationToken);
-        var isLate = ipam is not null && request.Configuration.LeasesLate;
-        var known = fold.State.Ports.GetValueOrDefault(attachment, PortState.Absent);
-        var wanted = Wanted(request, sandbox, place);
-        var needsLease = ipam is not null && !isLate && known.Stage == PortStage.Absent;
+        using var addLock = ipam is null ? null : await pending.LockAsync(attachment, cancellationToken);
+        var isIpamDeferred = ipam is not null && request.Configuration.IpamNeedsInterface;
+        var existing = projection.State.Ports.GetValueOrDefault(attachment, PortState.Absent);
+        var desired = CreateRequestedEvent(request, sandbox, location);
+        var needsLease = ipam is not null && !isIpamDeferred && existing.Stage == PortStage.Absent;
         if (needsLease)
         {
-            var (leased, failure) = await LeaseAsync(wanted, request, ipam!, turn!, cancellationToken);
+            var (leased, failure) = await LeaseAsync(desired, request, ipam!, addLock!, cancellationToken);
             if (leased is null)
                 return (null, failure);
-            if (CniOutcomes.MtuFault(leased, request) is { } small)
+            if (CniOutcomes.MtuFault(leased, request) is { } mtuError)
             {
                 await ipam!.UndoAsync(cancellationToken);
-                return (null, small);
+                return (null, mtuError);
             }
-            wanted = leased;
+            desired = leased;
         }
         if (cache is not null)
-            await cache.WriteAsync(attachment, request.Configuration, place.Port);
-        var answer = await host.AskPortAsync(request, new Port.Command.Attach(wanted));
-        if (answer is AskResult.Replied { Reply: Port.Reply.Attached attached })
+            await cache.WriteAsync(attachment, request.Configuration, location.Port);
+        var reply = await host.AskPortAsync(request, new Port.Command.Attach(desired));
+        if (reply is AskResult.Replied { Reply: Port.Reply.Attached attached })
         {
-            if (known.Stage == PortStage.Ready && await FaultOfAsync(attached.State, cancellationToken) is { } fault)
+            if (existing.Stage == PortStage.Ready && await RepairAndCheckAsync(attached.State, cancellationToken) is { } fault)
                 return (null, CniErrors.TryAgainLater($"{attachment} is attached, but can't be checked: {fault}", request.Correlation));
-            return isLate && attached.State.Addresses.IsEmpty
-                ? await LeaseLateAsync(attached.State, request, sandbox, ipam!, cancellationToken)
+            return isIpamDeferred && attached.State.Addresses.IsEmpty
+                ? await LeaseAfterAttachAsync(attached.State, request, sandbox, ipam!, cancellationToken)
                 : (CniOutcomes.ResultOf(attached.State, request, sandbox), null);
         }
         // The lease is undone, since the runtime may never call DEL for an ADD that failed.
         if (needsLease)
             await ipam!.UndoAsync(cancellationToken);
-        return (null, CniOutcomes.ErrorOf(answer, request, [], known, sandbox));
+        return (null, CniOutcomes.ErrorOf(reply, request, [], existing, sandbox));
     }
 
     public async Task<CniError?> CheckAsync(CniRequest request, Sandbox sandbox, IpamInvoker? ipam, CancellationToken cancellationToken)
     {
         var attachment = request.Attachment!.Value;
-        if (!fold.State.Ports.TryGetValue(attachment, out var port))
-            return await CheckForeignAsync(request, sandbox, ipam, cancellationToken);
+        if (!projection.State.Ports.TryGetValue(attachment, out var port))
+            return await CheckOvsCniPortAsync(request, sandbox, ipam, cancellationToken);
         if (port is not { Stage: PortStage.Ready, Request.UserBridge: not null })
             return CniErrors.UnknownContainer(attachment, request.Configuration.Network, request.Correlation);
         if (!port.Request.Sandbox.IsSameNamespace(sandbox.Ref))
@@ -98,7 +98,7 @@ internal sealed class OvsPlugin(
         var differences = new List<string>();
         try
         {
-            if (await FaultOfAsync(port, cancellationToken) is { } fault)
+            if (await RepairAndCheckAsync(port, cancellationToken) is { } fault)
                 differences.Add(fault);
         }
         catch (SwitchException e) when (e.IsTransient)
@@ -110,11 +110,11 @@ internal sealed class OvsPlugin(
             LinkComparison.Compare(await kernel.InspectAsync(attachment, sandbox, cancellationToken), port, request, differences);
         if (differences.Count > 0)
             return CniErrors.AttachmentDiffers(attachment, differences, request.Correlation);
-        return ipam is null || !hasInterface ? null : await ipam.ForwardPlainAsync(cancellationToken);
+        return ipam is null || !hasInterface ? null : await ipam.ForwardWithoutResultAsync(cancellationToken);
     }
 
     /// <summary>Compares an attachment created by ovs-cni with the result of its ADD. Fabric does not repair such attachments.</summary>
-    private async Task<CniError?> CheckForeignAsync(CniRequest request, Sandbox sandbox, IpamInvoker? ipam, CancellationToken cancellationToken)
+    private async Task<CniError?> CheckOvsCniPortAsync(CniRequest request, Sandbox sandbox, IpamInvoker? ipam, CancellationToken cancellationToken)
     {
         var (attachment, ovs) = (request.Attachment!.Value, request.Configuration.Ovs!);
         ImmutableSortedDictionary<string, UserBridge> bridgesByName;
@@ -127,7 +127,7 @@ internal sealed class OvsPlugin(
             return CniErrors.TryAgainLater($"{attachment} can't be checked: {e.Message}", request.Correlation);
         }
         var (bridge, port) = bridgesByName.Values.SelectMany(b => b.Ports.Select(p => (b.Name, Port: p)))
-            .FirstOrDefault(p => p.Port.IsOf(request.NetNsPath, attachment.IfName));
+            .FirstOrDefault(p => p.Port.BelongsTo(request.NetNsPath, attachment.IfName));
         if (port is null)
             return CniErrors.UnknownContainer(attachment, request.Configuration.Network, request.Correlation);
         var differences = new List<string>();
@@ -135,39 +135,39 @@ internal sealed class OvsPlugin(
             differences.Add($"its port is on bridge {bridge}");
         if (port.Fault is { } fault)
             differences.Add($"Open vSwitch's port {port.Name} is broken: {fault}");
-        var vlans = UserPortShape.VlansOf(ovs.ToPort(bridge, bridgesByName[bridge].IsUserspace));
+        var vlans = UserPortVlans.Of(ovs.ToPort(bridge, bridgesByName[bridge].IsUserspace));
         if (port.Vlans != vlans)
-            differences.Add($"its port has {UserPortShape.Words(port.Vlans)} instead of {UserPortShape.Words(vlans)}");
+            differences.Add($"its port has {UserPortVlans.Format(port.Vlans)} instead of {UserPortVlans.Format(vlans)}");
         var cached = cache is null ? null : await cache.ReadAsync(attachment);
         var hasInterface = cached?.Function is not { NetDevice: null };
         if (hasInterface)
             LinkComparison.Compare(await kernel.InspectAsync(attachment, sandbox, cancellationToken), request, differences);
         if (differences.Count > 0)
             return CniErrors.AttachmentDiffers(attachment, differences, request.Correlation);
-        return ipam is null || !hasInterface ? null : await ipam.ForwardPlainAsync(cancellationToken);
+        return ipam is null || !hasInterface ? null : await ipam.ForwardWithoutResultAsync(cancellationToken);
     }
 
     public async Task<CniError?> StatusAsync(CniRequest request, IpamInvoker? ipam, CancellationToken cancellationToken)
     {
-        if (readiness() is { IsReady: false } now)
-            return CniErrors.NotAvailable(now.Reason, request.Correlation);
+        if (readiness() is { IsReady: false } status)
+            return CniErrors.NotAvailable(status.Reason, request.Correlation);
         if ((await _locator.FindAsync(request, cancellationToken)).Error is { } error)
             return CniErrors.NotAvailable(error.Message, request.Correlation);
-        return ipam is null ? null : await ipam.ForwardPlainAsync(cancellationToken);
+        return ipam is null ? null : await ipam.ForwardWithoutResultAsync(cancellationToken);
     }
 
     public async Task<CniError?> DelAsync(CniRequest request, Sandbox? sandbox, IpamInvoker? ipam, CancellationToken cancellationToken)
     {
-        if (ipam is not null && request.Configuration.LeasesLate)
+        if (ipam is not null && request.Configuration.IpamNeedsInterface)
         {
-            pending.Detach(request.Attachment!.Value);
-            if (await ipam.ForwardPlainAsync(cancellationToken) is { } refusal)
+            pending.MarkDetached(request.Attachment!.Value);
+            if (await ipam.ForwardWithoutResultAsync(cancellationToken) is { } refusal)
                 return refusal;
             ipam = null;
         }
         ResumeDetaching(request);
-        return await detacher.DelAsync(request, cancellationToken) ?? await DeleteForeignAsync(request, sandbox, cancellationToken)
-            ?? (ipam is null ? null : await ipam.ForwardPlainAsync(cancellationToken));
+        return await detacher.DelAsync(request, cancellationToken) ?? await DeleteOvsCniPortAsync(request, sandbox, cancellationToken)
+            ?? (ipam is null ? null : await ipam.ForwardWithoutResultAsync(cancellationToken));
     }
 
     /// <summary>
@@ -176,19 +176,19 @@ internal sealed class OvsPlugin(
     /// </summary>
     private void ResumeDetaching(CniRequest request)
     {
-        if (Detaching(request) is { Retries: > 0 } port)
+        if (FindDetachingPort(request) is { Retries: > 0 } port)
             host.Tell(Port.Id(request.Attachment!.Value), new Port.Command.Retry(port.Attempt), request.Correlation);
     }
 
     /// <summary>Removes the resources that ovs-cni created for the attachment, and its cache file.</summary>
-    private async Task<CniError?> DeleteForeignAsync(CniRequest request, Sandbox? sandbox, CancellationToken cancellationToken)
+    private async Task<CniError?> DeleteOvsCniPortAsync(CniRequest request, Sandbox? sandbox, CancellationToken cancellationToken)
     {
         var attachment = request.Attachment!.Value;
         var cached = cache is null ? null : await cache.ReadAsync(attachment);
         try
         {
             var representor = cached?.Function is { } function ? await RepresentorOfAsync(function, cancellationToken) : null;
-            var name = await bridges.RemoveForeignAsync(
+            var name = await bridges.RemoveOvsCniPortAsync(
                 cached?.Database ?? request.Configuration.Ovs!.Database, request.NetNsPath, attachment.IfName, representor, cancellationToken);
             if (InterfaceName.TryParse(name, CultureInfo.InvariantCulture, out var device))
             {
@@ -196,10 +196,10 @@ internal sealed class OvsPlugin(
                     await kernel.DeleteForeignLinkAsync(device, cancellationToken);
                 log.LogInformation("{Attachment}: port {Port}, which ovs-cni had created, was removed", attachment, name);
             }
-            if (cached?.Function is { NetDevice: not null } lent)
+            if (cached?.Function is { NetDevice: not null } assignedVf)
             {
-                await kernel.ReturnFunctionAsync(
-                    new AssignedVf(attachment, lent, representor ?? HostInterfaceName.Of(attachment), null) { IsForeign = true }, sandbox, cancellationToken);
+                await kernel.ReleaseVfAsync(
+                    new AssignedVf(attachment, assignedVf, representor ?? HostInterfaceName.Of(attachment), null) { IsForeign = true }, sandbox, cancellationToken);
             }
         }
         catch (Exception e) when (e is SwitchException or KernelException)
@@ -213,7 +213,7 @@ internal sealed class OvsPlugin(
         return null;
     }
 
-    public async Task CollectedAsync(IEnumerable<AttachmentId> attachments)
+    public async Task OnGarbageCollectedAsync(IEnumerable<AttachmentId> attachments)
     {
         if (cache is null)
             return;
@@ -226,7 +226,7 @@ internal sealed class OvsPlugin(
     {
         try
         {
-            await bridges.RemoveBrokenForeignAsync(database, cancellationToken);
+            await bridges.PruneOvsCniPortsAsync(database, cancellationToken);
         }
         catch (SwitchException e)
         {
@@ -235,27 +235,27 @@ internal sealed class OvsPlugin(
     }
 
     /// <summary>The state of an attachment whose virtual function is being returned; null if it is not.</summary>
-    private PortState? Detaching(CniRequest request) =>
-        fold.State.Ports.GetValueOrDefault(request.Attachment!.Value) is { Stage: PortStage.Unplumbing, Request.UserBridge.Function: not null } port
+    private PortState? FindDetachingPort(CniRequest request) =>
+        projection.State.Ports.GetValueOrDefault(request.Attachment!.Value) is { Stage: PortStage.Unplumbing, Request.UserBridge.Function: not null } port
             ? port
             : null;
 
     private async Task FinishDetachingAsync(CniRequest request)
     {
         ResumeDetaching(request);
-        if (Detaching(request) is not null)
+        if (FindDetachingPort(request) is not null)
             await host.AskPortAsync(request, new Port.Command.Detach(request.Attachment!.Value, "ADD came again"));
     }
 
     private async Task<InterfaceName?> RepresentorOfAsync(VirtualFunction function, CancellationToken cancellationToken) =>
-        await kernel.FindFunctionAsync(function.Address, cancellationToken) switch
+        await kernel.FindVfAsync(function.Address, cancellationToken) switch
         {
             VfLookup.Found found => found.Representor,
             VfLookup.Unavailable unavailable => unavailable.Representor,
             _ => null,
         };
 
-    private PortEvent.AttachmentRequested Wanted(CniRequest request, Sandbox sandbox, UserPortLocation place)
+    private PortEvent.AttachmentRequested CreateRequestedEvent(CniRequest request, Sandbox sandbox, UserPortLocation location)
     {
         var attachment = request.Attachment!.Value;
         var configuration = request.Configuration;
@@ -264,9 +264,9 @@ internal sealed class OvsPlugin(
             configuration.Network,
             configuration.Digest,
             sandbox.Ref,
-            place.Representor ?? HostInterfaceName.Of(attachment),
-            configuration.Mac ?? place.Port.Function?.Mac ?? HostInterfaceName.MacOf(attachment),
-            configuration.MtuBytes > 0 ? configuration.MtuBytes : place.Port.Function?.MtuBytes ?? DefaultMtuBytes,
+            location.Representor ?? HostInterfaceName.Of(attachment),
+            configuration.Mac ?? location.Port.Function?.Mac ?? HostInterfaceName.MacOf(attachment),
+            configuration.MtuBytes > 0 ? configuration.MtuBytes : location.Port.Function?.MtuBytes ?? DefaultMtuBytes,
             request.Args.Pod,
             Bridge.Id(settings().Bridge),
             Pools: [],
@@ -276,24 +276,24 @@ internal sealed class OvsPlugin(
             Routes: [],
             Attempt: 0,
             settings().BootId,
-            UserBridgePort.Elsewhere,
-            UserBridge: place.Port);
+            UserBridgePort.PlaceholderNetwork,
+            UserBridge: location.Port);
     }
 
     private static async Task<(PortEvent.AttachmentRequested? Wanted, CniError? Error)> LeaseAsync(
-        PortEvent.AttachmentRequested wanted, CniRequest request, IpamInvoker ipam, PendingAdds.Turn turn, CancellationToken cancellationToken)
+        PortEvent.AttachmentRequested desired, CniRequest request, IpamInvoker ipam, PendingAdds.AddLock addLock, CancellationToken cancellationToken)
     {
-        var (result, error) = await ipam.LeaseAsync(turn, cancellationToken);
+        var (result, error) = await ipam.LeaseAsync(addLock, cancellationToken);
         if (result is null)
             return (null, error);
-        var (addresses, routes) = IpamInvoker.Shape(result);
-        return (wanted with
+        var (addresses, routes) = IpamInvoker.ToAddressesAndRoutes(result);
+        return (desired with
         {
             // As with ovs-cni, a virtual function keeps the MAC that is configured on its NIC.
-            Mac = request.Configuration.Mac ?? (addresses.IsEmpty || wanted.UserBridge!.Function is not null ? wanted.Mac : OvsMac.Of(addresses[0].Address)),
+            Mac = request.Configuration.Mac ?? (addresses.IsEmpty || desired.UserBridge!.Function is not null ? desired.Mac : OvsMac.Of(addresses[0].Address)),
             DelegatedAddresses = addresses,
             Routes = routes,
-            Delegated = new DelegatedAnswer([.. result.Ips.Select(ip => ip.Gateway)], result.Dns),
+            Delegated = new DelegatedIpamResult([.. result.Ips.Select(ip => ip.Gateway)], result.Dns),
         }, null);
     }
 
@@ -301,7 +301,7 @@ internal sealed class OvsPlugin(
     /// Assigns the addresses that the IPAM plugin obtains through the interface. If the agent dies before they are journalled, the runtime's next ADD
     /// requests them again.
     /// </summary>
-    private async Task<(CniResult? Result, CniError? Error)> LeaseLateAsync(
+    private async Task<(CniResult? Result, CniError? Error)> LeaseAfterAttachAsync(
         PortState port, CniRequest request, Sandbox sandbox, IpamInvoker ipam, CancellationToken cancellationToken)
     {
         var attachment = request.Attachment!.Value;
@@ -309,17 +309,17 @@ internal sealed class OvsPlugin(
         var error = (outcome as IpamOutcome.Failed)?.Error;
         if (outcome is IpamOutcome.Leased { Result: var result })
         {
-            var (addresses, routes) = IpamInvoker.Shape(result);
-            var lease = new LateLease(addresses, routes, new DelegatedAnswer([.. result.Ips.Select(ip => ip.Gateway)], result.Dns));
-            var link = Plumbing.LinkOf(port with { Request = port.Request! with { DelegatedAddresses = addresses, Routes = routes } });
+            var (addresses, routes) = IpamInvoker.ToAddressesAndRoutes(result);
+            var lease = new DeferredIpamLease(addresses, routes, new DelegatedIpamResult([.. result.Ips.Select(ip => ip.Gateway)], result.Dns));
+            var link = AttachmentSteps.LinkRequestFor(port with { Request = port.Request! with { DelegatedAddresses = addresses, Routes = routes } });
             try
             {
                 await kernel.AttachAsync(link, sandbox, cancellationToken);
                 await kernel.AnnounceAsync(link, sandbox, Task.CompletedTask, cancellationToken);
-                var answer = await host.AskPortAsync(request, new RecordLease(port.Attempt, lease));
-                if (answer is AskResult.Replied { Reply: Port.Reply.Attached attached })
+                var reply = await host.AskPortAsync(request, new RecordLease(port.Attempt, lease));
+                if (reply is AskResult.Replied { Reply: Port.Reply.Attached attached })
                     return (CniOutcomes.ResultOf(attached.State, request, sandbox), null);
-                error = CniErrors.TryAgainLater($"the addresses of {attachment} can't be journalled: {answer}", request.Correlation);
+                error = CniErrors.TryAgainLater($"the addresses of {attachment} can't be journalled: {reply}", request.Correlation);
             }
             catch (KernelException e)
             {
@@ -333,18 +333,18 @@ internal sealed class OvsPlugin(
 
     /// <summary>Repairs the port and the link, and returns any remaining error.</summary>
     /// <exception cref="SwitchException">Open vSwitch does not answer.</exception>
-    private async Task<string?> FaultOfAsync(PortState port, CancellationToken cancellationToken)
+    private async Task<string?> RepairAndCheckAsync(PortState port, CancellationToken cancellationToken)
     {
         if (await reconciler.RepairAsync(port, cancellationToken) is { } fault)
             return fault;
         if (await links.RepairAsync([port], cancellationToken) is { } failure)
             return $"{port.Request!.HostInterface} can't be checked: {failure}";
         using var deadline = new CancellationTokenSource(CheckTimeout, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(deadline.Token, cancellationToken);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(deadline.Token, cancellationToken);
         try
         {
             await bridges.WhenUpAsync(
-                port.Request!.UserBridge!.Database, port.Request.HostInterface, UserBridgePlumber.NeedsLink(port.Request.UserBridge), either.Token);
+                port.Request!.UserBridge!.Database, port.Request.HostInterface, UserBridgeDriver.NeedsLink(port.Request.UserBridge), linked.Token);
             return null;
         }
         catch (SwitchException e) when (!e.IsTransient)

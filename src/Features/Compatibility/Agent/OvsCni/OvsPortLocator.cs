@@ -10,7 +10,7 @@ namespace Fabric.Compatibility.Agent;
 
 /// <summary>Resolves an ovs-cni configuration to the port's bridge, and to the virtual function for hardware offload.</summary>
 /// <remarks>Lives on the event loop.</remarks>
-internal sealed class OvsPortLocator(NodeFold fold, IUserBridges bridges, IKernel kernel, Func<CniSettings> settings)
+internal sealed class OvsPortLocator(NodeProjection projection, IUserBridges bridges, IKernel kernel, Func<CniSettings> settings)
 {
     public async Task<(UserPortLocation? Place, CniError? Error)> FindAsync(CniRequest request, CancellationToken cancellationToken)
     {
@@ -33,14 +33,14 @@ internal sealed class OvsPortLocator(NodeFold fold, IUserBridges bridges, IKerne
                     $"the bridge for {ovs.DeviceId}, because none has its NIC's device {string.Join(" or ", function!.Uplinks)} as a port",
                     request.Correlation));
             }
-            var own = settings().Bridge;
-            if (bridgesByName.TryGetValue(name, out var bridge) && name != own)
+            var fabricBridge = settings().Bridge;
+            if (bridgesByName.TryGetValue(name, out var bridge) && name != fabricBridge)
             {
                 return (new UserPortLocation(ovs.ToPort(name, bridge.IsUserspace, function?.Function), function?.Representor), null);
             }
-            var others = string.Join(", ", bridgesByName.Keys.Where(b => b != own));
+            var others = string.Join(", ", bridgesByName.Keys.Where(b => b != fabricBridge));
             return (null, CniErrors.InvalidConfiguration("bridge", $"\"{name}\"",
-                name == own
+                name == fabricBridge
                     ? "a bridge of your own: this one is managed by Fabric. To attach to it, use a configuration of type fabric-cni"
                     : "a bridge that exists, because Fabric does not create it: "
                         + (others.Length > 0 ? $"Open vSwitch has {others}" : "Open vSwitch has none; ovs-vsctl add-br creates one"),
@@ -55,22 +55,22 @@ internal sealed class OvsPortLocator(NodeFold fold, IUserBridges bridges, IKerne
     private async Task<(VfLookup.Found? Found, CniError? Error)> FindFunctionAsync(CniRequest request, CancellationToken cancellationToken)
     {
         var address = request.Configuration.Ovs!.DeviceId;
-        foreach (var (attachment, port) in fold.State.Ports)
+        foreach (var (attachment, port) in projection.State.Ports)
         {
-            if (port.Request!.UserBridge is not { Function: { } held } place || held.Address != address)
+            if (port.Request!.UserBridge is not { Function: { } assigned } userPort || assigned.Address != address)
                 continue;
             // A repeated ADD: the virtual function is already in the pod, where it can't be inspected from the host.
             return attachment == request.Attachment
-                ? (new VfLookup.Found(held, port.Request.HostInterface, [place.Bridge]), null) // A bridge has a port of its own name.
+                ? (new VfLookup.Found(assigned, port.Request.HostInterface, [userPort.Bridge]), null) // A bridge has a port of its own name.
                 : (null, CniErrors.TryAgainLater($"deviceID {address} is still attached to {attachment}", request.Correlation));
         }
         try
         {
-            return await kernel.FindFunctionAsync(address, cancellationToken) switch
+            return await kernel.FindVfAsync(address, cancellationToken) switch
             {
                 VfLookup.Found found => (found, null),
-                VfLookup.Invalid invalid => (null, CniErrors.InvalidConfiguration("deviceID", $"\"{address}\"", invalid.Rule, request.Correlation)),
-                VfLookup.Unavailable away => (null, CniErrors.TryAgainLater($"deviceID {address} can't be attached: {away.Reason}", request.Correlation)),
+                VfLookup.Invalid invalid => (null, CniErrors.InvalidConfiguration("deviceID", $"\"{address}\"", invalid.Requirement, request.Correlation)),
+                VfLookup.Unavailable unavailable => (null, CniErrors.TryAgainLater($"deviceID {address} can't be attached: {unavailable.Reason}", request.Correlation)),
                 var other => throw new InvariantBrokenException($"unexpected {other}"),
             };
         }

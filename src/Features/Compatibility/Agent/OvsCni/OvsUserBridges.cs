@@ -13,14 +13,14 @@ namespace Fabric.Compatibility.Agent;
 
 /// <summary>Manages ports on user-managed bridges through OVSDB only, with one connection and one monitor for each database.</summary>
 /// <remarks>Lives on the event loop; the connections themselves run on pool threads.</remarks>
-/// <param name="own">The endpoint of the agent's own Open vSwitch.</param>
+/// <param name="defaultEndpoint">The endpoint of the agent's own Open vSwitch.</param>
 /// <param name="host">The network namespace of the ports' devices; null for that of this process.</param>
-public sealed class OvsUserBridges(string own, NodeName node, TimeProvider time, NetworkNamespace? host = null) : IUserBridges, IAsyncDisposable
+public sealed class OvsUserBridges(string defaultEndpoint, NodeName node, TimeProvider time, NetworkNamespace? host = null) : IUserBridges, IAsyncDisposable
 {
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(5);
 
     /// <summary>How long an ovs-cni mirror may be empty before it counts as abandoned. ovs-cni adds its ports within milliseconds.</summary>
-    private static readonly TimeSpan FillTimeout = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan EmptyMirrorGracePeriod = TimeSpan.FromSeconds(1);
 
     private readonly SortedDictionary<string, Task<WatchedBridges>> _databases = new(StringComparer.Ordinal);
     private readonly PortMirrors _mirrors = new(node);
@@ -30,33 +30,33 @@ public sealed class OvsUserBridges(string own, NodeName node, TimeProvider time,
     public ImmutableArray<string> Databases => [.. _databases.Keys];
 
     public Task<ImmutableSortedDictionary<string, UserBridge>> ReadAsync(string database, CancellationToken cancellationToken) =>
-        DoAsync(database, "read the bridges", (db, _) => Task.FromResult(BridgeSnapshot.Of(db.View)), cancellationToken);
+        RunAsync(database, "read the bridges", (db, _) => Task.FromResult(BridgeSnapshot.Of(db.View)), cancellationToken);
 
-    public Task<ImmutableArray<UserPortRepair>> KeepAsync(
-        string database, Func<ImmutableArray<WantedUserPort>> ports, CancellationToken cancellationToken) =>
-        DoLockedAsync(database, "keep ports", async (db, watched) =>
+    public Task<ImmutableArray<UserPortRepair>> EnsurePortsAsync(
+        string database, Func<ImmutableArray<DesiredUserPort>> ports, CancellationToken cancellationToken) =>
+        RunLockedAsync(database, "keep ports", async (db, watched) =>
         {
-            var wanted = ports();
-            watched.Bridges = watched.Bridges.Union(wanted.Select(p => p.Port.Bridge));
-            watched.Ports = watched.Ports.Union(wanted.Select(p => p.Name.Value));
+            var desired = ports();
+            watched.Bridges = watched.Bridges.Union(desired.Select(p => p.Port.Bridge));
+            watched.Ports = watched.Ports.Union(desired.Select(p => p.Name.Value));
             var comparison = new UserPortComparison(db.View, node);
-            var repairs = wanted.Select(comparison.Compare).OfType<UserPortRepair>().ToImmutableArray();
-            await TryCommitAsync(db, comparison.Transaction, cancellationToken);
+            var repairs = desired.Select(comparison.Compare).OfType<UserPortRepair>().ToImmutableArray();
+            await CommitIfAnyAsync(db, comparison.Transaction, cancellationToken);
             // A lost port has also lost its mirror roles. As with ovs-cni, other external changes to a mirror are preserved.
-            foreach (var port in wanted.Where(p => repairs.Any(r => r.IsMade && r.Attachment == p.Attachment)))
-                await JoinAsync(db, port.Port.Bridge, port.Name.Value, port.Port.Mirrors ?? [], cancellationToken);
-            await RemoveEmptyAsync(db, _mirrors.IsOwn, cancellationToken);
+            foreach (var port in desired.Where(p => repairs.Any(r => r.WasCreated && r.Attachment == p.Attachment)))
+                await AddToMirrorsAsync(db, port.Port.Bridge, port.Name.Value, port.Port.Mirrors ?? [], cancellationToken);
+            await PruneMirrorsAsync(db, _mirrors.IsCreatedByAgent, cancellationToken);
             return repairs;
         }, cancellationToken);
 
-    public Task<ImmutableSortedSet<InterfaceName>> FindGoneAsync(ImmutableArray<InterfaceName> devices, CancellationToken cancellationToken) =>
+    public Task<ImmutableSortedSet<InterfaceName>> FindMissingDevicesAsync(ImmutableArray<InterfaceName> devices, CancellationToken cancellationToken) =>
         devices.IsEmpty ? Task.FromResult(ImmutableSortedSet<InterfaceName>.Empty) : Task.Run<ImmutableSortedSet<InterfaceName>>(() =>
         {
             try
             {
                 using var links = RouteNetlink.OpenIn(host ?? NetworkNamespace.Own);
-                var there = links.ListLinks().Select(l => l.Name).ToHashSet(StringComparer.Ordinal);
-                return [.. devices.Where(d => !there.Contains(d.Value))];
+                var existing = links.ListLinks().Select(l => l.Name).ToHashSet(StringComparer.Ordinal);
+                return [.. devices.Where(d => !existing.Contains(d.Value))];
             }
             catch (Exception e) when (e is NetlinkException or SystemCallException)
             {
@@ -65,7 +65,7 @@ public sealed class OvsUserBridges(string own, NodeName node, TimeProvider time,
         }, cancellationToken);
 
     public Task<UserPort> WhenUpAsync(string database, InterfaceName name, bool needsLink, CancellationToken cancellationToken) =>
-        DoAsync(database, $"open port {name}", async (db, _) =>
+        RunAsync(database, $"open port {name}", async (db, _) =>
         {
             var row = await db.Monitor.WaitAsync(snapshot => snapshot["Interface"].Values.FirstOrDefault(
                 r => r["name"].Text == name.Value && (r["error"].Text is { Length: > 0 } || r["ofport"].Number == -1
@@ -78,35 +78,35 @@ public sealed class OvsUserBridges(string own, NodeName node, TimeProvider time,
             return new UserPort((int)ofPort, db.View.Interfaces[name.Value].Uuid.ToString());
         }, cancellationToken);
 
-    public async Task MirrorAsync(string database, MirrorChange change, CancellationToken cancellationToken)
+    public async Task UpdateMirrorsAsync(string database, MirrorChange change, CancellationToken cancellationToken)
     {
-        await DoLockedAsync(database, $"change the mirrors of port {change.Port}", async (db, _) =>
+        await RunLockedAsync(database, $"change the mirrors of port {change.Port}", async (db, _) =>
         {
             var view = db.View;
             if (!view.Bridges.TryGetValue(change.Bridge, out var bridge) || !view.Ports.TryGetValue(change.Port, out var port))
                 return false;
-            foreach (var mirror in PortMirrors.Of(view, bridge).Where(m => change.Left.Contains(m.Name)))
-                await LeaveAsync(db, bridge, mirror, port.Uuid, change.IsConsumer, cancellationToken);
-            await JoinAsync(db, change.Bridge, change.Port, change.Uses, cancellationToken);
+            foreach (var mirror in PortMirrors.ListMirrors(view, bridge).Where(m => change.RemoveFrom.Contains(m.Name)))
+                await RemoveFromMirrorAsync(db, bridge, mirror, port.Uuid, change.IsConsumer, cancellationToken);
+            await AddToMirrorsAsync(db, change.Bridge, change.Port, change.Roles, cancellationToken);
             return true;
         }, cancellationToken);
-        bool IsAbandoned(MirrorRow mirror) => PortMirrors.IsOvsCnis(mirror) && mirror.IsEmpty;
-        var abandoned = await DoAsync(database, "look for empty mirrors", (db, _) => Task.FromResult<ImmutableArray<Guid>>(
+        bool IsAbandoned(MirrorRow mirror) => PortMirrors.HasOvsCniOwner(mirror) && mirror.IsEmpty;
+        var abandoned = await RunAsync(database, "look for empty mirrors", (db, _) => Task.FromResult<ImmutableArray<Guid>>(
             db.View.Bridges.TryGetValue(change.Bridge, out var bridge)
-                ? [.. PortMirrors.Of(db.View, bridge).Where(IsAbandoned).Select(m => m.Uuid)]
+                ? [.. PortMirrors.ListMirrors(db.View, bridge).Where(IsAbandoned).Select(m => m.Uuid)]
                 : []), cancellationToken);
         if (abandoned.IsEmpty)
             return;
-        await Task.Delay(FillTimeout, time, cancellationToken);
-        await DoLockedAsync(database, "remove empty mirrors", async (db, _) =>
+        await Task.Delay(EmptyMirrorGracePeriod, time, cancellationToken);
+        await RunLockedAsync(database, "remove empty mirrors", async (db, _) =>
         {
-            await RemoveEmptyAsync(db, m => abandoned.Contains(m.Uuid), cancellationToken);
+            await PruneMirrorsAsync(db, m => abandoned.Contains(m.Uuid), cancellationToken);
             return true;
         }, cancellationToken);
     }
 
-    public Task RemoveAsync(string database, Predicate<AttachmentId> isWanted, CancellationToken cancellationToken) =>
-        DoLockedAsync(database, "remove ports", async (db, watched) =>
+    public Task PrunePortsAsync(string database, Predicate<AttachmentId> isWanted, CancellationToken cancellationToken) =>
+        RunLockedAsync(database, "remove ports", async (db, watched) =>
         {
             var view = db.View;
             foreach (var port in view.Ports.Values.Where(p => p.ExternalIds.GetValueOrDefault(ExternalIds.Node) == node.Value))
@@ -121,12 +121,12 @@ public sealed class OvsUserBridges(string own, NodeName node, TimeProvider time,
             return true;
         }, cancellationToken);
 
-    public Task<string?> RemoveForeignAsync(
+    public Task<string?> RemoveOvsCniPortAsync(
         string database, string sandbox, InterfaceName ifName, InterfaceName? representor, CancellationToken cancellationToken) =>
-        DoAsync(database, $"remove the port of {ifName} in {sandbox}", async (db, _) =>
+        RunAsync(database, $"remove the port of {ifName} in {sandbox}", async (db, _) =>
         {
             var view = db.View;
-            var port = view.Ports.Values.FirstOrDefault(p => IsForeign(p) && p.ExternalIds.GetValueOrDefault(OvsCniIds.Interface) == ifName.Value
+            var port = view.Ports.Values.FirstOrDefault(p => IsOvsCniPort(p) && p.ExternalIds.GetValueOrDefault(OvsCniIds.Interface) == ifName.Value
                 && (sandbox.Length > 0
                     ? p.ExternalIds.GetValueOrDefault(OvsCniIds.Sandbox) == sandbox
                     : p.Name == representor?.Value || BridgeSnapshot.FaultOf(view, p.Name) is not null));
@@ -135,17 +135,17 @@ public sealed class OvsUserBridges(string own, NodeName node, TimeProvider time,
             return port?.Name;
         }, cancellationToken);
 
-    public Task RemoveBrokenForeignAsync(string database, CancellationToken cancellationToken) =>
-        DoAsync(database, "remove ports without a device", async (db, _) =>
+    public Task PruneOvsCniPortsAsync(string database, CancellationToken cancellationToken) =>
+        RunAsync(database, "remove ports without a device", async (db, _) =>
         {
             var view = db.View;
-            foreach (var port in view.Ports.Values.Where(p => IsForeign(p) && view.Interfaces.GetValueOrDefault(p.Name)?.Error is { Length: > 0 }))
+            foreach (var port in view.Ports.Values.Where(p => IsOvsCniPort(p) && view.Interfaces.GetValueOrDefault(p.Name)?.Error is { Length: > 0 }))
                 await RemoveAsync(db, view, port, cancellationToken);
             return true;
         }, cancellationToken);
 
     public Task<ImmutableArray<string>> ReadPortRecordsAsync(string database, CancellationToken cancellationToken) =>
-        DoAsync<ImmutableArray<string>>(database, "read the ports' records", (db, _) => Task.FromResult<ImmutableArray<string>>(
+        RunAsync<ImmutableArray<string>>(database, "read the ports' records", (db, _) => Task.FromResult<ImmutableArray<string>>(
         [
             .. db.View.Ports.Values.Where(p => p.ExternalIds.GetValueOrDefault(ExternalIds.Node) == node.Value)
                 .Select(p => p.ExternalIds.GetValueOrDefault(ExternalIds.Record)).OfType<string>(),
@@ -158,7 +158,7 @@ public sealed class OvsUserBridges(string own, NodeName node, TimeProvider time,
     }
 
     /// <summary>Whether ovs-cni created the port.</summary>
-    private static bool IsForeign(PortRow port) =>
+    private static bool IsOvsCniPort(PortRow port) =>
         port.ExternalIds.GetValueOrDefault(OvsCniIds.Owner) == OvsCniIds.OwnerValue && !port.ExternalIds.ContainsKey(ExternalIds.Node);
 
     private static async Task RemoveAsync(OpenVSwitchDatabase db, OpenVSwitchView view, PortRow port, CancellationToken cancellationToken)
@@ -166,35 +166,35 @@ public sealed class OvsUserBridges(string own, NodeName node, TimeProvider time,
         if (view.Bridges.Values.FirstOrDefault(b => b.Ports.Contains(port.Uuid)) is not { } bridge)
             return;
         // Deleting the port removes it from all mirrors, but leaves empty mirrors behind.
-        foreach (var mirror in PortMirrors.Of(view, bridge).Where(m => !m.IsEmpty && PortMirrors.IsLast(m, port.Uuid, null)))
-            await LeaveAsync(db, bridge, mirror, port.Uuid, null, cancellationToken);
+        foreach (var mirror in PortMirrors.ListMirrors(view, bridge).Where(m => !m.IsEmpty && PortMirrors.IsLastPort(m, port.Uuid, null)))
+            await RemoveFromMirrorAsync(db, bridge, mirror, port.Uuid, null, cancellationToken);
         await db.CommitAsync(OpenVSwitchTransactions.RemovePort(bridge.Name, port.Uuid), cancellationToken);
     }
 
-    private async Task JoinAsync(
-        OpenVSwitchDatabase db, string bridge, string port, ImmutableArray<MirrorUse> uses, CancellationToken cancellationToken)
+    private async Task AddToMirrorsAsync(
+        OpenVSwitchDatabase db, string bridge, string port, ImmutableArray<PortMirrorRole> uses, CancellationToken cancellationToken)
     {
         var view = db.View;
-        if (view.Bridges.TryGetValue(bridge, out var there) && view.Ports.TryGetValue(port, out var row))
-            await TryCommitAsync(db, _mirrors.Join(view, there, row.Uuid, uses), cancellationToken);
+        if (view.Bridges.TryGetValue(bridge, out var bridgeRow) && view.Ports.TryGetValue(port, out var row))
+            await CommitIfAnyAsync(db, _mirrors.AddPort(view, bridgeRow, row.Uuid, uses), cancellationToken);
     }
 
     /// <summary>Removes a port from a mirror. A mirror created by ovs-cni or Fabric is deleted with its last port.</summary>
-    private static async Task LeaveAsync(
+    private static async Task RemoveFromMirrorAsync(
         OpenVSwitchDatabase db, BridgeRow bridge, MirrorRow mirror, Guid port, bool? isConsumer, CancellationToken cancellationToken)
     {
-        var leave = PortMirrors.Leave(mirror, port, isConsumer);
-        if (!PortMirrors.IsOvsCnis(mirror) || !PortMirrors.IsLast(mirror, port, isConsumer)
+        var leave = PortMirrors.RemovePort(mirror, port, isConsumer);
+        if (!PortMirrors.HasOvsCniOwner(mirror) || !PortMirrors.IsLastPort(mirror, port, isConsumer)
             || !await TryRemoveAsync(db, leave.With(PortMirrors.RemoveEmpty(bridge, mirror)), cancellationToken))
             await db.CommitAsync(leave, cancellationToken);
     }
 
-    private static async Task RemoveEmptyAsync(OpenVSwitchDatabase db, Predicate<MirrorRow> concerns, CancellationToken cancellationToken)
+    private static async Task PruneMirrorsAsync(OpenVSwitchDatabase db, Predicate<MirrorRow> filter, CancellationToken cancellationToken)
     {
         var view = db.View;
         foreach (var bridge in view.Bridges.Values)
         {
-            foreach (var mirror in PortMirrors.Of(view, bridge).Where(m => m.IsEmpty && concerns(m)))
+            foreach (var mirror in PortMirrors.ListMirrors(view, bridge).Where(m => m.IsEmpty && filter(m)))
                 await TryRemoveAsync(db, PortMirrors.RemoveEmpty(bridge, mirror), cancellationToken);
         }
     }
@@ -213,47 +213,47 @@ public sealed class OvsUserBridges(string own, NodeName node, TimeProvider time,
         }
     }
 
-    private static Task TryCommitAsync(OpenVSwitchDatabase db, OvsdbTransaction transaction, CancellationToken cancellationToken) =>
+    private static Task CommitIfAnyAsync(OpenVSwitchDatabase db, OvsdbTransaction transaction, CancellationToken cancellationToken) =>
         transaction.Operations.IsEmpty ? Task.CompletedTask : db.CommitAsync(transaction, cancellationToken);
 
     /// <summary>
     /// Serializes changes. Two changes based on the same rows would both create a missing mirror, and Open vSwitch allows duplicate mirror names.
     /// </summary>
-    private Task<T> DoLockedAsync<T>(
+    private Task<T> RunLockedAsync<T>(
         string database, string operation, Func<OpenVSwitchDatabase, WatchedBridges, Task<T>> work, CancellationToken cancellationToken) =>
-        DoAsync(database, operation, async (db, watched) =>
+        RunAsync(database, operation, async (db, watched) =>
         {
-            var (before, turn) = (watched.LastChange, new TaskCompletionSource());
-            watched.LastChange = turn.Task;
+            var (previous, done) = (watched.LastChange, new TaskCompletionSource());
+            watched.LastChange = done.Task;
             try
             {
-                await before;
+                await previous;
                 return await work(db, watched);
             }
             finally
             {
-                turn.SetResult();
+                done.SetResult();
             }
         }, cancellationToken);
 
-    private async Task<T> DoAsync<T>(
+    private async Task<T> RunAsync<T>(
         string database, string operation, Func<OpenVSwitchDatabase, WatchedBridges, Task<T>> work, CancellationToken cancellationToken)
     {
-        var place = database.Length > 0 ? $"Open vSwitch at {database}" : "Open vSwitch";
+        var server = database.Length > 0 ? $"Open vSwitch at {database}" : "Open vSwitch";
         try
         {
-            var watched = await ConnectedAsync(database, cancellationToken);
+            var watched = await GetOrConnectAsync(database, cancellationToken);
             if (!watched.Database.Monitor.IsCurrent)
-                throw new SwitchException(operation, $"{place} does not answer", isTransient: true);
+                throw new SwitchException(operation, $"{server} does not answer", isTransient: true);
             return await work(watched.Database, watched);
         }
         catch (OvsdbException e)
         {
-            throw new SwitchException(operation, $"{place}: {e.Message}", e.IsTransient || e.IsOutcomeUnknown, e);
+            throw new SwitchException(operation, $"{server}: {e.Message}", e.IsTransient || e.IsOutcomeUnknown, e);
         }
     }
 
-    private async Task<WatchedBridges> ConnectedAsync(string database, CancellationToken cancellationToken)
+    private async Task<WatchedBridges> GetOrConnectAsync(string database, CancellationToken cancellationToken)
     {
         if (!_databases.TryGetValue(database, out var connecting))
             _databases[database] = connecting = ConnectAsync(database);
@@ -275,13 +275,13 @@ public sealed class OvsUserBridges(string own, NodeName node, TimeProvider time,
         using var deadline = new CancellationTokenSource(ConnectTimeout, time);
         try
         {
-            var db = await OpenVSwitchDatabase.ConnectAsync(database.Length > 0 ? database : own, time, null, deadline.Token);
+            var db = await OpenVSwitchDatabase.ConnectAsync(database.Length > 0 ? database : defaultEndpoint, time, null, deadline.Token);
             return new WatchedBridges(db, () => Changed?.Invoke());
         }
         catch (OperationCanceledException e)
         {
             throw new SwitchException("connect to Open vSwitch's database",
-                $"{(database.Length > 0 ? database : own)} does not answer within {ConnectTimeout.TotalSeconds:0} s", isTransient: true, e);
+                $"{(database.Length > 0 ? database : defaultEndpoint)} does not answer within {ConnectTimeout.TotalSeconds:0} s", isTransient: true, e);
         }
     }
 }

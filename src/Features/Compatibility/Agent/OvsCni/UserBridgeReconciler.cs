@@ -17,15 +17,15 @@ namespace Fabric.Compatibility.Agent;
 /// </remarks>
 public sealed class UserBridgeReconciler : IAgentPart
 {
-    private static readonly TimeSpan RepeatAfter = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan ResyncInterval = TimeSpan.FromMinutes(1);
 
-    private static readonly TimeSpan RetryAfter = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
 
     /// <summary>A plugin that tears down a pod's network, such as ovs-cni, deletes the port first and the device a moment later.</summary>
     private static readonly TimeSpan DebounceDelay = TimeSpan.FromMilliseconds(200);
 
     private readonly IUserBridges _bridges;
-    private readonly NodeFold _fold;
+    private readonly NodeProjection _projection;
     private readonly IEntityHost _host;
     private readonly TimeProvider _time;
     private readonly ILogger _log;
@@ -35,17 +35,17 @@ public sealed class UserBridgeReconciler : IAgentPart
     /// <summary>The attachments whose ports were deleted externally and then recreated.</summary>
     private readonly HashSet<AttachmentId> _recreated = [];
 
-    public UserBridgeReconciler(IUserBridges bridges, NodeFold fold, IEntityHost host, TimeProvider time, ILogger<UserBridgeReconciler> log)
+    public UserBridgeReconciler(IUserBridges bridges, NodeProjection projection, IEntityHost host, TimeProvider time, ILogger<UserBridgeReconciler> log)
     {
-        (_bridges, _fold, _host, _time, _log) = (bridges, fold, host, time, log);
+        (_bridges, _projection, _host, _time, _log) = (bridges, projection, host, time, log);
         bridges.Changed = _wake.Set;
     }
 
     /// <summary>The desired port for an attachment's state.</summary>
-    public static WantedUserPort WantedOf(PortState port)
+    public static DesiredUserPort DesiredPortOf(PortState port)
     {
         var request = port.Request!;
-        return new WantedUserPort(request.HostInterface, request.Attachment, request.Sandbox.Path, request.UserBridge!,
+        return new DesiredUserPort(request.HostInterface, request.Attachment, request.Sandbox.Path, request.UserBridge!,
             () => new PortRecord(request, [], UserBridgePort.NoOfPort).Encode());
     }
 
@@ -53,18 +53,18 @@ public sealed class UserBridgeReconciler : IAgentPart
     {
         // After a downgrade and an upgrade, the state comes from a snapshot of a release that does not know these ports. Their own event streams still have
         // the data.
-        var lost = _fold.State.Ports
-            .Where(p => p.Value.Request is { UserBridge: null, Virtual: { } v } && v.Network == UserBridgePort.Elsewhere.Network).Select(p => p.Key).ToArray();
+        var lost = _projection.State.Ports
+            .Where(p => p.Value.Request is { UserBridge: null, Virtual: { } v } && v.Network == UserBridgePort.PlaceholderNetwork.Network).Select(p => p.Key).ToArray();
         foreach (var attachment in lost)
-            _host.Tell(Port.Id(attachment), new RestoreBridge(_fold.State.Ports[attachment].Attempt), CorrelationId.None);
+            _host.Tell(Port.Id(attachment), new RestoreBridge(_projection.State.Ports[attachment].Attempt), CorrelationId.None);
         var isInSync = lost.Length == 0;
         while (true)
         {
-            foreach (var database in _bridges.Databases.Union(Wanted().Select(p => p.Request!.UserBridge!.Database)))
+            foreach (var database in _bridges.Databases.Union(ReadyPorts().Select(p => p.Request!.UserBridge!.Database)))
                 isInSync &= await ReconcileAsync(database, cancellationToken);
-            await _wake.WaitAsync(isInSync ? RepeatAfter : RetryAfter, _time, cancellationToken);
+            await _wake.WaitAsync(isInSync ? ResyncInterval : RetryDelay, _time, cancellationToken);
             await Task.Delay(DebounceDelay, _time, cancellationToken);
-            _recreated.IntersectWith(_fold.State.Ports.Keys);
+            _recreated.IntersectWith(_projection.State.Ports.Keys);
             isInSync = true;
         }
     }
@@ -75,25 +75,25 @@ public sealed class UserBridgeReconciler : IAgentPart
     public async Task<string?> RepairAsync(PortState port, CancellationToken cancellationToken)
     {
         var device = port.Request!.HostInterface;
-        return (await _bridges.FindGoneAsync([device], cancellationToken)).IsEmpty
-            ? Record(await _bridges.KeepAsync(port.Request.UserBridge!.Database, () => [WantedOf(port)], cancellationToken))
+        return (await _bridges.FindMissingDevicesAsync([device], cancellationToken)).IsEmpty
+            ? RecordRepairs(await _bridges.EnsurePortsAsync(port.Request.UserBridge!.Database, () => [DesiredPortOf(port)], cancellationToken))
                 .Select(r => r.Fault).OfType<string>().FirstOrDefault()
             : $"{device} and the pod's interface are gone";
     }
 
-    private IEnumerable<PortState> Wanted() =>
-        _fold.State.Ports.Values.Where(p => p is { Stage: PortStage.Ready, IsOrphaned: false, Request.UserBridge: not null });
+    private IEnumerable<PortState> ReadyPorts() =>
+        _projection.State.Ports.Values.Where(p => p is { Stage: PortStage.Ready, IsOrphaned: false, Request.UserBridge: not null });
 
-    private IEnumerable<PortState> Wanted(string database) => Wanted().Where(p => p.Request!.UserBridge!.Database == database);
+    private IEnumerable<PortState> ReadyPorts(string database) => ReadyPorts().Where(p => p.Request!.UserBridge!.Database == database);
 
     /// <summary>Detaches attachments whose device is gone and whose port was deleted externally. If the port remains, a DEL may still arrive.</summary>
-    private async Task DetachGoneAsync(string database, ImmutableSortedSet<InterfaceName> gone, CancellationToken cancellationToken)
+    private async Task DetachMissingAsync(string database, ImmutableSortedSet<InterfaceName> missing, CancellationToken cancellationToken)
     {
-        if (gone.IsEmpty)
+        if (missing.IsEmpty)
             return;
-        var left = (await _bridges.ReadAsync(database, cancellationToken)).Values.SelectMany(b => b.Devices).ToHashSet(StringComparer.Ordinal);
-        foreach (var request in Wanted(database).Select(p => p.Request!)
-            .Where(r => gone.Contains(r.HostInterface) && (!left.Contains(r.HostInterface.Value) || _recreated.Contains(r.Attachment))))
+        var remaining = (await _bridges.ReadAsync(database, cancellationToken)).Values.SelectMany(b => b.Devices).ToHashSet(StringComparer.Ordinal);
+        foreach (var request in ReadyPorts(database).Select(p => p.Request!)
+            .Where(r => missing.Contains(r.HostInterface) && (!remaining.Contains(r.HostInterface.Value) || _recreated.Contains(r.Attachment))))
         {
             _host.Tell(Port.Id(request.Attachment),
                 new Port.Command.Detach(request.Attachment, "its device is gone, and its port was deleted"), CorrelationId.None);
@@ -106,11 +106,11 @@ public sealed class UserBridgeReconciler : IAgentPart
         try
         {
             // Remove ports left by a crash or another version. A port that is being attached or detached is handled by its driver call.
-            await _bridges.RemoveAsync(database, _fold.State.Ports.ContainsKey, cancellationToken);
-            var gone = await _bridges.FindGoneAsync([.. Wanted(database).Select(p => p.Request!.HostInterface)], cancellationToken);
-            await DetachGoneAsync(database, gone, cancellationToken);
-            var repairs = Record(await _bridges.KeepAsync(
-                database, () => [.. Wanted(database).Where(p => !gone.Contains(p.Request!.HostInterface)).Select(WantedOf)], cancellationToken));
+            await _bridges.PrunePortsAsync(database, _projection.State.Ports.ContainsKey, cancellationToken);
+            var missing = await _bridges.FindMissingDevicesAsync([.. ReadyPorts(database).Select(p => p.Request!.HostInterface)], cancellationToken);
+            await DetachMissingAsync(database, missing, cancellationToken);
+            var repairs = RecordRepairs(await _bridges.EnsurePortsAsync(
+                database, () => [.. ReadyPorts(database).Where(p => !missing.Contains(p.Request!.HostInterface)).Select(DesiredPortOf)], cancellationToken));
             Report(database, repairs.Select(r => r.Fault).OfType<string>().FirstOrDefault());
             return repairs.All(r => r.Fault is null);
         }
@@ -121,11 +121,11 @@ public sealed class UserBridgeReconciler : IAgentPart
         }
     }
 
-    private ImmutableArray<UserPortRepair> Record(ImmutableArray<UserPortRepair> repairs)
+    private ImmutableArray<UserPortRepair> RecordRepairs(ImmutableArray<UserPortRepair> repairs)
     {
         foreach (var repair in repairs.Where(r => r.Fault is null))
         {
-            if (repair.IsMade)
+            if (repair.WasCreated)
                 _recreated.Add(repair.Attachment);
             _log.LogWarning("the port of {Attachment} was repaired: {Findings}", repair.Attachment, string.Join(", ", repair.Findings));
             _host.Tell(Port.Id(repair.Attachment), new Port.Command.LinkRepaired(repair.Findings), CorrelationId.None);

@@ -5,17 +5,17 @@ using Fabric.Messages;
 namespace Fabric.Compatibility.Agent;
 
 /// <summary>Records the addresses from an IPAM plugin that needs the interface to exist first.</summary>
-public sealed record RecordLease(int Attempt, LateLease Given) : Port.Command.Amend(Attempt)
+public sealed record RecordLease(int Attempt, DeferredIpamLease Lease) : Port.Command.Amend(Attempt)
 {
-    public override PortEvent.AttachmentChanged EventFor(PortState ready) => new PortEvent.AddressesLeased(Given) { Ready = ready.Ready };
+    public override PortEvent.AttachmentChanged EventFor(PortState ready) => new PortEvent.AddressesLeased(Lease) { Ready = ready.Ready };
 }
 
 /// <summary>Sets the port's current mirror roles.</summary>
-public sealed record SetMirrors(int Attempt, ImmutableArray<MirrorUse> Uses) : Port.Command.Amend(Attempt)
+public sealed record SetMirrors(int Attempt, ImmutableArray<PortMirrorRole> Roles) : Port.Command.Amend(Attempt)
 {
     public override PortEvent.AttachmentChanged? EventFor(PortState ready) =>
-        ready.Request!.UserBridge is { } place && !(place.Mirrors ?? []).SequenceEqual(Uses)
-            ? new PortEvent.PlaceChanged(place with { Mirrors = Uses }) { Ready = ready.Ready }
+        ready.Request!.UserBridge is { } userPort && !(userPort.Mirrors ?? []).SequenceEqual(Roles)
+            ? new PortEvent.UserBridgePortChanged(userPort with { Mirrors = Roles }) { Ready = ready.Ready }
             : null;
 }
 
@@ -23,5 +23,5 @@ public sealed record SetMirrors(int Attempt, ImmutableArray<MirrorUse> Uses) : P
 public sealed record RestoreBridge(int Attempt) : Port.Command.Amend(Attempt)
 {
     public override PortEvent.AttachmentChanged? EventFor(PortState ready) =>
-        ready.Request!.UserBridge is { } place ? new PortEvent.PlaceChanged(place) { Ready = ready.Ready } : null;
+        ready.Request!.UserBridge is { } userPort ? new PortEvent.UserBridgePortChanged(userPort) { Ready = ready.Ready } : null;
 }

@@ -15,10 +15,10 @@ namespace Fabric.Compatibility.Agent;
 public sealed class UserPortPolicies : IAgentPart
 {
     /// <summary>How often the rules are reapplied, because a program in the pod may have changed them.</summary>
-    private static readonly TimeSpan RenewAfter = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan ResyncInterval = TimeSpan.FromMinutes(1);
 
     private readonly IKernel _kernel;
-    private readonly NodeFold _fold;
+    private readonly NodeProjection _projection;
     private readonly TimeProvider _time;
     private readonly ILogger _log;
     private readonly AsyncSignal _wake = new();
@@ -28,17 +28,17 @@ public sealed class UserPortPolicies : IAgentPart
     private object? _ports;
     private object? _policies;
 
-    public UserPortPolicies(IKernel kernel, NodeFold fold, TimeProvider time, ILogger<UserPortPolicies> log)
+    public UserPortPolicies(IKernel kernel, NodeProjection projection, TimeProvider time, ILogger<UserPortPolicies> log)
     {
-        (_kernel, _fold, _time, _log) = (kernel, fold, time, log);
-        fold.Changed += WakeIfChanged;
+        (_kernel, _projection, _time, _log) = (kernel, projection, time, log);
+        projection.Changed += WakeIfChanged;
     }
 
     /// <summary>Applies a port's policies before its interface has connectivity.</summary>
     /// <exception cref="KernelException">The kernel refuses the rules.</exception>
     public async Task ApplyAsync(PortState port, Sandbox sandbox, CancellationToken cancellationToken)
     {
-        var state = _fold.State.Policies;
+        var state = _projection.State.Policies;
         var policies = PoliciesOf(port, state);
         var rules = PodRuleset.Render(port.Request!.Attachment.IfName, policies, state);
         if (policies is not null)
@@ -54,29 +54,29 @@ public sealed class UserPortPolicies : IAgentPart
         var renewed = _time.GetTimestamp();
         while (true)
         {
-            var isRenewalDue = _time.GetElapsedTime(renewed) >= RenewAfter;
+            var isRenewalDue = _time.GetElapsedTime(renewed) >= ResyncInterval;
             if (isRenewalDue)
                 renewed = _time.GetTimestamp();
-            var ports = _fold.State.Ports;
-            foreach (var gone in _applied.Keys.Where(a => !ports.ContainsKey(a)).ToList())
-                _applied.Remove(gone);
+            var ports = _projection.State.Ports;
+            foreach (var detached in _applied.Keys.Where(a => !ports.ContainsKey(a)).ToList())
+                _applied.Remove(detached);
             _unreachable.RemoveWhere(a => !ports.ContainsKey(a));
             foreach (var attachment in ports.Keys)
             {
                 // The port may have been detached while other ports were processed.
-                if (_fold.State.Ports.GetValueOrDefault(attachment) is not { Stage: PortStage.Ready, IsOrphaned: false, Request.UserBridge: not null } port)
+                if (_projection.State.Ports.GetValueOrDefault(attachment) is not { Stage: PortStage.Ready, IsOrphaned: false, Request.UserBridge: not null } port)
                     continue;
                 _inProgress = (attachment, ReconcileAsync(port, isRenewalDue, cancellationToken));
                 await _inProgress.Work;
             }
-            await _wake.WaitAsync(RenewAfter, _time, cancellationToken);
+            await _wake.WaitAsync(ResyncInterval, _time, cancellationToken);
         }
     }
 
     private async Task ReconcileAsync(PortState port, bool renew, CancellationToken cancellationToken)
     {
         var request = port.Request!;
-        var state = _fold.State.Policies;
+        var state = _projection.State.Policies;
         var applied = _applied.GetValueOrDefault(request.Attachment);
         var policies = PoliciesOf(port, state);
         renew &= policies is not null;
@@ -113,7 +113,7 @@ public sealed class UserPortPolicies : IAgentPart
 
     private void WakeIfChanged()
     {
-        var state = _fold.State;
+        var state = _projection.State;
         if (ReferenceEquals(state.Ports, _ports) && ReferenceEquals(state.Policies, _policies))
             return;
         (_ports, _policies) = (state.Ports, state.Policies);

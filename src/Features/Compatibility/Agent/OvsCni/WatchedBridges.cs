@@ -14,7 +14,7 @@ internal sealed class WatchedBridges : IAsyncDisposable
     {
         Database = database;
         _changes = database.Monitor.Subscribe(16_384);
-        _ = FollowAsync(changed);
+        _ = WatchAsync(changed);
     }
 
     public OpenVSwitchDatabase Database { get; }
@@ -34,26 +34,26 @@ internal sealed class WatchedBridges : IAsyncDisposable
         return Database.DisposeAsync();
     }
 
-    private async Task FollowAsync(Action changed)
+    private async Task WatchAsync(Action changed)
     {
         while (await _changes.Events.WaitToReadAsync())
         {
-            var concerns = false;
-            while (_changes.Events.TryRead(out var happened))
+            var isRelevant = false;
+            while (_changes.Events.TryRead(out var monitorEvent))
             {
-                concerns |= happened switch
+                isRelevant |= monitorEvent switch
                 {
-                    OvsdbMonitorEvent.Changed change => change.Changes.Any(Concerns),
+                    OvsdbMonitorEvent.Changed change => change.Changes.Any(IsRelevant),
                     OvsdbMonitorEvent.Initial or OvsdbMonitorEvent.ConnectionLost => false,
                     _ => true,
                 };
             }
-            if (concerns)
+            if (isRelevant)
                 changed();
         }
     }
 
-    private bool Concerns(OvsdbRowChange change)
+    private bool IsRelevant(OvsdbRowChange change)
     {
         var names = change.Table switch
         {

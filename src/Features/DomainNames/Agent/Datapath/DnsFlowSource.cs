@@ -19,60 +19,60 @@ internal sealed class DnsFlowSource(bool recordsAll) : IFlowSource
     private readonly Dictionary<AttachmentId, WatchedPod> _planned = [];
     private (NodeState State, ImmutableArray<WatchedPod> Pods) _watched = (NodeState.Initial, []);
     private ImmutableArray<WatchedPod> _plannedPods = [];
-    private ImmutableArray<PlannedFlow> _ofBridge = [];
+    private ImmutableArray<PlannedFlow> _bridgeFlows = [];
     private NetworkParameters? _network;
     private bool _hasMeters;
     private bool _hasDomains;
 
     /// <summary>Raised with the number of flows for resolved addresses whenever the reconciler has read the bridge.</summary>
-    public event Action<int>? Dumped;
+    public event Action<int>? FlowsDumped;
 
     public void Start(NodeState state, NetworkParameters network, bool hasMeters)
     {
-        (_network, _hasMeters, _plannedPods, _ofBridge) = (network, hasMeters, [], [.. DnsFlows.ForBridge(network).Select(PlannedFlow.Of)]);
+        (_network, _hasMeters, _plannedPods, _bridgeFlows) = (network, hasMeters, [], [.. DnsFlows.ForBridge(network).Select(PlannedFlow.Of)]);
         _planned.Clear();
     }
 
     public Plan Update(Plan plan, NodeState state)
     {
-        var pods = PodsIn(state);
+        var pods = GetWatchedPods(state);
         if (pods == _plannedPods)
             return plan;
 
         _plannedPods = pods;
-        foreach (var gone in _planned.Keys.Except(pods.Select(pod => pod.Attachment)).ToArray())
+        foreach (var removed in _planned.Keys.Except(pods.Select(pod => pod.Attachment)).ToArray())
         {
-            _planned.Remove(gone);
-            plan = plan.Remove(OwnerOf(gone));
+            _planned.Remove(removed);
+            plan = plan.Remove(OwnerOf(removed));
         }
 
-        foreach (var pod in pods.Where(p => _planned.GetValueOrDefault(p.Attachment) is not { } known || (known.Port, known.IsHeld) != (p.Port, p.IsHeld)))
+        foreach (var pod in pods.Where(p => _planned.GetValueOrDefault(p.Attachment) is not { } old || (old.Port, old.HoldsAnswers) != (p.Port, p.HoldsAnswers)))
         {
             _planned[pod.Attachment] = pod;
-            plan = plan.SetItem(OwnerOf(pod.Attachment), [.. DnsFlows.For(_network!, pod, _hasMeters).Select(PlannedFlow.Of)]);
+            plan = plan.SetItem(OwnerOf(pod.Attachment), [.. DnsFlows.ForPod(_network!, pod, _hasMeters).Select(PlannedFlow.Of)]);
         }
 
-        return pods.IsEmpty || _ofBridge.IsEmpty ? plan.Remove(s_bridge) : plan.SetItem(s_bridge, _ofBridge);
+        return pods.IsEmpty || _bridgeFlows.IsEmpty ? plan.Remove(s_bridge) : plan.SetItem(s_bridge, _bridgeFlows);
     }
 
-    public IEnumerable<Meter> MetersOf(NodeState state) => PodsIn(state) is { IsEmpty: false } pods ? pods.SelectMany(DnsFlows.MetersOf) : [];
+    public IEnumerable<Meter> MetersOf(NodeState state) => GetWatchedPods(state) is { IsEmpty: false } pods ? pods.SelectMany(DnsFlows.MetersOf) : [];
 
-    public ImmutableArray<Flow> Claim(List<Flow> flows, List<GroupDescription> unplanned, NodeState state)
+    public ImmutableArray<Flow> ClaimUnplanned(List<Flow> flows, List<GroupDescription> unplanned, NodeState state)
     {
         flows.RemoveAll(flow => flow is { Table: (byte)DnsLayout.LeaseTable } && flow.Cookie == DnsLayout.Cookie);
-        var ofAddresses = flows.RemoveAll(flow => flow.Cookie == DnsLayout.Cookie);
-        Dumped?.Invoke(ofAddresses);
+        var addressFlowCount = flows.RemoveAll(flow => flow.Cookie == DnsLayout.Cookie);
+        FlowsDumped?.Invoke(addressFlowCount);
         return [];
     }
 
     private static PersistenceId OwnerOf(AttachmentId attachment) => new(OwnerKind, $"{attachment}");
 
-    private ImmutableArray<WatchedPod> PodsIn(NodeState state)
+    private ImmutableArray<WatchedPod> GetWatchedPods(NodeState state)
     {
         // Without domain rules no pod is watched, so port changes need no recomputation.
         var isIdle = !recordsAll && ReferenceEquals(state.Policies.Rules, _watched.State.Policies.Rules) && !_hasDomains;
-        if (!isIdle && !WatchedPod.AreSameIn(state, _watched.State))
-            (_watched, _hasDomains) = ((state, [.. WatchedPod.In(state, recordsAll)]), state.Policies.HasDomains);
+        if (!isIdle && !WatchedPod.HaveSameInputs(state, _watched.State))
+            (_watched, _hasDomains) = ((state, [.. WatchedPod.ListAll(state, recordsAll)]), state.Policies.HasDomains);
         return _watched.Pods;
     }
 }

@@ -35,11 +35,11 @@ internal static class DnsFlows
         }),
     ]);
 
-    public static IEnumerable<Meter> MetersOf(WatchedPod pod) => pod.IsHeld ? [AnswerMeter(pod), DeniedMeter(pod)] : [AnswerMeter(pod)];
+    public static IEnumerable<Meter> MetersOf(WatchedPod pod) => pod.HoldsAnswers ? [AnswerMeter(pod), DeniedMeter(pod)] : [AnswerMeter(pod)];
 
-    public static IEnumerable<Flow> For(NetworkParameters network, WatchedPod pod, bool hasMeters)
+    public static IEnumerable<Flow> ForPod(NetworkParameters network, WatchedPod pod, bool hasMeters)
     {
-        var cookie = new Cookie(DomainNamesFeature.FlowKind, FlowPlan.CauseOf(Port.Id(pod.Attachment)));
+        var cookie = new Cookie(DomainNamesFeature.FlowKind, FlowPlan.OwnerIdOf(Port.Id(pod.Attachment)));
         var toPod = Match.Any.Reg(RegisterLayout.OutPort, pod.Port);
         var replies = toPod.CtState(CtStates.Trk | CtStates.Rpl, CtStates.Rel);
         var controller = (ushort)(DnsLayout.ControllerId + pod.Port % DnsLayout.Controllers);
@@ -55,9 +55,9 @@ internal static class DnsFlows
 
         yield return Flow(cookie, DnsLayout.AnswerTable, DnsPriority.DnsAnswer.Copy, toPod,
             FlowAction.Load(DnsLayout.IsHeld, 0), FlowAction.Output(RegisterLayout.OutPort), toAgent);
-        if (pod.IsHeld)
+        if (pod.HoldsAnswers)
             yield return Flow(cookie, DnsLayout.AnswerTable, DnsPriority.DnsAnswer.Held, toPod.Reg(DnsLayout.IsHeld, 1), toAgent);
-        if (pod.IsHeld && hasMeters)
+        if (pod.HoldsAnswers && hasMeters)
         {
             yield return Flow(cookie, PolicyLayout.EgressDeniedTable, DnsPriority.EgressDenied.Copy,
                 Match.Any.InPort(new Ovs.OpenFlow.OfPort(pod.Port)).Reg(DnsLayout.IsResent, 0),
@@ -66,9 +66,9 @@ internal static class DnsFlows
     }
 
     /// <summary>The flows that all watched pods share: later fragments that are not from a trusted resolver are output directly.</summary>
-    public static IEnumerable<Flow> ForBridge(NetworkParameters network) => LaterFragments(network, Match.Any.Reg(DnsLayout.IsHeld, 0)).Select(other => Flow(
-        new Cookie(DomainNamesFeature.FlowKind, network.CauseSet), DnsLayout.AnswerTable, DnsPriority.DnsAnswer.Fragment,
-            other, FlowAction.Output(RegisterLayout.OutPort)));
+    public static IEnumerable<Flow> ForBridge(NetworkParameters network) => LaterFragments(network, Match.Any.Reg(DnsLayout.IsHeld, 0)).Select(match => Flow(
+        new Cookie(DomainNamesFeature.FlowKind, network.OwnerId), DnsLayout.AnswerTable, DnsPriority.DnsAnswer.Fragment,
+            match, FlowAction.Output(RegisterLayout.OutPort)));
 
     /// <summary>Sends a pod's packet through the pipeline again.</summary>
     public static PacketOut Resend(uint port, ReadOnlyMemory<byte> frame) =>
@@ -80,7 +80,7 @@ internal static class DnsFlows
     /// <summary>Answers whose conntrack entry kube-proxy has deleted. The host still knows the query, and marks the reply.</summary>
     private static IEnumerable<Match> HostReplies(NetworkParameters network, Match toPod) => network.IsUserspace ? [] :
     [
-        toPod.PktMark(ConntrackLayout.HostReplyMark).OfSource(PacketSource.Gateway).CtState(CtStates.New | CtStates.Trk, CtStates.Rpl)
+        toPod.PktMark(ConntrackLayout.HostReplyMark).FromSource(PacketSource.Gateway).CtState(CtStates.New | CtStates.Trk, CtStates.Rpl)
             .CtNwProto(PortRange.Udp).CtTpSrc(DnsLayout.DnsPort),
     ];
 

@@ -11,14 +11,14 @@ namespace Fabric.DomainNames.Agent;
 internal sealed class OpenConnections(string datapathType, string runDirectory)
 {
     /// <inheritdoc cref="ConnectionLister"/>
-    public Task<bool> ListAsync(Action<IpAddress, IpAddress> listed, CancellationToken cancellationToken) => Task.Run(async () =>
+    public Task<bool> ListAsync(Action<IpAddress, IpAddress> onConnection, CancellationToken cancellationToken) => Task.Run(async () =>
     {
         try
         {
             if (!DatapathTypes.IsKernel(datapathType))
-                return await ListUserspaceAsync(listed, cancellationToken);
+                return await ListUserspaceAsync(onConnection, cancellationToken);
             using var table = HostConnections.Open();
-            table.List(report => listed(IpAddress.From(report.Entry.Original.Source), IpAddress.From(report.Entry.Original.Destination)));
+            table.List(report => onConnection(IpAddress.From(report.Entry.Original.Source), IpAddress.From(report.Entry.Original.Destination)));
             return true;
         }
         catch (Exception e) when (e is UnixctlException or NetlinkException or SystemCallException)
@@ -27,13 +27,13 @@ internal sealed class OpenConnections(string datapathType, string runDirectory)
         }
     }, cancellationToken);
 
-    private async Task<bool> ListUserspaceAsync(Action<IpAddress, IpAddress> listed, CancellationToken cancellationToken)
+    private async Task<bool> ListUserspaceAsync(Action<IpAddress, IpAddress> onConnection, CancellationToken cancellationToken)
     {
         var vswitchd = UnixctlClient.Find(runDirectory);
         if (await ConntrackDump.CountAsync(vswitchd, datapathType, cancellationToken) > ConntrackDump.MaxUserspaceEntries)
             return false;
         await foreach (var connection in ConntrackDump.ReadAsync(vswitchd, datapathType, zone: null, cancellationToken))
-            listed(IpAddress.From(connection.Source), IpAddress.From(connection.Target));
+            onConnection(IpAddress.From(connection.Source), IpAddress.From(connection.Target));
         return true;
     }
 }

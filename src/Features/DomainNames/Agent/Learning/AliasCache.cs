@@ -19,9 +19,9 @@ internal sealed class AliasCache(int maxTargets, Func<string, bool> isAllowed)
             _byTarget[target] = links = [];
         }
         links.RemoveAll(link => link.Expires <= now);
-        if (links.FindIndex(link => link.Name == name) is >= 0 and var known)
+        if (links.FindIndex(link => link.Name == name) is >= 0 and var index)
         {
-            links[known] = new Link(name, Later(expires, links[known].Expires));
+            links[index] = new Link(name, Later(expires, links[index].Expires));
             return false;
         }
         links.Add(new Link(name, expires));
@@ -49,11 +49,11 @@ internal sealed class AliasCache(int maxTargets, Func<string, bool> isAllowed)
         var seen = answer.Names.ToHashSet(StringComparer.Ordinal);
         Extend(answer, derived, seen, now);
         // Many names may share the rest of the chain. They matter only if they allow an address that this answer does not.
-        for (var at = 0; at < answer.Aliases.Length && !answer.Names.Any(isAllowed); at++)
+        for (var index = 0; index < answer.Aliases.Length && !answer.Names.Any(isAllowed); index++)
         {
-            var joining = new List<DnsAnswer>();
-            Extend(answer with { Name = answer.Aliases[at], Aliases = answer.Aliases[(at + 1)..] }, joining, seen, now);
-            derived.AddRange(joining.Where(other => isAllowed(other.Name)));
+            var viaAlias = new List<DnsAnswer>();
+            Extend(answer with { Name = answer.Aliases[index], Aliases = answer.Aliases[(index + 1)..] }, viaAlias, seen, now);
+            derived.AddRange(viaAlias.Where(other => isAllowed(other.Name)));
         }
         return derived;
     }
@@ -66,15 +66,15 @@ internal sealed class AliasCache(int maxTargets, Func<string, bool> isAllowed)
         {
             if (link.Expires <= now || derived.Count == MaxNames || !seen.Add(link.Name))
                 continue;
-            var longer = answer with
+            var extended = answer with
             {
                 Name = link.Name,
                 Aliases = [.. answer.Names],
                 Expires = link.Expires < answer.Expires ? link.Expires : answer.Expires,
                 AliasesExpire = Later(link.Expires, answer.AliasesExpire ?? default),
             };
-            derived.Add(longer);
-            Extend(longer, derived, seen, now);
+            derived.Add(extended);
+            Extend(extended, derived, seen, now);
         }
     }
 

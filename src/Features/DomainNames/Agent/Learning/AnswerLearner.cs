@@ -24,12 +24,12 @@ internal sealed class AnswerLearner(DnsOptions options, DnsRecorder recorder, Fu
     private static readonly TimeSpan s_maxWait = TimeSpan.FromSeconds(1);
 
     /// <summary>How long a deleted pod's answers are kept, so that the flow records of its last connections still get domain names.</summary>
-    private static readonly TimeSpan s_keptAfterPod = TimeSpan.FromMinutes(2);
+    private static readonly TimeSpan s_deletedPodRetention = TimeSpan.FromMinutes(2);
 
     private readonly SortedDictionary<AttachmentId, PodLearner> _pods = [];
     private readonly Dictionary<uint, PodLearner> _byPort = [];
     private DnsBatch _batch = new();
-    private (NodeState Latest, PolicyState Programmed) _followed = (NodeState.Initial, PolicyState.Empty);
+    private (NodeState Latest, PolicyState Programmed) _inputs = (NodeState.Initial, PolicyState.Empty);
     private PolicyEvaluator _evaluator = new(PolicyState.Empty);
     private LoadBalancerIndex _balancers = LoadBalancerIndex.Empty;
     private uint _fragmentId;
@@ -50,15 +50,15 @@ internal sealed class AnswerLearner(DnsOptions options, DnsRecorder recorder, Fu
     {
         var recorded = recorder.State;
         foreach (var (attachment, pod) in recorded.Pods)
-            _pods[attachment] = new PodLearner(attachment, pod.Pod, options, Changed);
-        Follow(state, state.Policies, now);
+            _pods[attachment] = new PodLearner(attachment, pod.Pod, options, OnAnswerChanged);
+        Update(state, state.Policies, now);
 
         _isRestoring = true;
         foreach (var (attachment, pod) in recorded.Pods)
         {
             var table = _pods[attachment].Answers;
             // Until conntrack has been listed, any old answer may have a connection.
-            table.KeptUntil = now + TimeSpan.FromSeconds(UnknownTtlSeconds);
+            table.RetainUntil = now + TimeSpan.FromSeconds(UnknownTtlSeconds);
             foreach (var answer in pod.All.OrderBy(answer => answer.At))
             {
                 table.Add(answer);
@@ -72,55 +72,55 @@ internal sealed class AnswerLearner(DnsOptions options, DnsRecorder recorder, Fu
     }
 
     /// <param name="programmed">The policies whose flows are confirmed on the bridge. Their clauses are kept until the latest policies are confirmed.</param>
-    public void Follow(NodeState latest, PolicyState programmed, DateTimeOffset now)
+    public void Update(NodeState latest, PolicyState programmed, DateTimeOffset now)
     {
         if (!ReferenceEquals(latest.Policies, _evaluator.State))
             (_evaluator, _balancers) = (new PolicyEvaluator(latest.Policies), _balancers.Update(latest.Policies));
-        if (WatchedPod.AreSameIn(latest, _followed.Latest) && HaveSameRules(programmed, _followed.Programmed))
+        if (WatchedPod.HaveSameInputs(latest, _inputs.Latest) && HaveSameRules(programmed, _inputs.Programmed))
             return;
 
-        _followed = (latest, programmed);
-        var watched = WatchedPod.In(latest, options.RecordsAll).ToDictionary(pod => pod.Attachment);
+        _inputs = (latest, programmed);
+        var watched = WatchedPod.ListAll(latest, options.RecordsAll).ToDictionary(pod => pod.Attachment);
         foreach (var pod in watched.Values.Where(pod => !_pods.ContainsKey(pod.Attachment)))
-            _pods[pod.Attachment] = new PodLearner(pod.Attachment, pod.Pod, options, Changed);
+            _pods[pod.Attachment] = new PodLearner(pod.Attachment, pod.Pod, options, OnAnswerChanged);
 
-        var (clauses, earlier) = (ClausesOf(latest.Policies), HaveSameRules(programmed, latest.Policies) ? null : ClausesOf(programmed));
+        var (clauses, programmedClauses) = (ClausesOf(latest.Policies), HaveSameRules(programmed, latest.Policies) ? null : ClausesOf(programmed));
         _byPort.Clear();
         foreach (var pod in _pods.Values)
         {
-            var its = watched.GetValueOrDefault(pod.Attachment);
-            var own = its is null ? DomainClauses.None : DomainClauses.Of(pod.Pod, latest.Policies, clauses);
-            pod.Follow(its, its is null || earlier is null ? own : own.With(DomainClauses.Of(pod.Pod, programmed, earlier)), now);
-            if (its is not null)
-                _byPort[its.Port] = pod;
+            var watchedPod = watched.GetValueOrDefault(pod.Attachment);
+            var podClauses = watchedPod is null ? DomainClauses.None : DomainClauses.ForPod(pod.Pod, latest.Policies, clauses);
+            pod.Update(watchedPod, watchedPod is null || programmedClauses is null ? podClauses : podClauses.Union(DomainClauses.ForPod(pod.Pod, programmed, programmedClauses)), now);
+            if (watchedPod is not null)
+                _byPort[watchedPod.Port] = pod;
         }
 
-        static Dictionary<uint, DomainClause> ClausesOf(PolicyState policies) => DomainClauses.In(PolicyFlowSource.DomainClausesOf(policies), policies);
+        static Dictionary<uint, DomainClause> ClausesOf(PolicyState policies) => DomainClauses.FromFlows(PolicyFlowSource.DomainClausesOf(policies), policies);
     }
 
     /// <summary>Adopts the addresses that a previous agent has allowed but not journalled, and the expired ones whose flows it has kept.</summary>
     public void Recover(IEnumerable<Flow> flows, DateTimeOffset now)
     {
         var bySource = _byPort.Values.SelectMany(pod => pod.Watched!.Addresses.Select(address => (address, pod))).ToDictionary();
-        var kept = _pods.Values.ToDictionary(pod => pod, _ => new HashSet<IpAddress>());
+        var expiredTargets = _pods.Values.ToDictionary(pod => pod, _ => new HashSet<IpAddress>());
         foreach (var flow in flows)
         {
-            if (AddressFlows.Read(flow.Match) is not var (source, target, isValid) || !bySource.TryGetValue(source, out var pod))
+            if (AddressFlows.ParseMatch(flow.Match) is not var (source, target, isValid) || !bySource.TryGetValue(source, out var pod))
                 continue;
             if (!isValid)
             {
-                kept[pod].Add(target);
+                expiredTargets[pod].Add(target);
                 continue;
             }
 
-            var rules = flow.Actions.OfType<ConjunctionAction>().Select(c => _followed.Latest.Policies.Rules.GetValueOrDefault(c.Id)?.Domain).OfType<string>();
+            var rules = flow.Actions.OfType<ConjunctionAction>().Select(c => _inputs.Latest.Policies.Rules.GetValueOrDefault(c.Id)?.Domain).OfType<string>();
             foreach (var pattern in rules)
             {
                 if (!pod.Answers.Find(target).Any(a => a.Status == DnsAnswerStatus.Valid && a.Names.Any(name => DomainPattern.Matches(pattern, name))))
                     pod.Answers.Add(new DnsAnswer(pattern, [], target, null, now, 0, ExpiryOf(UnknownTtlSeconds, now), DnsAnswerStatus.Valid));
             }
         }
-        foreach (var (pod, targets) in kept)
+        foreach (var (pod, targets) in expiredTargets)
             pod.SetConnected(targets, now);
     }
 
@@ -129,10 +129,10 @@ internal sealed class AnswerLearner(DnsOptions options, DnsRecorder recorder, Fu
     {
         foreach (var pod in _pods.Values)
             pod.TakeChanges(_balancers, _evaluator, []);
-        return [.. PodLearner.Difference(actual, [.. _pods.Values.SelectMany(pod => pod.Installed)])];
+        return [.. PodLearner.Difference(actual, [.. _pods.Values.SelectMany(pod => pod.InstalledFlows)])];
     }
 
-    public void Lost(uint port, DnsLoss cause, long packets)
+    public void RecordLoss(uint port, DnsLoss cause, long packets)
     {
         _ = cause == DnsLoss.Rate ? Statistics.LostByRate += packets : Statistics.LostInQueues += packets;
         if (_byPort.TryGetValue(port, out var pod))
@@ -141,10 +141,10 @@ internal sealed class AnswerLearner(DnsOptions options, DnsRecorder recorder, Fu
 
     public void Receive(ReceivedPacket received)
     {
-        var pod = _byPort.GetValueOrDefault(Value(received.Packet, IsDenied(received.Packet) ? OxmField.InPort : RegisterLayout.OutPort.Field));
-        if (pod?.Unread.Count < MaxUnread)
+        var pod = _byPort.GetValueOrDefault(FieldValue(received.Packet, IsDenied(received.Packet) ? OxmField.InPort : RegisterLayout.OutPort.Field));
+        if (pod?.PacketQueue.Count < MaxUnread)
         {
-            pod.Unread.Enqueue(received);
+            pod.PacketQueue.Enqueue(received);
             return;
         }
 
@@ -155,20 +155,20 @@ internal sealed class AnswerLearner(DnsOptions options, DnsRecorder recorder, Fu
 
     /// <summary>Builds the next batch: for each pod, processes a limited number of queued packets and expired answers.</summary>
     /// <param name="elapsed">The monotonic clock.</param>
-    public DnsBatch Turn(DateTimeOffset now, TimeSpan elapsed)
+    public DnsBatch NextBatch(DateTimeOffset now, TimeSpan elapsed)
     {
         _now = now;
         List<PodLearner>? gone = null;
         foreach (var pod in _pods.Values)
         {
-            Read(pod, now, elapsed);
+            ProcessQueue(pod, now, elapsed);
             pod.Answers.Expire(now, ExpiriesPerBatch);
             pod.TakeChanges(_balancers, _evaluator, _batch.Changes);
-            _batch.HasMore |= pod.Answers.IsDue(now) || pod.Unread.Count > 0 && pod.Budget.AvailableAt <= elapsed;
-            _batch.HasWaiting |= pod.Unread.Count > 0;
+            _batch.HasMore |= pod.Answers.IsDue(now) || pod.PacketQueue.Count > 0 && pod.Budget.AvailableAt <= elapsed;
+            _batch.HasQueuedPackets |= pod.PacketQueue.Count > 0;
             // A running pod keeps its answers, because its policy may be created again.
-            var isNeeded = pod.Unread.Count > 0 || pod.Answers.Count > 0 && _followed.Latest.Ports.ContainsKey(pod.Attachment);
-            if (now - pod.UnwatchedAt >= s_keptAfterPod && !isNeeded)
+            var isNeeded = pod.PacketQueue.Count > 0 || pod.Answers.Count > 0 && _inputs.Latest.Ports.ContainsKey(pod.Attachment);
+            if (now - pod.UnwatchedAt >= s_deletedPodRetention && !isNeeded)
                 (gone ??= []).Add(pod);
         }
 
@@ -186,15 +186,15 @@ internal sealed class AnswerLearner(DnsOptions options, DnsRecorder recorder, Fu
 
     private static bool IsDenied(PacketIn packet) => packet.Table == (byte)PolicyLayout.EgressDeniedTable;
 
-    private static bool IsSet(PacketIn packet, Subfield bit) => (Value(packet, bit.Field) >> bit.Offset & 1) != 0;
+    private static bool IsSet(PacketIn packet, Subfield bit) => (FieldValue(packet, bit.Field) >> bit.Offset & 1) != 0;
 
-    private static uint Value(PacketIn packet, OxmField field) => (uint)(packet.Metadata.Find(field)?.Value ?? 0);
+    private static uint FieldValue(PacketIn packet, OxmField field) => (uint)(packet.Metadata.Find(field)?.Value ?? 0);
 
     private DateTimeOffset ExpiryOf(int ttlSeconds, DateTimeOffset now) => now + TimeSpan.FromSeconds(ttlSeconds) + options.GracePeriod;
 
-    private void Read(PodLearner pod, DateTimeOffset now, TimeSpan elapsed)
+    private void ProcessQueue(PodLearner pod, DateTimeOffset now, TimeSpan elapsed)
     {
-        for (var left = PacketsPerBatch; left > 0 && pod.Unread.TryPeek(out var received); left--)
+        for (var remaining = PacketsPerBatch; remaining > 0 && pod.PacketQueue.TryPeek(out var received); remaining--)
         {
             var isThrottled = pod.Budget.AvailableAt > elapsed;
             if (isThrottled && elapsed - received.At < s_maxWait)
@@ -206,7 +206,7 @@ internal sealed class AnswerLearner(DnsOptions options, DnsRecorder recorder, Fu
                 ResendIfAllowed(pod, received.Packet);
             else
                 Learn(pod, received.Packet, now, elapsed);
-            Release(pod.Unread.Dequeue(), pod);
+            Release(pod.PacketQueue.Dequeue(), pod);
         }
     }
 
@@ -244,7 +244,7 @@ internal sealed class AnswerLearner(DnsOptions options, DnsRecorder recorder, Fu
             {
                 if (pod.Answers.Add(answer))
                     pod.Budget.Spend(elapsed);
-                if (!isValid && pod.Answers.Clauses.Match(answer))
+                if (!isValid && pod.Answers.Clauses.Matches(answer))
                     Statistics.LastUntrusted = (now, pod.Pod, packet.Source);
             }
         }
@@ -252,7 +252,7 @@ internal sealed class AnswerLearner(DnsOptions options, DnsRecorder recorder, Fu
 
     private IEnumerable<DnsAnswer> AnswersIn(DnsResponse response, IpAddress resolver, DnsAnswerStatus status, DateTimeOffset now)
     {
-        var services = _followed.Latest.Bridge.Configured?.ServiceCidrs ?? [];
+        var services = _inputs.Latest.Bridge.Configured?.ServiceCidrs ?? [];
         foreach (var part in response.Targets.Prepend(response))
         {
             var aliasTtl = part.Links.IsEmpty ? 0 : part.Links.Max(link => link.TtlSeconds);
@@ -287,7 +287,7 @@ internal sealed class AnswerLearner(DnsOptions options, DnsRecorder recorder, Fu
         if (!IsSet(received.Packet, DnsLayout.IsHeld))
             return;
 
-        ActionList toPod = [FlowAction.Output(new Ovs.OpenFlow.OfPort(Value(received.Packet, RegisterLayout.OutPort.Field)))];
+        ActionList toPod = [FlowAction.Output(new Ovs.OpenFlow.OfPort(FieldValue(received.Packet, RegisterLayout.OutPort.Field)))];
         _batch.Packets.AddRange(FramesOf(received.Packet, pod).Select(frame => new PacketOut(frame, toPod)));
         _batch.HeldSince.Add(received.At);
     }
@@ -296,27 +296,27 @@ internal sealed class AnswerLearner(DnsOptions options, DnsRecorder recorder, Fu
     private void ResendIfAllowed(PodLearner pod, PacketIn denied)
     {
         var policies = _evaluator.State;
-        if (pod.Watched is null || IsSet(denied, RegisterLayout.Translated) || policies.Pods.GetValueOrDefault(pod.Pod) is not { } own
+        if (pod.Watched is null || IsSet(denied, RegisterLayout.Translated) || policies.Pods.GetValueOrDefault(pod.Pod) is not { } podPolicies
             || DroppedPacket.Of(denied with { Table = (byte)PipelineTable.EgressDefault }) is not { Connection: var connection }
             || pod.Answers.Find(connection.Target).Where(answer => answer.Status == DnsAnswerStatus.Valid).ToArray() is not [_, ..] answers)
             return;
 
         _evaluator.NamesOf = c => c.Target == connection.Target ? answers.SelectMany(answer => answer.Names) : [];
         // A later fragment has no port, and is useless without the first.
-        if (IpPacket.Read(denied.Frame) is { Fragment.Offset: > 0 } || _evaluator.Evaluate(own, PolicyDirection.Egress, connection).Rule?.Domain is not null)
+        if (IpPacket.Read(denied.Frame) is { Fragment.Offset: > 0 } || _evaluator.Evaluate(podPolicies, PolicyDirection.Egress, connection).Rule?.Domain is not null)
             _batch.Packets.AddRange(FramesOf(denied, pod).Select(frame => DnsFlows.Resend(pod.Watched.Port, frame)));
     }
 
     private IEnumerable<ReadOnlyMemory<byte>> FramesOf(PacketIn packet, PodLearner? pod) =>
-        IpPacket.Split(packet.Frame, pod?.Watched?.MtuBytes ?? _followed.Latest.Bridge.Configured!.MtuBytes, ++_fragmentId);
+        IpPacket.Split(packet.Frame, pod?.Watched?.MtuBytes ?? _inputs.Latest.Bridge.Configured!.MtuBytes, ++_fragmentId);
 
-    private void Changed(PodLearner pod, DnsAnswer answer, AnswerChange change)
+    private void OnAnswerChanged(PodLearner pod, DnsAnswer answer, AnswerChange change)
     {
         if (_isRestoring && change == AnswerChange.Set)
             return;
 
         recorder.Record(pod.Attachment, pod.Pod, answer, change);
-        if (change is AnswerChange.Set or AnswerChange.Forgotten || !pod.Answers.Clauses.Match(answer))
+        if (change is AnswerChange.Set or AnswerChange.Forgotten || !pod.Answers.Clauses.Matches(answer))
             return;
 
         _ = change == AnswerChange.EvictedByNames ? Statistics.EvictedByNames++ : Statistics.EvictedByAddresses++;

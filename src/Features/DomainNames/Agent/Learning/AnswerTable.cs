@@ -13,14 +13,14 @@ internal sealed class AnswerTable(int maxNames, int maxAddresses, Action<DnsAnsw
     public const int MaxUnconfirmed = 256;
 
     /// <summary>An answer is kept for this long after its expiry and its last connection. It explains denials.</summary>
-    public static readonly TimeSpan KeptAfterExpiry = TimeSpan.FromDays(1);
+    public static readonly TimeSpan ExpiredRetention = TimeSpan.FromDays(1);
 
     private readonly Dictionary<DnsAnswerKey, Entry> _entries = [];
     private readonly Dictionary<IpAddress, List<Entry>> _byAddress = [];
     private readonly Dictionary<string, int> _names = new(StringComparer.Ordinal);
     private readonly LinkedList<Entry>[] _ranks = [[], [], [], [], []];
     private readonly SortedSet<Entry> _due = new(Comparer<Entry>.Create((one, other) => (one.Due, one.Number).CompareTo((other.Due, other.Number))));
-    private long _numbers;
+    private long _lastNumber;
 
     private enum Rank
     {
@@ -45,7 +45,7 @@ internal sealed class AnswerTable(int maxNames, int maxAddresses, Action<DnsAnsw
             field = value;
             foreach (var entry in _ranks[(int)Rank.Unmatched].Concat(_ranks[(int)Rank.Allowed]).OrderBy(e => e.Answer.At)
                 .Concat(_ranks[(int)Rank.Unconfirmed]).Concat(_ranks[(int)Rank.Connected]).ToArray())
-                Link(entry);
+                UpdateRank(entry);
         }
     } = DomainClauses.None;
 
@@ -60,7 +60,7 @@ internal sealed class AnswerTable(int maxNames, int maxAddresses, Action<DnsAnsw
     public bool HasManyExpired => _ranks[(int)Rank.Unconfirmed].Count > 2 * MaxUnconfirmed;
 
     /// <summary>No answer is removed because of its age before this time.</summary>
-    public DateTimeOffset KeptUntil { get; set; }
+    public DateTimeOffset RetainUntil { get; set; }
 
     public IEnumerable<DnsAnswer> All => _ranks.SelectMany(rank => rank).Select(entry => entry.Answer);
 
@@ -96,7 +96,7 @@ internal sealed class AnswerTable(int maxNames, int maxAddresses, Action<DnsAnsw
         void Move(Entry entry, Rank rank)
         {
             entry.RankIfExpired = rank;
-            Link(entry);
+            UpdateRank(entry);
             moved.Add(entry.Answer.Address);
         }
     }
@@ -104,23 +104,23 @@ internal sealed class AnswerTable(int maxNames, int maxAddresses, Action<DnsAnsw
     /// <returns>Whether it was reported as a change.</returns>
     public bool Add(DnsAnswer answer)
     {
-        if (_entries.TryGetValue(answer.Key, out var known))
-            return Renew(known, answer);
+        if (_entries.TryGetValue(answer.Key, out var existing))
+            return Renew(existing, answer);
 
         while (_entries.Count >= maxAddresses || _names.Count >= maxNames && !_names.ContainsKey(answer.Name))
         {
-            if (_ranks.Take((int)RankOf(answer, Clauses.Match(answer)) + 1).FirstOrDefault(rank => rank.Count > 0)?.First!.Value is not { } oldest)
+            if (_ranks.Take((int)RankOf(answer, Clauses.Matches(answer)) + 1).FirstOrDefault(rank => rank.Count > 0)?.First!.Value is not { } oldest)
                 return false;
 
             Remove(oldest, oldest.Answer.Status != DnsAnswerStatus.Valid ? AnswerChange.Forgotten
                 : _entries.Count >= maxAddresses ? AnswerChange.EvictedByAddresses : AnswerChange.EvictedByNames);
         }
 
-        var entry = _entries[answer.Key] = new Entry(answer, ++_numbers);
+        var entry = _entries[answer.Key] = new Entry(answer, ++_lastNumber);
         _names[answer.Name] = _names.GetValueOrDefault(answer.Name) + 1;
         if (!_byAddress.TryAdd(answer.Address, [entry]))
             _byAddress[answer.Address].Add(entry);
-        Link(entry);
+        UpdateRank(entry);
         Report(entry);
         return true;
     }
@@ -130,16 +130,16 @@ internal sealed class AnswerTable(int maxNames, int maxAddresses, Action<DnsAnsw
     {
         for (; limit > 0 && _due.Min is { } entry && entry.Due <= now; limit--)
         {
-            if (DueOf(entry) <= now && entry.Answer.Status != DnsAnswerStatus.Valid)
+            if (DeadlineOf(entry) <= now && entry.Answer.Status != DnsAnswerStatus.Valid)
             {
                 Remove(entry, AnswerChange.Forgotten);
                 continue;
             }
 
-            if (DueOf(entry) <= now)
+            if (DeadlineOf(entry) <= now)
             {
                 (entry.Answer, entry.RankIfExpired) = (entry.Answer with { Status = DnsAnswerStatus.Expired }, Rank.Unconfirmed);
-                Link(entry);
+                UpdateRank(entry);
             }
 
             Report(entry);
@@ -148,8 +148,8 @@ internal sealed class AnswerTable(int maxNames, int maxAddresses, Action<DnsAnsw
 
     public bool IsDue(DateTimeOffset now) => _due.Min?.Due <= now;
 
-    private DateTimeOffset DueOf(Entry entry) => entry.Answer.Status == DnsAnswerStatus.Valid ? entry.Answer.Expires
-        : new[] { entry.Answer.Expires + KeptAfterExpiry, entry.ConnectedAt + KeptAfterExpiry, KeptUntil }.Max();
+    private DateTimeOffset DeadlineOf(Entry entry) => entry.Answer.Status == DnsAnswerStatus.Valid ? entry.Answer.Expires
+        : new[] { entry.Answer.Expires + ExpiredRetention, entry.ConnectedAt + ExpiredRetention, RetainUntil }.Max();
 
     private static Rank RankOf(DnsAnswer answer, bool isMatched, Rank ifExpired = Rank.Unconfirmed) => answer.Status switch
     {
@@ -164,7 +164,7 @@ internal sealed class AnswerTable(int maxNames, int maxAddresses, Action<DnsAnsw
         var isSame = earlier.Status == answer.Status && earlier.Aliases.SequenceEqual(answer.Aliases) && earlier.Resolver.HasValue == answer.Resolver.HasValue;
         // A client may still use an earlier answer with a longer TTL.
         entry.Answer = earlier.Status == answer.Status && earlier.Expires > answer.Expires ? answer with { Expires = earlier.Expires } : answer;
-        Link(entry);
+        UpdateRank(entry);
         // Such a renewal need not be journalled: after a restart, the answer is extended by the last reported TTL.
         if (isSame && answer.TtlSeconds <= entry.ReportedTtlSeconds)
             return false;
@@ -176,12 +176,12 @@ internal sealed class AnswerTable(int maxNames, int maxAddresses, Action<DnsAnsw
     private void Report(Entry entry)
     {
         _due.Remove(entry);
-        (entry.Due, entry.ReportedTtlSeconds) = (DueOf(entry), entry.Answer.TtlSeconds);
+        (entry.Due, entry.ReportedTtlSeconds) = (DeadlineOf(entry), entry.Answer.TtlSeconds);
         _due.Add(entry);
         changed(entry.Answer, AnswerChange.Set);
     }
 
-    private void Remove(Entry entry, AnswerChange why)
+    private void Remove(Entry entry, AnswerChange reason)
     {
         var answer = entry.Answer;
         _entries.Remove(answer.Key);
@@ -191,11 +191,11 @@ internal sealed class AnswerTable(int maxNames, int maxAddresses, Action<DnsAnsw
             _names.Remove(answer.Name);
         if (_byAddress[answer.Address].Remove(entry) && _byAddress[answer.Address].Count == 0)
             _byAddress.Remove(answer.Address);
-        changed(answer, why);
+        changed(answer, reason);
     }
 
     /// <summary>Recomputes an entry's eviction rank, and makes it the newest of that rank.</summary>
-    private void Link(Entry entry)
+    private void UpdateRank(Entry entry)
     {
         entry.Node.List?.Remove(entry.Node);
         entry.Clauses = RankOf(entry.Answer, isMatched: true, entry.RankIfExpired) == Rank.Inactive ? [] : Clauses.Matching(entry.Answer);

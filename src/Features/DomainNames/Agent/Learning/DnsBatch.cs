@@ -16,5 +16,5 @@ internal sealed class DnsBatch
     public bool HasMore { get; set; }
 
     /// <summary>Whether packets are still queued, because of the batch size limit or their pod's <see cref="AddressBudget"/>.</summary>
-    public bool HasWaiting { get; set; }
+    public bool HasQueuedPackets { get; set; }
 }

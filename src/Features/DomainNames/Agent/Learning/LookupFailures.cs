@@ -14,23 +14,23 @@ public sealed class LookupFailures
 {
     private const int MaxPending = 1024;
 
-    private static readonly TimeSpan s_searchTime = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan s_searchListTimeout = TimeSpan.FromSeconds(2);
 
     private readonly Dictionary<(IpAddress Pod, string Label), (LookupFailure Failure, DateTimeOffset Latest)> _pending = [];
 
-    public IReadOnlyList<LookupFailure> TakeFinal(DateTimeOffset now)
+    public IReadOnlyList<LookupFailure> TakeConfirmed(DateTimeOffset now)
     {
-        List<LookupFailure>? final = null;
+        List<LookupFailure>? confirmed = null;
         foreach (var (key, (failure, latest)) in _pending)
         {
             // A client that retries without a pause is reported too.
-            if (now - latest >= s_searchTime || now - failure.At >= 2 * s_searchTime)
+            if (now - latest >= s_searchListTimeout || now - failure.At >= 2 * s_searchListTimeout)
             {
-                (final ??= []).Add(failure);
+                (confirmed ??= []).Add(failure);
                 _pending.Remove(key);
             }
         }
-        return final ?? (IReadOnlyList<LookupFailure>)[];
+        return confirmed ?? (IReadOnlyList<LookupFailure>)[];
     }
 
     /// <param name="error">Null if the lookup succeeded.</param>
@@ -41,12 +41,12 @@ public sealed class LookupFailures
         var key = (query.Source, name.Split('.', 2)[0]);
         if (error is null)
             _pending.Remove(key);
-        else if (_pending.TryGetValue(key, out var known))
-            _pending[key] = (Merge(known.Failure, new FailedLookup(name, error)), now);
+        else if (_pending.TryGetValue(key, out var existing))
+            _pending[key] = (Merge(existing.Failure, new FailedLookup(name, error)), now);
         else if (_pending.Count < MaxPending)
             _pending[key] = (new LookupFailure(query, new FailedLookup(name, error), now, 1), now);
     }
 
-    private static LookupFailure Merge(LookupFailure known, FailedLookup next) => next == known.Lookup ? known with { Count = known.Count + 1 }
-        : next.Name.Length < known.Lookup.Name.Length ? known with { Lookup = next, Count = 1 } : known;
+    private static LookupFailure Merge(LookupFailure existing, FailedLookup next) => next == existing.Lookup ? existing with { Count = existing.Count + 1 }
+        : next.Name.Length < existing.Lookup.Name.Length ? existing with { Lookup = next, Count = 1 } : existing;
 }

@@ -10,11 +10,11 @@ internal sealed class PodLearner
 {
     private readonly Dictionary<IpAddress, ImmutableArray<Flow>> _installed = [];
     private readonly HashSet<IpAddress> _changed = [];
-    private ImmutableArray<Flow> _toEndpoints = [];
+    private ImmutableArray<Flow> _endpointFlows = [];
     private LoadBalancerIndex _balancers = LoadBalancerIndex.Empty;
 
     /// <summary>The policies for which the flows to endpoints were made; null while the pod has resolved no LoadBalancer IP.</summary>
-    private PolicyState? _evaluated;
+    private PolicyState? _evaluatedPolicies;
 
     /// <param name="changed">See <see cref="AnswerTable"/>.</param>
     public PodLearner(AttachmentId attachment, string pod, DnsOptions options, Action<PodLearner, DnsAnswer, AnswerChange> changed)
@@ -25,7 +25,7 @@ internal sealed class PodLearner
             _changed.Add(answer.Address);
             changed(this, answer, change);
         });
-        Aliases = new AliasCache(options.MaxNames, name => Answers.Clauses.Match(name));
+        Aliases = new AliasCache(options.MaxNames, name => Answers.Clauses.Matches(name));
     }
 
     public AttachmentId Attachment { get; }
@@ -44,17 +44,17 @@ internal sealed class PodLearner
 
     public AliasCache Aliases { get; }
 
-    public Queue<ReceivedPacket> Unread { get; } = [];
+    public Queue<ReceivedPacket> PacketQueue { get; } = [];
 
     public AddressBudget Budget { get; } = new();
 
     public MessageReader Reader { get; } = new();
 
-    public IEnumerable<Flow> Installed => _installed.Values.SelectMany(flows => flows).Concat(_toEndpoints);
+    public IEnumerable<Flow> InstalledFlows => _installed.Values.SelectMany(flows => flows).Concat(_endpointFlows);
 
-    public int FlowCount => _installed.Values.Sum(flows => flows.Length) + _toEndpoints.Length;
+    public int FlowCount => _installed.Values.Sum(flows => flows.Length) + _endpointFlows.Length;
 
-    public void Follow(WatchedPod? watched, DomainClauses clauses, DateTimeOffset now)
+    public void Update(WatchedPod? watched, DomainClauses clauses, DateTimeOffset now)
     {
         var isSame = clauses.All.SequenceEqual(Answers.Clauses.All) && (watched?.Addresses ?? []).SequenceEqual(Watched?.Addresses ?? []);
         (Watched, UnwatchedAt) = (watched, watched is null ? UnwatchedAt ?? now : null);
@@ -72,32 +72,32 @@ internal sealed class PodLearner
     /// <summary>Adds the changes that bring the pod's flows up to date, and marks them as sent.</summary>
     public void TakeChanges(LoadBalancerIndex balancers, PolicyEvaluator policies, List<FlowMod> changes)
     {
-        var isOutdated = balancers != _balancers || _evaluated is not null && !ReferenceEquals(_evaluated, policies.State);
+        var isOutdated = balancers != _balancers || _evaluatedPolicies is not null && !ReferenceEquals(_evaluatedPolicies, policies.State);
         if (_changed.Count == 0 && !isOutdated)
             return;
         var flows = new AddressFlows(Watched?.Addresses ?? [], Answers.ClausesOf);
         foreach (var address in _changed)
         {
-            var wanted = flows.To(address);
-            changes.AddRange(Difference(_installed.GetValueOrDefault(address, []), wanted));
-            if (wanted.IsEmpty)
+            var desired = flows.ForAddress(address);
+            changes.AddRange(Difference(_installed.GetValueOrDefault(address, []), desired));
+            if (desired.IsEmpty)
                 _installed.Remove(address);
             else
-                _installed[address] = wanted;
+                _installed[address] = desired;
         }
         if (isOutdated || _changed.Any(balancers.Contains))
         {
-            var wanted = flows.ToEndpoints(balancers, policies, Pod);
-            changes.AddRange(Difference(_toEndpoints, wanted));
-            (_toEndpoints, _balancers) = (wanted, balancers);
-            _evaluated = balancers.Ports.Any(port => Answers.Find(port.Service.Block.Network).Any()) ? policies.State : null;
+            var desired = flows.ForEndpoints(balancers, policies, Pod);
+            changes.AddRange(Difference(_endpointFlows, desired));
+            (_endpointFlows, _balancers) = (desired, balancers);
+            _evaluatedPolicies = balancers.Ports.Any(port => Answers.Find(port.Service.Block.Network).Any()) ? policies.State : null;
         }
         _changed.Clear();
     }
 
     /// <summary>Additions come first, so that a connection has a flow at every moment.</summary>
-    public static IEnumerable<FlowMod> Difference(IReadOnlyList<Flow> actual, IReadOnlyList<Flow> wanted) => wanted.Except(actual).Select(FlowMod.Add)
-        .Concat(actual.Select(flow => flow.Key).Except(wanted.Select(flow => flow.Key)).Select(key => FlowMod.DeleteStrict(key)));
+    public static IEnumerable<FlowMod> Difference(IReadOnlyList<Flow> actual, IReadOnlyList<Flow> desired) => desired.Except(actual).Select(FlowMod.Add)
+        .Concat(actual.Select(flow => flow.Key).Except(desired.Select(flow => flow.Key)).Select(key => FlowMod.DeleteStrict(key)));
 }
 
 /// <param name="At">Its arrival in the agent, on the monotonic clock.</param>

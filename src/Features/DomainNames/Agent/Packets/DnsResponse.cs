@@ -48,7 +48,7 @@ internal sealed record DnsResponse(string Name, ImmutableArray<string> Aliases, 
         if (message is not { IsQuery: false, OperationCode: OperationCode.Query, Questions: [var question] })
             return s_none;
         if (message.ReturnCode == ReturnCode.NoError)
-            return Follow(TextOf(question.Name), ByName(message.AnswerRecords), message.AdditionalRecords);
+            return FollowCnameChain(TextOf(question.Name), ByName(message.AnswerRecords), message.AdditionalRecords);
         var error = message.ReturnCode switch
         {
             ReturnCode.NxDomain => FailedLookup.NoSuchName,
@@ -65,7 +65,7 @@ internal sealed record DnsResponse(string Name, ImmutableArray<string> Aliases, 
     private static ILookup<string, DnsRecordBase> ByName(List<DnsRecordBase> records) =>
         records.Where(r => r.RecordClass == RecordClass.INet).ToLookup(r => TextOf(r.Name));
 
-    private static DnsResponse? Follow(string question, ILookup<string, DnsRecordBase> records, List<DnsRecordBase> additional)
+    private static DnsResponse? FollowCnameChain(string question, ILookup<string, DnsRecordBase> records, List<DnsRecordBase> additional)
     {
         var (chain, links, ttl) = (new List<string> { question }, new List<DnsAlias>(), MaxTtlSeconds);
         while (records[chain[^1]].OfType<CNameRecord>().FirstOrDefault() is { } alias)
@@ -78,10 +78,10 @@ internal sealed record DnsResponse(string Name, ImmutableArray<string> Aliases, 
         }
         if (!chain.All(IsName))
             return s_none;
-        var asked = chain is [var first, var second, ..] && first.StartsWith($"{second}.", StringComparison.Ordinal) ? second : chain[0];
+        var queriedName = chain is [var first, var second, ..] && first.StartsWith($"{second}.", StringComparison.Ordinal) ? second : chain[0];
         var last = records[chain[^1]].ToArray();
         DnsAlias[] services = [.. last.Select(r => new DnsAlias(chain[^1], TargetOf(r, chain[^1]), TtlOf(r))).Where(s => IsName(s.Target))];
-        return new DnsResponse(asked, [.. chain.Where(name => name != asked)],
+        return new DnsResponse(queriedName, [.. chain.Where(name => name != queriedName)],
             [.. last.SelectMany(AddressesOf, (record, address) => (IpAddress.From(address), Math.Min(ttl, TtlOf(record))))])
         {
             Links = [.. links, .. services.Where(service => service.Target != service.Name)],

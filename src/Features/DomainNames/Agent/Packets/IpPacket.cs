@@ -10,7 +10,7 @@ internal readonly record struct IpPacket(IpAddress Source, byte Protocol, ReadOn
 {
     private const int EthernetBytes = 14, V4Bytes = 20, V6Bytes = 40, FragmentBytes = 8;
     private const byte V6Fragment = 44;
-    private const int MoreV4 = 0x2000;
+    private const int MoreFragmentsV4 = 0x2000;
 
     /// <returns>Null if the frame has no complete IP packet.</returns>
     public static IpPacket? Read(ReadOnlyMemory<byte> frame) => frame.Length < EthernetBytes + V4Bytes ? null : U16(frame.Span, 12) switch
@@ -31,14 +31,14 @@ internal readonly record struct IpPacket(IpAddress Source, byte Protocol, ReadOn
         }
 
         var isV6 = packet.Source.IsV6;
-        var kept = EthernetBytes + (isV6 ? V6Bytes : (frame.Span[EthernetBytes] & 0xf) * 4);
-        var headers = kept + (isV6 ? FragmentBytes : 0);
+        var copiedBytes = EthernetBytes + (isV6 ? V6Bytes : (frame.Span[EthernetBytes] & 0xf) * 4);
+        var headers = copiedBytes + (isV6 ? FragmentBytes : 0);
         var size = (EthernetBytes + mtuBytes - headers) & ~7;
         for (var offset = 0; offset < packet.Payload.Length; offset += size)
         {
             var part = packet.Payload[offset..Math.Min(offset + size, packet.Payload.Length)];
             var fragment = new byte[headers + part.Length];
-            frame[..kept].CopyTo(fragment);
+            frame[..copiedBytes].CopyTo(fragment);
             part.CopyTo(fragment.AsMemory(headers));
             var header = new IpFragmentHeader(id, offset, offset + size < packet.Payload.Length);
             if (isV6)
@@ -55,7 +55,7 @@ internal readonly record struct IpPacket(IpAddress Source, byte Protocol, ReadOn
         var (headerBytes, length, flags) = ((bytes[0] & 0xf) * 4, U16(bytes, 2), U16(bytes, 6));
         return headerBytes < V4Bytes || length < headerBytes || length > bytes.Length ? null
             : new IpPacket(IpAddress.V4(BinaryPrimitives.ReadUInt32BigEndian(bytes[12..])), bytes[9], packet[headerBytes..length],
-                (flags & 0x3fff) == 0 ? null : new IpFragmentHeader(U16(bytes, 4), (flags & 0x1fff) * 8, (flags & MoreV4) != 0));
+                (flags & 0x3fff) == 0 ? null : new IpFragmentHeader(U16(bytes, 4), (flags & 0x1fff) * 8, (flags & MoreFragmentsV4) != 0));
     }
 
     private static IpPacket? ReadV6(ReadOnlyMemory<byte> packet)
@@ -78,7 +78,7 @@ internal readonly record struct IpPacket(IpAddress Source, byte Protocol, ReadOn
     private static void WriteV4(Span<byte> packet, int headerBytes, IpFragmentHeader fragment)
     {
         BinaryPrimitives.WriteUInt16BigEndian(packet[2..], (ushort)packet.Length);
-        BinaryPrimitives.WriteUInt16BigEndian(packet[6..], (ushort)(fragment.Offset / 8 | (fragment.HasMore ? MoreV4 : 0)));
+        BinaryPrimitives.WriteUInt16BigEndian(packet[6..], (ushort)(fragment.Offset / 8 | (fragment.HasMore ? MoreFragmentsV4 : 0)));
         packet[10..12].Clear();
         var sum = 0;
         for (var at = 0; at < headerBytes; at += 2)

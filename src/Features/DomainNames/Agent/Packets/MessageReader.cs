@@ -7,7 +7,7 @@ namespace Fabric.DomainNames.Agent;
 internal sealed class MessageReader
 {
     /// <summary>Beyond these limits, the oldest unfinished datagram or stream is given up.</summary>
-    private const int MaxOpen = 256, MaxBytes = 1 << 20;
+    private const int MaxPending = 256, MaxBytes = 1 << 20;
 
     private const int UdpBytes = 8, TcpBytes = 20;
     private const byte Fin = 1, Syn = 2, Rst = 4;
@@ -15,7 +15,7 @@ internal sealed class MessageReader
     /// <summary>A sender reuses the identification of IPv4 fragments.</summary>
     private static readonly TimeSpan s_fragmentTimeout = TimeSpan.FromSeconds(5);
 
-    private readonly OrderedDictionary<Key, Open> _open = [];
+    private readonly OrderedDictionary<Key, PendingMessage> _pending = [];
 
     /// <returns>The messages that this packet completes.</returns>
     public List<ReadOnlyMemory<byte>> Read(IpPacket packet, DateTimeOffset now)
@@ -32,8 +32,8 @@ internal sealed class MessageReader
         };
 
         var isGrowing = packet is not { Fragment: null, Protocol: PortRange.Udp };
-        while (isGrowing && (_open.Count > MaxOpen || _open.Values.Sum(open => open.Bytes) > MaxBytes))
-            _open.RemoveAt(0);
+        while (isGrowing && (_pending.Count > MaxPending || _pending.Values.Sum(open => open.Bytes) > MaxBytes))
+            _pending.RemoveAt(0);
         return messages;
     }
 
@@ -41,31 +41,31 @@ internal sealed class MessageReader
     private ReadOnlyMemory<byte> Defragment(IpPacket packet, IpFragmentHeader fragment, DateTimeOffset now)
     {
         var key = new Key(packet.Source, fragment.Id, IsStream: false);
-        if (_open.GetValueOrDefault(key) is not Datagram datagram || now - datagram.Since > s_fragmentTimeout)
-            _open[key] = datagram = new Datagram(new Reassembly(0), now);
+        if (_pending.GetValueOrDefault(key) is not Datagram datagram || now - datagram.Since > s_fragmentTimeout)
+            _pending[key] = datagram = new Datagram(new Reassembly(0), now);
         if (!fragment.HasMore)
             datagram.End = (uint)(fragment.Offset + packet.Payload.Length);
 
-        var hasRoom = datagram.Parts.Add((uint)fragment.Offset, packet.Payload);
-        if (hasRoom && datagram.Parts.Next != datagram.End)
+        var fits = datagram.Parts.Add((uint)fragment.Offset, packet.Payload);
+        if (fits && datagram.Parts.Next != datagram.End)
             return default;
 
-        _open.Remove(key);
-        return hasRoom ? datagram.Parts.InOrder : default;
+        _pending.Remove(key);
+        return fits ? datagram.Parts.Contiguous : default;
     }
 
     private List<ReadOnlyMemory<byte>> ReadSegment(Key key, byte flags, uint sequence, ReadOnlyMemory<byte> data)
     {
         var isSyn = (flags & Syn) != 0;
-        if (!_open.Remove(key, out var known) && !isSyn && data.IsEmpty || (flags & Rst) != 0)
+        if (!_pending.Remove(key, out var existing) && !isSyn && data.IsEmpty || (flags & Rst) != 0)
             return [];
         sequence += isSyn ? 1u : 0;
-        var connection = !isSyn && known is Connection open ? open : new Connection(new TcpMessages(isSyn ? sequence : null));
+        var connection = !isSyn && existing is Connection open ? open : new Connection(new TcpMessages(isSyn ? sequence : null));
         if ((flags & Fin) != 0)
             connection.End = sequence + (uint)data.Length;
         var messages = connection.Messages.Add(sequence, data);
         if (connection.End is null || connection.Messages.Next != connection.End)
-            _open[key] = connection;
+            _pending[key] = connection;
         return messages;
     }
 
@@ -74,7 +74,7 @@ internal sealed class MessageReader
     /// <param name="Id">The pod's port of a stream, or a datagram's identification.</param>
     private readonly record struct Key(IpAddress Source, uint Id, bool IsStream);
 
-    private abstract record Open
+    private abstract record PendingMessage
     {
         /// <summary>The position after the last byte; null while it is unknown.</summary>
         public uint? End { get; set; }
@@ -82,12 +82,12 @@ internal sealed class MessageReader
         public abstract int Bytes { get; }
     }
 
-    private sealed record Datagram(Reassembly Parts, DateTimeOffset Since) : Open
+    private sealed record Datagram(Reassembly Parts, DateTimeOffset Since) : PendingMessage
     {
         public override int Bytes => Parts.Bytes;
     }
 
-    private sealed record Connection(TcpMessages Messages) : Open
+    private sealed record Connection(TcpMessages Messages) : PendingMessage
     {
         public override int Bytes => Messages.Bytes;
     }

@@ -9,7 +9,7 @@ internal sealed class Reassembly(uint next)
 
     private const int MaxParts = 256;
 
-    private readonly List<(uint Position, ReadOnlyMemory<byte> Bytes)> _early = [];
+    private readonly List<(uint Position, ReadOnlyMemory<byte> Bytes)> _outOfOrder = [];
     private byte[] _buffer = [];
     private int _length;
 
@@ -17,26 +17,26 @@ internal sealed class Reassembly(uint next)
     public uint Next => next;
 
     /// <summary>The bytes before <see cref="Next"/> that are not consumed.</summary>
-    public ReadOnlyMemory<byte> InOrder => _buffer.AsMemory(0, _length);
+    public ReadOnlyMemory<byte> Contiguous => _buffer.AsMemory(0, _length);
 
     /// <summary>The memory that it holds.</summary>
-    public int Bytes => _buffer.Length + _early.Sum(part => part.Bytes.Length);
+    public int Bytes => _buffer.Length + _outOfOrder.Sum(part => part.Bytes.Length);
 
     /// <returns>False if the part exceeds the buffer's limits.</returns>
     public bool Add(uint position, ReadOnlyMemory<byte> bytes)
     {
         if (bytes.IsEmpty)
             return true;
-        if (_early.Count == MaxParts || _length + _early.Sum(part => part.Bytes.Length) + bytes.Length > MaxBytes)
+        if (_outOfOrder.Count == MaxParts || _length + _outOfOrder.Sum(part => part.Bytes.Length) + bytes.Length > MaxBytes)
             return false;
 
-        _early.Add((position, bytes));
-        while (_early.FindIndex(part => (int)(part.Position - next) <= 0) is >= 0 and var at)
+        _outOfOrder.Add((position, bytes));
+        while (_outOfOrder.FindIndex(part => (int)(part.Position - next) <= 0) is >= 0 and var at)
         {
-            var (known, part) = (next - _early[at].Position, _early[at].Bytes);
-            _early.RemoveAt(at);
-            if (known < part.Length)
-                Append(part.Span[(int)known..]);
+            var (duplicateBytes, part) = (next - _outOfOrder[at].Position, _outOfOrder[at].Bytes);
+            _outOfOrder.RemoveAt(at);
+            if (duplicateBytes < part.Length)
+                Append(part.Span[(int)duplicateBytes..]);
         }
 
         return true;

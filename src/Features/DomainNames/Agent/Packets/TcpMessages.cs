@@ -17,10 +17,10 @@ internal sealed class TcpMessages(uint? first)
     private const int MaxRetransmitted = 1 << 20;
 
     /// <summary>The positions of the messages that were read beyond the gap.</summary>
-    private readonly HashSet<uint> _readEarly = [];
+    private readonly HashSet<uint> _readAfterGap = [];
 
     /// <summary>Consecutive segments beyond the gap that are too short to tell whether one begins a response.</summary>
-    private readonly List<(uint Position, ReadOnlyMemory<byte> Bytes)> _short = [];
+    private readonly List<(uint Position, ReadOnlyMemory<byte> Bytes)> _shortSegments = [];
 
     private Reassembly? _aligned = first is { } position ? new Reassembly(position) : null;
     private Reassembly? _resumed;
@@ -39,7 +39,7 @@ internal sealed class TcpMessages(uint? first)
             return messages;
         if (_aligned is not null && TryAdd(_aligned, sequence, data))
         {
-            messages.AddRange(Take(_aligned).Where(message => !_readEarly.Remove(message.Position)).Select(message => message.Bytes));
+            messages.AddRange(TakeMessages(_aligned).Where(message => !_readAfterGap.Remove(message.Position)).Select(message => message.Bytes));
             if ((int)(sequence - _aligned.Next) < 0)
                 return messages;
         }
@@ -48,11 +48,11 @@ internal sealed class TcpMessages(uint? first)
             _aligned = null;
         }
         if (Resume(sequence, data) is { } resumed)
-            messages.AddRange(Take(resumed).Where(message => _readEarly.Add(message.Position)).Select(message => message.Bytes));
+            messages.AddRange(TakeMessages(resumed).Where(message => _readAfterGap.Add(message.Position)).Select(message => message.Bytes));
         if (_aligned is null && messages.Count > 0)
         {
             (_aligned, _resumed) = (_resumed, null);
-            _readEarly.Clear();
+            _readAfterGap.Clear();
         }
         return messages;
     }
@@ -63,16 +63,16 @@ internal sealed class TcpMessages(uint? first)
     /// <summary>A response to a standard query with one question.</summary>
     private static bool BeginsResponse(byte[] bytes) => bytes is [_, _, _, _, >= 0x80 and <= 0x87, _, 0, 1, ..];
 
-    private static List<(uint Position, ReadOnlyMemory<byte> Bytes)> Take(Reassembly parts)
+    private static List<(uint Position, ReadOnlyMemory<byte> Bytes)> TakeMessages(Reassembly parts)
     {
-        var (messages, rest) = (new List<(uint, ReadOnlyMemory<byte>)>(), parts.InOrder);
+        var (messages, rest) = (new List<(uint, ReadOnlyMemory<byte>)>(), parts.Contiguous);
         while (rest.Length >= 2 && 2 + BinaryPrimitives.ReadUInt16BigEndian(rest.Span) is var end && end <= rest.Length)
         {
             messages.Add((parts.Next - (uint)rest.Length, rest[2..end]));
             rest = rest[end..];
         }
         if (messages.Count > 0)
-            parts.Consume(parts.InOrder.Length - rest.Length);
+            parts.Consume(parts.Contiguous.Length - rest.Length);
         return messages;
     }
 
@@ -81,16 +81,16 @@ internal sealed class TcpMessages(uint? first)
     {
         if (_resumed is not null && TryAdd(_resumed, sequence, data) && (int)(sequence - _resumed.Next) < 0)
             return _resumed;
-        if (_short is [.., var last] && last.Position + (uint)last.Bytes.Length != sequence)
-            _short.Clear();
-        for (_short.Add((sequence, data)); _short.Sum(part => part.Bytes.Length) >= HeaderBytes; _short.RemoveAt(0))
+        if (_shortSegments is [.., var last] && last.Position + (uint)last.Bytes.Length != sequence)
+            _shortSegments.Clear();
+        for (_shortSegments.Add((sequence, data)); _shortSegments.Sum(part => part.Bytes.Length) >= HeaderBytes; _shortSegments.RemoveAt(0))
         {
-            var bytes = _short.SelectMany(part => part.Bytes.ToArray()).ToArray();
+            var bytes = _shortSegments.SelectMany(part => part.Bytes.ToArray()).ToArray();
             if (!BeginsResponse(bytes))
                 continue;
-            _resumed = new Reassembly(_short[0].Position);
+            _resumed = new Reassembly(_shortSegments[0].Position);
             _resumed.Add(_resumed.Next, bytes);
-            _short.Clear();
+            _shortSegments.Clear();
             return _resumed;
         }
         return null;

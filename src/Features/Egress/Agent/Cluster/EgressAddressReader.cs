@@ -11,7 +11,7 @@ namespace Fabric.Egress.Agent;
 /// <summary>An EgressAddress's request for IPs from the address pools.</summary>
 /// <param name="Generation">Changes with the spec.</param>
 /// <param name="Pods">The selected pods, as in <see cref="EgressEvent.EgressSet"/>; null if the selectors can't be read.</param>
-internal sealed record EgressClaim(ObjectRef Ref, ImmutableArray<IpAddress> Shown, long Generation, string? Pods) : AddressClaim(Ref, [], Shown, []);
+internal sealed record EgressClaim(ObjectRef Ref, ImmutableArray<IpAddress> StatusAddresses, long Generation, string? Pods) : AddressClaim(Ref, [], StatusAddresses, []);
 
 /// <summary>Reads EgressAddress objects. If a field can't be read, the fault names its path.</summary>
 /// <remarks>The API server has checked what a schema can express, but an older schema may have let other values pass.</remarks>
@@ -24,7 +24,7 @@ internal static class EgressAddressReader
         var (requested, pods, fault) = (ImmutableArray<IpAddress>.Empty, (string?)null, (string?)null);
         try
         {
-            requested = Addresses(spec.Addresses ?? []);
+            requested = ParseAddresses(spec.Addresses ?? []);
             pods = Pods(spec);
         }
         catch (FormatException e)
@@ -34,14 +34,14 @@ internal static class EgressAddressReader
         return new EgressClaim(new ObjectRef(EgressAddressObject.Resource.Kind, "", meta.Name!, meta.Uid!, meta.ResourceVersion!),
             [.. (egress.Status?.Addresses ?? []).Select(Parse).OfType<IpAddress>()], meta.Generation ?? 0, pods)
         {
-            IsFabrics = true,
-            Wished = requested,
+            HasFabricClass = true,
+            RequestedAddresses = requested,
             Fault = fault,
             Families = requested.IsEmpty ? [.. clusterCidrs.Select(c => c.Cidr.IsV6).Distinct().Order()] : [.. requested.Select(w => w.IsV6)],
         };
     }
 
-    private static ImmutableArray<IpAddress> Addresses(ImmutableArray<string> texts)
+    private static ImmutableArray<IpAddress> ParseAddresses(ImmutableArray<string> texts)
     {
         var addresses = ImmutableArray.CreateBuilder<IpAddress>();
         foreach (var (index, text) in texts.Index())

@@ -8,6 +8,6 @@ namespace Fabric.Egress.Agent;
 internal sealed partial class EgressStateJson : JsonSerializerContext;
 
 [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,
-    Converters = [typeof(WholeSeconds)])]
+    Converters = [typeof(KubernetesTimeConverter)])]
 [JsonSerializable(typeof(EgressAddressObject))]
 internal sealed partial class EgressObjectJson : JsonSerializerContext;

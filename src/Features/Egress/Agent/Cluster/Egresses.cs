@@ -28,8 +28,8 @@ public sealed class Egresses : IReplicatedEntity<Egresses.State>
 
         /// <summary>Assigns a number to an object, and records which pods it selects.</summary>
         /// <param name="Pods">See <see cref="EgressEvent.EgressSet"/>.</param>
-        /// <param name="Taken">The VNIs of networks, whose packets would be mistaken for an object's.</param>
-        public sealed record Set(string Name, string Uid, string Pods, ImmutableArray<Vni> Taken) : Command;
+        /// <param name="UsedVnis">The VNIs of networks, whose packets would be mistaken for an object's.</param>
+        public sealed record Set(string Name, string Uid, string Pods, ImmutableArray<Vni> UsedVnis) : Command;
 
         public sealed record Remove(string Uid, string Reason) : Command;
 
@@ -72,12 +72,12 @@ public sealed class Egresses : IReplicatedEntity<Egresses.State>
     public Decision Decide(State state, ICommand command, DateTimeOffset at) => command switch
     {
         Command.Set set => Set(state, set, at),
-        Command.Remove remove => Done(state.Find(remove.Uid) is { } known
-            ? [new EgressEvent.EgressRemoved(known.Number, known.Name, remove.Reason, at)]
+        Command.Remove remove => Done(state.Find(remove.Uid) is { } existing
+            ? [new EgressEvent.EgressRemoved(existing.Number, existing.Name, remove.Reason, at)]
             : []),
         Command.EndQuarantine end => Done(
             end.Expired.Where(r => state.Quarantined.GetValueOrDefault(r.Key) == r.Value).Select(r => r.Key).ToImmutableArray()
-                is { IsEmpty: false } expired ? [new EgressEvent.EgressNumbersRested(expired)] : []),
+                is { IsEmpty: false } expired ? [new EgressEvent.EgressQuarantineEnded(expired)] : []),
         _ => throw new UnreachableException(command.ToString()),
     };
 
@@ -85,14 +85,14 @@ public sealed class Egresses : IReplicatedEntity<Egresses.State>
     {
         EgressEvent.EgressSet x => new State(state.Objects.SetItem(x.Number, x), state.Quarantined.Remove(x.Number)),
         EgressEvent.EgressRemoved x => new State(state.Objects.Remove(x.Number), state.Quarantined.SetItem(x.Number, new NumberQuarantine(x.Name, x.At))),
-        EgressEvent.EgressNumbersRested x => state with { Quarantined = state.Quarantined.RemoveRange(x.Numbers) },
+        EgressEvent.EgressQuarantineEnded x => state with { Quarantined = state.Quarantined.RemoveRange(x.Numbers) },
         _ => throw new UnreachableException(e.ToString()),
     };
 
     public State Merge(StateMerge<State> merge)
     {
-        var objects = merge.Entries(s => s.Objects, egress => [egress.Uid]);
-        return new State(objects, merge.Entries(s => s.Quarantined).RemoveRange(objects.Keys));
+        var objects = merge.MergeEntries(s => s.Objects, egress => [egress.Uid]);
+        return new State(objects, merge.MergeEntries(s => s.Quarantined).RemoveRange(objects.Keys));
     }
 
     public IEnumerable<Effect> React(State state, IEvent e) => [];
@@ -101,17 +101,17 @@ public sealed class Egresses : IReplicatedEntity<Egresses.State>
 
     private static Decision Set(State state, Command.Set set, DateTimeOffset at)
     {
-        if (set.Taken.Contains(EgressLayout.ReplyKey))
+        if (set.UsedVnis.Contains(EgressLayout.ReplyKey))
             return Refuse(EgressLayout.ReplyKey);
-        if (state.Find(set.Uid) is { } known)
+        if (state.Find(set.Uid) is { } existing)
         {
-            return set.Taken.Contains(known.Number.Key) ? Refuse(known.Number.Key)
-                : Done(known.Name == set.Name && known.Pods == set.Pods ? [] : [known with { Name = set.Name, Pods = set.Pods }]);
+            return set.UsedVnis.Contains(existing.Number.Key) ? Refuse(existing.Number.Key)
+                : Done(existing.Name == set.Name && existing.Pods == set.Pods ? [] : [existing with { Name = set.Name, Pods = set.Pods }]);
         }
         for (var next = EgressNumber.Min; next <= EgressNumber.Max; next++)
         {
             var number = new EgressNumber(next);
-            if (!state.Objects.ContainsKey(number) && !state.Quarantined.ContainsKey(number) && !set.Taken.Contains(number.Key))
+            if (!state.Objects.ContainsKey(number) && !state.Quarantined.ContainsKey(number) && !set.UsedVnis.Contains(number.Key))
                 return Done([new EgressEvent.EgressSet(number, set.Name, set.Uid, set.Pods, at)]);
         }
         return Decision.Reject(RejectionCode.PoolExhausted, string.Create(CultureInfo.InvariantCulture,

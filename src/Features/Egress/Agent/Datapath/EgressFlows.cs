@@ -19,7 +19,7 @@ public static class EgressFlows
 {
     /// <summary>The flows that all egress objects share. Deterministic: equal input gives equal flows in equal order.</summary>
     /// <param name="exempt">Destinations that pods reach through their own host, without an egress IP: Services, nodes, and non-masqueraded CIDRs.</param>
-    public static ImmutableArray<Flow> For(NetworkParameters network, IEnumerable<Cidr> exempt, ulong causeSet)
+    public static ImmutableArray<Flow> SharedFlows(NetworkParameters network, IEnumerable<Cidr> exempt, ulong causeSet)
     {
         ArgumentNullException.ThrowIfNull(network);
         ArgumentNullException.ThrowIfNull(exempt);
@@ -29,24 +29,24 @@ public static class EgressFlows
         var flows = ImmutableArray.CreateBuilder<Flow>();
         // A peer may send replies with any source address, so packets that are not replies are dropped.
         Add(PipelineTable.ConntrackState, EgressPriority.ConntrackState.NotReply,
-            OfPeer(Match.Any).Reg(EgressLayout.Number, 0).CtState(CtStates.Trk, CtStates.Rpl));
+            FromTunnel(Match.Any).Reg(EgressLayout.Number, 0).CtState(CtStates.Trk, CtStates.Rpl));
         foreach (var block in network.ClusterCidrs)
-            Add(PipelineTable.Forward, EgressPriority.Forward.PeerToCluster, OfPeer(Match.Any.OfNetwork(network)).To(block));
-        Add(PipelineTable.Forward, EgressPriority.Forward.FromPeer, OfPeer(Match.Any.OfNetwork(network)), Goto(EgressLayout.AddressTable));
-        foreach (var block in exempt.Distinct().Where(i => gateway.PodCidrs.Any(own => own.IsV6 == i.IsV6)))
+            Add(PipelineTable.Forward, EgressPriority.Forward.PeerToCluster, FromTunnel(Match.Any.InNetwork(network)).To(block));
+        Add(PipelineTable.Forward, EgressPriority.Forward.FromPeer, FromTunnel(Match.Any.InNetwork(network)), Goto(EgressLayout.AddressTable));
+        foreach (var block in exempt.Distinct().Where(i => gateway.PodCidrs.Any(podCidr => podCidr.IsV6 == i.IsV6)))
         {
-            Add(PipelineTable.Forward, EgressPriority.Forward.Exempt, Match.Any.OfSource(PacketSource.Pod).OfNetwork(network).To(block),
+            Add(PipelineTable.Forward, EgressPriority.Forward.Exempt, Match.Any.FromSource(PacketSource.Pod).InNetwork(network).To(block),
                 [.. ToGateway(network, gateway, AfterForward)]);
         }
         Add(EgressLayout.RedirectTable, FlowPriority.Default, Match.Any);
         Add(EgressLayout.AddressTable, FlowPriority.Default, Match.Any);
         foreach (var v6 in gateway.PodCidrs.Select(block => block.IsV6).Distinct().Order())
         {
-            flows.Add(EgressRedirects.Follow(network, cookie, v6));
-            var known = OfPeer(Family(v6));
-            Commit(known.CtState(CtStates.New | CtStates.Trk));
+            flows.Add(EgressRedirects.ForwardingFlow(network, cookie, v6));
+            var fromPeer = FromTunnel(Family(v6));
+            Commit(fromPeer.CtState(CtStates.New | CtStates.Trk));
             // An earlier connection with these addresses and ports may have taken a different path, as in BridgeFlows.
-            Commit(known.CtState(CtStates.Est | CtStates.Trk, CtStates.Rpl).Reg(EgressLayout.CtViaEgress, 0));
+            Commit(fromPeer.CtState(CtStates.Est | CtStates.Trk, CtStates.Rpl).Reg(EgressLayout.CtViaEgress, 0));
         }
         Add(PipelineTable.Output, EgressPriority.Output.Reply, Match.Any.CtState(CtStates.Rpl | CtStates.Trk).Reg(EgressLayout.CtViaEgress, 1),
             FlowAction.SetField(OxmField.TunId, EgressLayout.ReplyKey.Value), FlowAction.Output(RegisterLayout.OutPort));
@@ -66,8 +66,8 @@ public static class EgressFlows
     {
         ArgumentNullException.ThrowIfNull(network);
         ArgumentNullException.ThrowIfNull(peer);
-        var cookie = new Cookie(FlowKind.Peer, peer.CauseSet);
-        foreach (var from in PacketsOf(network, peer))
+        var cookie = new Cookie(FlowKind.Peer, peer.OwnerId);
+        foreach (var from in TunnelMatches(network, peer))
         {
             yield return EgressRedirects.ForPeer(network, peer, from);
             yield return Flow(cookie, PipelineTable.Classifier, EgressPriority.Classifier.Reply, from.TunId(EgressLayout.ReplyKey.Value), [.. Accept(network)]);
@@ -77,8 +77,8 @@ public static class EgressFlows
     }
 
     /// <summary>Accepts from a peer the egress traffic of the pods in one block.</summary>
-    internal static IEnumerable<Flow> FromPods(NetworkParameters network, Peer peer, Cidr block) => PacketsOf(network, peer).Select(from =>
-        Flow(new Cookie(FlowKind.Peer, peer.CauseSet), PipelineTable.Classifier, FlowPriority.Classifier.KnownSource,
+    internal static IEnumerable<Flow> FromPods(NetworkParameters network, Peer peer, Cidr block) => TunnelMatches(network, peer).Select(from =>
+        Flow(new Cookie(FlowKind.Peer, peer.OwnerId), PipelineTable.Classifier, FlowPriority.Classifier.KnownSource,
             from.TunId(EgressLayout.ReplyKey.Value, ~(ulong)EgressNumber.Max).From(block), [.. Accept(network)]));
 
     /// <summary>The flows that make a local pod's traffic leave the cluster only through its egress object.</summary>
@@ -87,12 +87,12 @@ public static class EgressFlows
     {
         ArgumentNullException.ThrowIfNull(network);
         ArgumentNullException.ThrowIfNull(pod);
-        ActionList actions = number is { } known
-            ? [FlowAction.Load(EgressLayout.Number, known.Value), FlowAction.Resubmit((byte)EgressLayout.RedirectTable),
+        ActionList actions = number is { } egress
+            ? [FlowAction.Load(EgressLayout.Number, egress.Value), FlowAction.Resubmit((byte)EgressLayout.RedirectTable),
                 Goto(EgressLayout.AddressTable)]
             : ActionList.Drop;
         return pod.Addresses.Select(address => Flow(new Cookie(EgressFeature.FlowKind, causeSet), PipelineTable.Forward, EgressPriority.Forward.FromPod,
-            Match.Any.OfSource(PacketSource.Pod).OfNetwork(network).From(address), [.. actions]));
+            Match.Any.FromSource(PacketSource.Pod).InNetwork(network).From(address), [.. actions]));
     }
 
     /// <summary>The flow for an egress IP that this node holds. It sends packets to the host, which identifies the object by the source MAC.</summary>
@@ -100,7 +100,7 @@ public static class EgressFlows
     {
         ArgumentNullException.ThrowIfNull(network);
         var gateway = network.Gateway!;
-        return Exit(Of(number, v6), causeSet,
+        return ExitFlow(MatchEgress(number, v6), causeSet,
             FlowAction.SetField(OxmField.EthSrc, EgressLayout.MacOf(number).Bits), FlowAction.SetField(OxmField.EthDst, gateway.Mac.Bits),
             FlowAction.Load(RegisterLayout.OutPort, gateway.Port.Value), Goto(AfterForward));
     }
@@ -111,24 +111,24 @@ public static class EgressFlows
     {
         ArgumentNullException.ThrowIfNull(network);
         return peer is not null && PeerFlows.VtepPairs(network, peer) is [var vteps, ..]
-            ? Exit(Of(number, v6).OfSource(PacketSource.Pod), causeSet,
+            ? ExitFlow(MatchEgress(number, v6).FromSource(PacketSource.Pod), causeSet,
                 [.. PeerFlows.ToTunnel(network, [FlowAction.SetField(OxmField.TunId, number.Key.Value), .. PeerFlows.SetEndpoints(network, vteps)])])
-            : Exit(Of(number, v6), causeSet);
+            : ExitFlow(MatchEgress(number, v6), causeSet);
     }
 
-    private static IEnumerable<Match> PacketsOf(NetworkParameters network, Peer peer) =>
-        PeerFlows.Inbound(network, peer).Select(pair => PeerFlows.MatchOuter(Match.Any.From(network.TunnelPort), pair.Vtep, pair.Own));
+    private static IEnumerable<Match> TunnelMatches(NetworkParameters network, Peer peer) =>
+        PeerFlows.InboundVtepPair(network, peer).Select(pair => PeerFlows.MatchOuter(Match.Any.From(network.TunnelPort), pair.Vtep, pair.Own));
 
     private static ActionList Accept(NetworkParameters network) =>
     [
         FlowAction.Load(EgressLayout.IsFromTunnel, 1), FlowAction.Move(OxmField.TunId[0, 11], EgressLayout.Number),
-        .. Enter(network, PacketSource.Tunnel, PipelineTable.Conntrack),
+        .. Classify(network, PacketSource.Tunnel, PipelineTable.Conntrack),
     ];
 
-    private static Match Of(EgressNumber number, bool v6) => Family(v6).Reg(EgressLayout.Number, number.Value);
+    private static Match MatchEgress(EgressNumber number, bool v6) => Family(v6).Reg(EgressLayout.Number, number.Value);
 
-    private static Flow Exit(Match match, ulong causeSet, params ReadOnlySpan<FlowAction> actions) =>
+    private static Flow ExitFlow(Match match, ulong causeSet, params ReadOnlySpan<FlowAction> actions) =>
         Flow(new Cookie(EgressFeature.FlowKind, causeSet), EgressLayout.AddressTable, EgressPriority.EgressAddress.Exit, match, actions);
 
-    private static Match OfPeer(Match match) => match.Reg(EgressLayout.IsFromTunnel, 1);
+    private static Match FromTunnel(Match match) => match.Reg(EgressLayout.IsFromTunnel, 1);
 }

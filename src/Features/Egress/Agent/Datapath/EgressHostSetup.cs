@@ -7,23 +7,23 @@ using Fabric.Messages;
 namespace Fabric.Egress.Agent;
 
 /// <summary>Makes the host translate pods' packets to this node's egress IPs, and route them through the interfaces that hold those IPs.</summary>
-public sealed record EgressHostSetup(ImmutableSortedDictionary<EgressNumber, EgressPath> Ways, NodeName? Node) : IHostSetup
+public sealed record EgressHostSetup(ImmutableSortedDictionary<EgressNumber, EgressPath> Paths, NodeName? Node) : IHostSetup
 {
     public static IHostSetup Of(NodeState state) => new EgressHostSetup(state.Egress.Ways, state.Agent?.Node);
 
-    public NodeRulesetSpec AddRules(NodeRulesetSpec spec) => Ways.IsEmpty ? spec : spec with { EgressMac = EgressLayout.BaseMac.ToString(), Egress = Own() };
+    public NodeRulesetSpec AddRules(NodeRulesetSpec spec) => Paths.IsEmpty ? spec : spec with { EgressMac = EgressLayout.BaseMac.ToString(), Egress = LocalEgressIps() };
 
-    public void Apply(HostNetwork host, IHostSetup? before)
+    public void Apply(HostNetwork host, IHostSetup? previous)
     {
         // Existing connections keep their translation, and the new rules drop any connection whose source is not its current egress IP.
-        foreach (var gone in (before as EgressHostSetup)?.Own().Except(Own()) ?? [])
+        foreach (var gone in (previous as EgressHostSetup)?.LocalEgressIps().Except(LocalEgressIps()) ?? [])
             host.Connections.ForgetTranslatedTo(gone.Address);
-        host.Changes.AddRange(EgressRoutes.Reconcile(host.Netlink, Own()));
+        host.Changes.AddRange(EgressRoutes.Reconcile(host.Netlink, LocalEgressIps()));
     }
 
-    private NodeEgress[] Own() =>
+    private NodeEgress[] LocalEgressIps() =>
     [
-        .. from path in Ways.Values
+        .. from path in Paths.Values
            from exit in path.Exits
            where exit.Node is { } owner && owner == Node
            select new NodeEgress(path.Number.Value, exit.Address.ToNet()),

@@ -61,52 +61,52 @@ public sealed class EgressPlan(ImmutableArray<Cidr> notMasqueraded) : IFlowSourc
         return builder.ToImmutable();
     }
 
-    public ImmutableArray<Flow> Claim(List<Flow> flows, List<GroupDescription> unplanned, NodeState state)
+    public ImmutableArray<Flow> ClaimUnplanned(List<Flow> flows, List<GroupDescription> unplanned, NodeState state)
     {
         flows.RemoveAll(EgressRedirects.IsLearned);
         return [];
     }
 
-    private void PlanPaths(Plan.Builder plan, NodeState state, NodeName own)
+    private void PlanPaths(Plan.Builder plan, NodeState state, NodeName self)
     {
         var (bridge, network) = (state.Bridge.Configured!, _network!);
         var peers = state.Tunnels.Values.Where(t => t.Key is null).ToDictionary(t => t.Peer, t => new Peer
         {
-            Vteps = t.Vteps, PodCidrs = t.PodCidrs, CauseSet = CauseOf(Tunnel.Id(t.Peer)),
+            Vteps = t.Vteps, PodCidrs = t.PodCidrs, OwnerId = OwnerIdOf(Tunnel.Id(t.Peer)),
         });
-        var inside = (bridge.ServiceCidrs ?? []).Concat(notMasqueraded).Concat(
-            OwnAddresses.Of(bridge).Concat(state.Tunnels.Values.SelectMany(t => t.Vteps.Concat(t.Addresses ?? []))).Concat(state.Egress.Services)
+        var exempt = (bridge.ServiceCidrs ?? []).Concat(notMasqueraded).Concat(
+            LocalNodeAddresses.Of(bridge).Concat(state.Tunnels.Values.SelectMany(t => t.Vteps.Concat(t.Addresses ?? []))).Concat(state.Egress.Services)
                 .Select(a => new Cidr(a, a.Width)));
-        Put(plan, EgressChanged.Stream(own),
-            [.. EgressFlows.For(network, inside, CauseOf(EgressChanged.Stream(own))), .. peers.Values.SelectMany(p => EgressFlows.ForPeer(network, p))]);
+        Put(plan, EgressChanged.Stream(self),
+            [.. EgressFlows.SharedFlows(network, exempt, OwnerIdOf(EgressChanged.Stream(self))), .. peers.Values.SelectMany(p => EgressFlows.ForPeer(network, p))]);
         foreach (var path in state.Egress.Ways.Values)
-            Put(plan, path.Owner, [.. s_families.Where(v6 => bridge.PodCidrs.Any(b => b.IsV6 == v6)).Select(v6 => Exit(path, v6))]);
+            Put(plan, path.Owner, [.. s_families.Where(v6 => bridge.PodCidrs.Any(b => b.IsV6 == v6)).Select(v6 => ExitFlow(path, v6))]);
         var gone = _owners.Where(o => o.Kind == EgressPath.OwnerKind).Except(state.Egress.Ways.Values.Select(w => w.Owner)).ToList();
         plan.RemoveRange(gone);
         _owners.ExceptWith(gone);
 
-        Flow Exit(EgressPath path, bool v6) => path.ExitOf(v6)?.Node is { } holder && holder == own
-            ? EgressFlows.ForLocalIp(network, path.Number, v6, CauseOf(path.Owner))
-            : EgressFlows.ForRemoteIp(network, path.Number, v6, path.ExitOf(v6)?.Node is { } node ? peers.GetValueOrDefault(node) : null, CauseOf(path.Owner));
+        Flow ExitFlow(EgressPath path, bool v6) => path.EgressIpOf(v6)?.Node is { } owner && owner == self
+            ? EgressFlows.ForLocalIp(network, path.Number, v6, OwnerIdOf(path.Owner))
+            : EgressFlows.ForRemoteIp(network, path.Number, v6, path.EgressIpOf(v6)?.Node is { } node ? peers.GetValueOrDefault(node) : null, OwnerIdOf(path.Owner));
     }
 
-    private void PlanPods(Plan.Builder plan, NodeState state, NodeName own)
+    private void PlanPods(Plan.Builder plan, NodeState state, NodeName self)
     {
         foreach (var (attachment, port) in state.Ports)
         {
-            if (port is not { IsWanted: true, Request: { Virtual: null, UserBridge: null, Pod: { } pod } request })
+            if (port is not { IsDesired: true, Request: { Virtual: null, UserBridge: null, Pod: { } pod } request })
                 continue;
-            var known = state.Egress.Of(pod);
-            var path = known?.Number is { } number ? state.Egress.Ways.GetValueOrDefault(number) : null;
+            var podEgress = state.Egress.FindPod(pod);
+            var path = podEgress?.Number is { } number ? state.Egress.Ways.GetValueOrDefault(number) : null;
             if (_pods.GetValueOrDefault(attachment) is { } before && ReferenceEquals(before.Request, request)
-                && (before.Known, before.Way) == (known, path?.Owner))
+                && (before.Egress, before.PathOwner) == (podEgress, path?.Owner))
                 continue;
-            _pods[attachment] = new PlannedPod(request, known, path?.Owner);
+            _pods[attachment] = new PlannedPod(request, podEgress, path?.Owner);
             var endpoint = new PodEndpoint { Port = port.OfPort!.Value, Mac = request.Mac, Addresses = [.. port.Addresses.Select(a => a.Address)] };
-            Put(plan, OwnerOf(attachment), known is { Number: null } ? []
-                : [.. EgressFlows.ForPod(_network!, endpoint, path?.Number, CauseOf(path?.Owner ?? EgressChanged.Stream(own)))]);
+            Put(plan, OwnerOf(attachment), podEgress is { Number: null } ? []
+                : [.. EgressFlows.ForPod(_network!, endpoint, path?.Number, OwnerIdOf(path?.Owner ?? EgressChanged.Stream(self)))]);
         }
-        foreach (var gone in _pods.Keys.Where(a => !(state.Ports.TryGetValue(a, out var port) && port.IsWanted)).ToList())
+        foreach (var gone in _pods.Keys.Where(a => !(state.Ports.TryGetValue(a, out var port) && port.IsDesired)).ToList())
         {
             _pods.Remove(gone);
             _owners.Remove(OwnerOf(gone));
@@ -118,13 +118,13 @@ public sealed class EgressPlan(ImmutableArray<Cidr> notMasqueraded) : IFlowSourc
     {
         _owners.Add(owner);
         ImmutableArray<PlannedFlow> planned = [.. flows.Select(PlannedFlow.Of)];
-        if (!plan.TryGetValue(owner, out var known) || !known.SequenceEqual(planned))
+        if (!plan.TryGetValue(owner, out var existing) || !existing.SequenceEqual(planned))
             plan[owner] = planned;
     }
 
     private static PersistenceId OwnerOf(AttachmentId attachment) => new(PodKind, attachment.ToString());
 
-    /// <param name="Known">Null: it is not known whether an object selects the pod.</param>
-    /// <param name="Way">The flow owner of the pod's egress object.</param>
-    private sealed record PlannedPod(PortEvent.AttachmentRequested Request, PodEgress? Known, PersistenceId? Way);
+    /// <param name="Egress">Null: it is not known whether an object selects the pod.</param>
+    /// <param name="PathOwner">The flow owner of the pod's egress object.</param>
+    private sealed record PlannedPod(PortEvent.AttachmentRequested Request, PodEgress? Egress, PersistenceId? PathOwner);
 }

@@ -55,7 +55,7 @@ internal static class EgressPriority
         .Priorities(EgressLayout.AddressTable, EgressAddress.Redirected, EgressAddress.Exit)
         .Priorities(PipelineTable.Commit, Commit.FromPeer)
         // These flows match the reserved tunnel keys, which no network has.
-        .SharedPriority(PipelineTable.Classifier, FlowPriority.Classifier.KnownSource, with: CoreReservations.Owner)
+        .SharedPriority(PipelineTable.Classifier, FlowPriority.Classifier.KnownSource, otherOwner: CoreReservations.Owner)
         // The core's flow matches a provider network, and egress connections exist only on the default network.
-        .SharedPriority(PipelineTable.Output, Output.Reply, with: CoreReservations.Owner);
+        .SharedPriority(PipelineTable.Output, Output.Reply, otherOwner: CoreReservations.Owner);
 }

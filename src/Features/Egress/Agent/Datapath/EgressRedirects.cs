@@ -25,7 +25,7 @@ public static class EgressRedirects
 
     /// <summary>Tells a peer that this node holds an object's IP of one family; null if it has no tunnel to the peer.</summary>
     /// <remarks>The source MAC ends with the object's number, and the destination MAC with the family's EtherType.</remarks>
-    public static PacketOut? To(NetworkParameters network, Peer peer, EgressNumber number, bool v6)
+    public static PacketOut? CreatePacket(NetworkParameters network, Peer peer, EgressNumber number, bool v6)
     {
         ArgumentNullException.ThrowIfNull(network);
         if (PeerFlows.VtepPairs(network, peer) is not [var vteps, ..])
@@ -52,14 +52,14 @@ public static class EgressRedirects
             .Select(end => LearnedPart.Load(end.Field, end.Value)),
         ])
         {
-            Priority = EgressPriority.EgressRedirect.Learned, Cookie = new Cookie(EgressFeature.FlowKind, peer.CauseSet).Value, HardTimeout = LifetimeSeconds,
+            Priority = EgressPriority.EgressRedirect.Learned, Cookie = new Cookie(EgressFeature.FlowKind, peer.OwnerId).Value, HardTimeout = LifetimeSeconds,
         };
-        return Flow(new Cookie(FlowKind.Peer, peer.CauseSet), PipelineTable.Classifier, EgressPriority.Classifier.Redirect,
+        return Flow(new Cookie(FlowKind.Peer, peer.OwnerId), PipelineTable.Classifier, EgressPriority.Classifier.Redirect,
             from.TunId(EgressLayout.ReplyKey.Value).EthType(EtherType), learn);
     }
 
     /// <summary>Sends a packet to the tunnel endpoint that a learned flow has set.</summary>
-    internal static Flow Follow(NetworkParameters network, Cookie cookie, bool v6) => Flow(
+    internal static Flow ForwardingFlow(NetworkParameters network, Cookie cookie, bool v6) => Flow(
         cookie, EgressLayout.AddressTable, EgressPriority.EgressAddress.Redirected, Family(v6).Reg(EgressLayout.Redirected, 1),
         [
             .. PeerFlows.ToTunnel(network,

@@ -27,19 +27,19 @@ public static class EgressRoutes
     {
         ArgumentNullException.ThrowIfNull(host);
         ArgumentNullException.ThrowIfNull(egress);
-        var present = host.ListRules().Where(r => r is { Priority: Priority, Table: > FirstTable }).ToList();
-        var wanted = egress.Count == 0 ? [] : RulesFor(host, egress);
+        var actual = host.ListRules().Where(r => r is { Priority: Priority, Table: > FirstTable }).ToList();
+        var desired = egress.Count == 0 ? [] : RulesFor(host, egress);
         var changes = new List<string>();
         // A table is found by its rules, so it has routes only while it has a rule.
-        foreach (var rule in wanted.Except(present))
+        foreach (var rule in desired.Except(actual))
         {
             host.AddRule(rule);
             changes.Add($"routing rule for egress mark 0x{rule.Mark:x} added");
         }
-        foreach (var (family, table) in present.Concat(wanted).Select(r => (r.Family, r.Table)).Distinct())
-            Fill(host, family, table, wanted.Any(r => (r.Family, r.Table) == (family, table)) ? RoutesFor(host, family, table) : []);
+        foreach (var (family, table) in actual.Concat(desired).Select(r => (r.Family, r.Table)).Distinct())
+            SyncTable(host, family, table, desired.Any(r => (r.Family, r.Table) == (family, table)) ? RoutesFor(host, family, table) : []);
         // An earlier release's rule has no protocol. Deleting it matches its replacement too, but the kernel takes the older one.
-        foreach (var rule in present.Except(wanted))
+        foreach (var rule in actual.Except(desired))
         {
             host.DeleteRule(rule);
             changes.Add($"routing rule for egress mark 0x{rule.Mark:x} removed");
@@ -49,15 +49,15 @@ public static class EgressRoutes
 
     private static List<MarkRule> RulesFor(RouteNetlink host, IReadOnlyCollection<NodeEgress> egress)
     {
-        var links = host.ListAddresses().Where(ManagedAddress.Is).ToLookup(a => a.Address, a => a.LinkIndex);
+        var links = host.ListAddresses().Where(ManagedAddress.IsVirtualIp).ToLookup(a => a.Address, a => a.LinkIndex);
         return
         [
             .. from family in egress.GroupBy(e => e.Address.AddressFamily)
-               let usual = host.ListRoutes(family.Key).Where(r => r.Destination.PrefixLength == 0).MinBy(r => r.Metric ?? 0)?.LinkIndex
-               from one in family
-               from link in links[one.Address].Take(1)
-               where link != usual
-               select new MarkRule(family.Key, Priority, one.Mark, FirstTable + (uint)link) { Protocol = MarkRule.KernelProtocol },
+               let defaultLink = host.ListRoutes(family.Key).Where(r => r.Destination.PrefixLength == 0).MinBy(r => r.Metric ?? 0)?.LinkIndex
+               from egressIp in family
+               from link in links[egressIp.Address].Take(1)
+               where link != defaultLink
+               select new MarkRule(family.Key, Priority, egressIp.Mark, FirstTable + (uint)link) { Protocol = MarkRule.KernelProtocol },
         ];
     }
 
@@ -75,13 +75,13 @@ public static class EgressRoutes
         ];
     }
 
-    private static void Fill(RouteNetlink host, AddressFamily family, uint table, List<Route> wanted)
+    private static void SyncTable(RouteNetlink host, AddressFamily family, uint table, List<Route> desired)
     {
-        var present = host.ListRoutes(family, table);
-        foreach (var route in present.Except(wanted))
+        var actual = host.ListRoutes(family, table);
+        foreach (var route in actual.Except(desired))
             host.DeleteRoute(route);
         // A gateway must be reachable before a route can name it.
-        foreach (var route in wanted.Except(present).OrderBy(r => r.Gateway is not null))
+        foreach (var route in desired.Except(actual).OrderBy(r => r.Gateway is not null))
             host.ReplaceRoute(route);
     }
 }

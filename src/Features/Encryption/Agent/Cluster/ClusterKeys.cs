@@ -56,7 +56,7 @@ public sealed class ClusterKeys : IReplicatedEntity<ClusterKeys.State>
 
     public Decision Decide(State state, ICommand command, DateTimeOffset at) => command switch
     {
-        Command.Publish { Keys: var keys } when OtherOwner(state, keys) is { } other => Decision.Reject(RejectionCode.KeyInUse,
+        Command.Publish { Keys: var keys } when FindKeyConflict(state, keys) is { } other => Decision.Reject(RejectionCode.KeyInUse,
             $"node {other} has the WireGuard key of node {keys.Node}: delete the copied key file, and restart the agent"),
         Command.Publish { Keys: var keys } => Accept(state.Members.GetValueOrDefault(keys.Node)?.Published == keys ? null : keys),
         Command.Withdraw { Node: var node } withdraw => Accept(state.Find(node.Node, node.Uid) is null ? null : new KeysWithdrawn(node.Node, withdraw.Reason)),
@@ -71,29 +71,29 @@ public sealed class ClusterKeys : IReplicatedEntity<ClusterKeys.State>
         KeysWithdrawn x => state with { Members = state.Members.Remove(x.Node) },
         KeyRotationRequested x => state with
         {
-            Members = state.Members.SetItems(Selected(state, x.Node).Select(m => KeyValuePair.Create(m.Published.Node, m with { ExpiredKey = Newest(m) }))),
+            Members = state.Members.SetItems(SelectEntries(state, x.Node).Select(m => KeyValuePair.Create(m.Published.Node, m with { ExpiredKey = NewestKey(m) }))),
         },
         EncryptionMtuChanged x => state with { IsMtuReduced = x.IsReduced },
         _ => throw new UnreachableException(e.ToString()),
     };
 
     public State Merge(StateMerge<State> merge) =>
-        new(merge.Entries(s => s.Members, entry => [.. entry.Published.Keys.Select(key => key.PublicKey)]), merge.Value(s => s.IsMtuReduced));
+        new(merge.MergeEntries(s => s.Members, entry => [.. entry.Published.Keys.Select(key => key.PublicKey)]), merge.MergeValue(s => s.IsMtuReduced));
 
     public IEnumerable<Effect> React(State state, IEvent e) => [];
 
     public IEnumerable<Effect> Resume(State state) => [];
 
-    private static Decision Rotate(State state, Command.Rotate rotate) => Selected(state, rotate.Node).ToList() is [_, ..] selected
-        ? Accept(selected.TrueForAll(m => m.ExpiredKey == Newest(m)) ? null : new KeyRotationRequested(rotate.Reason, rotate.Node))
+    private static Decision Rotate(State state, Command.Rotate rotate) => SelectEntries(state, rotate.Node).ToList() is [_, ..] selected
+        ? Accept(selected.TrueForAll(m => m.ExpiredKey == NewestKey(m)) ? null : new KeyRotationRequested(rotate.Reason, rotate.Node))
         : Decision.Reject(RejectionCode.UnknownNode,
             $"{(rotate.Node is { } node ? $"node {node} has no" : "no node has a")} WireGuard key: see fabric mesh, and the option encryption");
 
-    private static IEnumerable<Entry> Selected(State state, NodeName? node) => state.Members.Values.Where(m => node is null || m.Published.Node == node);
+    private static IEnumerable<Entry> SelectEntries(State state, NodeName? node) => state.Members.Values.Where(m => node is null || m.Published.Node == node);
 
-    private static PublicKey? Newest(Entry entry) => entry.Published.Keys.LastOrDefault()?.PublicKey;
+    private static PublicKey? NewestKey(Entry entry) => entry.Published.Keys.LastOrDefault()?.PublicKey;
 
-    private static NodeName? OtherOwner(State state, KeysPublished keys) => state.Members.Values.Select(m => m.Published)
+    private static NodeName? FindKeyConflict(State state, KeysPublished keys) => state.Members.Values.Select(m => m.Published)
         .FirstOrDefault(other => other.Node != keys.Node && other.Keys.Any(key => keys.Keys.Any(own => own.PublicKey == key.PublicKey)))?.Node;
 
     private static Decision Accept(IEvent? e) => new Decision.Accepted(e is null ? [] : [e], new Done());

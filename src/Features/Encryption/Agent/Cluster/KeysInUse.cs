@@ -9,12 +9,12 @@ internal static class KeysInUse
 {
     public static ClusterKeys.State? Of(NodeParameters node, NodeState state)
     {
-        var own = state.Encryption;
-        if (own.Keys.IsEmpty)
+        var encryption = state.Encryption;
+        if (encryption.Keys.IsEmpty)
             return null;
         // The journal does not have the peers' modes. Each peer corrects its entry.
-        var members = own.ByPeer.Values.Append(new EncryptionPeer(node.Options.NodeName, node.NodeUid, node.Options.Encryption.Port, own.Keys, null))
-            .Select(peer => new ClusterKeyEvent.KeysPublished(peer.Peer, peer.PeerUid, peer.Port, peer.Keys, own.Mode == EncryptionMode.Strict));
+        var members = encryption.ByPeer.Values.Append(new EncryptionPeer(node.Options.NodeName, node.NodeUid, node.Options.Encryption.Port, encryption.Keys, null))
+            .Select(peer => new ClusterKeyEvent.KeysPublished(peer.Peer, peer.PeerUid, peer.Port, peer.Keys, encryption.Mode == EncryptionMode.Strict));
         return new ClusterKeys.State(
             members.ToImmutableSortedDictionary(keys => keys.Node, keys => new ClusterKeys.Entry(keys)), state.Bridge.Configured?.ReservedBytes > 0);
     }

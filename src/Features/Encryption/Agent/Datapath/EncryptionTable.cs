@@ -16,7 +16,7 @@ internal sealed class EncryptionTable(WireGuardSettings settings) : IDisposable
     private OwnedTable Table => _table ??= new OwnedTable(Name);
 
     /// <summary>The addresses that <see cref="Write"/> was last given; null before that.</summary>
-    public ImmutableHashSet<IpAddress>? Guarded { get; private set; }
+    public ImmutableHashSet<IpAddress>? GuardedVteps { get; private set; }
 
     /// <param name="guarded">The addresses whose tunnel packets must not bypass WireGuard.</param>
     /// <returns>False if the table was already up to date.</returns>
@@ -33,10 +33,10 @@ internal sealed class EncryptionTable(WireGuardSettings settings) : IDisposable
 
             """;
         // Changing only the elements keeps the counters.
-        var change = rules == _rules && Guarded is { } before
+        var change = rules == _rules && GuardedVteps is { } before
             ? PlaintextFilter.RenderElements("delete", before.Except(guarded)) + PlaintextFilter.RenderElements("add", guarded.Except(before)) : null;
         var hasChanged = Table.Write(rules + PlaintextFilter.RenderElements("add", guarded), change);
-        (_rules, Guarded) = (rules, guarded);
+        (_rules, GuardedVteps) = (rules, guarded);
         return hasChanged;
     }
 
@@ -47,7 +47,7 @@ internal sealed class EncryptionTable(WireGuardSettings settings) : IDisposable
             return false;
         var existed = Table.Delete();
         Dispose();
-        (_table, _isDeleted, Guarded) = (null, true, null);
+        (_table, _isDeleted, GuardedVteps) = (null, true, null);
         return existed;
     }
 

@@ -40,7 +40,7 @@ public sealed class OwnKey(WireGuardKey key, ImmutableArray<byte> privateKey, Da
 
     public DateTimeOffset Created { get; } = created;
 
-    public ReadOnlySpan<byte> Reveal() => privateKey.AsSpan();
+    public ReadOnlySpan<byte> GetPrivateKey() => privateKey.AsSpan();
 }
 
 /// <param name="Keys">At most two, of consecutive generations.</param>
@@ -54,9 +54,9 @@ public sealed record WireGuardSetup(ImmutableArray<OwnKey> Keys, ImmutableArray<
 /// <summary>A peer of a WireGuard device: one key of this node with one key of another node.</summary>
 /// <param name="Vteps">The peer's VTEP addresses that this node can reach. The first is the WireGuard endpoint.</param>
 /// <param name="PeerPort">The first of the peer's UDP ports.</param>
-/// <param name="Sends">Whether tunnel packets to the peer take this session. Packets from it are accepted on all.</param>
+/// <param name="IsActive">Whether tunnel packets to the peer take this session. Packets from it are accepted on all.</param>
 public sealed record PeerSession(
-    NodeName Peer, WireGuardKey OwnKey, WireGuardKey PeerKey, ImmutableArray<IpAddress> Vteps, int PeerPort, bool Sends, bool KeepsAlive)
+    NodeName Peer, WireGuardKey OwnKey, WireGuardKey PeerKey, ImmutableArray<IpAddress> Vteps, int PeerPort, bool IsActive, bool HasKeepalive)
 {
     public SessionKeys Keys => new(OwnKey.PublicKey, PeerKey.PublicKey);
 
@@ -81,7 +81,7 @@ public sealed record WireGuardStatus(ImmutableHashSet<PublicKey> Keys, Immutable
     public ImmutableHashSet<IpAddress> GuardedVteps { get; init; } = [];
 
     /// <summary>The plaintext packets that were dropped since the rules were written.</summary>
-    public (long Received, long Sent) Refused { get; init; }
+    public (long Received, long Sent) PlaintextDrops { get; init; }
 
     public ImmutableArray<FirewallCount> Firewall { get; init; } = [];
 }

@@ -18,7 +18,7 @@ public sealed class LinuxWireGuard(WireGuardSettings settings, Sysctl sysctl, Ti
         using var host = RouteNetlink.Open();
         using var devices = new WireGuardDevices(host, settings, sysctl);
         var secret = RandomNumberGenerator.GetBytes(PublicKey.Bytes);
-        return new OwnKey(new WireGuardKey(generation, devices.Install(generation, secret)), [.. secret], time.GetUtcNow());
+        return new OwnKey(new WireGuardKey(generation, devices.InstallKey(generation, secret)), [.. secret], time.GetUtcNow());
     }, cancellationToken);
 
     public Task<WireGuardStatus> ReadAsync(CancellationToken cancellationToken) => KernelCall.RunAsync("read the WireGuard devices", () =>
@@ -26,12 +26,12 @@ public sealed class LinuxWireGuard(WireGuardSettings settings, Sysctl sysctl, Ti
         using var host = RouteNetlink.Open();
         using var devices = new WireGuardDevices(host, settings, sysctl);
         var (keys, sessions, links) = devices.Read();
-        var (routed, dropsOthers) = new WireGuardRoutes(host, settings).Read(links);
+        var (routed, hasBlackholes) = new WireGuardRoutes(host, settings).Read(links);
         var listing = _table.Read();
-        return new WireGuardStatus(keys, sessions, routed, HasStrictRules: PlaintextFilter.IsStrict(listing), HasStrictRoutes: dropsOthers)
+        return new WireGuardStatus(keys, sessions, routed, HasStrictRules: PlaintextFilter.IsStrict(listing), HasStrictRoutes: hasBlackholes)
         {
             GuardedVteps = PlaintextFilter.ParseGuarded(listing),
-            Refused = PlaintextFilter.ParseCounters(listing),
+            PlaintextDrops = PlaintextFilter.ParseCounters(listing),
             Firewall = FirewallCounters.Parse(settings, listing),
         };
     }, cancellationToken);
@@ -48,9 +48,9 @@ public sealed class LinuxWireGuard(WireGuardSettings settings, Sysctl sysctl, Ti
         using var devices = new WireGuardDevices(host, settings, sysctl);
         var changes = new List<string>();
         // A peer's plaintext filter is added after its route, and removed before its route.
-        ImmutableHashSet<IpAddress> encrypted = [.. setup.Sessions.Where(session => session.Sends).SelectMany(session => session.Vteps)];
-        var kept = encrypted.Intersect(_table.Guarded ?? PlaintextFilter.ParseGuarded(_table.Read()));
-        var isTableChanged = setup.IsEmpty ? _table.Delete() : _table.Write(setup, kept);
+        ImmutableHashSet<IpAddress> encrypted = [.. setup.Sessions.Where(session => session.IsActive).SelectMany(session => session.Vteps)];
+        var stillGuarded = encrypted.Intersect(_table.GuardedVteps ?? PlaintextFilter.ParseGuarded(_table.Read()));
+        var isTableChanged = setup.IsEmpty ? _table.Delete() : _table.Write(setup, stillGuarded);
         var (links, failure) = (new Dictionary<int, int>(), (ExceptionDispatchInfo?)null);
         var sessions = setup.Sessions.ToLookup(session => session.Device);
         foreach (var (key, device) in setup.Keys.SelectMany(key => WireGuardLayout.DevicesOf(key.Key.Generation), (key, device) => (key, device)))
@@ -65,10 +65,10 @@ public sealed class LinuxWireGuard(WireGuardSettings settings, Sysctl sysctl, Ti
             }
         }
         new WireGuardRoutes(host, settings).Write(setup, links, changes);
-        var guarded = kept.Union(setup.Sessions.Where(session => session.Sends && links.ContainsKey(session.Device)).SelectMany(session => session.Vteps));
-        if (guarded.Count > kept.Count && _table.Write(setup, guarded) || isTableChanged)
+        var guarded = stillGuarded.Union(setup.Sessions.Where(session => session.IsActive && links.ContainsKey(session.Device)).SelectMany(session => session.Vteps));
+        if (guarded.Count > stillGuarded.Count && _table.Write(setup, guarded) || isTableChanged)
             changes.Add($"nft table {EncryptionTable.Name} {(setup.IsEmpty ? "removed" : "changed")}");
-        devices.RemoveOthers(links.Keys, changes);
+        devices.RemoveStale(links.Keys, changes);
         failure?.Throw();
         return [.. changes];
     }

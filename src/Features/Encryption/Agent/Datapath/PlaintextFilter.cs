@@ -13,13 +13,13 @@ namespace Fabric.Encryption.Agent;
 /// </remarks>
 internal sealed partial class PlaintextFilter(WireGuardSettings settings)
 {
-    private const string Inside = $"\"{WireGuardLayout.DevicePrefix}*\"", Misrouted = "misrouted";
+    private const string WireGuardDevicePattern = $"\"{WireGuardLayout.DevicePrefix}*\"", Misrouted = "misrouted";
 
-    private static readonly string[] s_chainsOfStrictMode = ["icmp-errors", "prerouting", "input", "output", "postrouting"];
+    private static readonly string[] s_strictModeChains = ["icmp-errors", "prerouting", "input", "output", "postrouting"];
 
     /// <summary>Whether the chains of strict mode are in effect.</summary>
     /// <param name="listing">The table as nft prints it.</param>
-    public static bool IsStrict(string listing) => DroppingChains(listing).IsSupersetOf(s_chainsOfStrictMode);
+    public static bool IsStrict(string listing) => DroppingChains(listing).IsSupersetOf(s_strictModeChains);
 
     /// <summary>The addresses whose tunnel packets can't bypass WireGuard.</summary>
     public static ImmutableHashSet<IpAddress> ParseGuarded(string listing) => !DroppingChains(listing).Contains(Misrouted) ? [] :
@@ -49,9 +49,9 @@ internal sealed partial class PlaintextFilter(WireGuardSettings settings)
         counter sent {}
         set {{SetOf(isV6: false)}} { typeof ip daddr; }
         set {{SetOf(isV6: true)}} { typeof ip6 daddr; }
-        chain decrypted { type filter hook input priority 1001; iifname {{Inside}} {{settings.TunnelMatch}} meta mark set 0x{{DecryptedMark.Value:x}}; }
-        {{RenderChain(Misrouted, "postrouting", "1000", settings.Vteps.Select(own =>
-            $"{settings.TunnelMatch} oifname != {Inside} {(own.IsV6 ? "ip6" : "ip")} daddr @{SetOf(own.IsV6)} counter name sent"))}}
+        chain decrypted { type filter hook input priority 1001; iifname {{WireGuardDevicePattern}} {{settings.TunnelMatch}} meta mark set 0x{{DecryptedMark.Value:x}}; }
+        {{RenderChain(Misrouted, "postrouting", "1000", settings.Vteps.Select(vtep =>
+            $"{settings.TunnelMatch} oifname != {WireGuardDevicePattern} {(vtep.IsV6 ? "ip6" : "ip")} daddr @{SetOf(vtep.IsV6)} counter name sent"))}}
         {{RenderChain("icmp-errors", "output", "filter", settings.Vteps.Select(MatchErrorsAboutTunnelPackets))}}
         {{(setup.IsStrict ? RenderStrictMode(setup.ClusterCidrs) : "")}}
         """;
@@ -81,14 +81,14 @@ internal sealed partial class PlaintextFilter(WireGuardSettings settings)
         var tunnel = settings.TunnelMatch;
         var local = $"{{ \"lo\", \"{GatewayLayout.Device}\" }}";
         (string Ip, string Pods)[] families =
-            [.. clusterCidrs.GroupBy(cidr => cidr.IsV6).Select(same => (same.Key ? "ip6" : "ip", $"{{ {string.Join(", ", same)} }}"))];
+            [.. clusterCidrs.GroupBy(cidr => cidr.IsV6).Select(family => (family.Key ? "ip6" : "ip", $"{{ {string.Join(", ", family)} }}"))];
         return string.Join('\n',
-            Counting("prerouting", "raw", "received", families.Select(f => $"iifname != {local} {f.Ip} saddr {f.Pods} {f.Ip} daddr {f.Pods}")),
-            Counting("input", "raw", "received", [$"{tunnel} iifname != {Inside}"]),
-            Counting("output", "filter", "sent", [$"{tunnel} oifname != {Inside}"]),
-            Counting("postrouting", "filter", "sent", families.Select(f => $"oifname != {local} {f.Ip} daddr {f.Pods}")));
+            CountingChain("prerouting", "raw", "received", families.Select(f => $"iifname != {local} {f.Ip} saddr {f.Pods} {f.Ip} daddr {f.Pods}")),
+            CountingChain("input", "raw", "received", [$"{tunnel} iifname != {WireGuardDevicePattern}"]),
+            CountingChain("output", "filter", "sent", [$"{tunnel} oifname != {WireGuardDevicePattern}"]),
+            CountingChain("postrouting", "filter", "sent", families.Select(f => $"oifname != {local} {f.Ip} daddr {f.Pods}")));
 
-        static string Counting(string hook, string priority, string counter, IEnumerable<string> matches) =>
+        static string CountingChain(string hook, string priority, string counter, IEnumerable<string> matches) =>
             RenderChain(hook, hook, priority, matches.Select(match => $"{match} counter name {counter}"));
     }
 

@@ -24,21 +24,21 @@ internal sealed class PlaintextFlows(bool wantsStrictMode) : IFlowSource
     public Plan Update(Plan plan, NodeState state)
     {
         _isStrict = state.Encryption.Mode == EncryptionMode.Strict || _isStrict && wantsStrictMode;
-        if (_isStrict == _isPlanned && ReferenceEquals(_prefixes, state.OwnPrefixes) || state.Agent is not { } agent)
+        if (_isStrict == _isPlanned && ReferenceEquals(_prefixes, state.LocalPrefixes) || state.Agent is not { } agent)
             return plan;
-        (_isPlanned, _prefixes) = (_isStrict, state.OwnPrefixes);
+        (_isPlanned, _prefixes) = (_isStrict, state.LocalPrefixes);
         var owner = EncryptionEvent.Stream(agent.Node);
-        return _isStrict ? plan.SetItem(owner, [.. For(_network!, FlowPlan.CauseOf(owner)).Select(PlannedFlow.Of)]) : plan.Remove(owner);
+        return _isStrict ? plan.SetItem(owner, [.. BuildFlows(_network!, FlowPlan.OwnerIdOf(owner)).Select(PlannedFlow.Of)]) : plan.Remove(owner);
     }
 
-    private IEnumerable<Flow> For(NetworkParameters network, ulong causeSet)
+    private IEnumerable<Flow> BuildFlows(NetworkParameters network, ulong causeSet)
     {
         var (gateway, unmarked) = (network.Gateway!, Match.Any.PktMark(0, DecryptedMark.Bit));
         // The host routes unencapsulated packets from the underlay to the gateway port. Those that it only hands back to the bridge keep their mark.
         var routed =
             from cluster in network.ClusterCidrs
-            from others in CidrSets.Subtract(cluster, gateway.PodCidrs.Concat(_prefixes).Where(cluster.Contains))
-            select unmarked.From(gateway.Port).From(others);
+            from remotePods in CidrSets.Subtract(cluster, gateway.PodCidrs.Concat(_prefixes).Where(cluster.Contains))
+            select unmarked.From(gateway.Port).From(remotePods);
         return routed.Prepend(unmarked.From(network.TunnelPort))
             .Select(match => Flow(new Cookie(EncryptionFeature.FlowKind, causeSet), PipelineTable.Classifier, EncryptionPriority.Classifier.Plaintext, match));
     }

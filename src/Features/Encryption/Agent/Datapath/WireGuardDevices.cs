@@ -37,34 +37,34 @@ internal sealed class WireGuardDevices(RouteNetlink host, WireGuardSettings sett
     }
 
     /// <summary>Gives the devices of a generation a new private key.</summary>
-    public PublicKey Install(int generation, byte[] privateKey)
+    public PublicKey InstallKey(int generation, byte[] privateKey)
     {
         var key = default(PublicKey);
         foreach (var device in WireGuardLayout.DevicesOf(generation))
         {
             var link = Find(device) ?? Create(device);
             _wireGuard.SetPrivateKey(link.Index, privateKey);
-            var present = _wireGuard.Read(link.Index);
-            BringUp(device, link, present);
-            key = new PublicKey(present.PublicKey.AsSpan());
+            var actual = _wireGuard.Read(link.Index);
+            BringUp(device, link, actual);
+            key = new PublicKey(actual.PublicKey.AsSpan());
         }
         return key;
     }
 
-    /// <summary>Configures a device, and adds and changes its peers. <see cref="RemoveOthers"/> removes the peers that are no longer wanted.</summary>
+    /// <summary>Configures a device, and adds and changes its peers. <see cref="RemoveStale"/> removes the peers that are no longer wanted.</summary>
     /// <returns>The link's index.</returns>
     public int Configure(int device, OwnKey key, IEnumerable<PeerSession> sessions, List<string> changes)
     {
         var link = Find(device) ?? Create(device);
-        var present = _wireGuard.Read(link.Index);
-        if (!present.PublicKey.SequenceEqual(key.Key.PublicKey.ToBytes()))
+        var actual = _wireGuard.Read(link.Index);
+        if (!actual.PublicKey.SequenceEqual(key.Key.PublicKey.ToBytes()))
         {
-            _wireGuard.SetPrivateKey(link.Index, key.Reveal());
+            _wireGuard.SetPrivateKey(link.Index, key.GetPrivateKey());
             changes.Add($"{link.Name} has the key {key.Key}");
         }
-        if (BringUp(device, link, present))
+        if (BringUp(device, link, actual))
             changes.Add($"{link.Name} listens on UDP port {settings.Port + device}");
-        var peers = present.Peers.ToDictionary(peer => new PublicKey(peer.PublicKey.AsSpan()));
+        var peers = actual.Peers.ToDictionary(peer => new PublicKey(peer.PublicKey.AsSpan()));
         WireGuardPeerChange[] changed =
             [.. sessions.Select(session => Difference(session, peers.Remove(session.PeerKey.PublicKey, out var peer) ? peer : null))
                 .OfType<WireGuardPeerChange>()];
@@ -76,7 +76,7 @@ internal sealed class WireGuardDevices(RouteNetlink host, WireGuardSettings sett
     }
 
     /// <summary>Removes all devices and peers that were not configured in this pass.</summary>
-    public void RemoveOthers(IEnumerable<int> configured, List<string> changes)
+    public void RemoveStale(IEnumerable<int> configured, List<string> changes)
     {
         foreach (var (link, peers) in _stalePeers)
             _wireGuard.ChangePeers(link, peers);
@@ -93,7 +93,7 @@ internal sealed class WireGuardDevices(RouteNetlink host, WireGuardSettings sett
     private static WireGuardPeerChange? Difference(PeerSession session, WireGuardPeer? peer)
     {
         ImmutableArray<IPNetwork> allowed = [.. session.Vteps.Select(vtep => new IPNetwork(vtep.ToNet(), vtep.Width))];
-        var keepalive = session.KeepsAlive ? WireGuardLayout.KeepaliveSeconds : 0;
+        var keepalive = session.HasKeepalive ? WireGuardLayout.KeepaliveSeconds : 0;
         var hasMoved = peer is null || !peer.AllowedIps.ToHashSet().SetEquals(allowed);
         var needsEndpoint = hasMoved || peer!.Endpoint?.Port != session.EndpointPort;
         return !needsEndpoint && peer!.KeepaliveSeconds == keepalive ? null : new WireGuardPeerChange([.. session.PeerKey.PublicKey.ToBytes()])
@@ -121,14 +121,14 @@ internal sealed class WireGuardDevices(RouteNetlink host, WireGuardSettings sett
     }
 
     /// <returns>Whether the device was down, or had another port or MTU.</returns>
-    private bool BringUp(int device, Link link, WireGuardDevice present)
+    private bool BringUp(int device, Link link, WireGuardDevice actual)
     {
         var port = settings.Port + device;
         // The main table has no route to a peer through this device. WireGuard checks the source itself.
         SetIfDifferent($"net/ipv4/conf/{link.Name}/rp_filter", "0");
         if (settings.Vteps.Any(vtep => vtep.IsV6))
             SetIfDifferent($"net/ipv6/conf/{link.Name}/disable_ipv6", "0");
-        if (link.IsUp && link.MtuBytes == settings.MtuBytes && present.ListenPort == port)
+        if (link.IsUp && link.MtuBytes == settings.MtuBytes && actual.ListenPort == port)
             return false;
         try
         {

@@ -31,14 +31,14 @@ internal sealed class WireGuardRoutes(RouteNetlink host, WireGuardSettings setti
     public (ImmutableHashSet<IpAddress> Routed, bool DropsOthers) Read(HashSet<int> links)
     {
         var (rules, routed, blackholes) = (host.ListOutputRules(Table), ImmutableHashSet.CreateBuilder<IpAddress>(), 0);
-        foreach (var own in settings.Vteps)
+        foreach (var local in settings.Vteps)
         {
-            if (rules.FirstOrDefault(rule => rule == RuleOf(own, rule.Priority)) is not { } first)
+            if (rules.FirstOrDefault(rule => rule == RuleOf(local, rule.Priority)) is not { } first)
                 continue;
-            var routes = host.ListRoutes(own.NetFamily, Table);
+            var routes = host.ListRoutes(local.NetFamily, Table);
             blackholes += routes.Count(route => route is { Kind: RouteKind.Blackhole, Destination.PrefixLength: 0 });
             IPAddress[] peers = [.. routes.Where(route => links.Contains(route.LinkIndex)).Select(route => route.Destination.BaseAddress)];
-            routed.UnionWith(Confirm(own, first, peers, links).Select(IpAddress.From));
+            routed.UnionWith(FilterRoutedPeers(local, first, peers, links).Select(IpAddress.From));
         }
         return (routed.ToImmutable(), blackholes == settings.Vteps.Length);
     }
@@ -46,59 +46,59 @@ internal sealed class WireGuardRoutes(RouteNetlink host, WireGuardSettings setti
     /// <param name="links">The link index of each device that works.</param>
     public void Write(WireGuardSetup setup, Dictionary<int, int> links, List<string> changes)
     {
-        var present = host.ListOutputRules(Table);
-        OutputRule[] rules = setup.IsEmpty ? [] : [.. settings.Vteps.Select(own => RuleOf(own, FirstPriority(own.NetFamily)))];
+        var actual = host.ListOutputRules(Table);
+        OutputRule[] rules = setup.IsEmpty ? [] : [.. settings.Vteps.Select(local => RuleOf(local, FirstPriority(local.NetFamily)))];
         var (changed, added) = (0, new List<Route>());
-        foreach (var family in rules.Concat(present).Select(rule => rule.Family).Distinct())
-            changed += Fill(family, settings.Vteps.Where(own => own.NetFamily == family).SelectMany(own => RoutesFrom(own, setup, links)), added);
-        foreach (var rule in rules.Except(present))
+        foreach (var family in rules.Concat(actual).Select(rule => rule.Family).Distinct())
+            changed += SyncTable(family, settings.Vteps.Where(local => local.NetFamily == family).SelectMany(local => RoutesFrom(local, setup, links)), added);
+        foreach (var rule in rules.Except(actual))
             host.AddRule(rule);
-        foreach (var rule in present.Except(rules))
+        foreach (var rule in actual.Except(rules))
             host.DeleteRule(rule);
-        var changedRules = rules.Except(present).Count() + present.Except(rules).Count();
-        if (settings.Vteps.Any(own => own.IsV6) && added.Count + changedRules > 0 && links.Count > 0)
+        var changedRules = rules.Except(actual).Count() + actual.Except(rules).Count();
+        if (settings.Vteps.Any(local => local.IsV6) && added.Count + changedRules > 0 && links.Count > 0)
             FlushIpv6RouteCaches(links.Values.First());
         if (changed + changedRules > 0)
             changes.Add($"{changed + changedRules} routes and rules for WireGuard changed");
     }
 
-    private OutputRule RuleOf(IpAddress own, uint priority) => new(own.NetFamily, priority, settings.OverlayProtocol, (ushort)settings.OverlayPort, Table);
+    private OutputRule RuleOf(IpAddress local, uint priority) => new(local.NetFamily, priority, settings.OverlayProtocol, (ushort)settings.OverlayPort, Table);
 
     /// <summary>A priority ahead of other programs' rules. Never 0: the kernel would give later rules 0 too, which reverses their order.</summary>
     private uint FirstPriority(AddressFamily family) =>
         Math.Clamp(host.ListOtherPriorities(family, Table).FirstOrDefault(priority => priority > 0, uint.MaxValue) - 1, 1, MaxPriority);
 
     /// <summary>The peers for which the kernel uses the table's routes. It offers no lookup for GRE, so there the rule must be the first.</summary>
-    private IEnumerable<IPAddress> Confirm(IpAddress own, OutputRule rule, IPAddress[] peers, HashSet<int> links) => settings.OverlayPort == 0
+    private IEnumerable<IPAddress> FilterRoutedPeers(IpAddress local, OutputRule rule, IPAddress[] peers, HashSet<int> links) => settings.OverlayPort == 0
         ? host.ListOtherPriorities(rule.Family, Table).Any(priority => priority <= rule.Priority) ? [] : peers
-        : peers.Zip(host.FindOutputLinks(own.ToNet(), peers, rule.DestinationPort)).Where(peer => links.Contains(peer.Second)).Select(peer => peer.First);
+        : peers.Zip(host.FindOutputLinks(local.ToNet(), peers, rule.DestinationPort)).Where(peer => links.Contains(peer.Second)).Select(peer => peer.First);
 
-    private static IEnumerable<Route> RoutesFrom(IpAddress own, WireGuardSetup setup, Dictionary<int, int> links)
+    private static IEnumerable<Route> RoutesFrom(IpAddress local, WireGuardSetup setup, Dictionary<int, int> links)
     {
         var toPeers =
             from session in setup.Sessions
-            where session.Sends && links.ContainsKey(session.Device)
+            where session.IsActive && links.ContainsKey(session.Device)
             from vtep in session.Vteps
-            where vtep.IsV6 == own.IsV6
-            select new Route { Destination = new IPNetwork(vtep.ToNet(), vtep.Width), LinkIndex = links[session.Device], Source = own.ToNet(), Table = Table };
-        var everything = new IPNetwork(own.IsV6 ? IPAddress.IPv6Any : IPAddress.Any, 0);
-        return setup.IsStrict ? toPeers.Prepend(new Route { Destination = everything, Kind = RouteKind.Blackhole, Table = Table }) : toPeers;
+            where vtep.IsV6 == local.IsV6
+            select new Route { Destination = new IPNetwork(vtep.ToNet(), vtep.Width), LinkIndex = links[session.Device], Source = local.ToNet(), Table = Table };
+        var defaultRoute = new IPNetwork(local.IsV6 ? IPAddress.IPv6Any : IPAddress.Any, 0);
+        return setup.IsStrict ? toPeers.Prepend(new Route { Destination = defaultRoute, Kind = RouteKind.Blackhole, Table = Table }) : toPeers;
     }
 
     /// <param name="added">Receives the routes to destinations that had none.</param>
     /// <returns>The number of changes.</returns>
-    private int Fill(AddressFamily family, IEnumerable<Route> routes, List<Route> added)
+    private int SyncTable(AddressFamily family, IEnumerable<Route> routes, List<Route> added)
     {
-        var wanted = routes.DistinctBy(route => route.Destination).ToDictionary(route => route.Destination);
+        var desired = routes.DistinctBy(route => route.Destination).ToDictionary(route => route.Destination);
         // IPv6 lists a blackhole route with the loopback device.
-        var present = host.ListRoutes(family, Table).ToLookup(route => route.Destination,
+        var actual = host.ListRoutes(family, Table).ToLookup(route => route.Destination,
             route => route with { Scope = null, Metric = null, LinkIndex = route.Kind == RouteKind.Blackhole ? 0 : route.LinkIndex });
-        Route[] missing = [.. wanted.Values.Where(route => !present[route.Destination].Contains(route))];
-        Route[] gone = [.. present.Where(same => !wanted.ContainsKey(same.Key)).SelectMany(same => same)];
+        Route[] missing = [.. desired.Values.Where(route => !actual[route.Destination].Contains(route))];
+        Route[] gone = [.. actual.Where(same => !desired.ContainsKey(same.Key)).SelectMany(same => same)];
         Array.ForEach(missing, host.ReplaceRoute);
         foreach (var route in gone)
             host.DeleteRoute(route);
-        added.AddRange(missing.Where(route => !present.Contains(route.Destination)));
+        added.AddRange(missing.Where(route => !actual.Contains(route.Destination)));
         return missing.Length + gone.Length;
     }
 

@@ -28,19 +28,19 @@ internal sealed class KeyFile(string directory, string nodeUid, ILogger log) : I
     {
         if (!File.Exists(_path))
             return [];
-        var stored = Parse(Guarded(() => File.ReadAllBytes(_path)));
+        var stored = Parse(WrapAccessErrors(() => File.ReadAllBytes(_path)));
         if (stored?.NodeUid == nodeUid)
             return [.. stored.Keys.Select(key => new OwnKey(new WireGuardKey(key.Generation, key.PublicKey), [.. key.PrivateKey], key.Created))];
         log.LogWarning("{Path} {Problem}, so this node creates a new WireGuard key", _path, stored is null ? "is damaged" : "belongs to another node");
         return [];
     }
 
-    public void Save(ImmutableArray<OwnKey> keys) => Guarded(() =>
+    public void Save(ImmutableArray<OwnKey> keys) => WrapAccessErrors(() =>
     {
         if (keys.IsEmpty)
             return AtomicFile.Delete(_path);
         var stored = new StoredKeys(nodeUid,
-            [.. keys.Select(key => new StoredKey(key.Key.Generation, key.Key.PublicKey, key.Reveal().ToArray(), key.Created))]);
+            [.. keys.Select(key => new StoredKey(key.Key.Generation, key.Key.PublicKey, key.GetPrivateKey().ToArray(), key.Created))]);
         AtomicFile.Write(_path, JsonSerializer.SerializeToUtf8Bytes(stored, KeyFileJson.Default.StoredKeys), AtomicFile.Private);
         return true;
     });
@@ -60,7 +60,7 @@ internal sealed class KeyFile(string directory, string nodeUid, ILogger log) : I
         }
     }
 
-    private static T Guarded<T>(Func<T> access)
+    private static T WrapAccessErrors<T>(Func<T> access)
     {
         try
         {

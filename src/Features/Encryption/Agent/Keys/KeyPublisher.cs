@@ -22,7 +22,7 @@ internal sealed class KeyPublisher(NodeParameters node, ClusterLink cluster, Str
 
     public Task RunAsync(CancellationToken cancellationToken)
     {
-        controller.Passed += _wake.Set;
+        controller.Reconciled += _wake.Set;
         return TaskGroup.RunAsync(token => [cluster.Changes.SubscribeAsync(_wake.Set, token), PublishAsync(token)], cancellationToken);
     }
 
@@ -36,7 +36,7 @@ internal sealed class KeyPublisher(NodeParameters node, ClusterLink cluster, Str
                 await _wake.WaitAsync(cancellationToken);
                 continue;
             }
-            var fault = await entities.Of(ClusterKeys.Stream).AskAsync(command, cancellationToken) switch
+            var fault = await entities.Get(ClusterKeys.Stream).AskAsync(command, cancellationToken) switch
             {
                 AskResult.Rejected rejected => rejected.Reason.Message,
                 AskResult.Unavailable unavailable => $"this node's WireGuard keys can't be published: {unavailable.Reason}",
@@ -51,15 +51,15 @@ internal sealed class KeyPublisher(NodeParameters node, ClusterLink cluster, Str
 
     private ClusterKeys.Command? NextCommand()
     {
-        if (controller.Offered is not { } keys || published.State is not { } state)
+        if (controller.AcceptedKeys is not { } keys || published.State is not { } state)
             return null;
         var (name, options) = (node.Options.NodeName, node.Options.Encryption);
-        var known = state.Find(name, node.NodeUid)?.Published;
+        var current = state.Find(name, node.NodeUid)?.Published;
         var reason = options.IsOn ? "its devices fail" : "encryption is off";
         if (keys.IsEmpty)
-            return known is null ? null : new ClusterKeys.Command.Withdraw(new NodeRef(name, node.NodeUid), reason);
-        var wanted = new ClusterKeyEvent.KeysPublished(name, node.NodeUid, options.Port, keys, options.Mode == EncryptionMode.Strict);
+            return current is null ? null : new ClusterKeys.Command.Withdraw(new NodeRef(name, node.NodeUid), reason);
+        var desired = new ClusterKeyEvent.KeysPublished(name, node.NodeUid, options.Port, keys, options.Mode == EncryptionMode.Strict);
         // The leader would withdraw the keys of a node that is not a member.
-        return wanted != known && cluster.Read().Members.Any(m => m.Uid == node.NodeUid && !m.IsFormer) ? new ClusterKeys.Command.Publish(wanted) : null;
+        return desired != current && cluster.Read().Members.Any(m => m.Uid == node.NodeUid && !m.IsFormer) ? new ClusterKeys.Command.Publish(desired) : null;
     }
 }

@@ -13,7 +13,7 @@ namespace Fabric.Encryption.Agent;
 /// nothing. Lives on the event loop.
 /// </remarks>
 internal sealed class KeyRing(
-    NodeParameters node, NodeFold fold, IWireGuard wireGuard, IKeyStore store, SessionWatch sessions, TimeProvider time, ILogger<KeyRing> log)
+    NodeParameters node, NodeProjection projection, IWireGuard wireGuard, IKeyStore store, HandshakeTracker sessions, TimeProvider time, ILogger<KeyRing> log)
 {
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(15);
 
@@ -27,7 +27,7 @@ internal sealed class KeyRing(
     public string? Fault { get; private set; }
 
     /// <summary>How long the cluster has known that the oldest key is obsolete.</summary>
-    public TimeSpan ObsoleteFor => _obsoleteSince is { } since ? time.GetElapsedTime(since) : TimeSpan.Zero;
+    public TimeSpan ObsoleteDuration => _obsoleteSince is { } since ? time.GetElapsedTime(since) : TimeSpan.Zero;
 
     /// <exception cref="AgentException">The keys can't be read.</exception>
     public void Load()
@@ -51,16 +51,16 @@ internal sealed class KeyRing(
     public async Task UpdateAsync(EncryptionMode mode, ClusterKeys.State? cluster, CancellationToken cancellationToken)
     {
         var entry = cluster?.Find(node.Options.NodeName, node.NodeUid);
-        var obsolete = cluster is null ? [] : Obsolete(mode, entry);
+        var obsolete = cluster is null ? [] : ObsoleteKeys(mode, entry);
         _obsoleteSince = obsolete.IsEmpty ? null : _obsoleteSince ?? time.GetTimestamp();
         if (Fault is not null && time.GetElapsedTime(_failedAt) < RetryInterval)
             return;
         try
         {
             var overlap = node.Options.Encryption.KeyOverlap;
-            if (ObsoleteFor > overlap && !obsolete.Any(key => sessions.HadHandshakeWithin(key.Key.PublicKey, overlap)))
+            if (ObsoleteDuration > overlap && !obsolete.Any(key => sessions.HadHandshakeWithin(key.Key.PublicKey, overlap)))
                 Delete(obsolete);
-            else if (WhyNewKey(entry) is { } reason)
+            else if (ReasonForNewKey(entry) is { } reason)
                 await CreateAsync(reason, cancellationToken);
             Fault = null;
         }
@@ -74,17 +74,17 @@ internal sealed class KeyRing(
     /// A copied disk has the original's uid too. Peers send to whoever last used a key, so the copy's handshakes would take over the original's traffic before
     /// the cluster refuses the copy.
     /// </summary>
-    private bool MayBeClone() => fold.State.Agent is { } previous && previous.Node != node.Options.NodeName
-        || fold.State.Bridge.Configured is { } bridge && !bridge.Vteps.Intersect(node.Vteps).Any();
+    private bool MayBeClone() => projection.State.Agent is { } previous && previous.Node != node.Options.NodeName
+        || projection.State.Bridge.Configured is { } bridge && !bridge.Vteps.Intersect(node.Vteps).Any();
 
-    private ImmutableArray<OwnKey> Obsolete(EncryptionMode mode, ClusterKeys.Entry? entry)
+    private ImmutableArray<OwnKey> ObsoleteKeys(EncryptionMode mode, ClusterKeys.Entry? entry)
     {
         if (mode == EncryptionMode.Off)
             return entry is null ? Keys : [];
         return Keys is [var old, var newest] && entry?.Published.Keys.Contains(newest.Key) == true ? [old] : [];
     }
 
-    private string? WhyNewKey(ClusterKeys.Entry? entry) => Keys switch
+    private string? ReasonForNewKey(ClusterKeys.Entry? entry) => Keys switch
     {
         _ when !node.Options.Encryption.IsOn => null,
         [] => "this node had none",

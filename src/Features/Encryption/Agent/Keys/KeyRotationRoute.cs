@@ -15,21 +15,21 @@ internal sealed class KeyRotationRoute(NodeOptions options, NodeReader reader, C
     private async Task RotateAsync(AdminRequest request)
     {
         var parameters = new OperationParameters(request.Query);
-        var isOfAll = parameters.Flag("all");
-        var node = isOfAll ? (NodeName?)null : parameters.Node();
+        var allNodes = parameters.Flag("all");
+        var node = allNodes ? (NodeName?)null : parameters.Node();
         if (parameters.Fault() is { } fault)
             throw new AdminException(400, fault);
         var command = new ClusterKeys.Command.Rotate(node, $"by the operator, on node {options.NodeName}");
-        var done = await reader.OnLoopAsync(() => AskAsync(command, request.Aborted), request.Aborted) switch
+        var message = await reader.OnLoopAsync(() => AskAsync(command, request.Aborted), request.Aborted) switch
         {
             AskResult.Rejected rejected => throw new AdminException(404, rejected.Reason.Message),
             AskResult.Unavailable unavailable => throw new AdminException(503, $"outcome unknown: {unavailable.Reason}. It is safe to repeat the command"),
-            _ => $"{(isOfAll ? "every node" : $"node {node}")} creates a new key, and deletes the old one once it is unused for --wireguard-key-overlap. fabric mesh shows the keys",
+            _ => $"{(allNodes ? "every node" : $"node {node}")} creates a new key, and deletes the old one once it is unused for --wireguard-key-overlap. fabric mesh shows the keys",
         };
-        await request.WriteAsync(new OperationAnswer(time.GetUtcNow(), options.NodeName, done), AdminJson.Default.OperationAnswer);
+        await request.WriteAsync(new AdminOperationResult(time.GetUtcNow(), options.NodeName, message), AdminJson.Default.AdminOperationResult);
     }
 
     private Task<AskResult> AskAsync(ClusterKeys.Command command, CancellationToken cancellationToken) =>
         (cluster.Entities ?? throw new AdminException(503, "this node has not joined the cluster yet"))
-            .Of(ClusterKeys.Stream).AskAsync(command, cancellationToken);
+            .Get(ClusterKeys.Stream).AskAsync(command, cancellationToken);
 }

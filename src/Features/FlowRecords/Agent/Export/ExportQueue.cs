@@ -79,8 +79,8 @@ internal sealed class ExportQueue(FlowExportTarget target, IFlowSink sink, TimeP
                 if (Fault is null)
                     log.LogWarning("flow records can't be exported to {Target}, and are queued: {Reason}", Name, e.Message);
                 Fault = e.Message;
-                await Task.Delay(backoff.Next() is var next && e is RetryAfterException asked && asked.Delay > next
-                    ? asked.Delay : next, time, cancellationToken);
+                await Task.Delay(backoff.Next() is var next && e is RetryAfterException retryAfter && retryAfter.Delay > next
+                    ? retryAfter.Delay : next, time, cancellationToken);
             }
         }
     }

@@ -24,11 +24,11 @@ internal sealed class FlowExports(ImmutableArray<ExportQueue> queues) : IAgentPa
     {
         var records = metrics.Counter("fabric_flow_export_records_total",
             "Flow records that were sent, dropped from a full queue, or refused by the destination.", "destination", "result");
-        foreach (var same in queues.GroupBy(queue => queue.Name))
+        foreach (var group in queues.GroupBy(queue => queue.Name))
         {
-            records.WithLabels(same.Key, "sent").IncTo(same.Sum(queue => queue.Sent));
-            records.WithLabels(same.Key, "dropped").IncTo(same.Sum(queue => queue.Dropped));
-            records.WithLabels(same.Key, "refused").IncTo(same.Sum(queue => queue.Refused));
+            records.WithLabels(group.Key, "sent").IncTo(group.Sum(queue => queue.Sent));
+            records.WithLabels(group.Key, "dropped").IncTo(group.Sum(queue => queue.Dropped));
+            records.WithLabels(group.Key, "refused").IncTo(group.Sum(queue => queue.Refused));
         }
         return Task.CompletedTask;
     }

@@ -18,15 +18,15 @@ internal sealed class IcmpErrorFlows : IFlowSource
 
     private ImmutableArray<PlannedFlow> _flows = [];
 
-    public void Start(NodeState state, NetworkParameters network, bool hasMeters) => _flows = hasMeters ? [.. For(network).Select(PlannedFlow.Of)] : [];
+    public void Start(NodeState state, NetworkParameters network, bool hasMeters) => _flows = hasMeters ? [.. BuildFlows(network).Select(PlannedFlow.Of)] : [];
 
     public Plan Update(Plan plan, NodeState state) => _flows.IsEmpty ? plan.Remove(s_owner) : plan.SetItem(s_owner, _flows);
 
     public IEnumerable<Meter> MetersOf(NodeState state) => [DroppedPacket.CopyMeter];
 
-    private static IEnumerable<Flow> For(NetworkParameters network) =>
+    private static IEnumerable<Flow> BuildFlows(NetworkParameters network) =>
         from error in new[] { Match.Any.Icmp().IcmpType(Unreachable), Match.Any.Icmp6().IcmpV6Type(UnreachableV6) }
-        select PipelineSteps.Flow(new Cookie(FlowKind.Bridge, network.CauseSet), PipelineTable.Commit, FlowRecordPriority.Commit.IcmpError,
+        select PipelineSteps.Flow(new Cookie(FlowKind.Bridge, network.OwnerId), PipelineTable.Commit, FlowRecordPriority.Commit.IcmpError,
             error.CtState(CtStates.Rel | CtStates.Rpl | CtStates.Trk), new OutputAction(Ovs.OpenFlow.OfPort.Controller, 0),
             PipelineSteps.Goto(PipelineTable.Output));
 }

@@ -10,15 +10,15 @@ namespace Fabric.FlowRecords.Agent;
 /// <remarks><see cref="Enqueue"/> may be called on any thread, the rest on one at a time.</remarks>
 internal sealed class OutcomeHints
 {
-    private const int EthernetBytes = 14, V6HeaderBytes = 40, MaxWaiting = 4096, Capacity = 16_384;
+    private const int EthernetBytes = 14, V6HeaderBytes = 40, MaxQueued = 4096, Capacity = 16_384;
     private const byte ProtocolUnreachable = 2, PortUnreachable = 3, FragmentationNeeded = 4, PortUnreachableV6 = 4;
 
     /// <summary>Longer than the interval between two conntrack dumps.</summary>
-    private static readonly TimeSpan s_kept = TimeSpan.FromSeconds(70);
+    private static readonly TimeSpan s_retention = TimeSpan.FromSeconds(70);
 
-    private readonly Channel<(int Attempt, TrafficOutcome Outcome)> _waiting = Channel.CreateBounded<(int, TrafficOutcome)>(MaxWaiting);
-    private readonly RecentMap<TrafficOutcome?> _errors = new(Capacity, s_kept);
-    private readonly RecentMap<bool> _translated = new(Capacity, s_kept);
+    private readonly Channel<(int Attempt, TrafficOutcome Outcome)> _queue = Channel.CreateBounded<(int, TrafficOutcome)>(MaxQueued);
+    private readonly RecentMap<TrafficOutcome?> _errors = new(Capacity, s_retention);
+    private readonly RecentMap<bool> _translated = new(Capacity, s_retention);
 
     /// <summary>False while the host's conntrack events are off or sampled.</summary>
     public bool SeesAllTranslations { get; set; }
@@ -29,14 +29,14 @@ internal sealed class OutcomeHints
             return;
         var (connection, sourcePort) = DroppedPacket.ConnectionOf(packet);
         if (OutcomeOf(packet.Frame.Span, connection.Source.IsV6) is { } outcome)
-            _waiting.Writer.TryWrite((IdOf(connection.Protocol, connection.Source, sourcePort, connection.Target, connection.Port), outcome));
+            _queue.Writer.TryWrite((IdOf(connection.Protocol, connection.Source, sourcePort, connection.Target, connection.Port), outcome));
     }
 
     public void ProcessQueue(DateTimeOffset now)
     {
         _errors.Expire(now);
         _translated.Expire(now);
-        while (_waiting.Reader.TryRead(out var error))
+        while (_queue.Reader.TryRead(out var error))
             _errors.Set(error.Attempt, error.Outcome);
     }
 

@@ -18,64 +18,64 @@ internal sealed class PendingAttempts(ConnectionSums sums, OutcomeHints hints)
     private readonly Dictionary<ulong, Attempt> _attempts = [];
 
     /// <summary>The UDP servers that have answered a client. Their silence is a failure, unlike that of a server that never answers.</summary>
-    private readonly RecentMap<bool> _answering = new(MaxNew, TimeSpan.FromMinutes(10));
+    private readonly RecentMap<bool> _responsiveServers = new(MaxNew, TimeSpan.FromMinutes(10));
 
-    private int _listing;
+    private int _dumpNumber;
 
     /// <param name="weight">The number of attempts that a sampled one stands for.</param>
     public void Begin(ulong id, uint weight, DateTimeOffset now)
     {
         if (_attempts.Count < MaxNew)
-            _attempts.TryAdd(id, new Attempt(now, weight, _listing, HasFailed: false));
+            _attempts.TryAdd(id, new Attempt(now, weight, _dumpNumber, HasFailed: false));
     }
 
     /// <summary>Ignores an attempt that an earlier agent has counted.</summary>
     public void Skip(ulong id)
     {
         if (_attempts.Count < 2 * MaxNew)
-            _attempts[id] = new Attempt(default, 0, _listing, HasFailed: true);
+            _attempts[id] = new Attempt(default, 0, _dumpNumber, HasFailed: true);
     }
 
-    public DateTimeOffset? StartOf(ulong id) => _attempts.TryGetValue(id, out var attempt) ? attempt.Began : null;
+    public DateTimeOffset? StartOf(ulong id) => _attempts.TryGetValue(id, out var attempt) ? attempt.StartedAt : null;
 
-    public void Answered(ulong id, in ConnectionKey key, DateTimeOffset now)
+    public void OnReplied(ulong id, in ConnectionKey key, DateTimeOffset now)
     {
         if (!_attempts.Remove(id, out var attempt) || attempt.Weight == 0)
             return;
-        sums.Add(key, TrafficOutcome.Established, attempt.Weight, attempt.HasFailed ? now : attempt.Began);
+        sums.Add(key, TrafficOutcome.Established, attempt.Weight, attempt.HasFailed ? now : attempt.StartedAt);
         RememberServer(key, now);
     }
 
     /// <summary>Handles a dumped entry that has no reply, or only a reset.</summary>
-    public void Waiting(ulong id, in ConnectionKey key, ushort sourcePort, bool isReset, DateTimeOffset now)
+    public void OnUnreplied(ulong id, in ConnectionKey key, ushort sourcePort, bool isReset, DateTimeOffset now)
     {
         if (!_attempts.TryGetValue(id, out var attempt))
         {
             if (_attempts.Count >= 2 * MaxNew || !ExpectsAnswer(key))
                 return;
-            attempt = new Attempt(now, 1, _listing, HasFailed: false);
+            attempt = new Attempt(now, 1, _dumpNumber, HasFailed: false);
         }
-        var hasFailed = attempt.HasFailed || now - attempt.Began >= s_hintDelay && TryFail(attempt with { Weight = 1 }, key, sourcePort, isReset, now);
-        _attempts[id] = attempt with { Listing = _listing, HasFailed = hasFailed };
+        var hasFailed = attempt.HasFailed || now - attempt.StartedAt >= s_hintDelay && TryRecordFailure(attempt with { Weight = 1 }, key, sourcePort, isReset, now);
+        _attempts[id] = attempt with { DumpNumber = _dumpNumber, HasFailed = hasFailed };
     }
 
     /// <summary>Handles an entry that was destroyed without a reply, or with only a reset.</summary>
-    public void Ended(ulong id, in ConnectionKey key, ushort sourcePort, bool isReset, uint weight, DateTimeOffset now)
+    public void OnDestroyed(ulong id, in ConnectionKey key, ushort sourcePort, bool isReset, uint weight, DateTimeOffset now)
     {
         var isKnown = _attempts.Remove(id, out var attempt);
         if (isKnown ? !attempt.HasFailed : isReset)
-            TryFail(new Attempt(isKnown ? attempt.Began : now, weight, _listing, HasFailed: false), key, sourcePort, isReset, now);
+            TryRecordFailure(new Attempt(isKnown ? attempt.StartedAt : now, weight, _dumpNumber, HasFailed: false), key, sourcePort, isReset, now);
     }
 
     /// <summary>Removes the entries that were missing from two consecutive conntrack dumps.</summary>
-    public void EndListing()
+    public void EndDump()
     {
         foreach (var (id, attempt) in _attempts)
         {
-            if (attempt.Listing < _listing - 1)
+            if (attempt.DumpNumber < _dumpNumber - 1)
                 _attempts.Remove(id);
         }
-        _listing++;
+        _dumpNumber++;
     }
 
     private static bool ExpectsAnswer(in ConnectionKey key) =>
@@ -87,24 +87,24 @@ internal sealed class PendingAttempts(ConnectionSums sums, OutcomeHints hints)
     {
         if (key.Protocol != PortRange.Udp || ExpectsAnswer(key))
             return;
-        _answering.Expire(now);
-        _answering.Set(PairOf(key), true);
+        _responsiveServers.Expire(now);
+        _responsiveServers.Set(PairOf(key), true);
     }
 
-    private bool TryFail(Attempt attempt, in ConnectionKey key, ushort sourcePort, bool isReset, DateTimeOffset now)
+    private bool TryRecordFailure(Attempt attempt, in ConnectionKey key, ushort sourcePort, bool isReset, DateTimeOffset now)
     {
         var error = isReset ? TrafficOutcome.Refused : hints.ErrorOf(key, sourcePort);
-        _answering.Expire(now);
-        if (error is null && !((ExpectsAnswer(key) || _answering.Get(PairOf(key))) && now - attempt.Began >= s_timeout))
+        _responsiveServers.Expire(now);
+        if (error is null && !((ExpectsAnswer(key) || _responsiveServers.Get(PairOf(key))) && now - attempt.StartedAt >= s_timeout))
             return false;
         if (error is null)
             RememberServer(key, now);
         // The host's entry counts an attempt that it has translated.
         var isTranslated = hints.IsTranslated(key, sourcePort);
         if (isTranslated != true)
-            sums.Add(key with { IsUntranslated = isTranslated == false }, error ?? TrafficOutcome.Unanswered, attempt.Weight, attempt.Began);
+            sums.Add(key with { IsUntranslated = isTranslated == false }, error ?? TrafficOutcome.Unanswered, attempt.Weight, attempt.StartedAt);
         return true;
     }
 
-    private readonly record struct Attempt(DateTimeOffset Began, uint Weight, int Listing, bool HasFailed);
+    private readonly record struct Attempt(DateTimeOffset StartedAt, uint Weight, int DumpNumber, bool HasFailed);
 }

@@ -29,7 +29,7 @@ public sealed record Allocations(
     public ImmutableSortedDictionary<string, IpClaim> Claims { get; init; } = Claims.WithComparers(StringComparer.Ordinal);
 
     /// <summary>A pool has either blocks or claims, so claims need not be considered.</summary>
-    public AddressSpace SpaceOf(IpPool pool) => new(pool.Subnets, BlocksOf(pool.Name).Select(block => (block.Key, block.Value.Node.Node)), Quarantined, []);
+    public AddressSpace AddressSpaceOf(IpPool pool) => new(pool.Subnets, BlocksOf(pool.Name).Select(block => (block.Key, block.Value.Node.Node)), Quarantined, []);
 
     public IEnumerable<KeyValuePair<Cidr, BlockOwner>> BlocksOf(string pool) => Blocks.Where(block => block.Value.Pool == pool);
 

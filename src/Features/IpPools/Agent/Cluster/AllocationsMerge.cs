@@ -13,32 +13,32 @@ internal static class AllocationsMerge
 
     public static Allocations Merge(StateMerge<Allocations> merge)
     {
-        var blocks = merge.Entries(state => state.Blocks);
+        var blocks = merge.MergeEntries(state => state.Blocks);
         var claims = MergeClaims(merge);
         var pools = MergePools(merge, blocks.Values.Select(owner => owner.Pool).Concat(claims.Values.Select(claim => claim.Pool)));
         foreach (var (block, kept) in blocks)
         {
-            if (LoserOf(merge, state => state.Blocks.GetValueOrDefault(block)?.Node, kept.Node) is { } lost)
-                merge.Conflicts.Add(Conflict($"{block} of PodIPPool {kept.Pool}", kept.Node, lost));
+            if (FindConflictingOwner(merge, state => state.Blocks.GetValueOrDefault(block)?.Node, kept.Node) is { } lost)
+                merge.Conflicts.Add(DescribeConflict($"{block} of PodIPPool {kept.Pool}", kept.Node, lost));
             if (SubnetOf(kept.Pool, PoolAllocation.Blocks, block.Network)?.BlockPrefixLength != block.PrefixLength)
                 blocks = blocks.Remove(block);
         }
         foreach (var (key, claim) in claims)
         {
-            if (claim.Binding?.Node is { } kept && LoserOf(merge, state => state.Claims.GetValueOrDefault(key)?.Binding?.Node, kept) is { } lost)
-                merge.Conflicts.Add(Conflict($"PodIPClaim {key}", kept, lost));
+            if (claim.Binding?.Node is { } kept && FindConflictingOwner(merge, state => state.Claims.GetValueOrDefault(key)?.Binding?.Node, kept) is { } lost)
+                merge.Conflicts.Add(DescribeConflict($"PodIPClaim {key}", kept, lost));
             if (claim.Addresses.Any(address => SubnetOf(claim.Pool, PoolAllocation.Persistent, address) is null))
                 claims = claims.Remove(key);
         }
-        var quarantined = merge.Entries(state => state.Quarantined).RemoveRange(blocks.Keys);
-        return new Allocations(pools, blocks, quarantined, claims, merge.Entries(state => state.LastClaimed));
+        var quarantined = merge.MergeEntries(state => state.Quarantined).RemoveRange(blocks.Keys);
+        return new Allocations(pools, blocks, quarantined, claims, merge.MergeEntries(state => state.LastClaimed));
 
         NetworkSubnet? SubnetOf(string name, PoolAllocation allocation, IpAddress address) =>
             pools.TryGetValue(name, out var pool) && pool.Allocation == allocation ? pool.SubnetOf(address) : null;
     }
 
     /// <summary>Derives the allocations from a node's journal, which may be newer than the node's replica of the cluster store.</summary>
-    public static Allocations? InUse(NodeRef self, NodeState node)
+    public static Allocations? FromNodeState(NodeRef self, NodeState node)
     {
         if (node.IpPools.Pools.IsEmpty)
             return null;
@@ -62,7 +62,7 @@ internal static class AllocationsMerge
 
     private static ImmutableSortedDictionary<string, IpClaim> MergeClaims(StateMerge<Allocations> merge)
     {
-        var claims = merge.Entries(state => state.Claims, claim => [.. claim.Addresses], (kept, lost) =>
+        var claims = merge.MergeEntries(state => state.Claims, claim => [.. claim.Addresses], (kept, lost) =>
             $"{string.Join(", ", kept.Addresses.Intersect(lost.Addresses))} of PodIPPool {kept.Pool} was assigned to two claims; the first keeps it: "
             + $"recreate the other claim{(lost.Binding is { } binding ? $" and its pod {binding.Pod}" : "")}");
         foreach (var (key, claim) in claims.Where(claim => claim.Value.Generation == UnknownGeneration))
@@ -79,7 +79,7 @@ internal static class AllocationsMerge
     /// <summary>Keeps the subnets of both sides, because either may have pods in them. Of two that overlap, the replica's is older and stays.</summary>
     private static ImmutableSortedDictionary<string, IpPool> MergePools(StateMerge<Allocations> merge, IEnumerable<string> inUse)
     {
-        var newest = merge.Entries(state => state.Pools);
+        var newest = merge.MergeEntries(state => state.Pools);
         var (needed, pools, subnets) = (inUse.Concat(newest.Keys).ToHashSet(StringComparer.Ordinal), newest.Clear(), new List<Cidr>());
         foreach (var pool in merge.Replica.Pools.Values.Concat(merge.Stored.Pools.Values).Where(pool => needed.Contains(pool.Name)))
         {
@@ -100,9 +100,9 @@ internal static class AllocationsMerge
     }
 
     /// <summary>A node that became the owner in the replica or the store after the events were lost, but is not the owner after the merge.</summary>
-    private static NodeRef? LoserOf(StateMerge<Allocations> merge, Func<Allocations, NodeRef?> ownerIn, NodeRef kept) =>
+    private static NodeRef? FindConflictingOwner(StateMerge<Allocations> merge, Func<Allocations, NodeRef?> ownerIn, NodeRef kept) =>
         new[] { ownerIn(merge.Replica), ownerIn(merge.Stored) }.FirstOrDefault(owner => owner is not null && owner != kept && owner != ownerIn(merge.Base));
 
-    private static string Conflict(string what, NodeRef kept, NodeRef lost) =>
-        $"{what} was assigned to node {kept.Node} and to node {lost.Node}; {kept.Node} keeps it: recreate any pod that had it on {lost.Node}";
+    private static string DescribeConflict(string resource, NodeRef kept, NodeRef lost) =>
+        $"{resource} was assigned to node {kept.Node} and to node {lost.Node}; {kept.Node} keeps it: recreate any pod that had it on {lost.Node}";
 }

@@ -7,27 +7,27 @@ namespace Fabric.IpPools.Agent;
 /// <summary>Decides which node gets which block (a per-node part of a subnet) of a PodIPPool.</summary>
 internal static class BlockRules
 {
-    public static Decision Take(Allocations state, IpAllocator.Command.TakeBlock take)
+    public static Decision Allocate(Allocations state, IpAllocator.Command.AllocateBlock take)
     {
         if (state.Pools.GetValueOrDefault(take.Pool) is not { Allocation: PoolAllocation.Blocks } pool)
-            return new Decision.Rejected(PoolRules.Unknown(take.Pool, PoolAllocation.Blocks));
-        var space = state.SpaceOf(pool);
+            return new Decision.Rejected(PoolRules.UnknownPoolRejection(take.Pool, PoolAllocation.Blocks));
+        var space = state.AddressSpaceOf(pool);
         // If the node owns a block that it does not use, the reply to an earlier request was lost. Grant that block again.
-        var own = state.BlocksOf(pool.Name).Where(block => block.Value.Node == take.Node && block.Key.IsV6 == take.IsV6).Select(block => block.Key);
-        return own.Concat(space.FreeBlocks(take.Node.Uid, take.IsV6)).Except(take.InUse).Take(1).ToList() is [var found]
+        var ownedBlocks = state.BlocksOf(pool.Name).Where(block => block.Value.Node == take.Node && block.Key.IsV6 == take.IsV6).Select(block => block.Key);
+        return ownedBlocks.Concat(space.FreeBlocks(take.Node.Uid, take.IsV6)).Except(take.InUse).Take(1).ToList() is [var found]
             ? Grant(pool, found, take.Node)
             : Decision.Reject(RejectionCode.BlocksExhausted, $"PodIPPool {pool.Name} has {space.DescribeExhausted(take.IsV6)}; append a subnet to it");
     }
 
-    public static Decision Retake(Allocations state, IpAllocator.Command.RetakeBlock retake)
+    public static Decision Reclaim(Allocations state, IpAllocator.Command.ReclaimBlock retake)
     {
         var (name, node, block) = retake;
         if (state.Pools.Values.FirstOrDefault(pool => pool.Subnets.Any(subnet => subnet.Cidr.Overlaps(block))) is not { } pool)
-            return new Decision.Rejected(PoolRules.Unknown(name, PoolAllocation.Blocks));
+            return new Decision.Rejected(PoolRules.UnknownPoolRejection(name, PoolAllocation.Blocks));
         var owner = state.Blocks.GetValueOrDefault(block)?.Node;
-        return (pool.Name, pool.Allocation) == (name, PoolAllocation.Blocks) && (owner == node || state.SpaceOf(pool).IsFreeFor(node.Uid, block))
+        return (pool.Name, pool.Allocation) == (name, PoolAllocation.Blocks) && (owner == node || state.AddressSpaceOf(pool).IsFreeFor(node.Uid, block))
             ? Grant(pool, block, node)
-            : Decision.Reject(RejectionCode.AddressHeld, $"{block} was assigned again{(owner is null ? "" : $", to node {owner.Node}")}");
+            : Decision.Reject(RejectionCode.AddressInUse, $"{block} was assigned again{(owner is null ? "" : $", to node {owner.Node}")}");
     }
 
     private static Decision Grant(IpPool pool, Cidr block, NodeRef node) => Decision.AcceptAndReply(

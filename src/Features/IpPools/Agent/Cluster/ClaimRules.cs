@@ -12,7 +12,7 @@ internal static class ClaimRules
 
     public static Decision Reserve(Allocations state, ImmutableArray<ClaimRequest> requests)
     {
-        var (claimed, events, refused) = (ClaimedIn(state), new List<IEvent>(), new List<(string, Rejection)>());
+        var (claimed, events, refused) = (ClaimedAddresses(state), new List<IEvent>(), new List<(string, Rejection)>());
         var fullPools = new Dictionary<string, Rejection>(StringComparer.Ordinal);
         foreach (var request in requests.Where(request => !state.Claims.ContainsKey(request.Claim)))
         {
@@ -21,7 +21,7 @@ internal static class ClaimRules
             {
                 events.Add(reserved);
                 claimed.UnionWith(reserved.Addresses);
-                state = IpAllocator.Add(state, reserved);
+                state = IpAllocator.AddClaim(state, reserved);
                 continue;
             }
             refused.Add((request.Claim, rejection!));
@@ -39,21 +39,21 @@ internal static class ClaimRules
         {
             if (!bind.MayReserve)
                 return Decision.Reject(RejectionCode.NotConfigured, $"PodIPClaim {key} has no addresses");
-            var (reserved, rejection) = Allocate(state, request, ClaimedIn(state));
+            var (reserved, rejection) = Allocate(state, request, ClaimedAddresses(state));
             if (reserved is null)
                 return new Decision.Rejected(rejection!);
-            (state, events) = (IpAllocator.Add(state, reserved), [reserved]);
+            (state, events) = (IpAllocator.AddClaim(state, reserved), [reserved]);
         }
         var claim = state.Claims[key];
         if (!Satisfies(claim, request))
         {
-            return Decision.Reject(RejectionCode.AddressDiffers,
+            return Decision.Reject(RejectionCode.AddressMismatch,
                 $"PodIPClaim {key} has {string.Join(", ", claim.Addresses)} of PodIPPool {claim.Pool}, and the pod asks for others: delete the claim to change them");
         }
         if (claim.Binding is { } other && other.Node != bind.Node)
-            return Decision.Reject(RejectionCode.AddressesHeld, $"PodIPClaim {key} is bound to pod {other.Pod} on node {other.Node.Node}");
+            return Decision.Reject(RejectionCode.AddressesStillInUse, $"PodIPClaim {key} is bound to pod {other.Pod} on node {other.Node.Node}");
         if (claim.Binding?.Pod != bind.Pod && AddFamily(state, key) is { } extended)
-            (state, events) = (IpAllocator.Add(state, extended), events.Add(extended));
+            (state, events) = (IpAllocator.AddClaim(state, extended), events.Add(extended));
         return new Decision.Accepted(
             events.Add(new IpPoolEvent.ClaimBound(key, bind.Node, bind.Pod, claim.Generation + 1)), new IpAllocator.Reply.Granted(BlocksOf(state, key)));
     }
@@ -72,12 +72,12 @@ internal static class ClaimRules
         return [.. claim.Addresses.Select(address => new PoolBlock(new Cidr(address, address.Width), state.Pools[claim.Pool].SubnetOf(address), key))];
     }
 
-    private static HashSet<IpAddress> ClaimedIn(Allocations state) => [.. state.Claims.Values.SelectMany(claim => claim.Addresses)];
+    private static HashSet<IpAddress> ClaimedAddresses(Allocations state) => [.. state.Claims.Values.SelectMany(claim => claim.Addresses)];
 
     private static (IpPoolEvent.ClaimReserved?, Rejection?) Allocate(Allocations state, ClaimRequest request, HashSet<IpAddress> claimed)
     {
         if (state.Pools.GetValueOrDefault(request.Pool) is not { } pool)
-            return (null, PoolRules.Unknown(request.Pool, PoolAllocation.Persistent));
+            return (null, PoolRules.UnknownPoolRejection(request.Pool, PoolAllocation.Persistent));
         if (pool.Allocation != PoolAllocation.Persistent)
             return (null, new Rejection(RejectionCode.UnknownNetwork, $"PodIPPool {pool.Name} has spec.allocation {pool.Allocation}: name a Persistent pool"));
         if (state.Claims.Count >= MaxClaims)
@@ -85,8 +85,8 @@ internal static class ClaimRules
         foreach (var address in request.Addresses)
         {
             var rejection = claimed.Contains(address)
-                ? new Rejection(RejectionCode.AddressHeld, $"{NameHolder(state, address, request.Claim)} has it")
-                : state.SpaceOf(pool).CheckClaim(address, nodeUid: null);
+                ? new Rejection(RejectionCode.AddressInUse, $"{DescribeOwner(state, address, request.Claim)} has it")
+                : state.AddressSpaceOf(pool).CheckClaim(address, nodeUid: null);
             if (rejection is not null)
                 return (null, rejection with { Message = $"{address} can't be claimed from PodIPPool {pool.Name}: {rejection.Message}; choose another address" });
         }
@@ -108,16 +108,16 @@ internal static class ClaimRules
     {
         var claim = state.Claims[key];
         return claim.Addresses is [var only] && state.Pools[claim.Pool].Families().Contains(!only.IsV6)
-            && FindFree(state, state.Pools[claim.Pool], !only.IsV6, ClaimedIn(state)) is { } added
+            && FindFree(state, state.Pools[claim.Pool], !only.IsV6, ClaimedAddresses(state)) is { } added
             ? new IpPoolEvent.ClaimReserved(key, claim.Pool, claim.Addresses.Add(added).Sort(), claim.Owner)
             : null;
     }
 
     /// <summary>A claim in another namespace is not named, because the requester may have no access to that namespace.</summary>
-    private static string NameHolder(Allocations state, IpAddress address, string requester)
+    private static string DescribeOwner(Allocations state, IpAddress address, string requester)
     {
-        var holder = state.Claims.First(claim => claim.Value.Addresses.Contains(address)).Key;
-        return ObservedClaim.KeyOf(holder).Namespace == ObservedClaim.KeyOf(requester).Namespace ? $"PodIPClaim {holder}" : "a claim of another namespace";
+        var owner = state.Claims.First(claim => claim.Value.Addresses.Contains(address)).Key;
+        return ObservedClaim.ParseKey(owner).Namespace == ObservedClaim.ParseKey(requester).Namespace ? $"PodIPClaim {owner}" : "a claim of another namespace";
     }
 
     private static IpAddress? FindFree(Allocations state, IpPool pool, bool isV6, HashSet<IpAddress> claimed) => pool.Subnets

@@ -29,12 +29,12 @@ public sealed class IpAllocator : IReplicatedEntity<Allocations>
         public sealed record RemovePool(string Pool) : Command;
 
         /// <summary>Gives a node a block that it does not use yet. It always writes an event, so that a delayed release fails its compare-and-set.</summary>
-        public sealed record TakeBlock(string Pool, NodeRef Node, bool IsV6, ImmutableArray<Cidr> InUse) : Command;
+        public sealed record AllocateBlock(string Pool, NodeRef Node, bool IsV6, ImmutableArray<Cidr> InUse) : Command;
 
         /// <summary>Reclaims a block in which the node has pods, after the node was removed or the store has lost events.</summary>
-        public sealed record RetakeBlock(string Pool, NodeRef Node, Cidr Block) : Command;
+        public sealed record ReclaimBlock(string Pool, NodeRef Node, Cidr Block) : Command;
 
-        public sealed record ReturnBlock(NodeRef Node, Cidr Block) : Command;
+        public sealed record ReleaseBlock(NodeRef Node, Cidr Block) : Command;
 
         /// <param name="Requests">At most <see cref="MaxEventsPerCommit"/>.</param>
         public sealed record Reserve(ImmutableArray<ClaimRequest> Requests) : Command;
@@ -81,9 +81,9 @@ public sealed class IpAllocator : IReplicatedEntity<Allocations>
     {
         Command.SetPool set => PoolRules.Set(state, set.Pool, set.Used),
         Command.RemovePool remove => PoolRules.Remove(state, remove.Pool),
-        Command.TakeBlock take => BlockRules.Take(state, take),
-        Command.RetakeBlock retake => BlockRules.Retake(state, retake),
-        Command.ReturnBlock request => state.Blocks.GetValueOrDefault(request.Block)?.Node == request.Node
+        Command.AllocateBlock take => BlockRules.Allocate(state, take),
+        Command.ReclaimBlock retake => BlockRules.Reclaim(state, retake),
+        Command.ReleaseBlock request => state.Blocks.GetValueOrDefault(request.Block)?.Node == request.Node
             ? Decision.Accept(new IpPoolEvent.BlockReturned(request.Block, request.Node, "it is empty"))
             : Decision.Nothing,
         Command.Reserve reserve => ClaimRules.Reserve(state, reserve.Requests),
@@ -117,10 +117,10 @@ public sealed class IpAllocator : IReplicatedEntity<Allocations>
                 : state.Quarantined,
         },
         IpPoolEvent.QuarantineEnded ended => state with { Quarantined = state.Quarantined.Remove(ended.Block) },
-        IpPoolEvent.ClaimReserved reserved => Add(state, reserved),
+        IpPoolEvent.ClaimReserved reserved => AddClaim(state, reserved),
         IpPoolEvent.ClaimBound bound =>
-            Change(state, bound.Claim, claim => claim with { Binding = new ClaimBinding(bound.Node, bound.Pod), Generation = bound.Generation }),
-        IpPoolEvent.ClaimUnbound unbound => Change(state, unbound.Claim, claim => claim with { Binding = null }),
+            UpdateClaim(state, bound.Claim, claim => claim with { Binding = new ClaimBinding(bound.Node, bound.Pod), Generation = bound.Generation }),
+        IpPoolEvent.ClaimUnbound unbound => UpdateClaim(state, unbound.Claim, claim => claim with { Binding = null }),
         IpPoolEvent.ClaimReleased released => state with { Claims = state.Claims.Remove(released.Claim) },
         _ => throw new UnreachableException(e.ToString()),
     };
@@ -131,7 +131,7 @@ public sealed class IpAllocator : IReplicatedEntity<Allocations>
 
     public IEnumerable<Effect> Resume(Allocations state) => [];
 
-    internal static Allocations Add(Allocations state, IpPoolEvent.ClaimReserved reserved) => state with
+    internal static Allocations AddClaim(Allocations state, IpPoolEvent.ClaimReserved reserved) => state with
     {
         Claims = state.Claims.SetItem(reserved.Claim, new IpClaim(reserved.Pool, reserved.Addresses, reserved.Owner)),
         LastClaimed = state.LastClaimed.SetItems(
@@ -140,7 +140,7 @@ public sealed class IpAllocator : IReplicatedEntity<Allocations>
             select KeyValuePair.Create(subnet.Cidr, address)),
     };
 
-    private static Allocations Change(Allocations state, string key, Func<IpClaim, IpClaim> change) =>
+    private static Allocations UpdateClaim(Allocations state, string key, Func<IpClaim, IpClaim> change) =>
         state.Claims.TryGetValue(key, out var claim) ? state with { Claims = state.Claims.SetItem(key, change(claim)) } : state;
 
     private static IEnumerable<IEvent> Free(Allocations state, Command.FreeNode free, DateTimeOffset at) =>

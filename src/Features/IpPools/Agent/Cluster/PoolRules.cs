@@ -31,7 +31,7 @@ internal static class PoolRules
         foreach (var added in pool.Subnets.Except(current?.Subnets ?? []))
         {
             if (others.Concat(used).FirstOrDefault(other => other.Range.Overlaps(added.Cidr)) is { } overlapped)
-                return Decision.Reject(RejectionCode.AddressHeld, $"{added.Cidr} overlaps {overlapped}: choose another subnet");
+                return Decision.Reject(RejectionCode.AddressInUse, $"{added.Cidr} overlaps {overlapped}: choose another subnet");
         }
         return Decision.Accept(new IpPoolEvent.PoolSet(pool));
     }
@@ -53,6 +53,6 @@ internal static class PoolRules
         return state.Quarantined.Keys.Any(block => pool.SubnetOf(block.Network) is not null) ? "a removed node's block is still quarantined: wait" : null;
     }
 
-    public static Rejection Unknown(string pool, PoolAllocation allocation) =>
+    public static Rejection UnknownPoolRejection(string pool, PoolAllocation allocation) =>
         new(RejectionCode.UnknownNetwork, $"no PodIPPool {pool} with spec.allocation {allocation} is ready: see kubectl get podippools");
 }

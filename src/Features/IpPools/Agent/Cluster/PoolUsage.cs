@@ -11,7 +11,7 @@ internal sealed record PoolUsage(bool IsV6, long Used, long Total)
     public long Free => Total - Used;
 
     /// <summary>Counts all pools in one pass over the blocks and claims.</summary>
-    public static Func<IpPool, ImmutableArray<PoolUsage>> CountIn(Allocations state)
+    public static Func<IpPool, ImmutableArray<PoolUsage>> CreateLookup(Allocations state)
     {
         var used = state.Claims.Values.SelectMany(claim => claim.Addresses, (claim, address) => (claim.Pool, address.IsV6))
             .Concat(state.Blocks.Select(block => (block.Value.Pool, block.Key.IsV6))).CountBy(key => key).ToDictionary();
@@ -24,6 +24,6 @@ internal sealed record PoolUsage(bool IsV6, long Used, long Total)
     }
 
     private static long TotalOf(IpPool pool, bool isV6) => long.CreateSaturating(pool.Subnets.Where(subnet => subnet.Cidr.IsV6 == isV6)
-        .Select(subnet => pool.Allocation == PoolAllocation.Blocks ? subnet.Blocks() : new PoolBlock(subnet.Cidr, subnet).CountUsable())
+        .Select(subnet => pool.Allocation == PoolAllocation.Blocks ? subnet.BlockCount() : new PoolBlock(subnet.Cidr, subnet).CountUsable())
         .Aggregate((sum, count) => sum + count));
 }

@@ -18,10 +18,10 @@ internal sealed class PoolFlowSource : IFlowSource
     {
         if (state.Agent is not { } agent)
             return plan;
-        _prefixes ??= NewPlan(_network!, new Cookie(IpPoolsFeature.FlowKind, FlowPlan.CauseOf(IpPoolsChanged.Stream(agent.Node))));
+        _prefixes ??= NewPlan(_network!, new Cookie(IpPoolsFeature.FlowKind, FlowPlan.OwnerIdOf(IpPoolsChanged.Stream(agent.Node))));
         return _prefixes.Update(plan, state, _network!, static (_, _) => true);
     }
 
     private static PrefixPlan<bool> NewPlan(NetworkParameters network, Cookie cookie) =>
-        new("tunnel", (peer, _, prefix) => [.. PeerFlows.From(network, peer, prefix, cookie), .. PeerFlows.To(network, peer, prefix, cookie)]);
+        new("tunnel", (peer, _, prefix) => [.. PeerFlows.IngressFlows(network, peer, prefix, cookie), .. PeerFlows.EgressFlows(network, peer, prefix, cookie)]);
 }

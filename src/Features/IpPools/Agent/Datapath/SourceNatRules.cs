@@ -23,7 +23,7 @@ internal sealed record SourceNatRules(ImmutableArray<IpPool> Pools, ImmutableSor
 
     public NodeRulesetSpec AddRules(NodeRulesetSpec spec) => Pools.IsEmpty ? spec : spec with { Extensions = [.. spec.Extensions, this] };
 
-    public void Apply(HostNetwork host, IHostSetup? before)
+    public void Apply(HostNetwork host, IHostSetup? previous)
     {
     }
 
@@ -38,7 +38,7 @@ internal sealed record SourceNatRules(ImmutableArray<IpPool> Pools, ImmutableSor
         // After the node's chain, which translates a pod that reaches itself, and before kube-proxy's.
         text.Append("    chain poolsources {\n        type nat hook postrouting priority srcnat - 5; policy accept;\n");
         foreach (var family in FamiliesOf(Pools))
-            text.Append(CultureInfo.InvariantCulture, $"        {KeepAtClusterIps(family, spec)}\n");
+            text.Append(CultureInfo.InvariantCulture, $"        {PreserveSourceRule(family, spec)}\n");
         text.Append("    }\n");
     }
 
@@ -46,7 +46,7 @@ internal sealed record SourceNatRules(ImmutableArray<IpPool> Pools, ImmutableSor
         Unmasqueraded.Select(family => $"oifname != \"{spec.GatewayDevice}\" {family.FromPools} {family.Ip} daddr != @othernodes{family.Version} accept");
 
     /// <summary>kube-proxy masquerades clients outside its one cluster CIDR. An earlier translation to the same address prevents that.</summary>
-    private static string KeepAtClusterIps(Family family, NodeRulesetSpec spec)
+    private static string PreserveSourceRule(Family family, NodeRulesetSpec spec)
     {
         var services = spec.ServiceCidrs.Where(cidr => cidr.BaseAddress.AddressFamily is AddressFamily.InterNetworkV6 == family.IsV6).ToList();
         var target = services.Count > 0 ? SetOf(services) : $"!= @cluster{family.Version} ct status dnat";

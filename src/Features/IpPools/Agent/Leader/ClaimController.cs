@@ -12,11 +12,11 @@ namespace Fabric.IpPools.Agent;
 
 /// <summary>Keeps the PodIPClaim objects and the cluster's claims in sync.</summary>
 /// <remarks>Addresses are released at once only if the finalizer saw the deletion. A missing object may have been lost in a restore of etcd.</remarks>
-internal sealed class ClaimController(SingletonTerm term, IKubernetesApi api, KnownNamespaces namespaces, ILogger<ClaimController> log) : ISingletonController
+internal sealed class ClaimController(LeaderTerm term, IKubernetesApi api, KnownNamespaces namespaces, ILogger<ClaimController> log) : ISingletonController
 {
-    private readonly ClusterEntity<Allocations> _allocator = term.Entities.Of(IpAllocator.Stream);
+    private readonly ClusterEntity<Allocations> _allocator = term.Entities.Get(IpAllocator.Stream);
     private readonly Informer<PodIPClaimObject, ObservedClaim> _objects =
-        new(api, PodIPClaimObject.Resource, ObjectQuery.All, ObservedClaim.Of, term.Time, log) { MayBeAbsent = true };
+        new(api, PodIPClaimObject.Resource, ObjectQuery.All, ObservedClaim.Of, term.Time, log) { IsOptional = true };
 
     private readonly QuarantineTimer<string, IpClaim> _missing = new(term.Time);
     private readonly ObjectWriter _writer = new(api, term.Time, log);
@@ -43,7 +43,7 @@ internal sealed class ClaimController(SingletonTerm term, IKubernetesApi api, Kn
         var present = objects.Values.Select(observed => observed.Key).ToHashSet(StringComparer.Ordinal);
         var missing = State.Claims.Where(claim => !present.Contains(claim.Key)).ToList();
         var (expired, next) = _missing.Update(missing.Where(claim => claim.Value.Binding is null).ToImmutableSortedDictionary(), term.Settings.Quarantine);
-        var changed = objects.Values.Where(observed => !_inSync.TryGetValue(observed, out var shown) || shown != Find(observed)).ToList();
+        var changed = objects.Values.Where(observed => !_inSync.TryGetValue(observed, out var published) || published != Find(observed)).ToList();
         var refusals = new Dictionary<string, string>(StringComparer.Ordinal);
         var retry = await ReleaseAsync(changed.Where(observed => observed.IsDeleting).Select(observed => observed.Key), "it was deleted", cancellationToken)
             ?? await ReleaseAsync(missing.Where(claim => IsObsolete(claim.Value)).Select(claim => claim.Key), "its pod is gone", cancellationToken)
@@ -66,7 +66,7 @@ internal sealed class ClaimController(SingletonTerm term, IKubernetesApi api, Kn
     /// <summary>The spec has the addresses, because backups often omit the status.</summary>
     private static PodIPClaimObject ObjectOf(string key, IpClaim claim)
     {
-        var ((ns, name), owner) = (ObservedClaim.KeyOf(key), claim.Owner!);
+        var ((ns, name), owner) = (ObservedClaim.ParseKey(key), claim.Owner!);
         return new PodIPClaimObject(
             new ObjectMeta(name, ns, OwnerReferences: [new(owner.ApiVersion, owner.Kind, owner.Name, owner.Uid)], Finalizers: [ObjectWriter.Finalizer]),
             new PodIPClaimSpec(claim.Pool, [.. claim.Addresses.Select(address => $"{address}")]));
@@ -104,13 +104,13 @@ internal sealed class ClaimController(SingletonTerm term, IKubernetesApi api, Kn
                 refusals[observed.Key] = refusal;
             // A named address does not wait for the finalizer, because a claim for any address could take it meanwhile.
             else if (ObjectWriter.HasFinalizer(observed.Object) || !observed.Request.Addresses.IsEmpty)
-                requests.Add(observed.RequestOfStatus);
+                requests.Add(observed.RequestWithStatusAddresses);
         }
         foreach (var batch in requests.OrderByDescending(request => request.Addresses.Length).Chunk(IpAllocator.MaxEventsPerCommit))
         {
-            var answer = await _allocator.AskAsync(new IpAllocator.Command.Reserve([.. batch]), cancellationToken);
-            if (answer is not AskResult.Replied { Reply: IpAllocator.Reply.Reserved reserved })
-                return term.Failed(answer);
+            var result = await _allocator.AskAsync(new IpAllocator.Command.Reserve([.. batch]), cancellationToken);
+            if (result is not AskResult.Replied { Reply: IpAllocator.Reply.Reserved reserved })
+                return term.ReportAndRequeue(result);
             foreach (var (key, reason) in reserved.Refused)
                 refusals[key] = reason.Message;
         }
@@ -146,7 +146,7 @@ internal sealed class ClaimController(SingletonTerm term, IKubernetesApi api, Kn
         // A restored claim that waits for its pool keeps the record of its addresses.
         var addresses = claim is null ? old.Addresses ?? [] : [.. claim.Addresses.Select(address => $"{address}")];
         var (mac, pod, node) = (claim is null ? null : $"{IpClaim.MacOf(observed.Key)}", claim?.Binding?.Pod.Name, claim?.Binding?.Node.Node.Value);
-        if ((old.ObservedGeneration, old.Mac, old.Pod, old.Node, ReadyCondition.In(old.Conditions)) != (o.Metadata.Generation, mac, pod, node, ready)
+        if ((old.ObservedGeneration, old.Mac, old.Pod, old.Node, ReadyCondition.Find(old.Conditions)) != (o.Metadata.Generation, mac, pod, node, ready)
             || !addresses.SequenceEqual(old.Addresses ?? []))
         {
             _writer.SetStatus(PodIPClaimObject.Resource, o, old.Conditions, ready,

@@ -9,9 +9,9 @@ using Microsoft.Extensions.Logging;
 namespace Fabric.IpPools.Agent;
 
 /// <summary>Applies the PodIPPool objects, and releases the blocks and claims of removed nodes. Runs on the leader.</summary>
-internal sealed class PoolController(SingletonTerm term, PoolWatch objects, IKubernetesApi api, ILogger<PoolController> log) : ISingletonController, IRangeOwner
+internal sealed class PoolController(LeaderTerm term, PoolWatch poolWatch, IKubernetesApi api, ILogger<PoolController> log) : ISingletonController, IRangeOwner
 {
-    private readonly ClusterEntity<Allocations> _allocator = term.Entities.Of(IpAllocator.Stream);
+    private readonly ClusterEntity<Allocations> _allocator = term.Entities.Get(IpAllocator.Stream);
     private readonly QuarantineTimer<Cidr, BlockRelease> _quarantine = new(term.Time);
     private readonly ObjectWriter _writer = new(api, term.Time, log);
 
@@ -22,14 +22,14 @@ internal sealed class PoolController(SingletonTerm term, PoolWatch objects, IKub
     private Allocations State => _allocator.State;
 
     public Task WatchAsync(CancellationToken cancellationToken) =>
-        TaskGroup.RunAsync(token => [objects.Changed.ForwardAsync(term.Changed, token), _writer.RunAsync(token)], cancellationToken);
+        TaskGroup.RunAsync(token => [poolWatch.Changed.ForwardAsync(term.Changed, token), _writer.RunAsync(token)], cancellationToken);
 
     public async Task<TimeSpan?> ReconcileAsync(CancellationToken cancellationToken)
     {
-        if (State.Pools.IsEmpty && objects.Objects.IsEmpty)
+        if (State.Pools.IsEmpty && poolWatch.Objects.IsEmpty)
             return null;
         var next = await FreeNodesAsync(cancellationToken) ?? await EndQuarantinesAsync(cancellationToken);
-        return objects.IsCurrent ? SingletonTerm.Sooner(next, await RemovePoolsAsync(cancellationToken) ?? await SetPoolsAsync(cancellationToken)) : next;
+        return poolWatch.IsCurrent ? LeaderTerm.MinDelay(next, await RemovePoolsAsync(cancellationToken) ?? await SetPoolsAsync(cancellationToken)) : next;
     }
 
     /// <summary>A node that is merely unreachable keeps its blocks and claims, because its pods may still run.</summary>
@@ -50,25 +50,25 @@ internal sealed class PoolController(SingletonTerm term, PoolWatch objects, IKub
                 return retry;
         }
         // The size of a commit is limited, so the commands may have to be repeated.
-        return commands.Count > 0 ? SingletonTerm.RetryAfter : null;
+        return commands.Count > 0 ? LeaderTerm.RetryAfter : null;
     }
 
     private async Task<TimeSpan?> EndQuarantinesAsync(CancellationToken cancellationToken)
     {
         var (expired, next) = _quarantine.Update(State.Quarantined, term.Settings.Quarantine);
-        return expired.IsEmpty ? next : await AskAsync(new IpAllocator.Command.EndQuarantine(expired), cancellationToken) ?? SingletonTerm.RetryAfter;
+        return expired.IsEmpty ? next : await AskAsync(new IpAllocator.Command.EndQuarantine(expired), cancellationToken) ?? LeaderTerm.RetryAfter;
     }
 
     private async Task<TimeSpan?> RemovePoolsAsync(CancellationToken cancellationToken)
     {
-        foreach (var pool in State.Pools.Values.Where(pool => objects.Find(pool.Name) is not { IsDeleting: false }))
+        foreach (var pool in State.Pools.Values.Where(pool => poolWatch.Find(pool.Name) is not { IsDeleting: false }))
         {
             var use = PoolRules.DescribeUse(State, pool);
             if (use is null && await AskAsync(new IpAllocator.Command.RemovePool(pool.Name), cancellationToken) is { } retry)
                 return retry;
             // The object can be missing after a restore of etcd.
-            if (use is not null && objects.Find(pool.Name) is null)
-                term.Report($"{pool} has no object, and stays in effect while it is in use: apply the object again");
+            if (use is not null && poolWatch.Find(pool.Name) is null)
+                term.ReportFault($"{pool} has no object, and stays in effect while it is in use: apply the object again");
         }
         return null;
     }
@@ -77,30 +77,30 @@ internal sealed class PoolController(SingletonTerm term, PoolWatch objects, IKub
     {
         var refusals = new List<(ObservedPool Object, ReadyCondition? Refusal)>();
         // Of two new pools that overlap, the older one wins.
-        foreach (var observed in objects.Objects.Values.OrderBy(pool => pool.Object.Metadata.CreationTimestamp))
+        foreach (var observed in poolWatch.Objects.Values.OrderBy(pool => pool.Object.Metadata.CreationTimestamp))
         {
-            var refusal = Check(observed);
-            var isDue = observed.IsDeleting ? State.Pools.ContainsKey(observed.Name) : ObjectWriter.HasFinalizer(observed.Object);
-            if (refusal is null && isDue && observed.Pool != State.Pools.GetValueOrDefault(observed.Name))
+            var refusal = Validate(observed);
+            var canApply = observed.IsDeleting ? State.Pools.ContainsKey(observed.Name) : ObjectWriter.HasFinalizer(observed.Object);
+            if (refusal is null && canApply && observed.Pool != State.Pools.GetValueOrDefault(observed.Name))
             {
-                var answer = await SetAsync(observed, cancellationToken);
-                if (answer is AskResult.Unavailable)
-                    return term.Failed(answer);
-                refusal = answer is AskResult.Rejected rejected ? ReadyCondition.OfPool(rejected.Reason) : null;
+                var result = await SetAsync(observed, cancellationToken);
+                if (result is AskResult.Unavailable)
+                    return term.ReportAndRequeue(result);
+                refusal = result is AskResult.Rejected rejected ? ReadyCondition.FromPoolRejection(rejected.Reason) : null;
             }
             refusals.Add((observed, refusal));
         }
-        var usage = PoolUsage.CountIn(State);
+        var usage = PoolUsage.CreateLookup(State);
         refusals.ForEach(entry => Publish(entry.Object, entry.Refusal, usage));
         _writer.Commit();
         if (term.Members.EventLevel >= IpPoolsFeature.Level)
             return null;
         // The leader finalizes an upgrade after this step.
         term.NeedsNewestFormat = true;
-        return SingletonTerm.RetryAfter;
+        return LeaderTerm.RetryAfter;
     }
 
-    private ReadyCondition? Check(ObservedPool observed)
+    private ReadyCondition? Validate(ObservedPool observed)
     {
         if (observed.Pool is not { } pool)
             return ReadyCondition.False(ReadyCondition.Invalid, observed.Fault!);

@@ -8,7 +8,7 @@ namespace Fabric.IpPools.Agent;
 
 /// <summary>Keeps this node's copy of the cluster's <see cref="Allocations"/> up to date.</summary>
 internal sealed class AllocationFollower(NodeParameters node) : StreamFollower<Allocations>(IpAllocator.Stream.Entity,
-    IpAllocator.Stream.Id(node.Options.ClusterName), inUse: state => AllocationsMerge.InUse(new NodeRef(node.Options.NodeName, node.NodeUid), state))
+    IpAllocator.Stream.Id(node.Options.ClusterName), inUse: state => AllocationsMerge.FromNodeState(new NodeRef(node.Options.NodeName, node.NodeUid), state))
 {
     private Hlc _hlc;
 
@@ -22,7 +22,7 @@ internal sealed class AllocationFollower(NodeParameters node) : StreamFollower<A
     public void Seed(ClusterEntity<Allocations> allocator) => allocator.Seed(State ?? Allocations.Empty, Version, _hlc);
 
     // Other nodes' blocks and claims reach the journal as routes.
-    protected override bool Concerns(IEvent e) => e switch
+    protected override bool IsRelevant(IEvent e) => e switch
     {
         IpPoolEvent.BlockTaken taken => taken.Node == Self,
         IpPoolEvent.BlockReturned returned => returned.Node == Self,
@@ -31,7 +31,7 @@ internal sealed class AllocationFollower(NodeParameters node) : StreamFollower<A
         _ => e is IpPoolEvent.PoolSet or IpPoolEvent.PoolRemoved,
     };
 
-    protected override Task ActAsync(Allocations state)
+    protected override Task OnStateAsync(Allocations state)
     {
         (Version, _hlc) = (SequenceNr, Hlc);
         Changed.Raise();

@@ -14,40 +14,40 @@ internal sealed class ClaimBinder(LocalPools local, LocalBlocks blocks, Allocati
     /// <summary>How long an ADD waits for the previous pod's node. The kubelet would try again only after ten seconds or more.</summary>
     private static readonly TimeSpan s_handoverTimeout = TimeSpan.FromSeconds(3);
 
-    private readonly Dictionary<AttachmentId, (string Claim, PodRef Pod)> _adding = [];
+    private readonly Dictionary<AttachmentId, (string Claim, PodRef Pod)> _pendingAdds = [];
 
     public bool IsOutOfService => node.Current?.HasTaint(NodeObject.OutOfServiceTaint) == true;
 
     /// <param name="mayReserve">Whether a missing claim is created.</param>
     public async Task<(AddressGrant? Grant, AskResult? Failure)> GrantAsync(
-        ClaimRequest request, bool mayReserve, PortEvent.AttachmentRequested wanted, CancellationToken cancellationToken)
+        ClaimRequest request, bool mayReserve, PortEvent.AttachmentRequested attach, CancellationToken cancellationToken)
     {
-        var (key, pod) = (request.Claim, wanted.Pod!);
+        var (key, pod) = (request.Claim, attach.Pod!);
         if (IsOutOfService)
             return (null, new AskResult.Unavailable($"this node has the taint {NodeObject.OutOfServiceTaint}: remove it"));
-        _adding[wanted.Attachment] = (key, pod);
+        _pendingAdds[attach.Attachment] = (key, pod);
         await cluster.Changed.UntilAsync(() => !IsBoundToOther(key, pod), s_handoverTimeout, time, cancellationToken);
-        var failure = await local.ExclusiveAsync(key, async token =>
+        var failure = await local.RunExclusiveAsync(key, async token =>
         {
             var previous = Find(key) is { } claim ? PortsOf(claim).Where(port => port.IsOrphaned) : [];
-            if (await local.DetachAsync(previous.Concat(local.PredecessorsOf(wanted)), "a new sandbox needs its addresses") is { } attached)
-                return attached;
+            if (await local.DetachAsync(previous.Concat(local.PreviousSandboxPorts(attach)), "a new sandbox needs its addresses") is { } detachFailure)
+                return detachFailure;
             return await BindAsync(new IpAllocator.Command.Bind(request, cluster.Self, pod, mayReserve), token);
         }, cancellationToken);
-        if (failure is AskResult.Rejected { Reason.Code: RejectionCode.AddressesHeld } && Find(key)?.Binding is { } other)
+        if (failure is AskResult.Rejected { Reason.Code: RejectionCode.AddressesStillInUse } && Find(key)?.Binding is { } other)
             failure = new AskResult.Unavailable(DescribeWait(key, other));
         if (failure is not null || Find(key) is not { Addresses: var addresses })
             return (null, failure ?? new AskResult.Unavailable($"PodIPClaim {key} was deleted"));
         return (new AddressGrant([.. addresses.Select(address => LocalPools.IdOf(request.Pool, address.IsV6))], addresses, IpClaim.MacOf(key)), null);
     }
 
-    public void AddEnded(AttachmentId attachment) => _adding.Remove(attachment);
+    public void OnAddCompleted(AttachmentId attachment) => _pendingAdds.Remove(attachment);
 
     /// <summary>Unbinds a claim of this node whose pod is gone, or corrects the pod after a rebuild of the store.</summary>
-    public async Task<AskResult?> ReconcileAsync(string key, CancellationToken cancellationToken) => ChangeOf(key) is null ? null
-        : await local.ExclusiveAsync(key, async token =>
+    public async Task<AskResult?> ReconcileAsync(string key, CancellationToken cancellationToken) => NextCommand(key) is null ? null
+        : await local.RunExclusiveAsync(key, async token =>
         {
-            if (ChangeOf(key) is not { } command)
+            if (NextCommand(key) is not { } command)
                 return null;
             var claim = Find(key)!;
             foreach (var block in command is IpAllocator.Command.Unbind ? ClaimRules.BlocksOf(cluster.State!, key) : [])
@@ -58,7 +58,7 @@ internal sealed class ClaimBinder(LocalPools local, LocalBlocks blocks, Allocati
             return await local.AskAsync(claim.Pool, command, claim.Binding!.Pod, token);
         }, cancellationToken);
 
-    private IpAllocator.Command? ChangeOf(string key)
+    private IpAllocator.Command? NextCommand(string key)
     {
         if (Find(key) is not { Binding: { } binding } claim || binding.Node != cluster.Self)
             return null;
@@ -88,14 +88,14 @@ internal sealed class ClaimBinder(LocalPools local, LocalBlocks blocks, Allocati
     private bool IsBoundToOther(string key, PodRef pod) =>
         Find(key)?.Binding is { } binding && (binding.Node != cluster.Self || binding.Pod != pod && binding.Pod != pod with { Uid = "" });
 
-    private IEnumerable<PortState> PortsOf(IpClaim claim) => claim.Addresses.SelectMany(address => local.PortsIn(claim.Pool, new Cidr(address, address.Width)));
+    private IEnumerable<PortState> PortsOf(IpClaim claim) => claim.Addresses.SelectMany(address => local.PortsInBlock(claim.Pool, new Cidr(address, address.Width)));
 
     /// <summary>A pod keeps its claim between two sandboxes, so that it can restart while the cluster store is down.</summary>
     private bool IsInUse(string key, IpClaim claim)
     {
         var pod = claim.Binding!.Pod;
-        return pods.All is null || pods.Find(pod.Namespace, pod.Name) is { IsTerminating: false, HasEnded: false } known && known.IsFor(pod)
-            || PortsOf(claim).Any() || _adding.ContainsValue((key, pod));
+        return pods.All is null || pods.Find(pod.Namespace, pod.Name) is { IsTerminating: false, HasEnded: false } summary && summary.IsFor(pod)
+            || PortsOf(claim).Any() || _pendingAdds.ContainsValue((key, pod));
     }
 
     private string DescribeWait(string key, ClaimBinding binding)

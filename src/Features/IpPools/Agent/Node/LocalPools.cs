@@ -11,7 +11,7 @@ namespace Fabric.IpPools.Agent;
 /// <summary>This node's share of the PodIPPools: an <see cref="AddressPool"/> for each pool and IP family. Lives on the event loop.</summary>
 /// <remarks>Methods return the failure, or null.</remarks>
 internal sealed class LocalPools(
-    AllocationFollower cluster, RouteRecorder routes, ClusterLink link, LocalBlocks blocks, NodeFold fold, GatewayReconciler gateway, TimeProvider time)
+    AllocationFollower cluster, RouteRecorder routes, ClusterLink link, LocalBlocks blocks, NodeProjection projection, GatewayReconciler gateway, TimeProvider time)
 {
     /// <summary>Keeps these pools' ids apart from those of networks, whose names can't contain a slash.</summary>
     private const string Prefix = "ippool/";
@@ -20,43 +20,43 @@ internal sealed class LocalPools(
 
     /// <summary>The blocks and claimed addresses that this node assigns.</summary>
     public IEnumerable<(string Pool, PoolBlock Block)> All =>
-        from pool in fold.State.Pools
-        from block in pool.Value.Added
+        from pool in projection.State.Pools
+        from block in pool.Value.ExtraBlocks
         where pool.Key.Key.StartsWith(Prefix, StringComparison.Ordinal)
         select (pool.Key.Key[Prefix.Length..pool.Key.Key.LastIndexOf('-')], block);
 
     public static PersistenceId IdOf(string pool, bool isV6) => AddressPool.Id(Prefix + pool, isV6);
 
-    public ImmutableArray<PoolBlock> BlocksOf(string pool, bool isV6) => blocks.StateOf(IdOf(pool, isV6)).Added;
+    public ImmutableArray<PoolBlock> BlocksOf(string pool, bool isV6) => blocks.StateOf(IdOf(pool, isV6)).ExtraBlocks;
 
     /// <summary>Whether the cluster, as last read, assigns a block to this node.</summary>
     public bool Owns(string pool, PoolBlock block) =>
-        fold.State.Prefixes.All.GetValueOrDefault(block.Cidr) == new RoutedPrefix(block.Cidr, cluster.Self.Node, pool, block.Claim);
+        projection.State.Prefixes.All.GetValueOrDefault(block.Cidr) == new RoutedPrefix(block.Cidr, cluster.Self.Node, pool, block.Claim);
 
-    public List<PortState> PortsIn(string pool, Cidr block) =>
-        [.. blocks.StateOf(IdOf(pool, block.IsV6)).HoldersIn(block).Select(fold.State.Ports.GetValueOrDefault).OfType<PortState>()];
+    public List<PortState> PortsInBlock(string pool, Cidr block) =>
+        [.. blocks.StateOf(IdOf(pool, block.IsV6)).OwnersIn(block).Select(projection.State.Ports.GetValueOrDefault).OfType<PortState>()];
 
     /// <summary>Runs work on a pool's blocks or on a claim exclusively, and with the cluster store's timeout.</summary>
     /// <param name="key">The pool's name, or the claim's key.</param>
-    public async Task<AskResult?> ExclusiveAsync(string key, Func<CancellationToken, Task<AskResult?>> work, CancellationToken cancellationToken)
+    public async Task<AskResult?> RunExclusiveAsync(string key, Func<CancellationToken, Task<AskResult?>> work, CancellationToken cancellationToken)
     {
-        var answer = await StoreRequest.RunAsync(
+        var result = await StoreRequest.RunAsync(
             async token => await _locks.RunAsync(key, () => work(token)) ?? new AskResult.Replied(null), time, cancellationToken);
-        return answer is AskResult.Replied ? null : answer;
+        return result is AskResult.Replied ? null : result;
     }
 
     /// <summary>Sends a command to the cluster, waits until this node has its outcome, and adds the blocks that were granted.</summary>
     public async Task<AskResult?> AskAsync(string pool, IpAllocator.Command command, PodRef? pod, CancellationToken cancellationToken)
     {
-        if (link.Entities?.Of(IpAllocator.Stream) is not { } allocator)
+        if (link.Entities?.Get(IpAllocator.Stream) is not { } allocator)
             return StoreRequest.NotConnected;
         if (!blocks.CanGrow)
             return new AskResult.Unavailable("this node has not seen yet that the cluster's upgrade is final");
         cancellationToken.ThrowIfCancellationRequested();
         cluster.Seed(allocator);
-        var answer = await allocator.AskAsync(command, cancellationToken, pod?.ToObjectRef());
-        if (answer is not AskResult.Replied { Reply: var reply })
-            return answer;
+        var result = await allocator.AskAsync(command, cancellationToken, pod?.ToObjectRef());
+        if (result is not AskResult.Replied { Reply: var reply })
+            return result;
         var written = allocator.SequenceNr;
         await routes.Changed.UntilAsync(() => routes.Version >= written, cancellationToken);
         return reply is IpAllocator.Reply.Granted granted ? await AddAsync(pool, granted.Blocks, cancellationToken) : null;
@@ -73,10 +73,10 @@ internal sealed class LocalPools(
     }
 
     /// <summary>The same interface in the pod's earlier sandboxes. The kubelet has abandoned them, although their DEL may never have come.</summary>
-    public List<PortState> PredecessorsOf(PortEvent.AttachmentRequested wanted) =>
+    public List<PortState> PreviousSandboxPorts(PortEvent.AttachmentRequested request) =>
     [
-        .. fold.State.Ports.Values.Where(port => port.Request is { Pod.Uid.Length: > 0 } old && old.Pod == wanted.Pod
-            && old.Attachment != wanted.Attachment && old.Attachment.IfName == wanted.Attachment.IfName),
+        .. projection.State.Ports.Values.Where(port => port.Request is { Pod.Uid.Length: > 0 } old && old.Pod == request.Pod
+            && old.Attachment != request.Attachment && old.Attachment.IfName == request.Attachment.IfName),
     ];
 
     private async Task<AskResult?> AddAsync(string pool, ImmutableArray<PoolBlock> granted, CancellationToken cancellationToken)

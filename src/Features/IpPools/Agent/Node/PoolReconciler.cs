@@ -13,52 +13,52 @@ namespace Fabric.IpPools.Agent;
 
 /// <summary>Reconciles this node's PodIPPool blocks and claims with the needs of its pods. Lives on the event loop.</summary>
 internal sealed class PoolReconciler(
-    LocalPools local, BlockSupply supply, ClaimBinder claims, AllocationFollower cluster, RouteRecorder routes, PoolWatch objects,
-    LocalBlocks blocks, NodeFold fold, NodeParameters node, KubernetesLink kubernetes, TimeProvider time, ILogger<PoolReconciler> log) : IAgentPart
+    LocalPools local, PoolBlockManager blockManager, ClaimBinder claims, AllocationFollower cluster, RouteRecorder routes, PoolWatch poolWatch,
+    LocalBlocks blocks, NodeProjection projection, NodeParameters node, KubernetesLink kubernetes, TimeProvider time, ILogger<PoolReconciler> log) : IAgentPart
 {
     public const string AddressLost = "FabricAddressLost";
 
     private static readonly TimeSpan s_interval = TimeSpan.FromSeconds(2);
 
     private readonly AsyncSignal _wake = new();
-    private int _ports;
+    private int _portCount;
 
     /// <summary>Why the last pass failed; null if it did not.</summary>
     public string? Fault { get; private set; }
 
-    private bool IsIdle => fold.State.IpPools.Pools.IsEmpty && !local.All.Any();
+    private bool IsIdle => projection.State.IpPools.Pools.IsEmpty && !local.All.Any();
 
     public async Task RunAsync(CancellationToken cancellationToken)
     {
         await routes.Changed.UntilAsync(() => routes.HasSynced && !IsIdle, cancellationToken);
-        fold.Changed += OnFolded;
+        projection.Changed += OnStateChanged;
         try
         {
             await TaskGroup.RunAsync(
-                token => [routes.Changed.SubscribeAsync(_wake.Set, token), kubernetes.Pods.Synced.SubscribeAsync(_wake.Set, token), RepeatAsync(token)],
+                token => [routes.Changed.SubscribeAsync(_wake.Set, token), kubernetes.Pods.CacheChanged.SubscribeAsync(_wake.Set, token), ReconcileLoopAsync(token)],
                 cancellationToken);
         }
         finally
         {
-            fold.Changed -= OnFolded;
+            projection.Changed -= OnStateChanged;
         }
     }
 
     // A DEL may free a claim for which another node waits. After an ADD, the next periodic pass is soon enough.
-    private void OnFolded()
+    private void OnStateChanged()
     {
-        if (fold.State.Ports.Count < _ports)
+        if (projection.State.Ports.Count < _portCount)
             _wake.Set();
-        _ports = fold.State.Ports.Count;
+        _portCount = projection.State.Ports.Count;
     }
 
-    private async Task RepeatAsync(CancellationToken cancellationToken)
+    private async Task ReconcileLoopAsync(CancellationToken cancellationToken)
     {
         while (true)
         {
             await (IsIdle ? _wake.WaitAsync(cancellationToken) : _wake.WaitAsync(s_interval, time, cancellationToken));
             // The leader would release any block or claim that a removed node allocated.
-            if (fold.State.Removal is not null)
+            if (projection.State.Removal is not null)
                 continue;
             string? fault = null;
             foreach (var step in Steps(cancellationToken))
@@ -77,29 +77,29 @@ internal sealed class PoolReconciler(
     /// <summary>Starts each step when the previous one was awaited.</summary>
     private IEnumerable<Task<AskResult?>> Steps(CancellationToken cancellationToken)
     {
-        foreach (var (pool, block) in local.All.Where(own => !local.Owns(own.Pool, own.Block)))
-            yield return local.ExclusiveAsync(block.Claim ?? pool, token => RecoverAsync(pool, block, token), cancellationToken);
-        var state = fold.State;
-        var owned = state.OwnPrefixes.Select(prefix => state.Prefixes.All[prefix]).ToList();
+        foreach (var (pool, block) in local.All.Where(entry => !local.Owns(entry.Pool, entry.Block)))
+            yield return local.RunExclusiveAsync(block.Claim ?? pool, token => RecoverAsync(pool, block, token), cancellationToken);
+        var state = projection.State;
+        var owned = state.LocalPrefixes.Select(prefix => state.Prefixes.All[prefix]).ToList();
         foreach (var claim in owned.Select(route => route.Claim).OfType<string>().Distinct())
             yield return claims.ReconcileAsync(claim, cancellationToken);
         foreach (var pool in state.IpPools.Pools.Where(pool => pool.Allocation == PoolAllocation.Blocks))
         {
             foreach (var isV6 in pool.Families().Where(isV6 => !local.BlocksOf(pool.Name, isV6).IsEmpty || ExpectsPods(pool, isV6)))
-                yield return supply.ResizeAsync(pool, isV6, ExpectsPods(pool, isV6), cancellationToken);
+                yield return blockManager.ResizeAsync(pool, isV6, ExpectsPods(pool, isV6), cancellationToken);
         }
-        foreach (var unused in owned.Where(route => route.Claim is null).ExceptBy(local.All.Select(own => own.Block.Cidr), route => route.Prefix))
-            yield return supply.ReturnAsync(unused.Pool, unused.Prefix, cancellationToken);
+        foreach (var unused in owned.Where(route => route.Claim is null).ExceptBy(local.All.Select(entry => entry.Block.Cidr), route => route.Prefix))
+            yield return blockManager.ReleaseBlockAsync(unused.Pool, unused.Prefix, cancellationToken);
     }
 
     private bool ExpectsPods(IpPool pool, bool isV6)
     {
-        if (objects.Find(pool.Name) is not { IsDeleting: false } || fold.State.IsDrained)
+        if (poolWatch.Find(pool.Name) is not { IsDeleting: false } || projection.State.IsDrained)
             return false;
         return !blocks.StateOf(LocalPools.IdOf(pool.Name, isV6)).Allocator.Held.IsEmpty
             || pool.Selection is { Overflow: true, AutoAssign: true }
-            && PodFacts.Matches(pool.Selection.Nodes, PodFacts.LabelsOf(kubernetes.Own.Current)) == true
-            && blocks.StateOf(AddressPool.Id(node.Network, isV6)) is { Cidr: not null } own && own.CountFree() < BlockSupply.MinSpare;
+            && PoolSelectorLabels.Matches(pool.Selection.Nodes, PoolSelectorLabels.LabelsOf(kubernetes.OwnNode.Current)) == true
+            && blocks.StateOf(AddressPool.Id(node.Network, isV6)) is { Cidr: not null } nodePool && nodePool.CountFree() < PoolBlockManager.MinSpare;
     }
 
     /// <summary>Takes back a block that the cluster no longer assigns to this node. If it has another owner, its pods here are cut off.</summary>
@@ -108,30 +108,30 @@ internal sealed class PoolReconciler(
         if (local.Owns(pool, block) || !local.BlocksOf(pool, block.Cidr.IsV6).Contains(block))
             return null;
         var reason = "the cluster no longer assigns it to this node";
-        if (local.PortsIn(pool, block.Cidr).Find(port => port is { IsWanted: true, IsOrphaned: false }) is { Request.Pod: { } pod })
+        if (local.PortsInBlock(pool, block.Cidr).Find(port => port is { IsDesired: true, IsOrphaned: false }) is { Request.Pod: { } pod })
         {
-            var failure = await RetakeAsync(pool, block, pod, cancellationToken);
+            var failure = await ReclaimAsync(pool, block, pod, cancellationToken);
             if (failure is not AskResult.Rejected { Reason: { Code: not (RejectionCode.UnknownNetwork or RejectionCode.PoolExhausted) } rejection })
                 return failure;
             reason = rejection.Message;
         }
-        var ports = local.PortsIn(pool, block.Cidr);
-        foreach (var cutOff in ports.Where(port => !port.IsOrphaned).Select(port => port.Request!.Pod).OfType<PodRef>())
-            kubernetes.Report(cutOff, AddressLost, $"this pod has lost its address and its interface, because {reason}: delete the pod");
+        var ports = local.PortsInBlock(pool, block.Cidr);
+        foreach (var affectedPod in ports.Where(port => !port.IsOrphaned).Select(port => port.Request!.Pod).OfType<PodRef>())
+            kubernetes.Report(affectedPod, AddressLost, $"this pod has lost its address and its interface, because {reason}: delete the pod");
         return await local.DetachAsync(ports, reason) ?? await blocks.RemoveAsync(LocalPools.IdOf(pool, block.Cidr.IsV6), block.Cidr, reason);
     }
 
-    private async Task<AskResult?> RetakeAsync(string pool, PoolBlock block, PodRef pod, CancellationToken cancellationToken)
+    private async Task<AskResult?> ReclaimAsync(string pool, PoolBlock block, PodRef pod, CancellationToken cancellationToken)
     {
         if (block.Claim is not { } claim)
-            return await local.AskAsync(pool, new IpAllocator.Command.RetakeBlock(pool, cluster.Self, block.Cidr), pod, cancellationToken);
+            return await local.AskAsync(pool, new IpAllocator.Command.ReclaimBlock(pool, cluster.Self, block.Cidr), pod, cancellationToken);
         if (claims.IsOutOfService)
-            return new AskResult.Rejected(new Rejection(RejectionCode.AddressHeld, $"its node has the taint {NodeObject.OutOfServiceTaint}"));
+            return new AskResult.Rejected(new Rejection(RejectionCode.AddressInUse, $"its node has the taint {NodeObject.OutOfServiceTaint}"));
         // If the claim was released meanwhile, it needs its owner again.
         if (kubernetes.Pods.All is null && !cluster.State!.Claims.ContainsKey(claim))
             return new AskResult.Unavailable($"pod {pod} has not been read from the Kubernetes API yet");
         var owner = kubernetes.FindPod(pod) is { } summary && summary.Annotation(PoolSelector.ClaimAnnotation) is null ? PoolSelector.OwnerOf(summary) : null;
-        var request = new ClaimRequest(claim, pool, [.. local.All.Where(own => own.Block.Claim == claim).Select(own => own.Block.Cidr.Network)], owner);
+        var request = new ClaimRequest(claim, pool, [.. local.All.Where(entry => entry.Block.Claim == claim).Select(entry => entry.Block.Cidr.Network)], owner);
         return await local.AskAsync(pool, new IpAllocator.Command.Bind(request, cluster.Self, pod, MayReserve: true), pod, cancellationToken);
     }
 }

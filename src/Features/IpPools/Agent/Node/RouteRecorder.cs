@@ -12,14 +12,14 @@ namespace Fabric.IpPools.Agent;
 
 /// <summary>Journals the cluster's pools and routes, from which this node's flows follow. Lives on the event loop.</summary>
 internal sealed class RouteRecorder(
-    AllocationFollower cluster, NodeFold fold, IEntityHost host, LocalBlocks blocks, KnownNamespaces namespaces, TimeProvider time)
+    AllocationFollower cluster, NodeProjection projection, IEntityHost host, LocalBlocks blocks, KnownNamespaces namespaces, TimeProvider time)
     : IAgentPart
 {
     private const int MaxRoutesPerEvent = 500;
     private static readonly TimeSpan s_retryDelay = TimeSpan.FromMilliseconds(500);
 
     private readonly SliceWriter<IpPoolState, IpPoolsChanged> _journal =
-        new(host, fold, IpPoolsChanged.Stream(cluster.Self.Node), (e, source, number) => e with { Source = source, SequenceNr = number });
+        new(host, projection, IpPoolsChanged.Stream(cluster.Self.Node), (e, source, number) => e with { Source = source, SequenceNr = number });
 
     /// <summary>The <see cref="AllocationFollower.Version"/> that the node's state has reached; null before the stream is read.</summary>
     public long? Version { get; private set; }
@@ -35,26 +35,26 @@ internal sealed class RouteRecorder(
     {
         while (true)
         {
-            var (seen, state, version) = (cluster.Changed.Count, cluster.State, cluster.Version);
+            var (changeCount, state, version) = (cluster.Changed.Count, cluster.State, cluster.Version);
             if (state is not null)
             {
-                Fault = await _journal.WriteAsync(known => Difference(known, state, cluster.Self)) ?? await ConfigureBridgeAsync();
+                Fault = await _journal.WriteAsync(current => Difference(current, state, cluster.Self)) ?? await ConfigureBridgeAsync();
                 Version = Fault is null ? version : Version;
                 Changed.Raise();
             }
             if (!_journal.State.Pools.IsEmpty)
                 namespaces.Start();
-            await cluster.Changed.WaitAsync(seen, Fault is null ? null : s_retryDelay, time, cancellationToken);
+            await cluster.Changed.WaitAsync(changeCount, Fault is null ? null : s_retryDelay, time, cancellationToken);
         }
     }
 
-    internal static IEnumerable<IpPoolsChanged> Difference(IpPoolState known, Allocations cluster, NodeRef self)
+    internal static IEnumerable<IpPoolsChanged> Difference(IpPoolState current, Allocations cluster, NodeRef self)
     {
         // Skip the routes of an earlier host that had this node's name.
         var routes =
-            cluster.Routes().Where(own => own.Route.Node != self.Node || own.NodeUid == self.Uid).ToDictionary(own => own.Route.Prefix, own => own.Route);
+            cluster.Routes().Where(entry => entry.Route.Node != self.Node || entry.NodeUid == self.Uid).ToDictionary(entry => entry.Route.Prefix, entry => entry.Route);
         var withdrawn = new List<RoutedPrefix>();
-        foreach (var route in known.Routes)
+        foreach (var route in current.Routes)
         {
             if (routes.GetValueOrDefault(route.Prefix) == route)
                 routes.Remove(route.Prefix);
@@ -62,7 +62,7 @@ internal sealed class RouteRecorder(
                 withdrawn.Add(route);
         }
         var pools =
-            new IpPoolsChanged([.. cluster.Pools.Values.Except(known.Pools)], [.. known.Pools.Select(pool => pool.Name).Except(cluster.Pools.Keys)], [], []);
+            new IpPoolsChanged([.. cluster.Pools.Values.Except(current.Pools)], [.. current.Pools.Select(pool => pool.Name).Except(cluster.Pools.Keys)], [], []);
         return
         [
             .. withdrawn.Chunk(MaxRoutesPerEvent).Select(part => new IpPoolsChanged([], [], [], [.. part])),
@@ -75,7 +75,7 @@ internal sealed class RouteRecorder(
     private async Task<string?> ConfigureBridgeAsync()
     {
         ImmutableArray<Cidr> subnets = [.. _journal.State.Pools.SelectMany(pool => pool.Subnets).Select(subnet => subnet.Cidr).Order()];
-        var bridge = fold.State.Bridge.Configured;
+        var bridge = projection.State.Bridge.Configured;
         if (subnets.IsEmpty && bridge?.RoutedCidrs is null)
             return null;
         return bridge is null ? "this node has no pod CIDR yet"

@@ -15,15 +15,15 @@ internal sealed class ObjectWriter(IKubernetesApi api, TimeProvider time, ILogge
 
     private readonly AsyncSignal _wake = new();
     private readonly HashSet<Change> _done = [];
-    private List<(Change Change, Func<CancellationToken, Task> Write)> _planned = [], _due = [];
+    private List<(Change Change, Func<CancellationToken, Task> Write)> _planned = [], _pending = [];
 
     public static bool HasFinalizer(IApiObject o) => o.Metadata.Finalizers?.Contains(Finalizer) == true;
 
     /// <summary>Replaces the pending writes with those that were planned since the last call.</summary>
     public void Commit()
     {
-        (_due, _planned) = (_planned, []);
-        _done.IntersectWith(_due.Select(write => write.Change));
+        (_pending, _planned) = (_planned, []);
+        _done.IntersectWith(_pending.Select(write => write.Change));
         _wake.Set();
     }
 
@@ -40,10 +40,10 @@ internal sealed class ObjectWriter(IKubernetesApi api, TimeProvider time, ILogge
     public void SetStatus<T>(ResourceKind<T> kind, T o, ImmutableArray<ObjectCondition>? conditions, ReadyCondition ready, JsonObject status)
         where T : class, IApiObject => Plan(kind, o, (ready, status.ToJsonString()), token =>
         {
-            var whole = status.DeepClone().AsObject();
-            whole["observedGeneration"] = o.Metadata.Generation;
-            whole["conditions"] = StatusPatch.Conditions(conditions ?? [], ready.IsTrue, ready.Reason, ready.Message, time.GetUtcNow()).All;
-            var patch = StatusPatch.Patch(StatusPatch.Text(o.Metadata.ResourceVersion!, whole));
+            var fullStatus = status.DeepClone().AsObject();
+            fullStatus["observedGeneration"] = o.Metadata.Generation;
+            fullStatus["conditions"] = StatusPatch.WithReadyCondition(conditions ?? [], ready.IsTrue, ready.Reason, ready.Message, time.GetUtcNow()).All;
+            var patch = StatusPatch.Patch(StatusPatch.Serialize(o.Metadata.ResourceVersion!, fullStatus));
             return api.PatchAsync(kind, o.Metadata.Namespace, o.Metadata.Name!, patch, "status", token);
         });
 
@@ -57,13 +57,13 @@ internal sealed class ObjectWriter(IKubernetesApi api, TimeProvider time, ILogge
     public async Task RunAsync(CancellationToken cancellationToken)
     {
         var backoff = new Backoff(TimeSpan.FromSeconds(30));
-        string? last = null;
+        string? lastReason = null;
         while (true)
         {
             var failure = await WriteAsync(cancellationToken);
-            if (failure is not null && failure.Reason != last)
+            if (failure is not null && failure.Reason != lastReason)
                 log.LogWarning("a PodIPPool or PodIPClaim can't be updated; retrying: {Reason}", failure.Message);
-            last = failure?.Reason;
+            lastReason = failure?.Reason;
             if (failure is null)
             {
                 backoff.Reset();
@@ -86,8 +86,8 @@ internal sealed class ObjectWriter(IKubernetesApi api, TimeProvider time, ILogge
 
     private async Task<KubernetesException?> WriteAsync(CancellationToken cancellationToken)
     {
-        var (due, failure) = (_due, (KubernetesException?)null);
-        foreach (var (change, write) in due.TakeWhile(_ => due == _due).Where(write => !_done.Contains(write.Change)))
+        var (pending, failure) = (_pending, (KubernetesException?)null);
+        foreach (var (change, write) in pending.TakeWhile(_ => pending == _pending).Where(write => !_done.Contains(write.Change)))
         {
             try
             {

@@ -14,7 +14,7 @@ internal sealed record ObservedClaim(PodIPClaimObject Object, ClaimRequest Reque
     public bool IsDeleting => Object.Metadata.DeletionTimestamp is not null;
 
     /// <summary>The request for the addresses in the status. A claim that is restored from a backup gets these again.</summary>
-    public ClaimRequest RequestOfStatus => Request with
+    public ClaimRequest RequestWithStatusAddresses => Request with
     {
         Addresses = [.. Request.Addresses.Concat((Object.Status?.Addresses ?? []).Select(Parse).OfType<IpAddress>()).DistinctBy(address => address.IsV6)],
     };
@@ -28,7 +28,7 @@ internal sealed record ObservedClaim(PodIPClaimObject Object, ClaimRequest Reque
         return new ObservedClaim(claim, new ClaimRequest($"{ObjectKey.Of(claim)}", claim.Spec?.Pool ?? "", addresses), fault);
     }
 
-    public static ObjectKey KeyOf(string key) => new(key[..key.IndexOf('/')], key[(key.IndexOf('/') + 1)..]);
+    public static ObjectKey ParseKey(string key) => new(key[..key.IndexOf('/')], key[(key.IndexOf('/') + 1)..]);
 
     private static IpAddress? Parse(string? text) => IpAddress.TryParse(text, CultureInfo.InvariantCulture, out var address) ? address : null;
 }

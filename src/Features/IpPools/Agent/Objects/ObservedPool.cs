@@ -20,7 +20,7 @@ internal sealed record ObservedPool(PodIPPoolObject Object, IpPool? Pool, string
     public bool IsDeleting => Object.Metadata.DeletionTimestamp is not null;
 
     /// <summary>Null until the leader has seen this spec.</summary>
-    public ReadyCondition? Ready => Object.Status?.ObservedGeneration == Object.Metadata.Generation ? ReadyCondition.In(Object.Status?.Conditions) : null;
+    public ReadyCondition? Ready => Object.Status?.ObservedGeneration == Object.Metadata.Generation ? ReadyCondition.Find(Object.Status?.Conditions) : null;
 
     /// <summary>Why the spec does not take effect; null if it has, or still may.</summary>
     public string? Rejection => Fault ?? (Ready is { IsRejection: true } ready ? ready.Message : null);

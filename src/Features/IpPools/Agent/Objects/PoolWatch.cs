@@ -12,11 +12,11 @@ internal sealed class PoolWatch(IKubernetesApi api, KnownNamespaces namespaces, 
 {
     private readonly Informer<PodIPPoolObject, ObservedPool> _pools = new(api, PodIPPoolObject.Resource, ObjectQuery.All, ObservedPool.Of, time, log, jitter)
     {
-        MayBeAbsent = true,
+        IsOptional = true,
         OnChanged = (_, _) => namespaces.Start(),
     };
 
-    public bool BeginsAtOnce => true;
+    public bool StartsBeforeRecovery => true;
 
     public ChangeSignal Changed => _pools.Changed;
 

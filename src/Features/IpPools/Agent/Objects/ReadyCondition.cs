@@ -14,14 +14,14 @@ internal sealed record ReadyCondition(bool IsTrue, string Reason, string Message
 
     public static ReadyCondition False(string reason, string message) => new(false, reason, message);
 
-    public static ReadyCondition OfPool(Rejection rejection) => False(rejection.Code switch
+    public static ReadyCondition FromPoolRejection(Rejection rejection) => False(rejection.Code switch
     {
-        RejectionCode.AddressHeld => Overlaps,
+        RejectionCode.AddressInUse => Overlaps,
         RejectionCode.NetworkExists => Immutable,
         _ => Invalid,
     }, rejection.Message);
 
-    public static ReadyCondition? In(ImmutableArray<ObjectCondition>? conditions) => conditions?.FirstOrDefault(c => c.Type == StatusPatch.Ready) is { } ready
+    public static ReadyCondition? Find(ImmutableArray<ObjectCondition>? conditions) => conditions?.FirstOrDefault(c => c.Type == StatusPatch.Ready) is { } ready
         ? new ReadyCondition(ready.Status == "True", ready.Reason ?? "", ready.Message ?? "")
         : null;
 }

@@ -21,35 +21,35 @@ internal abstract record PoolChoice
 
     /// <summary>Chooses among the pools in effect, unless an object that the leader has yet to apply would change the choice.</summary>
     /// <param name="requested">The pool that the pod or its claim names.</param>
-    public static PoolChoice Of(PodFacts pod, string? requested, ImmutableArray<IpPool> inEffect, IEnumerable<ObservedPool> objects)
+    public static PoolChoice Of(PoolSelectorLabels pod, string? requested, ImmutableArray<IpPool> active, IEnumerable<ObservedPool> objects)
     {
-        var current = inEffect.ToDictionary(pool => pool.Name, StringComparer.Ordinal);
+        var current = active.ToDictionary(pool => pool.Name, StringComparer.Ordinal);
         var pending = objects.Where(o => o is { Rejection: null, IsDeleting: false } && o.Selection != current.GetValueOrDefault(o.Name)?.Selection).ToList();
-        var now = Among(inEffect, pod, requested);
-        if (pending.Count > 0 && Among(pending.Select(o => o.Pool!).UnionBy(inEffect, pool => pool.Name), pod, requested) is var later && later != now)
+        var currentChoice = ChooseFrom(active, pod, requested);
+        if (pending.Count > 0 && ChooseFrom(pending.Select(o => o.Pool!).UnionBy(active, pool => pool.Name), pod, requested) is var nextChoice && nextChoice != currentChoice)
         {
-            var awaited = pending.Find(o => o.Name == (later as Chosen)?.Pool.Name) ?? pending[0];
+            var awaited = pending.Find(o => o.Name == (nextChoice as Chosen)?.Pool.Name) ?? pending[0];
             var reason = awaited.Ready is { IsTrue: false } ready ? ready.Message : "fabric status shows whether the leader and the cluster store work";
-            return later is Refused ? later : new Undecided($"the spec of PodIPPool {awaited.Name} is not in effect yet: {reason}");
+            return nextChoice is Refused ? nextChoice : new Undecided($"the spec of PodIPPool {awaited.Name} is not in effect yet: {reason}");
         }
         return requested is not null && !current.ContainsKey(requested) && objects.FirstOrDefault(o => o.Name == requested)?.Rejection is { } rejection
             ? new Refused($"PodIPPool {requested} is not in effect: {rejection}")
-            : now;
+            : currentChoice;
     }
 
     public static IEnumerable<IpPool> ByPriority(IEnumerable<IpPool> pools) =>
         pools.OrderByDescending(pool => pool.Selection.Priority).ThenBy(pool => pool.Name, StringComparer.Ordinal);
 
-    private static PoolChoice Among(IEnumerable<IpPool> pools, PodFacts pod, string? requested)
+    private static PoolChoice ChooseFrom(IEnumerable<IpPool> pools, PoolSelectorLabels pod, string? requested)
     {
         // A pod that can't be read may have an annotation for any pool that permits it.
         var candidate = requested is not null
             ? pools.FirstOrDefault(pool => pool.Name == requested)
             : ByPriority(pools).FirstOrDefault(pool =>
-                !pool.Selection.Overflow && (pool.Selection.AutoAssign || pod.OfPod is null) && pod.Match(pool.Selection) != false);
+                !pool.Selection.Overflow && (pool.Selection.AutoAssign || pod.PodLabels is null) && pod.Match(pool.Selection) != false);
         if (candidate is null)
             return requested is null ? new NodeCidr() : new Refused($"there is no PodIPPool {requested}: create it, or name one that kubectl get podippools lists");
-        return (pod.OfPod is null ? null : pod.Match(candidate.Selection)) switch
+        return (pod.PodLabels is null ? null : pod.Match(candidate.Selection)) switch
         {
             true => new Chosen(candidate),
             false => new Refused($"PodIPPool {candidate.Name} does not permit it: {pod.DescribeMismatch(candidate.Selection)}; change the selector or the labels"),

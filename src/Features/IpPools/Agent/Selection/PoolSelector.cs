@@ -13,21 +13,21 @@ internal sealed record PodSelection(PoolChoice Choice, ClaimRequest? Claim = nul
 
 /// <summary>Finds a pod's pool and claim. Lives on the event loop.</summary>
 internal sealed class PoolSelector(
-    PoolWatch objects, AllocationFollower cluster, NodeFold fold, KubernetesLink kubernetes, KnownNamespaces namespaces, IKubernetesApi api, TimeProvider time)
+    PoolWatch poolWatch, AllocationFollower cluster, NodeProjection projection, KubernetesLink kubernetes, KnownNamespaces namespaces, IKubernetesApi api, TimeProvider time)
 {
     public const string PoolAnnotation = "fabric.cni.dev/ip-pool", ClaimAnnotation = "fabric.cni.dev/ip-claim";
 
     /// <summary>How long an ADD waits for a pool, claim or namespace that was created together with its pod.</summary>
     private static readonly TimeSpan s_timeout = TimeSpan.FromSeconds(3), s_pollInterval = TimeSpan.FromMilliseconds(200);
 
-    public bool HasPools => !objects.Objects.IsEmpty || !fold.State.IpPools.Pools.IsEmpty;
+    public bool HasPools => !poolWatch.Objects.IsEmpty || !projection.State.IpPools.Pools.IsEmpty;
 
-    public static bool AsksForPool(PodSummary? pod) => (pod?.Annotation(PoolAnnotation) ?? pod?.Annotation(ClaimAnnotation)) is not null;
+    public static bool RequestsPool(PodSummary? pod) => (pod?.Annotation(PoolAnnotation) ?? pod?.Annotation(ClaimAnnotation)) is not null;
 
-    public PodFacts FactsOf(PodRef pod) =>
-        new(pod.Namespace, namespaces.LabelsOf(pod.Namespace), kubernetes.FindPod(pod)?.Seen?.Labels, PodFacts.LabelsOf(kubernetes.Own.Current));
+    public PoolSelectorLabels LabelsOf(PodRef pod) =>
+        new(pod.Namespace, namespaces.LabelsOf(pod.Namespace), kubernetes.FindPod(pod)?.PolicyInfo?.Labels, PoolSelectorLabels.LabelsOf(kubernetes.OwnNode.Current));
 
-    public PoolChoice Choose(PodRef pod, string? requested) => PoolChoice.Of(FactsOf(pod), requested, fold.State.IpPools.Pools, objects.Objects.Values);
+    public PoolChoice Choose(PodRef pod, string? requested) => PoolChoice.Of(LabelsOf(pod), requested, projection.State.IpPools.Pools, poolWatch.Objects.Values);
 
     /// <param name="addresses">The static addresses that the pod asks for.</param>
     public async Task<PodSelection> SelectAsync(PodRef pod, ImmutableArray<IpAddress> addresses, CancellationToken cancellationToken)
@@ -55,31 +55,31 @@ internal sealed class PoolSelector(
     {
         if (kubernetes.FindPod(pod) is not { } summary)
             return new PodSelection(Choose(pod, null));
-        var (requested, named, owner) = (summary.Annotation(PoolAnnotation), summary.Annotation(ClaimAnnotation), OwnerOf(summary));
-        if (named is not null && NodeName.Fault(named) is not null)
-            return Refused($"the annotation {ClaimAnnotation} must be the name of a PodIPClaim in the pod's namespace, not '{named}'");
-        var (key, choice) = ($"{pod.Namespace}/{named ?? pod.Name}", Choose(pod, requested));
+        var (requested, claimName, owner) = (summary.Annotation(PoolAnnotation), summary.Annotation(ClaimAnnotation), OwnerOf(summary));
+        if (claimName is not null && NodeName.Validate(claimName) is not null)
+            return Refused($"the annotation {ClaimAnnotation} must be the name of a PodIPClaim in the pod's namespace, not '{claimName}'");
+        var (key, choice) = ($"{pod.Namespace}/{claimName ?? pod.Name}", Choose(pod, requested));
         var isPersistent = choice is PoolChoice.Chosen { Pool.Allocation: PoolAllocation.Persistent };
         // A StatefulSet's pod keeps its claim even if another pool would select it now.
         var mayHaveClaim = owner.Kind != "Pod" && (cluster.State?.Claims.ContainsKey(key) == true || MayClaim(pod));
-        if (named is null && !isPersistent && !mayHaveClaim)
+        if (claimName is null && !isPersistent && !mayHaveClaim)
             return new PodSelection(choice);
-        var (claim, wait) = await FindClaimAsync(key, pod, cancellationToken);
-        if (wait is not null)
-            return Undecided(wait);
+        var (claim, waitReason) = await FindClaimAsync(key, pod, cancellationToken);
+        if (waitReason is not null)
+            return Undecided(waitReason);
         if (claim is not null)
-            return OfClaim(pod, new ClaimRequest(key, claim.Pool, addresses), requested);
-        if (named is not null)
+            return SelectForClaim(pod, new ClaimRequest(key, claim.Pool, addresses), requested);
+        if (claimName is not null)
             return Undecided($"there is no PodIPClaim {key}: create it, or correct the annotation {ClaimAnnotation}");
         return isPersistent
             ? new PodSelection(choice, new ClaimRequest(key, ((PoolChoice.Chosen)choice).Pool.Name, addresses, owner), MayReserve: true)
             : new PodSelection(choice);
     }
 
-    private bool MayClaim(PodRef pod) => fold.State.IpPools.Pools.Concat(objects.Objects.Values.Select(o => o.Pool))
-        .Any(pool => pool?.Allocation == PoolAllocation.Persistent && FactsOf(pod).Match(pool.Selection) != false);
+    private bool MayClaim(PodRef pod) => projection.State.IpPools.Pools.Concat(poolWatch.Objects.Values.Select(o => o.Pool))
+        .Any(pool => pool?.Allocation == PoolAllocation.Persistent && LabelsOf(pod).Match(pool.Selection) != false);
 
-    private PodSelection OfClaim(PodRef pod, ClaimRequest claim, string? requested)
+    private PodSelection SelectForClaim(PodRef pod, ClaimRequest claim, string? requested)
     {
         if (requested is not null && requested != claim.Pool)
             return Refused(
@@ -102,10 +102,10 @@ internal sealed class PoolSelector(
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellationToken);
         try
         {
-            var found = await api.GetAsync(PodIPClaimObject.Resource, pod.Namespace, ObservedClaim.KeyOf(key).Name, linked.Token);
+            var found = await api.GetAsync(PodIPClaimObject.Resource, pod.Namespace, ObservedClaim.ParseKey(key).Name, linked.Token);
             if (found.Metadata.DeletionTimestamp is not null)
                 return (null, $"PodIPClaim {key} is being deleted{(claim?.Binding is { } old ? $", and waits for pod {old.Pod} on node {old.Node.Node}" : "")}");
-            var reason = ReadyCondition.In(found.Status?.Conditions) is { IsTrue: false } ready ? $": {ready.Message}" : "";
+            var reason = ReadyCondition.Find(found.Status?.Conditions) is { IsTrue: false } ready ? $": {ready.Message}" : "";
             return (claim, claim is null ? $"PodIPClaim {key} has no addresses yet{reason}" : null);
         }
         catch (KubernetesException e) when (e.Fault == ApiFault.NotFound)

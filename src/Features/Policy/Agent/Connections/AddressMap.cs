@@ -17,11 +17,11 @@ public sealed class AddressMap
         _state = state;
         foreach (var tunnel in state.Tunnels.Values.Concat(state.NetworkTunnels.Values))
             Add(tunnel.Peer, tunnel.Network, tunnel.PodCidrs, tunnel.Vteps.AddRange(tunnel.Addresses ?? []));
-        if (state is { Agent: { Node: var own }, Bridge.Configured: { } bridge })
+        if (state is { Agent: { Node: var self }, Bridge.Configured: { } bridge })
         {
-            Add(own, null, bridge.PodCidrs, OwnAddresses.Of(bridge));
+            Add(self, null, bridge.PodCidrs, LocalNodeAddresses.Of(bridge));
             foreach (var network in state.Networks.Values)
-                Add(own, network.Network, network.Blocks, []);
+                Add(self, network.Network, network.Blocks, []);
         }
         _prefixLengths = [.. _blocks.Keys.Select(key => key.Block.PrefixLength).Distinct().OrderDescending()];
     }

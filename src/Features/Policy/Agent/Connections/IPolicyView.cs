@@ -8,5 +8,5 @@ public interface IPolicyView
     /// <summary>This node's pods whose labels are known.</summary>
     IEnumerable<PodInfo> Pods { get; }
 
-    AuditedPolicies Audited();
+    AuditedPolicies GetAuditedPolicies();
 }

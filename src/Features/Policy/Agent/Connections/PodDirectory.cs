@@ -6,28 +6,28 @@ using Fabric.Messages;
 namespace Fabric.Policy.Agent;
 
 /// <summary>This node's pods by address, including those that were deleted in the last minutes. Lives on the event loop.</summary>
-/// <param name="known">Provides the pods' labels; null without Kubernetes.</param>
-public sealed class PodDirectory(NodeName node, IKnownPods? known, TimeProvider time)
+/// <param name="knownPods">Provides the pods' labels; null without Kubernetes.</param>
+public sealed class PodDirectory(NodeName node, IKnownPods? knownPods, TimeProvider time)
 {
     /// <summary>Longer than it takes any node to resolve the pod name for the last connection event of a deleted pod.</summary>
     private static readonly TimeSpan s_retention = TimeSpan.FromMinutes(5);
 
-    private static readonly TimeSpan s_refresh = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan s_refreshInterval = TimeSpan.FromSeconds(1);
 
     private readonly Dictionary<(NetworkName?, IpAddress), Entry> _entries = [];
     private readonly List<(PodName Name, long Seen)> _replaced = [];
     private ImmutableSortedDictionary<AttachmentId, PortState> _ports = NodeState.Initial.Ports;
     private ImmutableDictionary<(NetworkName?, IpAddress), TrafficEnd> _pods = ImmutableDictionary<(NetworkName?, IpAddress), TrafficEnd>.Empty;
-    private long _refreshed;
+    private long _refreshedAt;
 
     /// <summary>Call this on every state change, so that no short-lived pod is missed.</summary>
-    public void Follow(NodeState state)
+    public void Update(NodeState state)
     {
         if (ReferenceEquals(state.Ports, _ports))
             return;
         _ports = state.Ports;
         // Once a second is enough for running pods. An ADD must not scan all pods of the node on each of its events.
-        if (_ports.Values.Any(port => port.Stage == PortStage.Unplumbing) || time.GetElapsedTime(_refreshed) >= s_refresh)
+        if (_ports.Values.Any(port => port.Stage == PortStage.Unplumbing) || time.GetElapsedTime(_refreshedAt) >= s_refreshInterval)
             Refresh();
     }
 
@@ -42,22 +42,22 @@ public sealed class PodDirectory(NodeName node, IKnownPods? known, TimeProvider 
     public IEnumerable<PodName> HistoryOf(IReadOnlySet<IpAddress> addresses) =>
         from pod in Read().Select(p => (Name: new PodName(p.Key.Network, p.Value), _entries[p.Key].Seen)).Concat(Enumerable.Reverse(_replaced))
         where addresses.Contains(pod.Name.Pod.Address)
-        select pod.Name with { GoneFor = pod.Seen == _refreshed ? null : time.GetElapsedTime(pod.Seen, _refreshed) };
+        select pod.Name with { GoneFor = pod.Seen == _refreshedAt ? null : time.GetElapsedTime(pod.Seen, _refreshedAt) };
 
     private void Refresh()
     {
-        _refreshed = time.GetTimestamp();
+        _refreshedAt = time.GetTimestamp();
         // A port that is being removed may have had the address before.
         var owners =
             from port in _ports.Values
             where port.Request is { Pod: not null, UserBridge: null }
-            orderby port.IsWanted descending
+            orderby port.IsDesired descending
             from address in port.Addresses
             select (Key: (port.Request!.Virtual?.Network, address.Address), Pod: port.Request.Pod!);
         foreach (var (key, pod) in owners.DistinctBy(owner => owner.Key))
             Put(key, pod);
-        _replaced.RemoveAll(pod => time.GetElapsedTime(pod.Seen, _refreshed) > s_retention);
-        foreach (var (key, _) in _entries.Where(e => time.GetElapsedTime(e.Value.Seen, _refreshed) > s_retention).ToList())
+        _replaced.RemoveAll(pod => time.GetElapsedTime(pod.Seen, _refreshedAt) > s_retention);
+        foreach (var (key, _) in _entries.Where(e => time.GetElapsedTime(e.Value.Seen, _refreshedAt) > s_retention).ToList())
         {
             _entries.Remove(key);
             _pods = _pods.Remove(key);
@@ -66,16 +66,16 @@ public sealed class PodDirectory(NodeName node, IKnownPods? known, TimeProvider 
 
     private void Put((NetworkName? Network, IpAddress Address) key, PodRef pod)
     {
-        var labels = known?.Find(pod.Namespace, pod.Name) is { } summary && summary.IsFor(pod) ? summary.Seen?.Labels : null;
+        var labels = knownPods?.Find(pod.Namespace, pod.Name) is { } summary && summary.IsFor(pod) ? summary.PolicyInfo?.Labels : null;
         // The Pod may be deleted from the API before its port is removed. Keep its labels in that case.
         if (_entries.TryGetValue(key, out var old) && old.Pod == pod && (labels is null || ReferenceEquals(labels, old.Labels)))
         {
-            _entries[key] = old with { Seen = _refreshed };
+            _entries[key] = old with { Seen = _refreshedAt };
             return;
         }
         if (old.Pod is not null && old.Pod != pod)
             _replaced.Add((new PodName(key.Network, _pods[key]), old.Seen));
-        _entries[key] = new Entry(pod, labels, _refreshed);
+        _entries[key] = new Entry(pod, labels, _refreshedAt);
         _pods = _pods.SetItem(key, new TrafficEnd(key.Address, TrafficEndKind.Pod, node)
         {
             Namespace = pod.Namespace,

@@ -24,48 +24,48 @@ internal static class PodNameParts
             s.GetRequiredService<NodeOptions>().NodeName, s.GetService<KubernetesLink>()?.Pods, s.GetRequiredService<TimeProvider>()))
         .AddPart<PodNameServer>().AddSingleton<IAdminRoutes>(s => s.GetRequiredService<PodNameServer>())
         .AddSingleton(s => new RemotePodNames(
-            s.GetService<AgentRemoting>() is { } remoting ? Through(remoting, s.GetRequiredService<NodeFold>()) : null, s.GetRequiredService<TimeProvider>()));
+            s.GetService<AgentRemoting>() is { } remoting ? CreateSender(remoting, s.GetRequiredService<NodeProjection>()) : null, s.GetRequiredService<TimeProvider>()));
 
-    private static AskNode Through(AgentRemoting remoting, NodeFold fold) => async (node, path, cancellationToken) =>
+    private static NodeRequestSender CreateSender(AgentRemoting remoting, NodeProjection projection) => async (node, path, cancellationToken) =>
     {
-        if (fold.State.Tunnels.Count >= MaxNodes)
+        if (projection.State.Tunnels.Count >= MaxNodes)
             throw new IOException($"other nodes are not queried in a cluster of more than {MaxNodes} nodes");
-        var underlay = fold.State.Tunnels.GetValueOrDefault(node)?.Vteps[0].ToNet();
-        using var answer = new MemoryStream();
+        var underlay = projection.State.Tunnels.GetValueOrDefault(node)?.Vteps[0].ToNet();
+        using var response = new MemoryStream();
         var status = 0;
-        await Task.Run(() => remoting.AskAsync(node, underlay, path, s => status = s, answer, cancellationToken), CancellationToken.None);
-        return status == 200 ? answer.ToArray() : throw new IOException($"node {node} answers with status {status}");
+        await Task.Run(() => remoting.QueryAsync(node, underlay, path, s => status = s, response, cancellationToken), CancellationToken.None);
+        return status == 200 ? response.ToArray() : throw new IOException($"node {node} answers with status {status}");
     };
 }
 
 /// <summary>Keeps the <see cref="PodDirectory"/> current, and answers other agents from it.</summary>
-internal sealed class PodNameServer(PodDirectory directory, NodeFold fold, EventLoop loop) : IAgentPart, IAdminRoutes
+internal sealed class PodNameServer(PodDirectory directory, NodeProjection projection, EventLoop loop) : IAgentPart, IAdminRoutes
 {
-    public bool BeginsAtOnce => true;
+    public bool StartsBeforeRecovery => true;
 
-    public IEnumerable<AdminRoute> Routes => [new(PodNamesAnswer.Path, AnswerAsync, "address")];
+    public IEnumerable<AdminRoute> Routes => [new(PodNamesResult.Path, HandleAsync, "address")];
 
     public async Task RunAsync(CancellationToken cancellationToken)
     {
-        Follow();
-        fold.Changed += Follow;
+        Update();
+        projection.Changed += Update;
         try
         {
             await Task.Delay(Timeout.Infinite, cancellationToken);
         }
         finally
         {
-            fold.Changed -= Follow;
+            projection.Changed -= Update;
         }
 
-        void Follow() => directory.Follow(fold.State);
+        void Update() => directory.Update(projection.State);
     }
 
-    private async Task AnswerAsync(AdminRequest request)
+    private async Task HandleAsync(AdminRequest request)
     {
-        var wanted = request.Query["address"].Select(text => IpAddress.TryParse(text, null, out var address) ? address
+        var addresses = request.Query["address"].Select(text => IpAddress.TryParse(text, null, out var address) ? address
             : throw new AdminException(400, "address must be an IP address", "address", text)).ToHashSet();
-        var answer = await loop.RunAsync(() => Task.FromResult(new PodNamesAnswer([.. directory.HistoryOf(wanted)])));
-        await request.WriteAsync(answer, PodNamesJson.Default.PodNamesAnswer);
+        var response = await loop.RunAsync(() => Task.FromResult(new PodNamesResult([.. directory.HistoryOf(addresses)])));
+        await request.WriteAsync(response, PodNamesJson.Default.PodNamesResult);
     }
 }

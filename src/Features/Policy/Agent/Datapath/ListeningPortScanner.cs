@@ -13,11 +13,11 @@ namespace Fabric.Policy.Agent;
 /// The ports are rarely needed and can change at any time, so they are kept only while they are needed, and are rescanned during that time. Lives on the
 /// event loop.
 /// </remarks>
-/// <param name="count">Reads a table's flows with their counters.</param>
-/// <param name="read">As <see cref="Read"/>; called on any thread.</param>
+/// <param name="readFlowStats">Reads a table's flows with their counters.</param>
+/// <param name="readPorts">As <see cref="Read"/>; called on any thread.</param>
 public sealed class ListeningPortScanner(
-    NodeFold fold, FlowPlan plan, Reconciler reconciler, Func<byte, CancellationToken, Task<IReadOnlyList<FlowStatistics>>> count,
-    Func<SandboxRef, PodServers> read, TimeProvider time)
+    NodeProjection projection, FlowPlan plan, Reconciler reconciler, Func<byte, CancellationToken, Task<IReadOnlyList<FlowStatistics>>> readFlowStats,
+    Func<SandboxRef, PodListeningPorts> readPorts, TimeProvider time)
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(2);
 
@@ -58,15 +58,15 @@ public sealed class ListeningPortScanner(
 
     private async Task ScanAsync(CancellationToken cancellationToken)
     {
-        var waiting = _policies.Waiting.ToDictionary(w => w.Flow, w => w.Attachment);
-        if (waiting.Count > 0)
+        var stalled = _policies.AwaitingPortScan.ToDictionary(w => w.Flow, w => w.Attachment);
+        if (stalled.Count > 0)
         {
             try
             {
-                var dropped = (await count((byte)PipelineTable.MidStream, cancellationToken)).Where(f => waiting.ContainsKey(f.Flow.Key))
+                var dropped = (await readFlowStats((byte)PipelineTable.MidStream, cancellationToken)).Where(f => stalled.ContainsKey(f.Flow.Key))
                     .ToDictionary(f => f.Flow.Key, f => f.Packets);
                 foreach (var (flow, _) in dropped.Where(f => f.Value > _dropped.GetValueOrDefault(f.Key)))
-                    _neededAt[waiting[flow]] = time.GetTimestamp();
+                    _neededAt[stalled[flow]] = time.GetTimestamp();
                 _dropped = dropped;
             }
             catch (SwitchException)
@@ -75,29 +75,29 @@ public sealed class ListeningPortScanner(
                 return;
             }
         }
-        var ports = fold.State.Ports;
-        foreach (var done in _neededAt.Where(a => !ports.ContainsKey(a.Key) || time.GetElapsedTime(a.Value) >= ScanLifetime).Select(a => a.Key).ToArray())
-            _neededAt.Remove(done);
-        if (_neededAt.Count == 0 && _policies.Servers.IsEmpty)
+        var ports = projection.State.Ports;
+        foreach (var expired in _neededAt.Where(a => !ports.ContainsKey(a.Key) || time.GetElapsedTime(a.Value) >= ScanLifetime).Select(a => a.Key).ToArray())
+            _neededAt.Remove(expired);
+        if (_neededAt.Count == 0 && _policies.ListeningPorts.IsEmpty)
             return;
         var targets = _neededAt.Keys.Select(a => (Attachment: a, ports[a].Request!.Sandbox)).ToArray();
-        var found = await Task.Run(() => Array.ConvertAll(targets, a => KeyValuePair.Create(a.Attachment, read(a.Sandbox))), cancellationToken);
-        _policies.Servers = _policies.Servers.RemoveRange(_policies.Servers.Keys.Where(a => !_neededAt.ContainsKey(a)))
-            .SetItems(found.Where(f => !f.Value.Equals(_policies.Servers.GetValueOrDefault(f.Key))));
+        var found = await Task.Run(() => Array.ConvertAll(targets, a => KeyValuePair.Create(a.Attachment, readPorts(a.Sandbox))), cancellationToken);
+        _policies.ListeningPorts = _policies.ListeningPorts.RemoveRange(_policies.ListeningPorts.Keys.Where(a => !_neededAt.ContainsKey(a)))
+            .SetItems(found.Where(f => !f.Value.Equals(_policies.ListeningPorts.GetValueOrDefault(f.Key))));
         reconciler.Wake();
     }
 
     /// <summary>Reads a pod's listening ports. They are unknown if this process can't enter the pod's network namespace.</summary>
-    public static PodServers Read(SandboxRef sandbox)
+    public static PodListeningPorts Read(SandboxRef sandbox)
     {
         try
         {
             using var netns = LinuxSandbox.Find(sandbox);
-            return new PodServers(netns is null ? null : ListeningPorts.Read(netns));
+            return new PodListeningPorts(netns is null ? null : ListeningPorts.Read(netns));
         }
         catch (Exception e) when (e is SystemCallException or IOException or UnauthorizedAccessException)
         {
-            return new PodServers(null);
+            return new PodListeningPorts(null);
         }
     }
 }

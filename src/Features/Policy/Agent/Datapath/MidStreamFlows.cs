@@ -15,7 +15,7 @@ namespace Fabric.Policy.Agent;
 internal static class MidStreamFlows
 {
     /// <summary>Sends these packets to the mid-stream table while policies select any pod.</summary>
-    internal static IEnumerable<PolicyPart> OfAll() => new[] { false, true }.Select(v6 => new PolicyPart(PolicyOwner.Node,
+    internal static IEnumerable<PolicyFlowPart> ForNode() => new[] { false, true }.Select(v6 => new PolicyFlowPart(PolicyOwner.Node,
         Key(PipelineTable.ConntrackState, PolicyPriority.ConntrackState.MidStream,
             Family(v6).NwProto(PortRange.Tcp).CtState(CtStates.New | CtStates.Trk).TcpFlags(0, TcpFlag.Syn)),
         0, [Goto(PipelineTable.MidStream)]));
@@ -23,8 +23,8 @@ internal static class MidStreamFlows
     /// <summary>The flows for one pod address.</summary>
     /// <param name="filtered">The directions in which policies may drop a connection of the pod.</param>
     /// <param name="zone">The conntrack zone of the pod's network, in which the address is unique.</param>
-    /// <param name="servers">Null if not known yet, which stalls the pod's mid-stream packets.</param>
-    internal static IEnumerable<PolicyPart> OfPod(IReadOnlyCollection<PolicyDirection> filtered, ushort zone, IpAddress address, PodServers? servers)
+    /// <param name="listening">Null if not known yet, which stalls the pod's mid-stream packets.</param>
+    internal static IEnumerable<PolicyFlowPart> ForPod(IReadOnlyCollection<PolicyDirection> filtered, ushort zone, IpAddress address, PodListeningPorts? listening)
     {
         var owner = PolicyOwner.Of(new Cidr(address, address.Width));
         var any = Match.Any.Reg(RegisterLayout.Zone, zone);
@@ -32,7 +32,7 @@ internal static class MidStreamFlows
         // Ingress rules would be bypassed if the pod's own packets could recreate the connection.
         if (filtered.Contains(PolicyDirection.Ingress))
         {
-            foreach (var match in servers switch
+            foreach (var match in listening switch
             {
                 null => [from],
                 { Ports: { } ports } => ports.Select(port => from.TpSrc(port)),
@@ -42,11 +42,11 @@ internal static class MidStreamFlows
         }
         if (!filtered.Contains(PolicyDirection.Egress))
             yield break;
-        foreach (var port in servers?.Ports ?? [])
+        foreach (var port in listening?.Ports ?? [])
             yield return Part(PolicyPriority.MidStream.ToServer, to.TpDst(port), [Goto(AfterConntrackState)]);
-        yield return Part(PolicyPriority.MidStream.ToClient, servers is { Ports: null } ? to.TpDst(FirstClientPort, FirstClientPort) : to, ActionList.Drop);
+        yield return Part(PolicyPriority.MidStream.ToClient, listening is { Ports: null } ? to.TpDst(FirstClientPort, FirstClientPort) : to, ActionList.Drop);
 
-        PolicyPart Part(ushort priority, Match match, ActionList actions) => new(owner, Key(PipelineTable.MidStream, priority, match), 0, actions);
+        PolicyFlowPart Part(ushort priority, Match match, ActionList actions) => new(owner, Key(PipelineTable.MidStream, priority, match), 0, actions);
     }
 
     // The fallback if the pod can't be scanned: ports from this number up are mostly client ports.
@@ -57,9 +57,9 @@ internal static class MidStreamFlows
 
 /// <summary>The result of scanning a pod for listening TCP ports.</summary>
 /// <param name="Ports">The listening ports; null if the pod can't be scanned.</param>
-public sealed record PodServers(ImmutableSortedSet<ushort>? Ports)
+public sealed record PodListeningPorts(ImmutableSortedSet<ushort>? Ports)
 {
-    public bool Equals(PodServers? other) =>
+    public bool Equals(PodListeningPorts? other) =>
         other is not null && (Ports is { } ports ? other.Ports is { } others && ports.SetEquals(others) : other.Ports is null);
 
     public override int GetHashCode() => Ports?.Count ?? -1;

@@ -26,7 +26,7 @@ public static class PodRuleset
         if (policies is null)
             return text.ToString();
         var rules = policies.Rules.Where(r => state.Rules.ContainsKey(r.Rule)).GroupBy(r => r.Rule)
-            .Select(g => new Applied(state.Rules[g.Key], [.. g.Select(r => r.Port).OfType<PortRange>().Distinct().Order()], state)).ToList();
+            .Select(g => new NftRuleWriter(state.Rules[g.Key], [.. g.Select(r => r.Port).OfType<PortRange>().Distinct().Order()], state)).ToList();
         text.Append(CultureInfo.InvariantCulture, $"table inet {table} {Open}\n");
         foreach (var rule in rules)
             rule.WriteSets(text);
@@ -63,8 +63,8 @@ public static class PodRuleset
             """);
     }
 
-    /// <param name="Named">The pod's own ports that an ingress rule names.</param>
-    private sealed record Applied(PolicyRule Rule, PortRange[] Named, PolicyState State)
+    /// <param name="NamedPorts">The pod's own ports that an ingress rule names.</param>
+    private sealed record NftRuleWriter(PolicyRule Rule, PortRange[] NamedPorts, PolicyState State)
     {
         private readonly PolicyPeer[]? _peers = Rule.Peers is { } sets
             ? [.. sets.SelectMany(set => State.Sets.GetValueOrDefault(set, [])).Distinct().Order()]
@@ -73,14 +73,14 @@ public static class PodRuleset
         /// <summary>Writes the sets of peers that use the rule's own ports. The other peers each have their own port.</summary>
         public void WriteSets(StringBuilder text)
         {
-            foreach (var (isV6, word, suffix) in Families)
+            foreach (var (isV6, family, suffix) in Families)
             {
                 if (Blocks(isV6) is not { Count: > 0 } blocks)
                     continue;
                 // auto-merge: one CIDR may contain another.
                 text.Append(CultureInfo.InvariantCulture, $"""
                         set rule{Rule.Id}v{suffix} {Open}
-                            typeof {word} daddr
+                            typeof {family} daddr
                             flags interval
                             auto-merge
                             elements = {Open} {string.Join(", ", blocks)} {Close}
@@ -93,22 +93,22 @@ public static class PodRuleset
         public void WriteAccepts(StringBuilder text)
         {
             var side = Rule.Direction == PolicyDirection.Ingress ? "saddr" : "daddr";
-            var ports = Rule.Ports is null && !Rule.HasPortsOfPods ? [""] : PortMatches([.. Rule.Ports ?? [], .. Named]).ToArray();
+            var ports = Rule.Ports is null && !Rule.HasPortsOfPods ? [""] : PortMatches([.. Rule.Ports ?? [], .. NamedPorts]).ToArray();
             foreach (var port in ports)
             {
                 if (_peers is null)
                     text.Append(CultureInfo.InvariantCulture, $"        {port}accept\n");
-                foreach (var (isV6, word, suffix) in Families)
+                foreach (var (isV6, family, suffix) in Families)
                 {
                     if (Blocks(isV6).Count > 0)
-                        text.Append(CultureInfo.InvariantCulture, $"        {port}ct original {word} {side} @rule{Rule.Id}v{suffix} accept\n");
+                        text.Append(CultureInfo.InvariantCulture, $"        {port}ct original {family} {side} @rule{Rule.Id}v{suffix} accept\n");
                 }
             }
             foreach (var group in (_peers ?? []).Where(p => p.Port is not null).GroupBy(p => (p.Port!.Value, p.Block.Network.IsV6)).OrderBy(g => g.Key.Value))
             {
-                var word = group.Key.IsV6 ? "ip6" : "ip";
+                var family = group.Key.IsV6 ? "ip6" : "ip";
                 text.Append(CultureInfo.InvariantCulture,
-                    $"        {PortMatches([group.Key.Value]).Single()}ct original {word} {side} {Open} {string.Join(", ", group.Select(p => p.Block))} {Close} accept\n");
+                    $"        {PortMatches([group.Key.Value]).Single()}ct original {family} {side} {Open} {string.Join(", ", group.Select(p => p.Block))} {Close} accept\n");
             }
         }
 

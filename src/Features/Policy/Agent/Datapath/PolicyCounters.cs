@@ -13,25 +13,25 @@ public sealed class PolicyCounters
 {
     private readonly Dictionary<FlowKey, uint> _rules;
     private readonly Dictionary<FlowKey, PodDirection> _pods = [];
-    private readonly HashSet<uint> _denying;
+    private readonly HashSet<uint> _denyRules;
 
     private PolicyCounters(NodeState state)
     {
         var orders = RuleOrders.Of(state.Policies.Rules.Values);
         var positions = state.Policies.Rules.Values.ToDictionary(r => r.Id, r => (Rule: r, Place: RulePosition.Of(r, orders)));
-        var parts = positions.Values.SelectMany(r => PolicyFlows.OfRule(r.Rule, r.Place).Take(1)).ToList();
+        var parts = positions.Values.SelectMany(r => PolicyFlows.ForRule(r.Rule, r.Place).Take(1)).ToList();
         if (state.Bridge.Configured is { } bridge)
-            parts.AddRange(new ServicePlan(bridge).RulingsFor(state.Policies).Select(r => PolicyFlows.OfServiceVerdict(r, bridge.Vni, []).First()));
+            parts.AddRange(new ServicePlan(bridge).VerdictsFor(state.Policies).Select(r => PolicyFlows.ForServiceVerdict(r, bridge.Vni, []).First()));
         var isUserspace = state.Bridge.Configured is { } configured && !DatapathTypes.IsKernel(configured.DatapathType);
-        foreach (var (pod, network, address) in Selected(state))
+        foreach (var (pod, network, address) in SelectedPodAddresses(state))
         {
-            parts.AddRange(PolicyFlows.OfPod(pod, network, address, id => positions.TryGetValue(id, out var known) ? known : null, isUserspace));
-            foreach (var (direction, flow) in PolicyFlows.Undecided(pod, network, address))
+            parts.AddRange(PolicyFlows.ForPod(pod, network, address, id => positions.TryGetValue(id, out var entry) ? entry : null, isUserspace));
+            foreach (var (direction, flow) in PolicyFlows.DefaultDropFlows(pod, network, address))
                 _pods[flow] = new PodDirection(pod.Key, direction);
         }
         _rules = parts.Where(p => p.Rule != 0 && p.Actions is not [ConjunctionAction]).GroupBy(p => p.Key)
             .ToDictionary(g => g.Key, g => g.OrderBy(p => p.Precedence).ThenBy(p => p.Rule).First().Rule);
-        _denying = [.. state.Policies.Rules.Values.Where(r => r.Action == PolicyAction.Deny).Select(r => r.Id)];
+        _denyRules = [.. state.Policies.Rules.Values.Where(r => r.Action == PolicyAction.Deny).Select(r => r.Id)];
     }
 
     public static PolicyCounters Of(NodeState state) => new(state);
@@ -39,7 +39,7 @@ public sealed class PolicyCounters
     /// <summary>The tables that have such flows.</summary>
     /// <param name="onlyDrops">Only the tables in which policies drop packets. They are small, unless a ClusterNetworkPolicy has a Deny rule.</param>
     public IEnumerable<byte> Tables(bool onlyDrops) =>
-        _pods.Keys.Concat(_rules.Where(r => !onlyDrops || _denying.Contains(r.Value)).Select(r => r.Key)).Select(f => f.Table).Distinct().Order();
+        _pods.Keys.Concat(_rules.Where(r => !onlyDrops || _denyRules.Contains(r.Value)).Select(r => r.Key)).Select(f => f.Table).Distinct().Order();
 
     public PolicyCounts Read(IEnumerable<FlowStatistics> flows)
     {
@@ -57,9 +57,9 @@ public sealed class PolicyCounters
     }
 
     /// <summary>The addresses of the pods that policies select, each with its network.</summary>
-    private static IEnumerable<(PodPolicies Pod, Vni Network, IpAddress Address)> Selected(NodeState state) =>
+    private static IEnumerable<(PodPolicies Pod, Vni Network, IpAddress Address)> SelectedPodAddresses(NodeState state) =>
         from port in state.Ports.Values
-        where port.IsWanted && port.Request?.Pod is not null
+        where port.IsDesired && port.Request?.Pod is not null
         let pod = port.Request!.Pod!
         let network = port.Request!.Virtual?.Network
         let vni = network is { } other ? state.Networks.GetValueOrDefault(other)?.Vni : state.Bridge.Configured?.Vni

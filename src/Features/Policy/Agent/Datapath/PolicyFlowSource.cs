@@ -17,10 +17,10 @@ public sealed class PolicyFlowSource(DropCopies copies) : IFlowSource, IRefusalS
         new(PoliciesChanged.StreamKind, [PolicyOwner.Kind], (e, after) => e is PoliciesChanged c ? OwnersOf(c, after) : []);
 
     /// <summary>The pods whose listening ports are known. For any other pod, a connection that conntrack has lost is stalled.</summary>
-    public ImmutableDictionary<AttachmentId, PodServers> Servers { get; set; } = ImmutableDictionary<AttachmentId, PodServers>.Empty;
+    public ImmutableDictionary<AttachmentId, PodListeningPorts> ListeningPorts { get; set; } = ImmutableDictionary<AttachmentId, PodListeningPorts>.Empty;
 
-    /// <summary>The flows that drop mid-stream packets until the pod is in <see cref="Servers"/>, each with the pod's attachment.</summary>
-    public IEnumerable<(FlowKey Flow, AttachmentId Attachment)> Waiting => _plan?.Waiting ?? [];
+    /// <summary>The flows that drop mid-stream packets until the pod is in <see cref="ListeningPorts"/>, each with the pod's attachment.</summary>
+    public IEnumerable<(FlowKey Flow, AttachmentId Attachment)> AwaitingPortScan => _plan?.AwaitingPortScan ?? [];
 
     /// <summary>The conntrack label clause of each rule with a domain name. A clause for an address needs the same table, priority and action.</summary>
     public static IEnumerable<Flow> DomainClausesOf(PolicyState policies)
@@ -28,14 +28,14 @@ public sealed class PolicyFlowSource(DropCopies copies) : IFlowSource, IRefusalS
         var orders = RuleOrders.Of(policies.Rules.Values);
         return from rule in policies.Rules.Values
                where rule.Domain is not null
-               let part = PolicyFlows.OfDomain(rule, RulePosition.Of(rule, orders))
+               let part = PolicyFlows.DomainClause(rule, RulePosition.Of(rule, orders))
                select new Flow { Table = part.Key.Table, Priority = part.Key.Priority, Match = part.Key.Match, Actions = part.Actions };
     }
 
     public void Start(NodeState state, NetworkParameters network, bool hasMeters) =>
         _plan = new PolicyPlan(state.Bridge.Configured!, hasMeters ? copies : DropCopies.None);
 
-    public Plan Update(Plan plan, NodeState state) => _plan!.Update(plan, state, Servers);
+    public Plan Update(Plan plan, NodeState state) => _plan!.Update(plan, state, ListeningPorts);
 
     public IEnumerable<Meter> MetersOf(NodeState state) => copies switch
     {
@@ -48,11 +48,11 @@ public sealed class PolicyFlowSource(DropCopies copies) : IFlowSource, IRefusalS
 
     public IEnumerable<FlowKey> FiltersOf(AttachmentId attachment) => _plan?.FlowsOf(attachment) ?? [];
 
-    public IEnumerable<AttachmentId> UnprotectedBy(RefusedPart part) =>
-        IsFilter(part.Owner) ? part.Flows.SelectMany(flow => _plan!.UnprotectedWithout(part.Owner, flow.Flow.Key)) : [];
+    public IEnumerable<AttachmentId> UnprotectedAttachments(RefusedPart part) =>
+        IsFilter(part.Owner) ? part.Flows.SelectMany(flow => _plan!.PodsExposedIfMissing(part.Owner, flow.Flow.Key)) : [];
 
     // A flow that isolates a pod belongs to no single rule.
-    public IEnumerable<FlowRefusal> ObjectsOf(RefusedPart part, NodeState state) => !IsFilter(part.Owner) ? [] : part.Flows.SelectMany(flow =>
+    public IEnumerable<FlowRefusal> AffectedObjects(RefusedPart part, NodeState state) => !IsFilter(part.Owner) ? [] : part.Flows.SelectMany(flow =>
         _plan!.RulesOf(part.Owner, flow.Flow.Key).Select(state.Policies.Rules.GetValueOrDefault).OfType<PolicyRule>().ToArray() is { Length: > 0 } rules
             ? rules.Select(rule => new FlowRefusal(rule.Policy.Kind, rule.Policy.Namespace, rule.Policy.Name, part.Reason))
             : state.Ports.Where(port => FiltersOf(port.Key).Contains(flow.Flow.Key)).SelectMany(port => FlowRefusal.OfPod(port.Value, part.Reason)));

@@ -25,16 +25,16 @@ internal static class PolicyFlows
     /// </summary>
     internal const int LastRound = 24;
 
-    private static readonly ActionList Copy = [new OutputAction(Ovs.OpenFlow.OfPort.Controller, 0)];
+    private static readonly ActionList CopyToAgent = [new OutputAction(Ovs.OpenFlow.OfPort.Controller, 0)];
 
     /// <summary>The rule's verdict flow for packets that meet its conditions, and the clauses for its ports.</summary>
-    internal static IEnumerable<PolicyPart> OfRule(PolicyRule rule, RulePosition position)
+    internal static IEnumerable<PolicyFlowPart> ForRule(PolicyRule rule, RulePosition position)
     {
         if (position.Clauses == 1)
             yield break;
-        yield return new PolicyPart(PolicyOwner.Of(rule), Key(position.Table, position.Decision, Match.Any.ConjId(rule.Id)), rule.Id, position.Verdict);
+        yield return new PolicyFlowPart(PolicyOwner.Of(rule), Key(position.Table, position.VerdictPriority, Match.Any.ConjId(rule.Id)), rule.Id, position.Verdict);
         if (rule.Domain is not null)
-            yield return OfDomain(rule, position);
+            yield return DomainClause(rule, position);
         foreach (var ports in rule.Ports ?? [])
         {
             foreach (var match in PolicyMatches.Ports(ports))
@@ -43,66 +43,66 @@ internal static class PolicyFlows
     }
 
     /// <summary>The port clauses for later fragments, which only the userspace datapath needs.</summary>
-    internal static IEnumerable<PolicyPart> OfLaterFragments(PolicyRule rule, RulePosition position) =>
+    internal static IEnumerable<PolicyFlowPart> ForLaterFragments(PolicyRule rule, RulePosition position) =>
         from ports in (rule.Ports ?? []).Where(p => AllowsLaterFragments(rule, p)).Take(1)
         from v6 in (bool[])[false, true]
         select Clause(PolicyOwner.Of(ports), rule, position, PolicyMatches.LaterFragments(v6), rule.Peers is null ? 2 : 3);
 
     /// <summary>The peer clause for connections that a domain name has accepted before. The clauses for new ones come from DNS answers.</summary>
-    internal static PolicyPart OfDomain(PolicyRule rule, RulePosition position) =>
+    internal static PolicyFlowPart DomainClause(PolicyRule rule, RulePosition position) =>
         Clause(PolicyOwner.Domains, rule, position, Match.Any.Reg(ConntrackLayout.EgressRule, rule.DomainLabel), 2);
 
     /// <summary>The flows that advance a table's lookup round: a packet that matches no rule in one round is looked up again in the next.</summary>
     /// <param name="last">The number of the last round.</param>
-    internal static IEnumerable<PolicyPart> OfRounds(PolicyDirection direction, int last)
+    internal static IEnumerable<PolicyFlowPart> NextRoundFlows(PolicyDirection direction, int last)
     {
-        var (table, round) = (RulePosition.TableOf(direction, PolicyTier.NetworkPolicy), RoundOf(direction));
-        return Enumerable.Range(0, last).Select(number => new PolicyPart(PolicyOwner.Rounds,
+        var (table, round) = (RulePosition.TableOf(direction, PolicyTier.NetworkPolicy), RoundRegister(direction));
+        return Enumerable.Range(0, last).Select(number => new PolicyFlowPart(PolicyOwner.Rounds,
             Key(table, PolicyPriority.Rules.NextRound, Match.Any.Reg(round, (uint)number)), 0,
             [FlowAction.Load(round, (uint)number + 1), FlowAction.Resubmit((byte)table)]));
     }
 
     /// <summary>The clause that restricts a NetworkPolicy rule with peers or ports to its lookup round.</summary>
-    internal static PolicyPart OfRound(PolicyRule rule, RulePosition position, int round) => Clause(
-        PolicyOwner.Rounds, rule, position, Match.Any.Reg(RoundOf(rule.Direction), (uint)Math.Min(round, LastRound)), position.Clauses);
+    internal static PolicyFlowPart RoundClause(PolicyRule rule, RulePosition position, int round) => Clause(
+        PolicyOwner.Rounds, rule, position, Match.Any.Reg(RoundRegister(rule.Direction), (uint)Math.Min(round, LastRound)), position.Clauses);
 
-    private static Subfield RoundOf(PolicyDirection direction) =>
+    private static Subfield RoundRegister(PolicyDirection direction) =>
         direction == PolicyDirection.Egress ? PolicyLayout.EgressRound : PolicyLayout.IngressRound;
 
     /// <summary>The peer clauses for one member of the rule's address sets.</summary>
-    internal static IEnumerable<PolicyPart> OfPeer(PolicyRule rule, RulePosition position, PolicyPeer peer, bool isUserspace) =>
+    internal static IEnumerable<PolicyFlowPart> ForPeer(PolicyRule rule, RulePosition position, PolicyPeer peer, bool isUserspace) =>
         ToNamedPort(PolicyMatches.Peer(rule.Direction, peer.Block), rule, peer.Port, isUserspace)
             .Select(match => Clause(PolicyOwner.Of(peer.Block), rule, position, match, 2));
 
     /// <summary>The flows for one address of a pod that policies select.</summary>
     /// <param name="positionOf">Looks up a rule of the pod; null if the node does not know it.</param>
-    internal static IEnumerable<PolicyPart> OfPod(
+    internal static IEnumerable<PolicyFlowPart> ForPod(
         PodPolicies pod, Vni network, IpAddress address, Func<uint, (PolicyRule Rule, RulePosition Place)?> positionOf, bool isUserspace)
     {
-        var (from, to) = (PolicyMatches.Subject(PolicyDirection.Egress, network, address), PolicyMatches.Subject(PolicyDirection.Ingress, network, address));
+        var (from, to) = (PolicyMatches.SelectedPod(PolicyDirection.Egress, network, address), PolicyMatches.SelectedPod(PolicyDirection.Ingress, network, address));
         var owner = PolicyOwner.Of(new Cidr(address, address.Width));
-        foreach (var (_, flow) in Undecided(pod, network, address))
-            yield return new PolicyPart(owner, flow, 0, DropActions(pod.LogsDrops));
+        foreach (var (_, flow) in DefaultDropFlows(pod, network, address))
+            yield return new PolicyFlowPart(owner, flow, 0, DropActions(pod.LogsDrops));
         if (pod.IsClosed)
         {
             if (pod.Network is null)
-                yield return ToNode(owner, from, isClosed: true, clause: 1);
+                yield return ToNodeClause(owner, from, isClosed: true, clause: 1);
             yield break;
         }
         var rules = pod.Rules.Select(r => (Applied: r, Known: positionOf(r.Rule))).Where(r => r.Known is not null).ToArray();
-        foreach (var (applied, known) in rules)
+        foreach (var (applied, entry) in rules)
         {
-            var (rule, position) = known!.Value;
+            var (rule, position) = entry!.Value;
             foreach (var match in ToNamedPort(rule.Direction == PolicyDirection.Egress ? from : to, rule, applied.Port, isUserspace))
             {
                 yield return position.Clauses == 1
-                    ? new PolicyPart(owner, Key(position.Table, applied.Port is not null && rule.Tier == PolicyTier.NetworkPolicy
+                    ? new PolicyFlowPart(owner, Key(position.Table, applied.Port is not null && rule.Tier == PolicyTier.NetworkPolicy
                         ? PolicyPriority.Rules.AnyPeerOnPort : position.Priority, match), rule.Id, position.Verdict)
                     : Clause(owner, rule, position, match, 1);
             }
         }
         if (pod.IsEgressIsolated && pod.Network is null)
-            yield return ToNode(owner, from, isClosed: false, clause: 1);
+            yield return ToNodeClause(owner, from, isClosed: false, clause: 1);
     }
 
     /// <summary>The directions in which policies may drop a pod's connections, because the pod is isolated or a rule denies them.</summary>
@@ -113,41 +113,41 @@ internal static class PolicyFlows
     ];
 
     /// <summary>The flows that drop a pod address's packets that no rule decides, because it is isolated or closed (policies not known yet).</summary>
-    internal static IEnumerable<(PolicyDirection Direction, FlowKey Flow)> Undecided(PodPolicies pod, Vni network, IpAddress address)
+    internal static IEnumerable<(PolicyDirection Direction, FlowKey Flow)> DefaultDropFlows(PodPolicies pod, Vni network, IpAddress address)
     {
         var (tier, priority) = pod.IsClosed
             ? (PolicyTier.Admin, PolicyPriority.Rules.PoliciesPending) : (PolicyTier.Baseline, PolicyPriority.Rules.Isolated);
         if (pod.IsClosed || pod.IsEgressIsolated)
-            yield return Of(PolicyDirection.Egress);
+            yield return DropFlow(PolicyDirection.Egress);
         if (pod.IsClosed || pod.IsIngressIsolated)
-            yield return Of(PolicyDirection.Ingress);
+            yield return DropFlow(PolicyDirection.Ingress);
 
-        (PolicyDirection, FlowKey) Of(PolicyDirection direction) =>
-            (direction, Key(RulePosition.TableOf(direction, tier), priority, PolicyMatches.Subject(direction, network, address)));
+        (PolicyDirection, FlowKey) DropFlow(PolicyDirection direction) =>
+            (direction, Key(RulePosition.TableOf(direction, tier), priority, PolicyMatches.SelectedPod(direction, network, address)));
     }
 
     /// <summary>The flows that let the node reach all pods of the default network, installed while policies select any pod.</summary>
-    internal static IEnumerable<PolicyPart> OfNode(BridgeEvent.BridgeConfigured bridge)
+    internal static IEnumerable<PolicyFlowPart> ForNode(BridgeEvent.BridgeConfigured bridge)
     {
         foreach (var block in bridge.PodCidrs)
         {
-            yield return new PolicyPart(PolicyOwner.Node, Key(PipelineTable.IngressAdmin, PolicyPriority.Rules.OwnNode,
-                PolicyMatches.Subject(PolicyDirection.Egress, bridge.Vni, GatewayEndpoint.IdentityOf(block))), 0, [Goto(PipelineTable.Commit)]);
+            yield return new PolicyFlowPart(PolicyOwner.Node, Key(PipelineTable.IngressAdmin, PolicyPriority.Rules.OwnNode,
+                PolicyMatches.SelectedPod(PolicyDirection.Egress, bridge.Vni, GatewayEndpoint.HostSourceOf(block))), 0, [Goto(PipelineTable.Commit)]);
         }
     }
 
     /// <summary>Traffic to Services in this range is evaluated against the endpoint that the host chooses, when the packet returns from the host.</summary>
-    internal static PolicyPart OfServices(Vni network, Cidr addresses) => new(PolicyOwner.Node, Key(PipelineTable.EgressAdmin, PolicyPriority.Rules.Service,
+    internal static PolicyFlowPart ForServiceCidr(Vni network, Cidr addresses) => new(PolicyOwner.Node, Key(PipelineTable.EgressAdmin, PolicyPriority.Rules.Service,
         PolicyMatches.Peer(PolicyDirection.Egress, addresses).Reg(RegisterLayout.Network, network.Value)), 0, [Goto(PipelineTable.Forward)]);
 
     /// <summary>The flows of a verdict on connections from a group of pods to Services whose traffic does not return from the host.</summary>
     /// <param name="addresses">The pods' addresses.</param>
-    internal static IEnumerable<PolicyPart> OfServiceVerdict(ServiceVerdict verdict, Vni network, IEnumerable<IpAddress> addresses)
+    internal static IEnumerable<PolicyFlowPart> ForServiceVerdict(ServiceVerdict verdict, Vni network, IEnumerable<IpAddress> addresses)
     {
         var id = FirstServiceVerdict + (uint)verdict.Number;
         var priority = (ushort)Math.Min(
-            PolicyPriority.Rules.ServiceVerdictBase + verdict.Number / RulePosition.RulesOfOnePriority, PolicyPriority.Rules.PoliciesPending - 1);
-        yield return new PolicyPart(PolicyOwner.Node, Key(PipelineTable.EgressAdmin, priority, Match.Any.ConjId(id)), verdict.Rule, verdict.Outcome switch
+            PolicyPriority.Rules.ServiceVerdictBase + verdict.Number / RulePosition.RulesPerPriority, PolicyPriority.Rules.PoliciesPending - 1);
+        yield return new PolicyFlowPart(PolicyOwner.Node, Key(PipelineTable.EgressAdmin, priority, Match.Any.ConjId(id)), verdict.Rule, verdict.Outcome switch
         {
             PolicyOutcome.Accepted => [FlowAction.Load(RegisterLayout.EgressRule, verdict.Rule), Goto(PipelineTable.Forward)],
             // The pod's own flow in that table drops and counts the packet.
@@ -160,27 +160,27 @@ internal static class PolicyFlows
                 yield return Clause(PolicyOwner.Of(service.Block), match, 2);
         }
         foreach (var address in addresses.Where(a => verdict.Services.Any(s => s.Block.IsV6 == a.IsV6)))
-            yield return Clause(PolicyOwner.Of(new Cidr(address, address.Width)), PolicyMatches.Subject(PolicyDirection.Egress, network, address), 1);
+            yield return Clause(PolicyOwner.Of(new Cidr(address, address.Width)), PolicyMatches.SelectedPod(PolicyDirection.Egress, network, address), 1);
 
-        PolicyPart Clause(PersistenceId owner, Match match, int clause) =>
+        PolicyFlowPart Clause(PersistenceId owner, Match match, int clause) =>
             new(owner, Key(PipelineTable.EgressAdmin, priority, match), id, [FlowAction.Conjunction(id, clause, 2)]);
     }
 
     /// <summary>This node's addresses, which its pods can reach even when they are isolated or closed.</summary>
-    internal static IEnumerable<PolicyPart> OfNodeAddresses(BridgeEvent.BridgeConfigured bridge, bool isClosed)
+    internal static IEnumerable<PolicyFlowPart> ForNodeAddresses(BridgeEvent.BridgeConfigured bridge, bool isClosed)
     {
         var (table, id) = NodeConjunction(isClosed);
-        yield return new PolicyPart(PolicyOwner.Node, Key(table, PolicyPriority.Rules.OwnNode, Match.Any.ConjId(id)), 0, [Goto(PipelineTable.Forward)]);
-        foreach (var address in OwnAddresses.Of(bridge))
-            yield return ToNode(PolicyOwner.Node, PolicyMatches.Peer(PolicyDirection.Egress, new Cidr(address, address.Width)), isClosed, clause: 2);
+        yield return new PolicyFlowPart(PolicyOwner.Node, Key(table, PolicyPriority.Rules.OwnNode, Match.Any.ConjId(id)), 0, [Goto(PipelineTable.Forward)]);
+        foreach (var address in LocalNodeAddresses.Of(bridge))
+            yield return ToNodeClause(PolicyOwner.Node, PolicyMatches.Peer(PolicyDirection.Egress, new Cidr(address, address.Width)), isClosed, clause: 2);
     }
 
     /// <summary>Whether a part that belongs to no rule is an exemption from the rules, or continues to further allow rules.</summary>
-    internal static bool OnlyAllows(PolicyPart part) =>
+    internal static bool OnlyAllows(PolicyFlowPart part) =>
         part.Owner == PolicyOwner.Rounds || part.Key.Priority is PolicyPriority.Rules.OwnNode or PolicyPriority.Rules.Service;
 
     /// <summary>Drops a packet. For logging, the agent gets a copy, rate-limited by <see cref="DropMeter"/>.</summary>
-    internal static ActionList DropActions(bool logs) => logs ? Copy : ActionList.Drop;
+    internal static ActionList DropActions(bool logs) => logs ? CopyToAgent : ActionList.Drop;
 
     /// <summary>
     /// Limits the copies of dropped packets to about 50 a second for the whole node. The datapath enforces the limit, so excess packets cost neither
@@ -202,16 +202,16 @@ internal static class PolicyFlows
     private static IEnumerable<Match> ToNamedPort(Match pod, PolicyRule rule, PortRange? port, bool isUserspace) =>
         isUserspace && AllowsLaterFragments(rule, port) ? pod.ToPorts(port).Append(pod.LaterFragments()) : pod.ToPorts(port);
 
-    private static PolicyPart ToNode(PersistenceId owner, Match match, bool isClosed, int clause)
+    private static PolicyFlowPart ToNodeClause(PersistenceId owner, Match match, bool isClosed, int clause)
     {
         var (table, id) = NodeConjunction(isClosed);
-        return new PolicyPart(owner, Key(table, PolicyPriority.Rules.OwnNode, match), id, [FlowAction.Conjunction(id, clause, 2)]);
+        return new PolicyFlowPart(owner, Key(table, PolicyPriority.Rules.OwnNode, match), id, [FlowAction.Conjunction(id, clause, 2)]);
     }
 
     private static (PipelineTable Table, uint Id) NodeConjunction(bool isClosed) =>
         isClosed ? (PipelineTable.EgressAdmin, ClosedToNode) : (PipelineTable.EgressPolicy, IsolatedToNode);
 
-    private static PolicyPart Clause(PersistenceId owner, PolicyRule rule, RulePosition position, Match match, int clause) =>
+    private static PolicyFlowPart Clause(PersistenceId owner, PolicyRule rule, RulePosition position, Match match, int clause) =>
         new(owner, Key(position.Table, position.Priority, match), rule.Id, [FlowAction.Conjunction(rule.Id, clause, position.Clauses)]);
 
     private static FlowKey Key(PipelineTable table, ushort priority, Match match) => new((byte)table, priority, match);
@@ -221,7 +221,7 @@ internal static class PolicyFlows
 /// <param name="Owner">The flow's owner in the plan, the same for all parts of a flow.</param>
 /// <param name="Rule">0: none.</param>
 /// <param name="Actions">A conjunction, or the actions for the packet.</param>
-internal readonly record struct PolicyPart(PersistenceId Owner, FlowKey Key, uint Rule, ActionList Actions)
+internal readonly record struct PolicyFlowPart(PersistenceId Owner, FlowKey Key, uint Rule, ActionList Actions)
 {
     /// <summary>If several rules match the same packets, the lowest value wins. Rules that drop come first.</summary>
     public int Precedence => IsDrop ? 0 : Actions.Count;

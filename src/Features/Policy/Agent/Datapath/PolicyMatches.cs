@@ -11,10 +11,10 @@ internal static class PolicyMatches
     private static readonly Match Tracked = Match.Any.CtState(CtStates.Trk, CtStates.Inv);
 
     /// <summary>The pod that a rule selects.</summary>
-    internal static Match Subject(PolicyDirection direction, Vni network, IpAddress address)
+    internal static Match SelectedPod(PolicyDirection direction, Vni network, IpAddress address)
     {
-        var whole = new Cidr(address, address.Width);
-        return (direction == PolicyDirection.Egress ? CtSource(whole) : CtDestination(whole)).Reg(RegisterLayout.Network, network.Value);
+        var hostCidr = new Cidr(address, address.Width);
+        return (direction == PolicyDirection.Egress ? CtSource(hostCidr) : CtDestination(hostCidr)).Reg(RegisterLayout.Network, network.Value);
     }
 
     /// <summary>The peer, which is in the same network as the selected pod.</summary>
@@ -32,10 +32,10 @@ internal static class PolicyMatches
     /// <summary>The match with destination ports; one match for each aligned part of the range.</summary>
     internal static IEnumerable<Match> ToPorts(this Match match, PortRange? ports)
     {
-        if (ports is not { } some)
+        if (ports is not { } range)
             return [match];
-        match = match.CtNwProto(some.Protocol);
-        return some.IsAll ? [match] : Aligned(some.First, some.Last).Select(part => match.CtTpDst(part.Value, part.Mask));
+        match = match.CtNwProto(range.Protocol);
+        return range.IsAll ? [match] : SplitIntoMasks(range.First, range.Last).Select(part => match.CtTpDst(part.Value, part.Mask));
     }
 
     private static Match CtSource(Cidr block) => block.IsV6
@@ -47,7 +47,7 @@ internal static class PolicyMatches
         : Tracked.Ip().CtNwDst(block.Network.ToNet(), block.PrefixLength);
 
     /// <summary>Splits a port range into the fewest value/mask pairs.</summary>
-    private static IEnumerable<(ushort Value, ushort Mask)> Aligned(int first, int last)
+    private static IEnumerable<(ushort Value, ushort Mask)> SplitIntoMasks(int first, int last)
     {
         while (first <= last)
         {

@@ -12,16 +12,16 @@ internal sealed class PolicyPlan(BridgeEvent.BridgeConfigured bridge, DropCopies
     private readonly SharedFlows _flows = new(copies);
     private readonly Dictionary<uint, PlannedRule> _rules = [];
     private readonly Dictionary<AttachmentId, PlannedPod> _pods = [];
-    private readonly PolicyPart[] _ofNode = [.. PolicyFlows.OfNode(bridge), .. MidStreamFlows.OfAll()];
+    private readonly PolicyFlowPart[] _nodeParts = [.. PolicyFlows.ForNode(bridge), .. MidStreamFlows.ForNode()];
     private readonly ServicePlan _services = new(bridge);
-    private readonly PolicyPart[] _toNode = [.. PolicyFlows.OfNodeAddresses(bridge, isClosed: false)];
+    private readonly PolicyFlowPart[] _isolatedToNodeParts = [.. PolicyFlows.ForNodeAddresses(bridge, isClosed: false)];
     // A closed pod is one whose policies are not known yet.
-    private readonly PolicyPart[] _toNodeOfClosed = [.. PolicyFlows.OfNodeAddresses(bridge, isClosed: true)];
+    private readonly PolicyFlowPart[] _closedToNodeParts = [.. PolicyFlows.ForNodeAddresses(bridge, isClosed: true)];
     private readonly bool _isUserspace = !DatapathTypes.IsKernel(bridge.DatapathType);
     private readonly RuleRounds _rounds = new();
-    private PolicyPart[] _ofRounds = [];
-    private ImmutableDictionary<AttachmentId, PodServers> _servers = ImmutableDictionary<AttachmentId, PodServers>.Empty;
-    private ImmutableArray<PolicyPart> _ofServices = [];
+    private PolicyFlowPart[] _roundParts = [];
+    private ImmutableDictionary<AttachmentId, PodListeningPorts> _listeningPorts = ImmutableDictionary<AttachmentId, PodListeningPorts>.Empty;
+    private ImmutableArray<PolicyFlowPart> _serviceParts = [];
     private PolicyState _policies = PolicyState.Empty;
     private ImmutableSortedDictionary<AttachmentId, PortState>? _ports;
     private ImmutableSortedDictionary<NetworkName, NetworkEvent.NetworkJoined>? _networks;
@@ -29,17 +29,17 @@ internal sealed class PolicyPlan(BridgeEvent.BridgeConfigured bridge, DropCopies
     private ulong? _cookie;
 
     /// <summary>Updates the policy flows in a plan to match a state.</summary>
-    /// <param name="servers">See <see cref="PolicyFlowSource.Servers"/>.</param>
-    public Plan Update(Plan plan, NodeState state, ImmutableDictionary<AttachmentId, PodServers> servers)
+    /// <param name="listening">See <see cref="PolicyFlowSource.ListeningPorts"/>.</param>
+    public Plan Update(Plan plan, NodeState state, ImmutableDictionary<AttachmentId, PodListeningPorts> listening)
     {
         var isSame = ReferenceEquals(state.Policies, _policies);
-        if (isSame && ReferenceEquals(servers, _servers)
+        if (isSame && ReferenceEquals(listening, _listeningPorts)
             && (state.Policies.IsEmpty || ReferenceEquals(state.Ports, _ports) && ReferenceEquals(state.Networks, _networks)))
             return plan;
-        _servers = servers;
+        _listeningPorts = listening;
         var changed = isSame ? [] : PlanRules(state.Policies);
         if (changed.Count > 0)
-            _flows.ShowDenied(state.Policies.HasDomains);
+            _flows.UseDeniedTable(state.Policies.HasDomains);
         PlanPods(state, changed, isSame);
         PlanNode(state.Policies);
         PlanServices(state);
@@ -56,10 +56,10 @@ internal sealed class PolicyPlan(BridgeEvent.BridgeConfigured bridge, DropCopies
         return builder.ToImmutable();
     }
 
-    /// <summary>See <see cref="PolicyFlowSource.Waiting"/>.</summary>
-    public IEnumerable<(FlowKey Flow, AttachmentId Attachment)> Waiting =>
+    /// <summary>See <see cref="PolicyFlowSource.AwaitingPortScan"/>.</summary>
+    public IEnumerable<(FlowKey Flow, AttachmentId Attachment)> AwaitingPortScan =>
         from pod in _pods
-        where pod.Value.Servers is null
+        where pod.Value.ListeningPorts is null
         from part in pod.Value.Parts
         where part.Key.Table == (byte)PipelineTable.MidStream
         select (part.Key, pod.Key);
@@ -69,15 +69,15 @@ internal sealed class PolicyPlan(BridgeEvent.BridgeConfigured bridge, DropCopies
     public IEnumerable<uint> RulesOf(PersistenceId owner, FlowKey flow) => _flows.PartsOf(owner, flow).Select(part => part.Rule).Where(rule => rule != 0);
 
     /// <summary>The pods for which a missing flow could let a packet pass that the policies drop. A missing allow rule only blocks more.</summary>
-    public IEnumerable<AttachmentId> UnprotectedWithout(PersistenceId owner, FlowKey flow) =>
+    public IEnumerable<AttachmentId> PodsExposedIfMissing(PersistenceId owner, FlowKey flow) =>
         _flows.PartsOf(owner, flow).Where(MayRestrict).SelectMany(part =>
             _pods.Where(pod => pod.Value.Parts.Contains(part)).ToList() is [_, ..] subjects ? subjects
             : _pods.Where(pod => !_rules.ContainsKey(part.Rule) || pod.Value.Policies.Rules.Any(applied => applied.Rule == part.Rule)))
         .Select(pod => pod.Key);
 
     /// <summary>A Pass rule also restricts traffic: it skips the later allow rules of its tier.</summary>
-    private bool MayRestrict(PolicyPart part) => _rules.TryGetValue(part.Rule, out var known)
-        ? known.Rule.Action != PolicyAction.Accept : !PolicyFlows.OnlyAllows(part);
+    private bool MayRestrict(PolicyFlowPart part) => _rules.TryGetValue(part.Rule, out var planned)
+        ? planned.Rule.Action != PolicyAction.Accept : !PolicyFlows.OnlyAllows(part);
 
     /// <summary>All policy flows derive from one stream, which is copied into the node's journal.</summary>
     private static ulong? CookieOf(NodeState state)
@@ -85,29 +85,29 @@ internal sealed class PolicyPlan(BridgeEvent.BridgeConfigured bridge, DropCopies
         foreach (var stream in state.Observed.Keys)
         {
             if (stream.Kind == PoliciesChanged.StreamKind)
-                return new Cookie(PolicyFeature.FlowKind, (ulong)CauseSet.Of(stream).Id).Value;
+                return new Cookie(PolicyFeature.FlowKind, (ulong)CookieCause.Of(stream).Id).Value;
         }
         return null;
     }
 
     /// <returns>The rules that were added, removed or changed.</returns>
-    private HashSet<uint> PlanRules(PolicyState now)
+    private HashSet<uint> PlanRules(PolicyState current)
     {
         var before = _roundByRule;
-        _roundByRule = _rounds.For(now);
-        var changed = ReferenceEquals(now.Rules, _policies.Rules) ? [] : ChangedRules(now.Rules);
+        _roundByRule = _rounds.Assign(current);
+        var changed = ReferenceEquals(current.Rules, _policies.Rules) ? [] : ChangedRules(current.Rules);
         foreach (var id in changed)
         {
             if (_rules.Remove(id, out var gone))
                 _flows.Remove(PartsOf(gone, _policies.Sets));
         }
-        if (!ReferenceEquals(now.Sets, _policies.Sets))
-            PlanSets(now);
-        foreach (var id in changed.Where(now.Rules.ContainsKey))
+        if (!ReferenceEquals(current.Sets, _policies.Sets))
+            PlanSets(current);
+        foreach (var id in changed.Where(current.Rules.ContainsKey))
         {
-            var rule = now.Rules[id];
+            var rule = current.Rules[id];
             _rules[id] = new PlannedRule(rule, RulePosition.Of(rule, _orders));
-            _flows.Add(PartsOf(_rules[id], now.Sets));
+            _flows.Add(PartsOf(_rules[id], current.Sets));
         }
         if (changed.Count > 0 || !ReferenceEquals(before, _roundByRule))
             PlanRounds();
@@ -116,37 +116,37 @@ internal sealed class PolicyPlan(BridgeEvent.BridgeConfigured bridge, DropCopies
 
     private void PlanRounds()
     {
-        var conjunctive = _rules.Values.Where(r => r.Rule is { Tier: PolicyTier.NetworkPolicy, IsForAll: false, Domain: null })
+        var conjunctive = _rules.Values.Where(r => r.Rule is { Tier: PolicyTier.NetworkPolicy, MatchesAll: false, Domain: null })
             .Select(r => (r.Rule, r.Place, Round: _roundByRule.GetValueOrDefault(r.Rule.Id))).Where(r => r.Round != RuleRounds.None).ToArray();
-        PolicyPart[] parts =
+        PolicyFlowPart[] parts =
         [
-            .. conjunctive.Select(r => PolicyFlows.OfRound(r.Rule, r.Place, r.Round)),
+            .. conjunctive.Select(r => PolicyFlows.RoundClause(r.Rule, r.Place, r.Round)),
             .. conjunctive.GroupBy(r => r.Rule.Direction)
-                .SelectMany(rules => PolicyFlows.OfRounds(rules.Key, Math.Min(rules.Max(r => r.Round), PolicyFlows.LastRound))),
+                .SelectMany(rules => PolicyFlows.NextRoundFlows(rules.Key, Math.Min(rules.Max(r => r.Round), PolicyFlows.LastRound))),
         ];
         // Add before removing, so that an unchanged flow is not recreated.
         _flows.Add(parts);
-        _flows.Remove(_ofRounds);
-        _ofRounds = parts;
+        _flows.Remove(_roundParts);
+        _roundParts = parts;
     }
 
     private RuleOrders _orders = RuleOrders.Of([]);
     private IReadOnlyDictionary<uint, int> _roundByRule = new Dictionary<uint, int>();
 
-    private HashSet<uint> ChangedRules(ImmutableSortedDictionary<uint, PolicyRule> now)
+    private HashSet<uint> ChangedRules(ImmutableSortedDictionary<uint, PolicyRule> current)
     {
-        _orders = RuleOrders.Of(now.Values);
-        var changed = _rules.Keys.Where(id => !now.ContainsKey(id)).ToHashSet();
-        foreach (var (id, rule) in now)
+        _orders = RuleOrders.Of(current.Values);
+        var changed = _rules.Keys.Where(id => !current.ContainsKey(id)).ToHashSet();
+        foreach (var (id, rule) in current)
         {
-            if (!_rules.TryGetValue(id, out var known) || known.Rule != rule || known.Place != RulePosition.Of(rule, _orders))
+            if (!_rules.TryGetValue(id, out var planned) || planned.Rule != rule || planned.Place != RulePosition.Of(rule, _orders))
                 changed.Add(id);
         }
         return changed;
     }
 
     /// <summary>Applies changes of set membership to the rules that are otherwise unchanged.</summary>
-    private void PlanSets(PolicyState now)
+    private void PlanSets(PolicyState current)
     {
         var changes = new Dictionary<string, (ImmutableArray<PolicyPeer> Added, ImmutableArray<PolicyPeer> Removed)>(StringComparer.Ordinal);
         foreach (var rule in _rules.Values)
@@ -154,51 +154,51 @@ internal sealed class PolicyPlan(BridgeEvent.BridgeConfigured bridge, DropCopies
             foreach (var set in (rule.Rule.Peers ?? []).Distinct())
             {
                 if (!changes.TryGetValue(set, out var change))
-                    changes[set] = change = SetDifference.Between(_policies, now, set);
-                _flows.Remove(change.Removed.SelectMany(p => PolicyFlows.OfPeer(rule.Rule, rule.Place, p, _isUserspace)));
-                _flows.Add(change.Added.SelectMany(p => PolicyFlows.OfPeer(rule.Rule, rule.Place, p, _isUserspace)));
+                    changes[set] = change = SetDifference.Between(_policies, current, set);
+                _flows.Remove(change.Removed.SelectMany(p => PolicyFlows.ForPeer(rule.Rule, rule.Place, p, _isUserspace)));
+                _flows.Add(change.Added.SelectMany(p => PolicyFlows.ForPeer(rule.Rule, rule.Place, p, _isUserspace)));
             }
         }
     }
 
-    private IEnumerable<PolicyPart> PartsOf(PlannedRule rule, ImmutableSortedDictionary<string, ImmutableSortedSet<PolicyPeer>> sets) =>
-        PolicyFlows.OfRule(rule.Rule, rule.Place).Concat(_isUserspace ? PolicyFlows.OfLaterFragments(rule.Rule, rule.Place) : [])
+    private IEnumerable<PolicyFlowPart> PartsOf(PlannedRule rule, ImmutableSortedDictionary<string, ImmutableSortedSet<PolicyPeer>> sets) =>
+        PolicyFlows.ForRule(rule.Rule, rule.Place).Concat(_isUserspace ? PolicyFlows.ForLaterFragments(rule.Rule, rule.Place) : [])
             .Concat((rule.Rule.Peers ?? []).Distinct()
-                .SelectMany(set => sets.GetValueOrDefault(set, [])).SelectMany(peer => PolicyFlows.OfPeer(rule.Rule, rule.Place, peer, _isUserspace)));
+                .SelectMany(set => sets.GetValueOrDefault(set, [])).SelectMany(peer => PolicyFlows.ForPeer(rule.Rule, rule.Place, peer, _isUserspace)));
 
     private void PlanPods(NodeState state, HashSet<uint> changed, bool samePolicies)
     {
         foreach (var attachment in _pods.Keys.Where(a => !state.Ports.ContainsKey(a)).ToArray())
-            Forget(attachment);
+            RemovePod(attachment);
         foreach (var (attachment, port) in state.Ports)
         {
-            var network = port.IsWanted ? NetworkOf(port, state) : null;
-            if (_pods.TryGetValue(attachment, out var known))
+            var network = port.IsDesired ? NetworkOf(port, state) : null;
+            if (_pods.TryGetValue(attachment, out var planned))
             {
-                var isSamePort = ReferenceEquals(known.Request, port.Request) && known.Network == network
-                    && ReferenceEquals(known.Servers, _servers.GetValueOrDefault(attachment));
-                if (isSamePort && (samePolicies || known.Policies == PoliciesOf(port, state) && !known.Policies.Rules.Any(r => changed.Contains(r.Rule))))
+                var isSamePort = ReferenceEquals(planned.Request, port.Request) && planned.Network == network
+                    && ReferenceEquals(planned.ListeningPorts, _listeningPorts.GetValueOrDefault(attachment));
+                if (isSamePort && (samePolicies || planned.Policies == PoliciesOf(port, state) && !planned.Policies.Rules.Any(r => changed.Contains(r.Rule))))
                     continue;
-                Forget(attachment);
+                RemovePod(attachment);
             }
             if (network is not { } vni || PoliciesOf(port, state) is not { } policies)
                 continue;
-            var (servers, filtered) = (_servers.GetValueOrDefault(attachment), PolicyFlows.FilteredDirections(policies, id => PositionOf(id)?.Rule));
+            var (listening, filtered) = (_listeningPorts.GetValueOrDefault(attachment), PolicyFlows.FilteredDirections(policies, id => PositionOf(id)?.Rule));
             var zone = (ushort)state.ZoneOf(port, bridge)!.Value;
-            var parts = port.Addresses.SelectMany(a => PolicyFlows.OfPod(policies, vni, a.Address, PositionOf, _isUserspace)
-                .Concat(MidStreamFlows.OfPod(filtered, zone, a.Address, servers))).ToImmutableArray();
-            _pods[attachment] = new PlannedPod(port.Request!, vni, policies, servers, parts);
+            var parts = port.Addresses.SelectMany(a => PolicyFlows.ForPod(policies, vni, a.Address, PositionOf, _isUserspace)
+                .Concat(MidStreamFlows.ForPod(filtered, zone, a.Address, listening))).ToImmutableArray();
+            _pods[attachment] = new PlannedPod(port.Request!, vni, policies, listening, parts);
             _flows.Add(parts);
         }
     }
 
-    private void Forget(AttachmentId attachment)
+    private void RemovePod(AttachmentId attachment)
     {
         _pods.Remove(attachment, out var gone);
         _flows.Remove(gone!.Parts);
     }
 
-    private (PolicyRule Rule, RulePosition Place)? PositionOf(uint rule) => _rules.TryGetValue(rule, out var known) ? (known.Rule, known.Place) : null;
+    private (PolicyRule Rule, RulePosition Place)? PositionOf(uint rule) => _rules.TryGetValue(rule, out var planned) ? (planned.Rule, planned.Place) : null;
 
     private Vni? NetworkOf(PortState port, NodeState state) =>
         port.Request?.Virtual is { } v ? state.Networks.GetValueOrDefault(v.Network)?.Vni : bridge.Vni;
@@ -213,16 +213,16 @@ internal sealed class PolicyPlan(BridgeEvent.BridgeConfigured bridge, DropCopies
         var needed = (Any: !policies.Pods.IsEmpty,
             Isolated: _pods.Values.Any(p => p.Policies is { Network: null, IsClosed: false, IsEgressIsolated: true }),
             Closed: _pods.Values.Any(p => p.Policies is { Network: null, IsClosed: true }));
-        Switch(_ofNode, _planned.Any, needed.Any);
-        Switch(_toNode, _planned.Isolated, needed.Isolated);
-        Switch(_toNodeOfClosed, _planned.Closed, needed.Closed);
+        Toggle(_nodeParts, _planned.Any, needed.Any);
+        Toggle(_isolatedToNodeParts, _planned.Isolated, needed.Isolated);
+        Toggle(_closedToNodeParts, _planned.Closed, needed.Closed);
         _planned = needed;
 
-        void Switch(PolicyPart[] parts, bool isThere, bool isNeeded)
+        void Toggle(PolicyFlowPart[] parts, bool isPlanned, bool isNeeded)
         {
-            if (isNeeded && !isThere)
+            if (isNeeded && !isPlanned)
                 _flows.Add(parts);
-            else if (isThere && !isNeeded)
+            else if (isPlanned && !isNeeded)
                 _flows.Remove(parts);
         }
     }
@@ -230,16 +230,16 @@ internal sealed class PolicyPlan(BridgeEvent.BridgeConfigured bridge, DropCopies
     private void PlanServices(NodeState state)
     {
         var parts = state.Policies.Pods.IsEmpty ? [] : _services.PartsFor(state);
-        if (parts.SequenceEqual(_ofServices))
+        if (parts.SequenceEqual(_serviceParts))
             return;
         // Add before removing, so that an unchanged flow is not recreated.
         _flows.Add(parts);
-        _flows.Remove(_ofServices);
-        _ofServices = parts;
+        _flows.Remove(_serviceParts);
+        _serviceParts = parts;
     }
 
     private sealed record PlannedRule(PolicyRule Rule, RulePosition Place);
 
     private sealed record PlannedPod(
-        PortEvent.AttachmentRequested Request, Vni Network, PodPolicies Policies, PodServers? Servers, ImmutableArray<PolicyPart> Parts);
+        PortEvent.AttachmentRequested Request, Vni Network, PodPolicies Policies, PodListeningPorts? ListeningPorts, ImmutableArray<PolicyFlowPart> Parts);
 }

@@ -7,18 +7,18 @@ namespace Fabric.Policy.Agent;
 
 /// <summary>The table and priorities of a policy rule's flows, and the actions for a packet that matches the rule.</summary>
 /// <param name="Priority">The priority of the flows for the rule's conditions.</param>
-/// <param name="Decision">The priority of the flow for packets that meet all of them.</param>
+/// <param name="VerdictPriority">The priority of the flow for packets that meet all of them.</param>
 /// <param name="Clauses">
 /// The number of conditions that a packet must meet: the selected pod, the peer and the port if the rule names them, and the lookup round for a NetworkPolicy
 /// rule. A rule for all traffic has one condition, whose flow applies the verdict.
 /// </param>
-public sealed record RulePosition(PipelineTable Table, ushort Priority, ushort Decision, int Clauses, ActionList Verdict)
+public sealed record RulePosition(PipelineTable Table, ushort Priority, ushort VerdictPriority, int Clauses, ActionList Verdict)
 {
     /// <summary>
     /// The number of NetworkPolicy rules that share a priority, and so the maximum number of conjunctions in a flow. Open vSwitch accepts 4,000, but each
     /// added conjunction writes the flow's whole text to the journal.
     /// </summary>
-    public const int RulesOfOnePriority = 256;
+    public const int RulesPerPriority = 256;
 
     private const int Priorities = 59_000, DomainPriorities = PolicyPriority.Rules.ConjunctionVerdict - PolicyPriority.Rules.DomainRuleBase;
 
@@ -28,20 +28,20 @@ public sealed record RulePosition(PipelineTable Table, ushort Priority, ushort D
         // Domain rules take precedence over the rules in lookup rounds: their conntrack label keeps a connection allowed after the DNS answer expires.
         if (rule is { Tier: PolicyTier.NetworkPolicy, Domain: not null })
         {
-            return new RulePosition(table, (ushort)(PolicyPriority.Rules.DomainRuleBase + rule.Id / RulesOfOnePriority % DomainPriorities),
+            return new RulePosition(table, (ushort)(PolicyPriority.Rules.DomainRuleBase + rule.Id / RulesPerPriority % DomainPriorities),
                 PolicyPriority.Rules.ConjunctionVerdict, clauses, VerdictOf(rule));
         }
 
         if (rule.Tier == PolicyTier.NetworkPolicy)
         {
-            return rule.IsForAll
+            return rule.MatchesAll
                 ? new RulePosition(table, PolicyPriority.Rules.AnyPeerAnyPort, PolicyPriority.Rules.AnyPeerAnyPort, clauses, VerdictOf(rule))
                 : new RulePosition(
-                    table, (ushort)(PolicyPriority.Rules.RuleBase + rule.Id / RulesOfOnePriority % Priorities), PolicyPriority.Rules.ConjunctionVerdict,
+                    table, (ushort)(PolicyPriority.Rules.RuleBase + rule.Id / RulesPerPriority % Priorities), PolicyPriority.Rules.ConjunctionVerdict,
                     clauses + 1, VerdictOf(rule));
         }
         // A ClusterNetworkPolicy rule with both numbered and named ports becomes two rules, which may allow the same packet.
-        var priority = (ushort)(PolicyPriority.Rules.OrderedRuleMax - 2 * orders.RankOf(rule.Order) - (rule.IsForAll || rule.HasPortsOfPods ? 1 : 0));
+        var priority = (ushort)(PolicyPriority.Rules.OrderedRuleMax - 2 * orders.RankOf(rule.Order) - (rule.MatchesAll || rule.HasPortsOfPods ? 1 : 0));
         return new RulePosition(table, priority, priority, clauses, VerdictOf(rule));
     }
 
@@ -57,7 +57,7 @@ public sealed record RulePosition(PipelineTable Table, ushort Priority, ushort D
     };
 
     /// <summary>The table that follows the three policy tables of a direction.</summary>
-    internal static PipelineTable After(PolicyDirection direction) =>
+    internal static PipelineTable NextTable(PolicyDirection direction) =>
         direction == PolicyDirection.Egress ? PipelineTable.Forward : PipelineTable.Commit;
 
     private static ActionList VerdictOf(PolicyRule rule) => rule.Action switch
@@ -66,13 +66,13 @@ public sealed record RulePosition(PipelineTable Table, ushort Priority, ushort D
         [
             FlowAction.Load(rule.Direction == PolicyDirection.Egress ? RegisterLayout.EgressRule : RegisterLayout.IngressRule,
                 rule.Domain is null ? rule.Id : rule.DomainLabel),
-            Goto(After(rule.Direction)),
+            Goto(NextTable(rule.Direction)),
         ],
         PolicyAction.Pass => [Goto(rule.Tier switch
         {
             PolicyTier.Admin => TableOf(rule.Direction, PolicyTier.NetworkPolicy),
             PolicyTier.NetworkPolicy => TableOf(rule.Direction, PolicyTier.Baseline),
-            _ => After(rule.Direction),
+            _ => NextTable(rule.Direction),
         })],
         _ => PolicyFlows.DropActions(rule.LogsDrops),
     };

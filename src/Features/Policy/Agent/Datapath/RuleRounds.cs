@@ -13,22 +13,22 @@ internal sealed class RuleRounds
     private readonly SetOverlaps _sets = new();
     private PolicyState _state = PolicyState.Empty;
     private Dictionary<uint, int> _rounds = [];
-    private HashSet<uint> _covered = [];
+    private HashSet<uint> _shadowed = [];
 
     /// <summary>Pairs of rules that apply to the same pod, direction and port, sorted by the second rule's id and then the first rule's.</summary>
     private (PolicyRule First, PolicyRule Second)[] _pairs = [];
 
     /// <returns>The rounds of the rules that are not in the first round (0). The same instance is returned while they are unchanged.</returns>
-    public IReadOnlyDictionary<uint, int> For(PolicyState state)
+    public IReadOnlyDictionary<uint, int> Assign(PolicyState state)
     {
         var isSameRules = ReferenceEquals(state.Rules, _state.Rules) && ReferenceEquals(state.Pods, _state.Pods);
         if (isSameRules && ReferenceEquals(state.Sets, _state.Sets))
             return _rounds;
         if (!isSameRules)
-            Pair(state);
+            FindRulePairs(state);
         _state = state;
-        _sets.Follow(state);
-        var rounds = _covered.ToDictionary(id => id, _ => None);
+        _sets.Update(state);
+        var rounds = _shadowed.ToDictionary(id => id, _ => None);
         foreach (var (first, second) in _pairs)
         {
             var next = rounds.GetValueOrDefault(first.Id) + 1;
@@ -38,7 +38,7 @@ internal sealed class RuleRounds
         return rounds.Count == _rounds.Count && rounds.All(r => _rounds.TryGetValue(r.Key, out var round) && round == r.Value) ? _rounds : _rounds = rounds;
     }
 
-    private void Pair(PolicyState state)
+    private void FindRulePairs(PolicyState state)
     {
         var podsOf = state.Pods.Values.SelectMany(pod => pod.Rules.Select(r => (r.Rule, Pod: pod.Key))).ToLookup(r => r.Rule, r => r.Pod);
         var pairs = new HashSet<(uint First, uint Second)>();
@@ -48,7 +48,7 @@ internal sealed class RuleRounds
             PolicyRule[] rules =
             [
                 .. pod.Rules.Select(r => r.Rule).Distinct().Order().Select(id => state.Rules.GetValueOrDefault(id))
-                    .OfType<PolicyRule>().Where(r => r is { Tier: PolicyTier.NetworkPolicy, IsForAll: false, Domain: null }),
+                    .OfType<PolicyRule>().Where(r => r is { Tier: PolicyTier.NetworkPolicy, MatchesAll: false, Domain: null }),
             ];
             for (var second = 1; second < rules.Length; second++)
             {
@@ -59,14 +59,14 @@ internal sealed class RuleRounds
                 }
             }
         }
-        _covered =
+        _shadowed =
         [
             .. pairs.Where(p => Covers(state.Rules[p.First], state.Rules[p.Second]) && !podsOf[p.Second].Except(podsOf[p.First]).Any())
                 .Select(p => p.Second),
         ];
         _pairs =
         [
-            .. pairs.Where(p => !_covered.Contains(p.First) && !_covered.Contains(p.Second)).OrderBy(p => p.Second).ThenBy(p => p.First)
+            .. pairs.Where(p => !_shadowed.Contains(p.First) && !_shadowed.Contains(p.Second)).OrderBy(p => p.Second).ThenBy(p => p.First)
                 .Select(p => (state.Rules[p.First], state.Rules[p.Second])),
         ];
     }
@@ -74,13 +74,13 @@ internal sealed class RuleRounds
     /// <summary>Whether the first rule names all peers and ports of the second one.</summary>
     private static bool Covers(PolicyRule first, PolicyRule second) => !first.HasPortsOfPods
         && (first.Peers is not { } peers || second.Peers is { } others && others.All(peers.Contains))
-        && (first.Ports is not { } ports || second.Ports is { } wanted
-            && wanted.All(port => ports.Any(p => p.Protocol == port.Protocol && p.First <= port.First && port.Last <= p.Last)));
+        && (first.Ports is not { } ports || second.Ports is { } otherPorts
+            && otherPorts.All(port => ports.Any(p => p.Protocol == port.Protocol && p.First <= port.First && port.Last <= p.Last)));
 
-    private static bool HaveCommonPort(PolicyRule first, PolicyRule second) => first.Ports is not { } some || second.Ports is not { } others
-        || some.Any(one => others.Any(other => one.Protocol == other.Protocol && one.First <= other.Last && other.First <= one.Last));
+    private static bool HaveCommonPort(PolicyRule first, PolicyRule second) => first.Ports is not { } ports || second.Ports is not { } others
+        || ports.Any(one => others.Any(other => one.Protocol == other.Protocol && one.First <= other.Last && other.First <= one.Last));
 
-    private bool HaveCommonPeer(PolicyRule first, PolicyRule second) => first.Peers is { } some
-        ? some.Any(one => second.Peers is { } others ? others.Any(other => _sets.Meet(one, other)) : _sets.Meet(one, one))
-        : second.Peers is not { } all || all.Any(other => _sets.Meet(other, other));
+    private bool HaveCommonPeer(PolicyRule first, PolicyRule second) => first.Peers is { } peers
+        ? peers.Any(one => second.Peers is { } others ? others.Any(other => _sets.Overlaps(one, other)) : _sets.Overlaps(one, one))
+        : second.Peers is not { } all || all.Any(other => _sets.Overlaps(other, other));
 }

@@ -8,70 +8,70 @@ namespace Fabric.Policy.Agent;
 /// <remarks>Not thread-safe; lives on the event loop.</remarks>
 internal sealed class ServicePlan(BridgeEvent.BridgeConfigured bridge)
 {
-    private readonly ImmutableArray<IpAddress> _node = OwnAddresses.Of(bridge);
-    private readonly Dictionary<string, (ImmutableSortedSet<PolicyPeer> All, ImmutableSortedSet<PolicyPeer> Near)> _near = new(StringComparer.Ordinal);
+    private readonly ImmutableArray<IpAddress> _nodeAddresses = LocalNodeAddresses.Of(bridge);
+    private readonly Dictionary<string, (ImmutableSortedSet<PolicyPeer> All, ImmutableSortedSet<PolicyPeer> Near)> _reducedSets = new(StringComparer.Ordinal);
     private ImmutableArray<IpAddress> _endpoints = [];
     private PolicyState _latest = PolicyState.Empty, _evaluated = PolicyState.Empty;
     private ImmutableArray<ServiceVerdict> _verdicts = [];
 
     /// <summary>The verdicts on connections to the Services of <see cref="ServiceEvaluator"/>.</summary>
-    public ImmutableArray<ServiceVerdict> RulingsFor(PolicyState policies)
+    public ImmutableArray<ServiceVerdict> VerdictsFor(PolicyState policies)
     {
         if (ReferenceEquals(policies, _latest))
             return _verdicts;
         _latest = policies;
-        var near = Near(policies);
-        if (!ReferenceEquals(policies.Rules, _evaluated.Rules) || !ReferenceEquals(policies.Pods, _evaluated.Pods) || !ReferenceEquals(near, _evaluated.Sets))
+        var reduced = ReduceToEndpoints(policies);
+        if (!ReferenceEquals(policies.Rules, _evaluated.Rules) || !ReferenceEquals(policies.Pods, _evaluated.Pods) || !ReferenceEquals(reduced, _evaluated.Sets))
         {
-            _evaluated = policies with { Sets = near };
-            _verdicts = ServiceVerdict.Of(_evaluated, _node);
+            _evaluated = policies with { Sets = reduced };
+            _verdicts = ServiceVerdict.EvaluateAll(_evaluated, _nodeAddresses);
         }
         return _verdicts;
     }
 
-    public ImmutableArray<PolicyPart> PartsFor(NodeState state)
+    public ImmutableArray<PolicyFlowPart> PartsFor(NodeState state)
     {
-        var verdicts = RulingsFor(state.Policies);
-        var addresses = verdicts.IsEmpty ? null : state.Ports.Values.Where(p => p is { IsWanted: true, Request: { Virtual: null, Pod: not null } })
+        var verdicts = VerdictsFor(state.Policies);
+        var addresses = verdicts.IsEmpty ? null : state.Ports.Values.Where(p => p is { IsDesired: true, Request: { Virtual: null, Pod: not null } })
             .SelectMany(p => p.Addresses.Select(a => (Pod: PodPolicies.KeyOf(p.Request!.Pod!.Namespace, p.Request.Pod.Name, null), a.Address)))
             .ToLookup(p => p.Pod, p => p.Address);
         return
         [
-            .. ServiceEvaluator.BlocksOf(bridge.ServiceCidrs ?? [], state.Policies).Select(block => PolicyFlows.OfServices(bridge.Vni, block)),
-            .. verdicts.SelectMany(r => PolicyFlows.OfServiceVerdict(r, bridge.Vni, r.Pods.SelectMany(pod => addresses![pod]))),
+            .. ServiceEvaluator.EffectiveCidrs(bridge.ServiceCidrs ?? [], state.Policies).Select(block => PolicyFlows.ForServiceCidr(bridge.Vni, block)),
+            .. verdicts.SelectMany(r => PolicyFlows.ForServiceVerdict(r, bridge.Vni, r.Pods.SelectMany(pod => addresses![pod]))),
         ];
     }
 
     /// <summary>The sets, reduced to the few members that contain a Service endpoint. Returns the same instance while the result is unchanged.</summary>
-    private ImmutableSortedDictionary<string, ImmutableSortedSet<PolicyPeer>> Near(PolicyState policies)
+    private ImmutableSortedDictionary<string, ImmutableSortedSet<PolicyPeer>> ReduceToEndpoints(PolicyState policies)
     {
-        var (outside, balancers) = (policies.Sets.GetValueOrDefault(ServiceSets.Outside, []), policies.Sets.GetValueOrDefault(ServiceSets.LoadBalancers, []));
+        var (outside, balancers) = (policies.Sets.GetValueOrDefault(ServiceSets.NonPodServices, []), policies.Sets.GetValueOrDefault(ServiceSets.LoadBalancers, []));
         var services = outside.Union(balancers);
         if (services.IsEmpty)
             return PolicyState.Empty.Sets;
-        var near = PolicyState.Empty.Sets.ToBuilder();
-        (near[ServiceSets.Outside], near[ServiceSets.LoadBalancers]) = (outside, balancers);
+        var reduced = PolicyState.Empty.Sets.ToBuilder();
+        (reduced[ServiceSets.NonPodServices], reduced[ServiceSets.LoadBalancers]) = (outside, balancers);
         foreach (var service in services)
-            near[ServiceSets.EndpointsOf(service)] = ServiceEvaluator.EndpointsIn(policies, service);
+            reduced[ServiceSets.EndpointsOf(service)] = ServiceEvaluator.EndpointsIn(policies, service);
         ImmutableArray<IpAddress> endpoints =
-            [.. services.SelectMany(s => near[ServiceSets.EndpointsOf(s)]).Concat(balancers).Select(e => e.Block.Network).Distinct().Order()];
+            [.. services.SelectMany(s => reduced[ServiceSets.EndpointsOf(s)]).Concat(balancers).Select(e => e.Block.Network).Distinct().Order()];
         if (!endpoints.SequenceEqual(_endpoints))
         {
             _endpoints = endpoints;
-            _near.Clear();
+            _reducedSets.Clear();
         }
         foreach (var name in policies.Rules.Values.Where(r => r.Direction == PolicyDirection.Egress).SelectMany(r => r.Peers ?? []))
-            near[name] = Near(name, policies.Sets.GetValueOrDefault(name, []));
-        return near.Count == _evaluated.Sets.Count && near.All(set => _evaluated.Sets.TryGetValue(set.Key, out var before) && before.SetEquals(set.Value))
+            reduced[name] = ReduceToEndpoints(name, policies.Sets.GetValueOrDefault(name, []));
+        return reduced.Count == _evaluated.Sets.Count && reduced.All(set => _evaluated.Sets.TryGetValue(set.Key, out var before) && before.SetEquals(set.Value))
             ? _evaluated.Sets
-            : near.ToImmutable();
+            : reduced.ToImmutable();
     }
 
-    private ImmutableSortedSet<PolicyPeer> Near(string name, ImmutableSortedSet<PolicyPeer> all)
+    private ImmutableSortedSet<PolicyPeer> ReduceToEndpoints(string name, ImmutableSortedSet<PolicyPeer> all)
     {
-        if (!_near.TryGetValue(name, out var known) || !ReferenceEquals(known.All, all))
-            _near[name] = known = (all, [.. _endpoints.SelectMany(address => MembersContaining(address, all))]);
-        return known.Near;
+        if (!_reducedSets.TryGetValue(name, out var cached) || !ReferenceEquals(cached.All, all))
+            _reducedSets[name] = cached = (all, [.. _endpoints.SelectMany(address => MembersContaining(address, all))]);
+        return cached.Near;
     }
 
     /// <summary>The members that contain an address. They are looked up by CIDR, because a set may have thousands of pods.</summary>

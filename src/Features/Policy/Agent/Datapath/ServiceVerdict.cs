@@ -18,13 +18,13 @@ internal sealed record ServiceVerdict(int Number, PolicyOutcome Outcome, uint Ru
     /// Pods with the same rules are evaluated once. Services with the same verdict for every pod are grouped, so there are usually few verdicts. With one
     /// verdict for each pair, the number of flows would grow with pods times Services.
     /// </remarks>
-    /// <param name="node">The node's own addresses.</param>
-    internal static ImmutableArray<ServiceVerdict> Of(PolicyState state, ImmutableArray<IpAddress> node)
+    /// <param name="nodeAddresses">The node's own addresses.</param>
+    internal static ImmutableArray<ServiceVerdict> EvaluateAll(PolicyState state, ImmutableArray<IpAddress> nodeAddresses)
     {
         var services = ServiceEvaluator.ServicesIn(state).ToArray();
         if (services.Length == 0)
             return [];
-        var evaluator = new ServiceEvaluator(new PolicyEvaluator(state), node);
+        var evaluator = new ServiceEvaluator(new PolicyEvaluator(state), nodeAddresses);
         var egress = state.Rules.Values.Where(r => r.Direction == PolicyDirection.Egress).Select(r => r.Id).ToHashSet();
         var podGroups = state.Pods.Values.Where(p => p is { Network: null, IsClosed: false })
             .GroupBy(p => $"{p.IsEgressIsolated} {string.Join(' ', p.Rules.Where(r => egress.Contains(r.Rule)).Select(r => $"{r.Rule}/{r.Port}"))}").ToArray();
@@ -33,14 +33,14 @@ internal sealed record ServiceVerdict(int Number, PolicyOutcome Outcome, uint Ru
             .GroupBy(s => string.Join(' ', s.Decisions.Select(decided => $"{(int)decided.Outcome}/{decided.Rule?.Id}"))))
         {
             var decided = serviceGroup.First().Decisions;
-            foreach (var same in podGroups.Index().GroupBy(pods => (decided[pods.Index].Outcome, Rule: decided[pods.Index].Rule?.Id ?? 0), pods => pods.Item))
+            foreach (var group in podGroups.Index().GroupBy(pods => (decided[pods.Index].Outcome, Rule: decided[pods.Index].Rule?.Id ?? 0), pods => pods.Item))
             {
-                if (same.Key.Outcome != PolicyOutcome.NotSelected)
+                if (group.Key.Outcome != PolicyOutcome.NotSelected)
                 {
-                    verdicts.Add(new ServiceVerdict(verdicts.Count, same.Key.Outcome, same.Key.Rule, [.. serviceGroup.Select(s => s.Service)],
-                        [.. same.SelectMany(pods => pods).Select(p => p.Key)])
+                    verdicts.Add(new ServiceVerdict(verdicts.Count, group.Key.Outcome, group.Key.Rule, [.. serviceGroup.Select(s => s.Service)],
+                        [.. group.SelectMany(pods => pods).Select(p => p.Key)])
                     {
-                        LogsDrops = state.Rules.GetValueOrDefault(same.Key.Rule)?.LogsDrops == true,
+                        LogsDrops = state.Rules.GetValueOrDefault(group.Key.Rule)?.LogsDrops == true,
                     });
                 }
             }

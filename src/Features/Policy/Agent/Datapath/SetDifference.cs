@@ -10,7 +10,7 @@ internal static class SetDifference
         var (old, now) = (before.Sets.GetValueOrDefault(set, []), after.Sets.GetValueOrDefault(set, []));
         if (ReferenceEquals(old, now))
             return ([], []);
-        return after.Recent?.TouchedSince(before.Sets, set) is { } touched
+        return after.RecentChanges?.ChangedSince(before.Sets, set) is { } touched
             ? ([.. touched.Where(p => now.Contains(p) && !old.Contains(p))], [.. touched.Where(p => old.Contains(p) && !now.Contains(p))])
             : Between(old, now);
     }

@@ -7,43 +7,43 @@ namespace Fabric.Policy.Agent;
 /// <remarks>The members' ports are ignored, so two disjoint sets may be reported as overlapping.</remarks>
 internal sealed class SetOverlaps
 {
-    private readonly Dictionary<(string, string), Overlap> _known = [];
-    private PolicyState _now = PolicyState.Empty;
-    private PolicyState _before = PolicyState.Empty;
+    private readonly Dictionary<(string, string), Overlap> _cache = [];
+    private PolicyState _current = PolicyState.Empty;
+    private PolicyState _previous = PolicyState.Empty;
 
     /// <summary>Uses this state for subsequent queries.</summary>
-    public void Follow(PolicyState state)
+    public void Update(PolicyState state)
     {
-        (_before, _now) = (_now, state);
-        foreach (var gone in _known.Keys.Where(pair => !state.Sets.ContainsKey(pair.Item1) || !state.Sets.ContainsKey(pair.Item2)).ToArray())
-            _known.Remove(gone);
+        (_previous, _current) = (_current, state);
+        foreach (var gone in _cache.Keys.Where(pair => !state.Sets.ContainsKey(pair.Item1) || !state.Sets.ContainsKey(pair.Item2)).ToArray())
+            _cache.Remove(gone);
     }
 
-    public bool Meet(string one, string other)
+    public bool Overlaps(string one, string other)
     {
-        var (a, b) = (_now.Sets.GetValueOrDefault(one, []), _now.Sets.GetValueOrDefault(other, []));
+        var (a, b) = (_current.Sets.GetValueOrDefault(one, []), _current.Sets.GetValueOrDefault(other, []));
         if (one == other || a.IsEmpty || b.IsEmpty)
             return !a.IsEmpty && !b.IsEmpty;
-        var known = _known.GetValueOrDefault((one, other));
-        if (known is null || !ReferenceEquals(known.One, a) || !ReferenceEquals(known.Other, b))
-            _known[(one, other)] = known = new Overlap(a, b, Find(known, one, a, other, b));
-        return known.At is not null;
+        var cached = _cache.GetValueOrDefault((one, other));
+        if (cached is null || !ReferenceEquals(cached.One, a) || !ReferenceEquals(cached.Other, b))
+            _cache[(one, other)] = cached = new Overlap(a, b, Find(cached, one, a, other, b));
+        return cached.Pair is not null;
     }
 
     private (PolicyPeer, PolicyPeer)? Find(
-        Overlap? known, string one, ImmutableSortedSet<PolicyPeer> a, string other, ImmutableSortedSet<PolicyPeer> b)
+        Overlap? cached, string one, ImmutableSortedSet<PolicyPeer> a, string other, ImmutableSortedSet<PolicyPeer> b)
     {
-        if (known?.At is var (x, y) && a.Contains(x) && b.Contains(y))
+        if (cached?.Pair is var (x, y) && a.Contains(x) && b.Contains(y))
             return (x, y);
-        if (known is not { At: null } || !ReferenceEquals(known.One, _before.Sets.GetValueOrDefault(one))
-            || !ReferenceEquals(known.Other, _before.Sets.GetValueOrDefault(other)))
+        if (cached is not { Pair: null } || !ReferenceEquals(cached.One, _previous.Sets.GetValueOrDefault(one))
+            || !ReferenceEquals(cached.Other, _previous.Sets.GetValueOrDefault(other)))
             return Find(a, b);
-        foreach (var added in SetDifference.Between(_before, _now, one).Added)
+        foreach (var added in SetDifference.Between(_previous, _current, one).Added)
         {
             if (Find(added.Block, b) is { } found)
                 return (added, found);
         }
-        foreach (var added in SetDifference.Between(_before, _now, other).Added)
+        foreach (var added in SetDifference.Between(_previous, _current, other).Added)
         {
             if (Find(added.Block, a) is { } found)
                 return (found, added);
@@ -56,12 +56,12 @@ internal sealed class SetOverlaps
     {
         using var one = a.GetEnumerator();
         using var other = b.GetEnumerator();
-        var isMore = one.MoveNext() && other.MoveNext();
-        while (isMore)
+        var hasMore = one.MoveNext() && other.MoveNext();
+        while (hasMore)
         {
             if (one.Current.Block.Overlaps(other.Current.Block))
                 return (one.Current, other.Current);
-            isMore = one.Current.Block.Last < other.Current.Block.Last ? one.MoveNext() : other.MoveNext();
+            hasMore = one.Current.Block.Last < other.Current.Block.Last ? one.MoveNext() : other.MoveNext();
         }
         return null;
     }
@@ -80,6 +80,6 @@ internal sealed class SetOverlaps
         return null;
     }
 
-    /// <param name="At">An overlapping pair with one member from each set; null if there is none.</param>
-    private sealed record Overlap(ImmutableSortedSet<PolicyPeer> One, ImmutableSortedSet<PolicyPeer> Other, (PolicyPeer, PolicyPeer)? At);
+    /// <param name="Pair">An overlapping pair with one member from each set; null if there is none.</param>
+    private sealed record Overlap(ImmutableSortedSet<PolicyPeer> One, ImmutableSortedSet<PolicyPeer> Other, (PolicyPeer, PolicyPeer)? Pair);
 }

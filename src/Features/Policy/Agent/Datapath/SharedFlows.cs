@@ -9,18 +9,18 @@ namespace Fabric.Policy.Agent;
 /// <summary>Flows that consist of the parts of several rules. Only flows whose parts have changed are rebuilt.</summary>
 internal sealed class SharedFlows(DropCopies copies)
 {
-    private readonly Dictionary<PersistenceId, Dictionary<FlowKey, Shared>> _byOwner = [];
+    private readonly Dictionary<PersistenceId, Dictionary<FlowKey, SharedFlow>> _byOwner = [];
     private readonly HashSet<PersistenceId> _changed = [];
 
-    private bool _showsDenied;
+    private bool _usesDeniedTable;
 
     /// <summary>Sets whether the flows that drop egress packets look them up in <see cref="PolicyLayout.EgressDeniedTable"/> first.</summary>
-    public void ShowDenied(bool shows)
+    public void UseDeniedTable(bool isEnabled)
     {
-        if (shows == _showsDenied)
+        if (isEnabled == _usesDeniedTable)
             return;
 
-        _showsDenied = shows;
+        _usesDeniedTable = isEnabled;
         foreach (var (owner, flows) in _byOwner)
         {
             foreach (var (_, flow) in flows.Where(f => IsEgress(f.Key) && f.Value.Parts.Any(part => part.IsDrop)))
@@ -32,21 +32,21 @@ internal sealed class SharedFlows(DropCopies copies)
     }
 
     /// <summary>Adds parts. The same part may come from several sources, and stays until the last of them is gone.</summary>
-    public void Add(IEnumerable<PolicyPart> parts)
+    public void Add(IEnumerable<PolicyFlowPart> parts)
     {
         foreach (var part in parts)
         {
             if (!_byOwner.TryGetValue(part.Owner, out var flows))
                 _byOwner[part.Owner] = flows = [];
             if (!flows.TryGetValue(part.Key, out var flow))
-                flows[part.Key] = flow = new Shared(copies);
+                flows[part.Key] = flow = new SharedFlow(copies);
             if (flow.Add(part))
                 _changed.Add(part.Owner);
         }
     }
 
     /// <summary>Removes parts that were added earlier.</summary>
-    public void Remove(IEnumerable<PolicyPart> parts)
+    public void Remove(IEnumerable<PolicyFlowPart> parts)
     {
         foreach (var part in parts)
         {
@@ -62,7 +62,7 @@ internal sealed class SharedFlows(DropCopies copies)
         }
     }
 
-    public IEnumerable<PolicyPart> PartsOf(PersistenceId owner, FlowKey flow) => _byOwner.GetValueOrDefault(owner)?.GetValueOrDefault(flow)?.Parts ?? [];
+    public IEnumerable<PolicyFlowPart> PartsOf(PersistenceId owner, FlowKey flow) => _byOwner.GetValueOrDefault(owner)?.GetValueOrDefault(flow)?.Parts ?? [];
 
     /// <summary>The flows of each owner that has changed since the last call. An owner without flows has been removed.</summary>
     public IEnumerable<(PersistenceId Owner, ImmutableArray<PlannedFlow> Flows)> TakeChanges(ulong cookie)
@@ -70,7 +70,7 @@ internal sealed class SharedFlows(DropCopies copies)
         foreach (var owner in _changed)
         {
             yield return (owner, _byOwner.TryGetValue(owner, out var flows)
-                ? [.. flows.Select(f => f.Value.Make(f.Key, cookie, _showsDenied && IsEgress(f.Key))).OrderBy(f => f.Text.Id)]
+                ? [.. flows.Select(f => f.Value.Build(f.Key, cookie, _usesDeniedTable && IsEgress(f.Key))).OrderBy(f => f.Text.Id)]
                 : []);
         }
         _changed.Clear();
@@ -78,17 +78,17 @@ internal sealed class SharedFlows(DropCopies copies)
 
     private static bool IsEgress(FlowKey flow) => flow.Table is (byte)PipelineTable.EgressAdmin or (byte)PipelineTable.EgressDefault;
 
-    private sealed class Shared(DropCopies copies)
+    private sealed class SharedFlow(DropCopies copies)
     {
-        private readonly List<(PolicyPart Part, int Sources)> _parts = new(1);
-        private PlannedFlow? _made;
+        private readonly List<(PolicyFlowPart Part, int Sources)> _parts = new(1);
+        private PlannedFlow? _cached;
 
         public bool IsEmpty => _parts.Count == 0;
 
-        public IEnumerable<PolicyPart> Parts => _parts.Select(p => p.Part);
+        public IEnumerable<PolicyFlowPart> Parts => _parts.Select(p => p.Part);
 
         /// <returns>Whether the part is new.</returns>
-        public bool Add(PolicyPart part)
+        public bool Add(PolicyFlowPart part)
         {
             var at = _parts.FindIndex(p => p.Part == part);
             if (at >= 0)
@@ -97,12 +97,12 @@ internal sealed class SharedFlows(DropCopies copies)
                 return false;
             }
             _parts.Add((part, 1));
-            _made = null;
+            _cached = null;
             return true;
         }
 
         /// <returns>Whether the last reference to the part was removed.</returns>
-        public bool Remove(PolicyPart part)
+        public bool Remove(PolicyFlowPart part)
         {
             var at = _parts.FindIndex(p => p.Part == part);
             if (_parts[at].Sources > 1)
@@ -111,26 +111,26 @@ internal sealed class SharedFlows(DropCopies copies)
                 return false;
             }
             _parts.RemoveAt(at);
-            _made = null;
+            _cached = null;
             return true;
         }
 
-        public void Invalidate() => _made = null;
+        public void Invalidate() => _cached = null;
 
-        public PlannedFlow Make(FlowKey key, ulong cookie, bool showsDenied) => _made ??= PlannedFlow.Of(new Flow
+        public PlannedFlow Build(FlowKey key, ulong cookie, bool usesDeniedTable) => _cached ??= PlannedFlow.Of(new Flow
         {
-            Cookie = cookie, Table = key.Table, Priority = key.Priority, Match = key.Match, Actions = Actions(showsDenied),
+            Cookie = cookie, Table = key.Table, Priority = key.Priority, Match = key.Match, Actions = Actions(usesDeniedTable),
         });
 
         /// <summary>All conjunctions, or else the actions of the first rule. Rules that drop come first.</summary>
-        private ActionList Actions(bool showsDenied)
+        private ActionList Actions(bool usesDeniedTable)
         {
             var inOrder = _parts.Select(p => p.Part).OrderBy(p => p.Precedence).ThenBy(p => p.Rule).ToArray();
             if (!inOrder[0].IsDrop)
                 return inOrder[0].Actions is [ConjunctionAction] ? [.. inOrder.SelectMany(p => p.Actions)] : inOrder[0].Actions;
 
             var drop = copies == DropCopies.Logged ? inOrder[0].Actions : PolicyFlows.DropActions(copies == DropCopies.All);
-            return showsDenied ? [FlowAction.Resubmit((byte)PolicyLayout.EgressDeniedTable), .. drop] : drop;
+            return usesDeniedTable ? [FlowAction.Resubmit((byte)PolicyLayout.EgressDeniedTable), .. drop] : drop;
         }
     }
 }

@@ -7,20 +7,20 @@ namespace Fabric.Policy.Agent;
 /// <summary>A recorded connection with the pods at its ends.</summary>
 /// <param name="Source">Null if the source is not a pod.</param>
 internal sealed record DryRunConnection(
-    NetworkName? Network, ConnectionTuple Connection, ClusterPods.Holder? Source, ClusterPods.Holder? Target, DateTimeOffset First, DateTimeOffset Last,
+    NetworkName? Network, ConnectionTuple Connection, ClusterPods.OwningPod? Source, ClusterPods.OwningPod? Target, DateTimeOffset First, DateTimeOffset Last,
     bool IsOpen)
 {
-    private const string RecordNames = $"to record the names, apply the policy with the annotation {PolicyReader.Audit}: \"true\", or use --dns-records on. "
+    private const string RecordNamesRemedy = $"to record the names, apply the policy with the annotation {PolicyReader.Audit}: \"true\", or use --dns-records on. "
         + "Test again after the pods have reconnected";
 
     /// <summary>The addresses of the source's node. Only needed if the source used a Service.</summary>
-    public required ImmutableArray<IpAddress> Node { get; init; }
+    public required ImmutableArray<IpAddress> NodeAddresses { get; init; }
 
     /// <summary>The names of <see cref="ResolvedAddress"/>, with their aliases.</summary>
     public required ImmutableArray<string> Domains { get; init; }
 
     /// <summary>The names in the source's DNS queries.</summary>
-    public required ImmutableArray<string> Questions { get; init; }
+    public required ImmutableArray<string> QueriedNames { get; init; }
 
     public required IpAddress ResolvedAddress { get; init; }
 
@@ -31,7 +31,7 @@ internal sealed record DryRunConnection(
     public required ImmutableArray<ConnectionTuple> HostServices { get; init; }
 
     /// <summary>Whether the source's DNS answers are known to have been recorded, so that a target without a name had none.</summary>
-    public required bool WereAnswersRead { get; init; }
+    public required bool WasDnsRecorded { get; init; }
 
     /// <summary>The namespace of a team (a namespace-scoped user); null if the result may show both ends.</summary>
     public DryRunTeam? Team { get; init; }
@@ -41,39 +41,39 @@ internal sealed record DryRunConnection(
     {
         (null, null) => CompareEachName(before, after),
         (null, { } denial) when DependsOnUnknownName(after, denial) => IsOpen
-            ? Result(DryRunEffect.Cut, denial, "no DNS answer was recorded for this open connection, so no name can allow it", RecordNames)
-            : Result(DryRunEffect.Undecided, denial, "no DNS answer was recorded for this address", RecordNames),
-        (null, { } denial) => Result(DryRunEffect.Cut, denial, denial.Reason, RemedyFor(after, denial, Questions)),
+            ? Result(DryRunEffect.Cut, denial, "no DNS answer was recorded for this open connection, so no name can allow it", RecordNamesRemedy)
+            : Result(DryRunEffect.Undecided, denial, "no DNS answer was recorded for this address", RecordNamesRemedy),
+        (null, { } denial) => Result(DryRunEffect.Cut, denial, denial.Reason, RemedyFor(after, denial, QueriedNames)),
         ({ } denial, null) => Result(DryRunEffect.Allowed, denial, $"now: {denial.Reason}", null),
         _ => null,
     };
 
-    private bool DependsOnUnknownName(PolicyEvaluator evaluator, PolicyVerdict denial) => Domains.IsEmpty && !WereAnswersRead
+    private bool DependsOnUnknownName(PolicyEvaluator evaluator, PolicyVerdict denial) => Domains.IsEmpty && !WasDnsRecorded
         && denial.Direction == PolicyDirection.Egress
-        && Requested(evaluator).Any(connection => evaluator.MayAcceptBefore(denial.Rule, denial.Pod, connection));
+        && RequestedTuples(evaluator).Any(connection => evaluator.MayAcceptBefore(denial.Rule, denial.Pod, connection));
 
     /// <summary>The connection's tuples, before or after NAT, whose target the source may have got from DNS.</summary>
-    private IEnumerable<ConnectionTuple> Requested(PolicyEvaluator evaluator) =>
+    private IEnumerable<ConnectionTuple> RequestedTuples(PolicyEvaluator evaluator) =>
         evaluator.LoadBalancers.OriginsOf(Connection).Concat(HostServices).Concat(Target is null ? [Connection] : []);
 
     /// <summary>Evaluates each queried name separately: a domain rule allows an address only for a pod that has resolved that name.</summary>
     private DryRunResult? CompareEachName(PolicyEvaluator before, PolicyEvaluator after)
     {
         ImmutableArray<string> denied =
-            Questions.Length < 2 ? [] : [.. Questions.Where(name => FindDenial(before, Only(name)) is null && FindDenial(after, Only(name)) is not null)];
-        return denied is [var first, ..] && FindDenial(after, Only(first)) is { } denial
+            QueriedNames.Length < 2 ? [] : [.. QueriedNames.Where(name => FindDenial(before, WithAliases(name)) is null && FindDenial(after, WithAliases(name)) is not null)];
+        return denied is [var first, ..] && FindDenial(after, WithAliases(first)) is { } denial
             ? Result(DryRunEffect.Undecided, denial, $"the pod also resolved {string.Join(", ", denied)} to this address, which no rule would allow",
                 RemedyFor(after, denial, denied))
             : null;
 
-        ImmutableArray<string> Only(string name) => [name, .. Domains.Except(Questions)];
+        ImmutableArray<string> WithAliases(string name) => [name, .. Domains.Except(QueriedNames)];
     }
 
     private string? RemedyFor(PolicyEvaluator evaluator, PolicyVerdict denial, ImmutableArray<string> names)
     {
         if (denial.Direction == PolicyDirection.Ingress)
             return PolicyRemedy.ForPeer(denial, PeerOf(Source));
-        var requested = Requested(evaluator).Where(c => c.Target == ResolvedAddress);
+        var requested = RequestedTuples(evaluator).Where(c => c.Target == ResolvedAddress);
         if (!names.IsEmpty && denial.Outcome == PolicyOutcome.NoRule && requested.ToArray() is [var named, ..])
             return PolicyRemedy.ForDomains(evaluator.Evaluate(denial.Pod, PolicyDirection.Egress, named), names) ?? denial.Remedy;
         return denial is { Outcome: PolicyOutcome.NoRule, Connection.Port: > 0 } && evaluator.LoadBalancers.Contains(denial.Connection.Target)
@@ -91,22 +91,22 @@ internal sealed record DryRunConnection(
     }
 
     /// <summary>A NetworkPolicy can't keep a pod from its own node's addresses, but a ClusterNetworkPolicy can.</summary>
-    private bool IsExempt(PolicyVerdict denial) => denial.Outcome == PolicyOutcome.NoRule && Node.Contains(denial.Connection.Target);
+    private bool IsExempt(PolicyVerdict denial) => denial.Outcome == PolicyOutcome.NoRule && NodeAddresses.Contains(denial.Connection.Target);
 
-    private PolicyVerdict? FindDenialAt(ClusterPods.Holder? end, PolicyDirection direction, ConnectionTuple leg, PolicyEvaluator evaluator) =>
+    private PolicyVerdict? FindDenialAt(ClusterPods.OwningPod? end, PolicyDirection direction, ConnectionTuple leg, PolicyEvaluator evaluator) =>
         end is not null && evaluator.State.Pods.GetValueOrDefault(PodPolicies.KeyOf(end.Pod.Namespace, end.Pod.Name, Network)) is { } policies
-        && new ServiceEvaluator(evaluator, Node).Evaluate(policies, direction, leg) is { IsAllowed: false } verdict ? verdict : null;
+        && new ServiceEvaluator(evaluator, NodeAddresses).Evaluate(policies, direction, leg) is { IsAllowed: false } verdict ? verdict : null;
 
-    private bool IsHidden(ClusterPods.Holder end) => Team is not null && end.Pod.Namespace != Team.Namespace;
+    private bool IsHidden(ClusterPods.OwningPod end) => Team is not null && end.Pod.Namespace != Team.Namespace;
 
-    private PodInfo? PeerOf(ClusterPods.Holder? end) => end is not null && IsHidden(end) ? PolicyRemedy.AnyPodOf(end.Pod.Namespace) : end?.Pod;
+    private PodInfo? PeerOf(ClusterPods.OwningPod? end) => end is not null && IsHidden(end) ? PolicyRemedy.AnyPodOf(end.Pod.Namespace) : end?.Pod;
 
     /// <summary>The name to display. A hidden pod is shown as its workload, without the " (gone)" suffix of a deleted pod.</summary>
-    private string? NameOf(ClusterPods.Holder? end) => end is not null && IsHidden(end) ? Workloads.OfPodName(end.Name.Split(' ')[0]) : end?.Name;
+    private string? NameOf(ClusterPods.OwningPod? end) => end is not null && IsHidden(end) ? Workloads.FromPodName(end.Name.Split(' ')[0]) : end?.Name;
 
-    private DryRunResult Result(DryRunEffect effect, PolicyVerdict by, string reason, string? remedy) => new(effect, new TestedConnection(
+    private DryRunResult Result(DryRunEffect effect, PolicyVerdict verdict, string reason, string? remedy) => new(effect, new TestedConnection(
         NameOf(Source) ?? $"{Connection.Source}", Connection.Source, NameOf(Target) ?? Domains.FirstOrDefault() ?? $"{Connection.Target}", Connection.Target,
-        Network, Connection.Service, First, Last, IsOpen, reason, by.Rule is { } rule ? [rule.Policy] : by.Isolating, by.Rule?.Part, remedy));
+        Network, Connection.Service, First, Last, IsOpen, reason, verdict.Rule is { } rule ? [rule.Policy] : verdict.IsolatingPolicies, verdict.Rule?.Part, remedy));
 }
 
 internal sealed record DryRunResult(DryRunEffect Effect, TestedConnection Connection);

@@ -15,7 +15,7 @@ internal static class DryRunParts
         .AddSingleton(s =>
         {
             var cluster = s.GetRequiredService<ClusterLink>();
-            return s.Make<ClusterConnections>(s.GetRequiredService<NodeOptions>().NodeName, (Func<ClusterStatus>)cluster.Read);
+            return s.Create<ClusterConnections>(s.GetRequiredService<NodeOptions>().NodeName, (Func<ClusterStatus>)cluster.Read);
         })
         .AddSingleton<IPolicyDryRun>(s =>
         {

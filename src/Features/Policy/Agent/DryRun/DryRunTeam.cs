@@ -7,25 +7,25 @@ namespace Fabric.Policy.Agent;
 /// <param name="Since">The namespace's creation time.</param>
 public sealed record DryRunTeam(string Namespace, DateTimeOffset Since)
 {
-    /// <exception cref="PolicyTrialException">A policy is not the team's.</exception>
-    internal void DemandOwn(IEnumerable<PolicyDefinition> policies)
+    /// <exception cref="PolicyDryRunException">A policy is not the team's.</exception>
+    internal void EnsureInNamespace(IEnumerable<PolicyDefinition> policies)
     {
         if (policies.FirstOrDefault(policy => policy.Ref.Namespace != Namespace) is { } other)
-            throw new PolicyTrialException($"{other.Ref} is not in namespace {Namespace}: leave it out, or test it with its own -n", "body", "");
+            throw new PolicyDryRunException($"{other.Ref} is not in namespace {Namespace}: leave it out, or test it with its own -n", "body", "");
     }
 
     /// <summary>Removes the pods and connections of an earlier namespace with the same name, and hides the agents' error messages.</summary>
-    internal ClusterRecords Limit(ClusterRecords records) => records with
+    internal ClusterRecords Restrict(ClusterRecords records) => records with
     {
-        Answers =
+        Results =
         [
-            .. records.Answers.Select(node => node with
+            .. records.Results.Select(node => node with
             {
                 Since = node.Since < Since ? Since : node.Since,
                 Pods = node.Pods.RemoveAll(pod => pod.Namespace == Namespace && pod.First < Since),
                 Connections = node.Connections.RemoveAll(connection => connection.Last < Since),
             }),
         ],
-        Silent = [.. records.Silent.Select(node => new FailedAgent(node.Node, TeamScope.HiddenError))],
+        FailedAgents = [.. records.FailedAgents.Select(node => new FailedAgent(node.Node, TeamScope.HiddenError))],
     };
 }

@@ -6,15 +6,15 @@ namespace Fabric.Policy.Agent;
 public interface IConnectionRecords
 {
     /// <summary>Call this on the event loop.</summary>
-    /// <param name="isWanted">Selects the pods whose connections are returned; null for all.</param>
-    Task<ConnectionsAnswer> ReadConnectionsAsync(Func<RecordedPod, bool>? isWanted, int limit, CancellationToken cancellationToken);
+    /// <param name="podFilter">Selects the pods whose connections are returned; null for all.</param>
+    Task<ConnectionsResult> ReadConnectionsAsync(Func<RecordedPod, bool>? podFilter, int limit, CancellationToken cancellationToken);
 }
 
 /// <summary>The connections of nodes whose agents don't answer, from a feature that keeps them elsewhere. Can be called on any thread.</summary>
 public interface IArchivedConnections
 {
-    /// <param name="answered">The nodes to skip, because their agents have responded.</param>
-    /// <param name="isWanted">Selects the pods whose connections are returned; null for all.</param>
+    /// <param name="excludedNodes">The nodes to skip, because their agents have responded.</param>
+    /// <param name="podFilter">Selects the pods whose connections are returned; null for all.</param>
     /// <returns>An answer for each other node that can be read.</returns>
-    Task<List<ConnectionsAnswer>> ReadAsync(IReadOnlySet<NodeName> answered, Func<RecordedPod, bool>? isWanted, int limit, CancellationToken cancellationToken);
+    Task<List<ConnectionsResult>> ReadAsync(IReadOnlySet<NodeName> excludedNodes, Func<RecordedPod, bool>? podFilter, int limit, CancellationToken cancellationToken);
 }

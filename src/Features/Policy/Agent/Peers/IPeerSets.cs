@@ -19,9 +19,9 @@ internal interface IPeerSets
     ImmutableSortedSet<PolicyPeer>? Members(PeerSelector selector);
 
     /// <summary>This node knows its own pods' addresses before the API does.</summary>
-    void SetOwn(PodInfo pod);
+    void SetLocalPod(PodInfo pod);
 
-    void RemoveOwn(string ns, string name);
+    void RemoveLocalPod(string ns, string name);
 
     /// <param name="labels">Null if the namespace was deleted.</param>
     void SetNamespace(string name, ImmutableSortedDictionary<string, string>? labels);

@@ -16,14 +16,14 @@ internal interface IPeerSource
 
     /// <summary>Follows the sets until cancelled, or until the other agent stops responding.</summary>
     /// <param name="sets">Each set's name, and the digest of the locally known members; null if none are known.</param>
-    /// <param name="begun">Called once an agent has accepted the request. Lines may arrive much later.</param>
-    /// <param name="told">Receives each line.</param>
+    /// <param name="onAccepted">Called once an agent has accepted the request. Lines may arrive much later.</param>
+    /// <param name="onLine">Receives each line.</param>
     /// <exception cref="IOException">There is no agent to query, or the agent does not respond.</exception>
-    Task FollowAsync(ImmutableSortedDictionary<string, string?> sets, Action begun, Action<PolicyPeersLine> told, CancellationToken cancellationToken);
+    Task FollowAsync(ImmutableSortedDictionary<string, string?> sets, Action onAccepted, Action<PolicyPeersLine> onLine, CancellationToken cancellationToken);
 
     /// <summary>Reads the pods that the leader watches.</summary>
-    /// <param name="take">Receives each line.</param>
+    /// <param name="onLine">Receives each line.</param>
     /// <returns>False if the leader's release does not have this <see cref="PodIndexLine.Format"/>.</returns>
     /// <exception cref="IOException">The leader does not respond, or does not have an up-to-date pod list yet.</exception>
-    Task<bool> CopyPodsAsync(Action<PodIndexLine> take, CancellationToken cancellationToken) => Task.FromResult(false);
+    Task<bool> CopyPodsAsync(Action<PodIndexLine> onLine, CancellationToken cancellationToken) => Task.FromResult(false);
 }

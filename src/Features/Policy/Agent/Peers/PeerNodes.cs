@@ -16,7 +16,7 @@ internal static class PeerNodes
     ];
 
     /// <summary>Describes how the nodes changed between two states; null if they did not.</summary>
-    public static string? Difference(NodeState before, NodeState after)
+    public static string? DescribeChange(NodeState before, NodeState after)
     {
         if (ReferenceEquals(before.Tunnels, after.Tunnels))
             return before.Bridge.Configured == after.Bridge.Configured ? null : "this node's addresses changed";
@@ -31,5 +31,5 @@ internal static class PeerNodes
     }
 
     private static PeerNode Of(ImmutableArray<IpAddress> addresses, ImmutableArray<Cidr> podCidrs) =>
-        new(addresses, [.. podCidrs.Select(GatewayEndpoint.IdentityOf)], [.. podCidrs.Select(GatewayEndpoint.GatewayOf)]);
+        new(addresses, [.. podCidrs.Select(GatewayEndpoint.HostSourceOf)], [.. podCidrs.Select(GatewayEndpoint.GatewayOf)]);
 }

@@ -6,9 +6,9 @@ namespace Fabric.Policy.Agent;
 /// <summary>Streams peer sets (the addresses that policy selectors match) to other agents.</summary>
 /// <remarks>A change touches only the subscribers of its set, and a subscription only its own sets. Lives on the event loop.</remarks>
 /// <param name="membersOf">Null while a set's members are unknown.</param>
-/// <param name="needed">Receives the sets that got their first subscriber, and those that lost their last one.</param>
+/// <param name="onDemandChanged">Receives the sets that got their first subscriber, and those that lost their last one.</param>
 internal sealed class PeerPublisher(
-    Func<PeerSelector, ImmutableSortedSet<PolicyPeer>?> membersOf, Action<IEnumerable<PeerSelector>> needed, TimeProvider time)
+    Func<PeerSelector, ImmutableSortedSet<PolicyPeer>?> membersOf, Action<IEnumerable<PeerSelector>> onDemandChanged, TimeProvider time)
 {
     /// <summary>Changes within this interval are sent together.</summary>
     private static readonly TimeSpan DebounceDelay = TimeSpan.FromMilliseconds(30);
@@ -17,7 +17,7 @@ internal sealed class PeerPublisher(
     private const int MaxCompared = 100_000;
 
     /// <summary>Work on at least this many sets is queued, so that it does not block the event loop.</summary>
-    private const int ManySets = 100;
+    private const int YieldThreshold = 100;
 
     private readonly Dictionary<string, ServedSet> _sets = new(StringComparer.Ordinal);
     private readonly Dictionary<ServedSet, List<(ImmutableSortedSet<PolicyPeer>? Members, string? Because)>> _changes = [];
@@ -27,13 +27,13 @@ internal sealed class PeerPublisher(
     public bool Serves(PeerSelector selector) => _sets.ContainsKey(selector.ToString());
 
     /// <summary>Called when a set's members may have changed.</summary>
-    public void Changed(PeerSelector selector, string? because)
+    public void NotifyChanged(PeerSelector selector, string? reason)
     {
         if (!_sets.TryGetValue(selector.ToString(), out var set))
             return;
         if (!_changes.TryGetValue(set, out var changes))
             _changes[set] = changes = [];
-        changes.Add((membersOf(selector), because));
+        changes.Add((membersOf(selector), reason));
         _changed.Set();
     }
 
@@ -52,11 +52,11 @@ internal sealed class PeerPublisher(
         await YieldIfLargeAsync(sets.Count);
         cancellationToken.ThrowIfCancellationRequested();
         var selectors = sets.Select(s => (Selector: _sets.GetValueOrDefault(s.Key)?.Selector ?? PeerSelector.Parse(s.Key), Digest: s.Value)).ToArray();
-        Reader[] readers = [.. selectors.Select(s => new Reader(SetOf(s.Selector), subscriber, s.Digest))];
-        needed([.. readers.Where(r => r.Set.Readers.Add(r) && r.Set.Readers.Count == 1).Select(r => r.Set.Selector)]);
+        Reader[] readers = [.. selectors.Select(s => new Reader(GetOrAddSet(s.Selector), subscriber, s.Digest))];
+        onDemandChanged([.. readers.Where(r => r.Set.Readers.Add(r) && r.Set.Readers.Count == 1).Select(r => r.Set.Selector)]);
         foreach (var reader in readers)
             reader.Set.History ??= membersOf(reader.Set.Selector) is { } members ? new PeerSetHistory(members) : null;
-        subscriber.Due.UnionWith(readers);
+        subscriber.PendingReaders.UnionWith(readers);
         return readers;
     }
 
@@ -64,7 +64,7 @@ internal sealed class PeerPublisher(
     /// <remarks>All cluster members subscribe to a new leader at once. Without yielding, it could not renew its lease before that expires.</remarks>
     private Task YieldIfLargeAsync(int sets)
     {
-        return sets < ManySets ? Task.CompletedTask : _lastYield = AfterAsync(_lastYield);
+        return sets < YieldThreshold ? Task.CompletedTask : _lastYield = AfterAsync(_lastYield);
 
         static async Task AfterAsync(Task earlier)
         {
@@ -83,9 +83,9 @@ internal sealed class PeerPublisher(
             await write([]);
             while (true)
             {
-                await YieldIfLargeAsync(subscriber.Due.Count);
-                var lines = subscriber.Due.SelectMany(reader => reader.Next()).ToList();
-                subscriber.Due = [];
+                await YieldIfLargeAsync(subscriber.PendingReaders.Count);
+                var lines = subscriber.PendingReaders.SelectMany(reader => reader.TakeLines()).ToList();
+                subscriber.PendingReaders = [];
                 await (lines.Count > 0 ? write(lines) : subscriber.Wake.WaitAsync(cancellationToken));
                 cancellationToken.ThrowIfCancellationRequested();
             }
@@ -109,7 +109,7 @@ internal sealed class PeerPublisher(
         }
     }
 
-    private ServedSet SetOf(PeerSelector selector) =>
+    private ServedSet GetOrAddSet(PeerSelector selector) =>
         _sets.TryGetValue(selector.ToString(), out var set) ? set : _sets[selector.ToString()] = new ServedSet(selector);
 
     private void Remove(Reader[] readers)
@@ -120,7 +120,7 @@ internal sealed class PeerPublisher(
             _sets.Remove(set.Selector.ToString());
             _changes.Remove(set);
         }
-        needed(unused.Select(set => set.Selector));
+        onDemandChanged(unused.Select(set => set.Selector));
     }
 
     private void Publish(ServedSet set, List<(ImmutableSortedSet<PolicyPeer>? Members, string? Because)> changes)
@@ -129,13 +129,13 @@ internal sealed class PeerPublisher(
             return;
         if (set.History is not null && changes.Count * members.Count <= MaxCompared)
         {
-            foreach (var (then, because) in changes.Where(c => c.Members is not null))
-                set.History.Follow(then!, because);
+            foreach (var (snapshot, reason) in changes.Where(c => c.Members is not null))
+                set.History.Update(snapshot!, reason);
         }
-        (set.History ??= new PeerSetHistory(members)).Follow(members, CombineReasons(changes));
+        (set.History ??= new PeerSetHistory(members)).Update(members, CombineReasons(changes));
         foreach (var reader in set.Readers)
         {
-            reader.Subscriber.Due.Add(reader);
+            reader.Subscriber.PendingReaders.Add(reader);
             reader.Subscriber.Wake.Set();
         }
     }
@@ -161,7 +161,7 @@ internal sealed class PeerPublisher(
     private sealed class Subscriber
     {
         /// <summary>The readers that may have lines to send.</summary>
-        public HashSet<Reader> Due { get; set; } = [];
+        public HashSet<Reader> PendingReaders { get; set; } = [];
 
         public AsyncSignal Wake { get; } = new();
     }
@@ -175,7 +175,7 @@ internal sealed class PeerPublisher(
 
         public Subscriber Subscriber => subscriber;
 
-        public IEnumerable<PolicyPeersLine> Next()
+        public IEnumerable<PolicyPeersLine> TakeLines()
         {
             if (set.History is null)
                 yield break;
@@ -190,7 +190,7 @@ internal sealed class PeerPublisher(
             while (_step.Next is { } next)
             {
                 _step = next;
-                yield return new PolicyPeersLine(set.Selector.ToString(), false, next.Added, next.Removed, next.Because);
+                yield return new PolicyPeersLine(set.Selector.ToString(), false, next.Added, next.Removed, next.Reason);
             }
         }
     }

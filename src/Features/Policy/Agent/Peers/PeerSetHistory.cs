@@ -13,14 +13,14 @@ internal sealed class PeerSetHistory(ImmutableSortedSet<PolicyPeer> members)
     public Step Last { get; private set; } = new(members, [], [], null);
 
     /// <returns>Whether the members changed.</returns>
-    public bool Follow(ImmutableSortedSet<PolicyPeer> now, string? because)
+    public bool Update(ImmutableSortedSet<PolicyPeer> current, string? reason)
     {
-        if (ReferenceEquals(Last.Members, now))
+        if (ReferenceEquals(Last.Members, current))
             return false;
-        var (added, removed) = Difference(Last.Members, now);
+        var (added, removed) = Difference(Last.Members, current);
         if (added.IsEmpty && removed.IsEmpty)
             return false;
-        Last = Last.Next = new Step(now, added, removed, because);
+        Last = Last.Next = new Step(current, added, removed, reason);
         return true;
     }
 
@@ -40,11 +40,11 @@ internal sealed class PeerSetHistory(ImmutableSortedSet<PolicyPeer> members)
     }
 
     private static (ImmutableArray<PolicyPeer> Added, ImmutableArray<PolicyPeer> Removed) Difference(
-        ImmutableSortedSet<PolicyPeer> old, ImmutableSortedSet<PolicyPeer> now)
+        ImmutableSortedSet<PolicyPeer> old, ImmutableSortedSet<PolicyPeer> current)
     {
         var (added, removed) = (ImmutableArray.CreateBuilder<PolicyPeer>(), ImmutableArray.CreateBuilder<PolicyPeer>());
         using var before = old.GetEnumerator();
-        using var after = now.GetEnumerator();
+        using var after = current.GetEnumerator();
         var (hasBefore, hasAfter) = (before.MoveNext(), after.MoveNext());
         while (hasBefore || hasAfter)
         {
@@ -61,7 +61,7 @@ internal sealed class PeerSetHistory(ImmutableSortedSet<PolicyPeer> members)
         return (added.ToImmutable(), removed.ToImmutable());
     }
 
-    internal sealed class Step(ImmutableSortedSet<PolicyPeer> members, ImmutableArray<PolicyPeer> added, ImmutableArray<PolicyPeer> removed, string? because)
+    internal sealed class Step(ImmutableSortedSet<PolicyPeer> members, ImmutableArray<PolicyPeer> added, ImmutableArray<PolicyPeer> removed, string? reason)
     {
         private string? _digest;
 
@@ -71,7 +71,7 @@ internal sealed class PeerSetHistory(ImmutableSortedSet<PolicyPeer> members)
 
         public ImmutableArray<PolicyPeer> Removed => removed;
 
-        public string? Because => because;
+        public string? Reason => reason;
 
         public string Digest => _digest ??= DigestOf(members);
 

@@ -10,10 +10,10 @@ namespace Fabric.Policy.Agent;
 /// sets have a small request of their own, which is merged into the main one when it has grown. Lives on the event loop.
 /// </remarks>
 /// <param name="source">Null if no other agent can be queried. The cached members then stay in effect.</param>
-/// <param name="known">Members from this agent's own watch, which are newer than received ones; null without a watch.</param>
-/// <param name="received">Called for each line about a wanted set, with its reason.</param>
+/// <param name="watchedMembers">Members from this agent's own watch, which are newer than received ones; null without a watch.</param>
+/// <param name="onReceived">Called for each line about a wanted set, with its reason.</param>
 internal sealed class PeerSubscription(
-    IPeerSource? source, Func<PeerSelector, ImmutableSortedSet<PolicyPeer>?> known, Action<PeerSelector, string?> received, TimeProvider time)
+    IPeerSource? source, Func<PeerSelector, ImmutableSortedSet<PolicyPeer>?> watchedMembers, Action<PeerSelector, string?> onReceived, TimeProvider time)
 {
     /// <summary>Sets that become wanted within this interval are requested together.</summary>
     private static readonly TimeSpan DebounceDelay = TimeSpan.FromMilliseconds(30);
@@ -52,13 +52,13 @@ internal sealed class PeerSubscription(
     /// <summary>The last received members of each set.</summary>
     public IReadOnlyDictionary<PeerSelector, ImmutableSortedSet<PolicyPeer>> Members => _members;
 
-    /// <param name="remembered">The members to assume until others are received.</param>
-    public void Add(PeerSelector selector, ImmutableSortedSet<PolicyPeer>? remembered)
+    /// <param name="cached">The members to assume until others are received.</param>
+    public void Add(PeerSelector selector, ImmutableSortedSet<PolicyPeer>? cached)
     {
         _wanted.Add(selector);
-        if (remembered is not null)
-            _members.TryAdd(selector, remembered);
-        Outdate();
+        if (cached is not null)
+            _members.TryAdd(selector, cached);
+        MarkOutdated();
     }
 
     public void Remove(PeerSelector selector)
@@ -66,7 +66,7 @@ internal sealed class PeerSubscription(
         _wanted.Remove(selector);
         if (!IsRequested(selector))
             _members.Remove(selector);
-        Outdate();
+        MarkOutdated();
     }
 
     public async Task RunAsync(CancellationToken cancellationToken)
@@ -80,7 +80,7 @@ internal sealed class PeerSubscription(
                 if (hasFailed || IsPaused || source is null || _wanted.Count == 0)
                 {
                     var wasAccepted = _main is { IsAccepted: true };
-                    await EndAsync(all: true);
+                    await CancelRequestsAsync(all: true);
                     SetServed(false);
                     await (hasFailed
                         ? Task.Delay(wasAccepted ? backoff.Reset() : backoff.Next(), time, cancellationToken)
@@ -98,11 +98,11 @@ internal sealed class PeerSubscription(
         }
         finally
         {
-            await EndAsync(all: true);
+            await CancelRequestsAsync(all: true);
         }
     }
 
-    private void Outdate()
+    private void MarkOutdated()
     {
         _isOutdated = true;
         _wake.Set();
@@ -114,18 +114,18 @@ internal sealed class PeerSubscription(
     {
         _isOutdated = false;
         var kept = _main is null ? 0 : _wanted.Count(_main.Has);
-        var merges = _main is null || Math.Max(_wanted.Count - kept, _main.Sets.Count - kept) > _main.Sets.Count * MergeShare;
-        if (!merges && _wanted.All(IsRequested))
+        var shouldMerge = _main is null || Math.Max(_wanted.Count - kept, _main.Sets.Count - kept) > _main.Sets.Count * MergeShare;
+        if (!shouldMerge && _wanted.All(IsRequested))
             return;
-        await EndAsync(all: merges);
+        await CancelRequestsAsync(all: shouldMerge);
         if (_wanted.Where(selector => !IsRequested(selector)).ToList() is not { Count: > 0 } missing)
             return;
         var request = new Request(missing, CancellationTokenSource.CreateLinkedTokenSource(cancellationToken));
-        (_main, _additional) = merges ? (request, null) : (_main, request);
+        (_main, _additional) = shouldMerge ? (request, null) : (_main, request);
         request.Running = FollowAsync(request);
     }
 
-    private async Task EndAsync(bool all)
+    private async Task CancelRequestsAsync(bool all)
     {
         Request[] ended = [.. new[] { all ? _main : null, _additional }.OfType<Request>()];
         (_main, _additional) = (all ? null : _main, null);
@@ -145,7 +145,7 @@ internal sealed class PeerSubscription(
         try
         {
             var digests = request.Sets.ToImmutableSortedDictionary(set => set.Key, set => DigestOf(set.Value), StringComparer.Ordinal);
-            await source!.FollowAsync(digests, Accepted, line => Take(request, line), request.Stop.Token);
+            await source!.FollowAsync(digests, OnAccepted, line => ApplyLine(request, line), request.Stop.Token);
         }
         catch (Exception e) when (e is IOException or OperationCanceledException)
         {
@@ -157,7 +157,7 @@ internal sealed class PeerSubscription(
             _wake.Set();
         }
 
-        void Accepted()
+        void OnAccepted()
         {
             request.IsAccepted = WasServed = true;
             SetServed(true);
@@ -168,19 +168,19 @@ internal sealed class PeerSubscription(
     /// <summary>The digest of the locally known members, so that the other agent need not resend an unchanged set.</summary>
     private string? DigestOf(PeerSelector selector)
     {
-        if (known(selector) is { } newest)
+        if (watchedMembers(selector) is { } newest)
             _members[selector] = newest;
         return _members.TryGetValue(selector, out var members) ? PeerSetHistory.DigestOf(members) : null;
     }
 
-    private void Take(Request request, PolicyPeersLine line)
+    private void ApplyLine(Request request, PolicyPeersLine line)
     {
         if (request != _main && request != _additional || !request.Sets.TryGetValue(line.Set, out var selector))
             return;
         var before = line.Whole ? [] : _members.GetValueOrDefault(selector, []);
         _members[selector] = before.Except(line.Removed).Union(line.Added);
         if (_wanted.Contains(selector))
-            received(selector, line.Because);
+            onReceived(selector, line.Because);
     }
 
     private void SetServed(bool isServed)

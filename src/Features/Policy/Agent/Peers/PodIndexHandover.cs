@@ -16,27 +16,27 @@ internal sealed class PodIndexHandover(IPeerSource leader, Func<bool> isSuccesso
     /// <inheritdoc cref="SnapshotSource{TKept}"/>
     public async Task<string?> CopyAsync(Action<ObjectKey, WatchedPod> add, CancellationToken cancellationToken)
     {
-        var began = time.GetTimestamp();
+        var startedAt = time.GetTimestamp();
         var (version, count) = ((string?)null, 0);
         for (; isSuccessor(); await Task.Delay(RetryAfter, time, cancellationToken))
         {
             try
             {
-                if (!await leader.CopyPodsAsync(Take, cancellationToken))
+                if (!await leader.CopyPodsAsync(AddPods, cancellationToken))
                     return Abandon("the leader runs another release");
-                log.LogInformation("copied {Count} pods from the leader in {Seconds:0.0} s", count, time.GetElapsedTime(began).TotalSeconds);
+                log.LogInformation("copied {Count} pods from the leader in {Seconds:0.0} s", count, time.GetElapsedTime(startedAt).TotalSeconds);
                 return version;
             }
             catch (IOException e)
             {
                 // A second response would have another version, and lack the deletions in between.
-                if (version is not null || time.GetElapsedTime(began) > Timeout)
+                if (version is not null || time.GetElapsedTime(startedAt) > Timeout)
                     return Abandon(e.Message);
             }
         }
         return null;
 
-        void Take(PodIndexLine line)
+        void AddPods(PodIndexLine line)
         {
             version = line.ResourceVersion;
             foreach (var pod in line.Pods())
@@ -47,9 +47,9 @@ internal sealed class PodIndexHandover(IPeerSource leader, Func<bool> isSuccesso
         }
     }
 
-    private string? Abandon(string why)
+    private string? Abandon(string reason)
     {
-        log.LogInformation("listing all pods from the API server, because the leader's index can't be copied: {Reason}", why);
+        log.LogInformation("listing all pods from the API server, because the leader's index can't be copied: {Reason}", reason);
         return null;
     }
 }

@@ -24,7 +24,7 @@ internal sealed record PodIndexLine(string ResourceVersion, ImmutableArray<PodIn
 
     /// <summary>Gives at least one line, so that an empty cluster has a version too.</summary>
     public static IEnumerable<PodIndexLine> Of(InformerSnapshot<WatchedPod> snapshot) =>
-        snapshot.Objects.Values.Chunk(PodsPerLine).DefaultIfEmpty([]).Select(pods => new PodIndexLine(snapshot.ResourceVersion, [.. Grouped(pods)]));
+        snapshot.Objects.Values.Chunk(PodsPerLine).DefaultIfEmpty([]).Select(pods => new PodIndexLine(snapshot.ResourceVersion, [.. GroupReplicas(pods)]));
 
     public IEnumerable<WatchedPod> Pods() =>
         from workload in Workloads
@@ -33,10 +33,10 @@ internal sealed record PodIndexLine(string ResourceVersion, ImmutableArray<PodIn
         {
             IsHostNetwork = pod.IsHostNetwork,
             Networks = pod.Networks ?? ImmutableSortedDictionary<string, ImmutableArray<IpAddress>>.Empty,
-            Claim = new AddressPrecedence(IsAttached: false, pod.IsLeaving, pod.Since),
+            Precedence = new AddressPrecedence(IsAttached: false, pod.IsLeaving, pod.Since),
         }, pod.Node);
 
-    private static IEnumerable<Replicas> Grouped(WatchedPod[] pods)
+    private static IEnumerable<Replicas> GroupReplicas(WatchedPod[] pods)
     {
         for (var (first, end) = (0, 1); first < pods.Length; end++)
         {
@@ -56,8 +56,8 @@ internal sealed record PodIndexLine(string ResourceVersion, ImmutableArray<PodIn
     internal sealed record Replica(string Name, ImmutableArray<IpAddress> Addresses, DateTimeOffset Since = default, string? Node = null,
         bool IsHostNetwork = false, bool IsLeaving = false, ImmutableSortedDictionary<string, ImmutableArray<IpAddress>>? Networks = null)
     {
-        public static Replica Of(WatchedPod pod) => new(pod.Info.Name, pod.Info.Addresses, pod.Info.Claim.Since, pod.Node, pod.Info.IsHostNetwork,
-            pod.Info.Claim.IsLeaving, pod.Info.Networks.IsEmpty ? null : pod.Info.Networks);
+        public static Replica Of(WatchedPod pod) => new(pod.Info.Name, pod.Info.Addresses, pod.Info.Precedence.StartedAt, pod.Node, pod.Info.IsHostNetwork,
+            pod.Info.Precedence.IsTerminating, pod.Info.Networks.IsEmpty ? null : pod.Info.Networks);
     }
 }
 

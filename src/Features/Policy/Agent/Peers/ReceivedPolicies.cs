@@ -13,7 +13,7 @@ namespace Fabric.Policy.Agent;
 /// <param name="membersOf">Returns a selector's members; null while they are not known.</param>
 internal sealed class ReceivedPolicies(Func<PeerSelector, ImmutableSortedSet<PolicyPeer>?> membersOf)
 {
-    private const string MembersAreKnown = "the members of policies' selectors are known";
+    private const string InitialMembersReason = "the members of policies' selectors are known";
 
     private readonly NodePolicies _latest = new();
     private readonly NodePolicies _stepwise = new();
@@ -23,97 +23,97 @@ internal sealed class ReceivedPolicies(Func<PeerSelector, ImmutableSortedSet<Pol
     public long Count { get; private set; }
 
     /// <summary>The number of changes that are not applied yet.</summary>
-    public int Queued => _changes.Count;
+    public int QueueLength => _changes.Count;
 
-    /// <inheritdoc cref="NodePolicies.Followed"/>
-    public ImmutableSortedSet<PeerSelector> Followed => _latest.Followed;
+    /// <inheritdoc cref="NodePolicies.FollowedSelectors"/>
+    public ImmutableSortedSet<PeerSelector> FollowedSelectors => _latest.FollowedSelectors;
 
-    /// <inheritdoc cref="NodePolicies.Awaited"/>
-    public ImmutableArray<PeerSelector> Awaited => _latest.Awaited;
+    /// <inheritdoc cref="NodePolicies.PendingSelectors"/>
+    public ImmutableArray<PeerSelector> PendingSelectors => _latest.PendingSelectors;
 
     /// <inheritdoc cref="NodePolicies.Audited"/>
     public AuditedPolicies Audited() => _stepwise.Audited();
 
     /// <summary>Appends a change to the queue.</summary>
-    /// <param name="because">A sentence that names the changed object; null if the change only completes the previous one.</param>
+    /// <param name="reason">A sentence that names the changed object; null if the change only completes the previous one.</param>
     /// <param name="at">When the change was received.</param>
-    public void Hear(string? because, long at, Action<NodePolicies> change)
+    public void Enqueue(string? reason, long at, Action<NodePolicies> change)
     {
         change(_latest);
-        _changes.Enqueue(new Change(++Count, because, at, change, null, null));
+        _changes.Enqueue(new Change(++Count, reason, at, change, null, null));
     }
 
     /// <summary>Appends a change of a selector's members.</summary>
-    public void Hear(string? because, long at, PeerSelector selector, ImmutableSortedSet<PolicyPeer> members)
+    public void Enqueue(string? reason, long at, PeerSelector selector, ImmutableSortedSet<PolicyPeer> members)
     {
         _latest.SetMembers(selector, members);
-        _changes.Enqueue(new Change(++Count, because, at, policies => policies.SetMembers(selector, members), selector, members));
+        _changes.Enqueue(new Change(++Count, reason, at, policies => policies.SetMembers(selector, members), selector, members));
     }
 
     /// <summary>Immediately sets the members of a newly followed selector.</summary>
-    public void Know(PeerSelector selector, ImmutableSortedSet<PolicyPeer> members) => _latest.SetMembers(selector, members);
+    public void SetInitialMembers(PeerSelector selector, ImmutableSortedSet<PolicyPeer> members) => _latest.SetMembers(selector, members);
 
     /// <summary>Applies the next change, together with the changes that complete it.</summary>
     /// <returns>Null if no change is queued.</returns>
-    public Step? Next()
+    public Step? ApplyNext()
     {
         if (!_changes.TryDequeue(out var change))
             return null;
-        var (because, at) = (change.Because, change.At);
+        var (reason, at) = (change.Reason, change.ReceivedAt);
         change.Apply(_stepwise);
-        while (_changes.TryPeek(out var more) && (more.Because is null || more.Because == because))
+        while (_changes.TryPeek(out var more) && (more.Reason is null || more.Reason == reason))
         {
             change = _changes.Dequeue();
             change.Apply(_stepwise);
         }
-        Complete();
-        return new Step(change.Number, because ?? MembersAreKnown, at);
+        FillPendingMembers();
+        return new Step(change.Number, reason ?? InitialMembersReason, at);
     }
 
     /// <summary>The causes of the queued changes. The rarest come first, because an object that flaps must not hide the others.</summary>
     public string DescribeQueued()
     {
         const int MaxCauses = 8;
-        var causes = _changes.Select(change => change.Because).OfType<string>().CountBy(because => because).OrderBy(same => same.Value).ToList();
-        return causes.Count == 0 ? MembersAreKnown
-            : string.Join("; ", causes.Take(MaxCauses).Select(same => same.Key)) + (causes.Count > MaxCauses ? $"; and {causes.Count - MaxCauses} more" : "");
+        var causes = _changes.Select(change => change.Reason).OfType<string>().CountBy(reason => reason).OrderBy(cause => cause.Value).ToList();
+        return causes.Count == 0 ? InitialMembersReason
+            : string.Join("; ", causes.Take(MaxCauses).Select(cause => cause.Key)) + (causes.Count > MaxCauses ? $"; and {causes.Count - MaxCauses} more" : "");
     }
 
     /// <summary>Applies all queued changes as one step.</summary>
-    public Step All(string because, long at)
+    public Step ApplyAll(string reason, long at)
     {
         while (_changes.TryDequeue(out var change))
             change.Apply(_stepwise);
-        Complete();
-        return new Step(Count, because, at);
+        FillPendingMembers();
+        return new Step(Count, reason, at);
     }
 
     /// <summary>The event to journal for the last step.</summary>
-    public PoliciesChanged ChangeFrom(PolicyState state, Step step) => _stepwise.ChangeFrom(state, step.Because) with
+    public PoliciesChanged ChangeFrom(PolicyState state, Step step) => _stepwise.ChangeFrom(state, step.Reason) with
     {
         AreRead = state.AreRead ? null : true,
-        AnyExist = state.AnyExist == _stepwise.AnyExist ? null : _stepwise.AnyExist,
+        AnyExist = state.AnyExist == _stepwise.HasPolicies ? null : _stepwise.HasPolicies,
     };
 
     /// <summary>Gives a change's new selectors the first members received for them afterwards, so that a new rule does not start without peers.</summary>
-    private void Complete()
+    private void FillPendingMembers()
     {
         while (true)
         {
-            var known = _stepwise.Awaited.Select(s => (Selector: s, Members: _changes.FirstOrDefault(c => c.Selector == s).Members ?? membersOf(s)))
+            var resolved = _stepwise.PendingSelectors.Select(s => (Selector: s, Members: _changes.FirstOrDefault(c => c.Selector == s).Members ?? membersOf(s)))
                 .Where(s => s.Members is not null).ToArray();
-            if (known.Length == 0)
+            if (resolved.Length == 0)
                 return;
-            foreach (var (selector, members) in known)
+            foreach (var (selector, members) in resolved)
                 _stepwise.SetMembers(selector, members!);
         }
     }
 
     private readonly record struct Change(
-        long Number, string? Because, long At, Action<NodePolicies> Apply, PeerSelector? Selector, ImmutableSortedSet<PolicyPeer>? Members);
+        long Number, string? Reason, long ReceivedAt, Action<NodePolicies> Apply, PeerSelector? Selector, ImmutableSortedSet<PolicyPeer>? Members);
 
     /// <param name="Number">The last included change, as the value of <see cref="Count"/> at that time.</param>
-    /// <param name="Because">The object's change, as a sentence.</param>
-    /// <param name="At">When the change was received.</param>
-    internal sealed record Step(long Number, string Because, long At);
+    /// <param name="Reason">The object's change, as a sentence.</param>
+    /// <param name="ReceivedAt">When the change was received.</param>
+    internal sealed record Step(long Number, string Reason, long ReceivedAt);
 }

@@ -8,8 +8,8 @@ using Microsoft.AspNetCore.Http;
 namespace Fabric.Policy.Agent;
 
 /// <summary>Requests peers from other agents in the cluster.</summary>
-/// <param name="holder">The last known leader node.</param>
-internal sealed class RemotePeers(AgentRemoting remoting, Func<NodeName?> holder) : IPeerSource
+/// <param name="currentLeader">The last known leader node.</param>
+internal sealed class RemotePeers(AgentRemoting remoting, Func<NodeName?> currentLeader) : IPeerSource
 {
     /// <summary>A request must fit into one message, whose size is limited.</summary>
     private const int MaxSetsPerRequest = 1000;
@@ -18,49 +18,49 @@ internal sealed class RemotePeers(AgentRemoting remoting, Func<NodeName?> holder
 
     public bool IsMember => remoting.IsMember;
 
-    public bool IsSuccessor => holder() is { } leader && remoting.IsSuccessorOf(leader);
+    public bool IsSuccessor => currentLeader() is { } leader && remoting.IsSuccessorOf(leader);
 
     public async Task FollowAsync(
-        ImmutableSortedDictionary<string, string?> sets, Action begun, Action<PolicyPeersLine> told, CancellationToken cancellationToken)
+        ImmutableSortedDictionary<string, string?> sets, Action onAccepted, Action<PolicyPeersLine> onLine, CancellationToken cancellationToken)
     {
-        var (loop, node) = (SynchronizationContext.Current!, holder());
-        using var together = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        var requests = sets.Chunk(MaxSetsPerRequest).Select(part => Task.Run(() => AskAsync(part, together.Token), CancellationToken.None)).ToArray();
+        var (loop, node) = (SynchronizationContext.Current!, currentLeader());
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        var requests = sets.Chunk(MaxSetsPerRequest).Select(part => Task.Run(() => RequestAsync(part, linked.Token), CancellationToken.None)).ToArray();
         // When one request ends, all are restarted.
         await Task.WhenAny(requests);
-        await together.CancelAsync();
+        await linked.CancelAsync();
         await Task.WhenAll(requests);
 
-        async Task AskAsync(KeyValuePair<string, string?>[] part, CancellationToken ended)
+        async Task RequestAsync(KeyValuePair<string, string?>[] part, CancellationToken token)
         {
             var status = 0;
-            await using var lines = new LineStream(line => loop.Post(_ => Take(status, line), null));
-            await remoting.AskLeaderAsync(node, isForAll => BuildQuery(part, isForAll), s => status = s, lines, ended);
+            await using var lines = new LineStream(line => loop.Post(_ => HandleLine(status, line), null));
+            await remoting.QueryLeaderAsync(node, leaderOnly => BuildQuery(part, leaderOnly), s => status = s, lines, token);
         }
 
-        void Take(int status, byte[] line)
+        void HandleLine(int status, byte[] line)
         {
             if (status != 200 || cancellationToken.IsCancellationRequested)
                 return;
             if (line.Length == 0)
-                begun();
+                onAccepted();
             else
-                told(JsonSerializer.Deserialize(line, PolicyAnswerJson.Default.PolicyPeersLine)!);
+                onLine(JsonSerializer.Deserialize(line, PolicyResultJson.Default.PolicyPeersLine)!);
         }
     }
 
-    public async Task<bool> CopyPodsAsync(Action<PodIndexLine> take, CancellationToken cancellationToken)
+    public async Task<bool> CopyPodsAsync(Action<PodIndexLine> onLine, CancellationToken cancellationToken)
     {
-        var (loop, node, status) = (SynchronizationContext.Current!, holder(), 0);
+        var (loop, node, status) = (SynchronizationContext.Current!, currentLeader(), 0);
         await using var lines = new LineStream(line =>
         {
             if (status == StatusCodes.Status200OK)
-                loop.Post(parsed => take((PodIndexLine)parsed!), Parse(line));
+                loop.Post(parsed => onLine((PodIndexLine)parsed!), Parse(line));
         });
         try
         {
             var query = $"{PodIndexLine.Path}?format={PodIndexLine.Format}";
-            await Task.Run(() => remoting.AskLeaderAsync(node, _ => query, s => status = s, lines, cancellationToken), CancellationToken.None);
+            await Task.Run(() => remoting.QueryLeaderAsync(node, _ => query, s => status = s, lines, cancellationToken), CancellationToken.None);
         }
         finally
         {
@@ -87,14 +87,14 @@ internal sealed class RemotePeers(AgentRemoting remoting, Func<NodeName?> holder
         }
     }
 
-    private static string BuildQuery(KeyValuePair<string, string?>[] sets, bool isForAll)
+    private static string BuildQuery(KeyValuePair<string, string?>[] sets, bool leaderOnly)
     {
         var values = sets.Select(s => $"set={Uri.EscapeDataString(s.Value is null ? s.Key : $"{s.Key}@{s.Value}")}");
-        return $"{PolicyPaths.PolicyPeers}?{string.Join('&', isForAll ? values.Prepend("for=all") : values)}";
+        return $"{PolicyPaths.PolicyPeers}?{string.Join('&', leaderOnly ? values.Prepend("for=all") : values)}";
     }
 
     /// <summary>Delivers each line as soon as it is complete.</summary>
-    private sealed class LineStream(Action<byte[]> take) : WriteOnlyStream
+    private sealed class LineStream(Action<byte[]> onLine) : WriteOnlyStream
     {
         private readonly ArrayBufferWriter<byte> _partialLine = new();
 
@@ -103,7 +103,7 @@ internal sealed class RemotePeers(AgentRemoting remoting, Func<NodeName?> holder
             while (buffer.IndexOf((byte)'\n') is >= 0 and var end)
             {
                 _partialLine.Write(buffer[..end]);
-                take(_partialLine.WrittenSpan.ToArray());
+                onLine(_partialLine.WrittenSpan.ToArray());
                 _partialLine.ResetWrittenCount();
                 buffer = buffer[(end + 1)..];
             }

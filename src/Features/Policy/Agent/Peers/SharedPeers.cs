@@ -18,7 +18,7 @@ namespace Fabric.Policy.Agent;
 internal sealed class SharedPeers : IPeerSets
 {
     /// <summary>From this many nodes on, listing all pods takes seconds. The leader's successor then copies them in advance, and watches them.</summary>
-    public const int StandbyFromNodes = 500;
+    public const int MinNodesForStandby = 500;
 
     /// <summary>During a lease handover, the successor is briefly neither standby nor leader.</summary>
     private static readonly TimeSpan PodRetention = TimeSpan.FromMinutes(1);
@@ -37,7 +37,7 @@ internal sealed class SharedPeers : IPeerSets
     private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1);
 
     private readonly WatchedPeers _watched;
-    private readonly IPeerSource? _others;
+    private readonly IPeerSource? _remote;
     private readonly Func<bool> _isLeader;
     private readonly TimeProvider _time;
     private readonly Func<double> _jitter;
@@ -46,20 +46,20 @@ internal sealed class SharedPeers : IPeerSets
     private readonly HashSet<PeerSelector> _wanted = [];
     private readonly Dictionary<CancellationTokenSource, bool> _streams = [];
     private readonly AsyncSignal _wake = new();
-    private ImmutableSortedSet<PeerSelector> _own = [];
-    private long? _aloneSince;
-    private long? _leadingAt;
+    private ImmutableSortedSet<PeerSelector> _localSelectors = [];
+    private long? _unservedSince;
+    private long? _podsNeededAt;
     private double _jitterFactor;
 
-    /// <param name="others">Null if no other agent can be queried.</param>
+    /// <param name="remote">Null if no other agent can be queried.</param>
     /// <param name="jitter">Returns a new number from 0 to 1 on each call.</param>
-    public SharedPeers(WatchedPeers watched, IPeerSource? others, Func<bool> isLeader, TimeProvider time, ILogger<SharedPeers> log, Func<double> jitter)
+    public SharedPeers(WatchedPeers watched, IPeerSource? remote, Func<bool> isLeader, TimeProvider time, ILogger<SharedPeers> log, Func<double> jitter)
     {
-        (_watched, _others, _isLeader, _time, _jitter, _jitterFactor) = (watched, others, isLeader, time, jitter, jitter());
+        (_watched, _remote, _isLeader, _time, _jitter, _jitterFactor) = (watched, remote, isLeader, time, jitter, jitter());
         _publisher = new PeerPublisher(Members, UpdateWanted, time);
-        _subscription = new PeerSubscription(others, Watched, Received, time) { ServedChanged = _wake.Set };
-        if (others is not null)
-            watched.CopyPods = new PodIndexHandover(others, () => IsStandby, time, log).CopyAsync;
+        _subscription = new PeerSubscription(remote, WatchedMembers, OnReceived, time) { ServedChanged = _wake.Set };
+        if (remote is not null)
+            watched.CopyPods = new PodIndexHandover(remote, () => IsStandby, time, log).CopyAsync;
     }
 
     /// <summary>How long an agent of a small cluster waits to receive a set for the first time.</summary>
@@ -71,13 +71,13 @@ internal sealed class SharedPeers : IPeerSets
     public Action<PeerSelector, string?>? Changed { get; set; }
 
     /// <summary>How many nodes the cluster has.</summary>
-    public Func<int> Nodes { get; init; } = () => 1;
+    public Func<int> NodeCount { get; init; } = () => 1;
 
     /// <summary>Whether the cluster has any policy.</summary>
     public Func<bool> HasPolicies { get; init; } = () => true;
 
     /// <summary>Returns the members of a set that a previous agent on this node received; null if there are none.</summary>
-    public Func<string, ImmutableSortedSet<PolicyPeer>?> Remembered { get; init; } = _ => null;
+    public Func<string, ImmutableSortedSet<PolicyPeer>?> CachedMembers { get; init; } = _ => null;
 
     /// <summary>Whether this agent watches all pods itself.</summary>
     public bool IsWatching => _watched.IsWatching;
@@ -88,62 +88,62 @@ internal sealed class SharedPeers : IPeerSets
     /// <inheritdoc cref="WatchedPeers.PodSnapshot"/>
     public InformerSnapshot<WatchedPod>? PodSnapshot => _watched.PodSnapshot;
 
-    private bool IsLarge => Nodes() >= StandbyFromNodes;
+    private bool IsLargeCluster => NodeCount() >= MinNodesForStandby;
 
-    private bool IsStandby => IsLarge && !_isLeader() && _others is { IsSuccessor: true };
+    private bool IsStandby => IsLargeCluster && !_isLeader() && _remote is { IsSuccessor: true };
 
-    private TimeSpan AloneFor => _aloneSince is { } since ? _time.GetElapsedTime(since) : TimeSpan.Zero;
+    private TimeSpan UnservedFor => _unservedSince is { } since ? _time.GetElapsedTime(since) : TimeSpan.Zero;
 
     public void Follow(ImmutableSortedSet<PeerSelector> selectors)
     {
-        var changed = _own.SymmetricExcept(selectors);
-        _own = selectors;
+        var changed = _localSelectors.SymmetricExcept(selectors);
+        _localSelectors = selectors;
         UpdateWanted(changed);
     }
 
     public ImmutableSortedSet<PolicyPeer>? Members(PeerSelector selector) =>
-        Watched(selector) ?? (_subscription.Members.GetValueOrDefault(selector) is { } received ? _watched.Correct(selector, received) : null);
+        WatchedMembers(selector) ?? (_subscription.Members.GetValueOrDefault(selector) is { } received ? _watched.ApplyLocalPods(selector, received) : null);
 
-    public void SetOwn(PodInfo pod)
+    public void SetLocalPod(PodInfo pod)
     {
-        _watched.SetOwn(pod);
+        _watched.SetLocalPod(pod);
         // Other agents may still attribute an address to its previous pod.
         foreach (var (selector, received) in _subscription.Members.ToArray())
         {
-            if (selector.Scope is not null && WatchedPeers.In(received, selector, pod).Any())
-                Announce(selector, $"Pod {pod.Namespace}/{pod.Name} changed");
+            if (selector.Scope is not null && WatchedPeers.MembersOfPod(received, selector, pod).Any())
+                NotifyChanged(selector, $"Pod {pod.Namespace}/{pod.Name} changed");
         }
     }
 
-    public void RemoveOwn(string ns, string name) => _watched.RemoveOwn(ns, name);
+    public void RemoveLocalPod(string ns, string name) => _watched.RemoveLocalPod(ns, name);
 
     public void SetNamespace(string name, ImmutableSortedDictionary<string, string>? labels) => _watched.SetNamespace(name, labels);
 
     public async Task RunAsync(CancellationToken cancellationToken)
     {
         _watched.IsWatching = false;
-        _watched.Changed = Announce;
+        _watched.Changed = NotifyChanged;
         await TaskGroup.RunAsync(
-            token => [_watched.RunAsync(token), ChooseAsync(token), _publisher.RunAsync(token), _subscription.RunAsync(token)], cancellationToken);
+            token => [_watched.RunAsync(token), SelectSourceAsync(token), _publisher.RunAsync(token), _subscription.RunAsync(token)], cancellationToken);
     }
 
     /// <summary>Streams the members of the sets to another agent while this one can. Call this on the event loop, where lines are also written.</summary>
     /// <param name="sets">Each set's name, and the digest of the members that the client has; null: it has none.</param>
-    /// <param name="isForAll">Whether only the leader may answer.</param>
+    /// <param name="leaderOnly">Whether only the leader may answer.</param>
     /// <returns>False immediately if this agent can't answer.</returns>
-    public Task<bool> TellAsync(
-        ImmutableSortedDictionary<string, string?> sets, bool isForAll, Func<IReadOnlyList<PolicyPeersLine>, Task> write, CancellationToken cancellationToken)
+    public Task<bool> ServeAsync(
+        ImmutableSortedDictionary<string, string?> sets, bool leaderOnly, Func<IReadOnlyList<PolicyPeersLine>, Task> write, CancellationToken cancellationToken)
     {
-        if (!CanServe(isForAll))
+        if (!CanServe(leaderOnly))
             return Task.FromResult(false);
         var stream = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        return ReconcileAsync(stream, isForAll, _publisher.ServeAsync(sets, write, stream.Token), cancellationToken);
+        return TrackStreamAsync(stream, leaderOnly, _publisher.ServeAsync(sets, write, stream.Token), cancellationToken);
     }
 
     /// <summary>Tracks a stream until it ends. A separate method, so that the request's sets can be garbage-collected meanwhile.</summary>
-    private async Task<bool> ReconcileAsync(CancellationTokenSource stream, bool isForAll, Task serving, CancellationToken cancellationToken)
+    private async Task<bool> TrackStreamAsync(CancellationTokenSource stream, bool leaderOnly, Task serving, CancellationToken cancellationToken)
     {
-        _streams.Add(stream, isForAll);
+        _streams.Add(stream, leaderOnly);
         try
         {
             await serving;
@@ -161,9 +161,9 @@ internal sealed class SharedPeers : IPeerSets
     }
 
     /// <summary>Only cluster members relay, and they query only the leader. Two agents that relayed each other's data would trust it forever.</summary>
-    private bool CanServe(bool isForAll) => _isLeader() || !isForAll && _others is { IsMember: true } && (IsWatching || AloneFor < RelayTimeout);
+    private bool CanServe(bool leaderOnly) => _isLeader() || !leaderOnly && _remote is { IsMember: true } && (IsWatching || UnservedFor < RelayTimeout);
 
-    private ImmutableSortedSet<PolicyPeer>? Watched(PeerSelector selector) => IsWatching ? _watched.Members(selector) : null;
+    private ImmutableSortedSet<PolicyPeer>? WatchedMembers(PeerSelector selector) => IsWatching ? _watched.Members(selector) : null;
 
     /// <summary>Follows or drops sets whose use has changed.</summary>
     private void UpdateWanted(IEnumerable<PeerSelector> selectors)
@@ -171,68 +171,68 @@ internal sealed class SharedPeers : IPeerSets
         var (added, removed) = (new List<PeerSelector>(), new List<PeerSelector>());
         foreach (var selector in selectors)
         {
-            var isWanted = _own.Contains(selector) || _publisher.Serves(selector);
+            var isWanted = _localSelectors.Contains(selector) || _publisher.Serves(selector);
             if (isWanted ? _wanted.Add(selector) : _wanted.Remove(selector))
                 (isWanted ? added : removed).Add(selector);
         }
         if (added.Count + removed.Count == 0)
             return;
         _watched.Follow(added, removed);
-        added.ForEach(selector => _subscription.Add(selector, Remembered(selector.ToString())));
+        added.ForEach(selector => _subscription.Add(selector, CachedMembers(selector.ToString())));
         removed.ForEach(selector => _subscription.Remove(selector));
         _wake.Set();
     }
 
     /// <summary>Watches all pods if no other agent does so for this one.</summary>
-    private async Task ChooseAsync(CancellationToken cancellationToken)
+    private async Task SelectSourceAsync(CancellationToken cancellationToken)
     {
         while (true)
         {
             var (isLeader, wasWatching) = (_isLeader(), IsWatching);
             var isServed = _subscription.IsServed;
             _subscription.IsPaused = isLeader;
-            _aloneSince = isServed || _wanted.Count == 0 ? null : _aloneSince ?? _time.GetTimestamp();
-            if ((IsStandby || isLeader && IsLarge) && HasPolicies())
-                _leadingAt = _time.GetTimestamp();
-            _watched.KeepsPods = _leadingAt is { } at && _time.GetElapsedTime(at) < PodRetention;
-            _watched.IsWatching = _watched.KeepsPods || _wanted.Count > 0 && (isLeader || _others is null || !isServed && (wasWatching || IsAloneTooLong()));
+            _unservedSince = isServed || _wanted.Count == 0 ? null : _unservedSince ?? _time.GetTimestamp();
+            if ((IsStandby || isLeader && IsLargeCluster) && HasPolicies())
+                _podsNeededAt = _time.GetTimestamp();
+            _watched.KeepsPods = _podsNeededAt is { } at && _time.GetElapsedTime(at) < PodRetention;
+            _watched.IsWatching = _watched.KeepsPods || _wanted.Count > 0 && (isLeader || _remote is null || !isServed && (wasWatching || ShouldFallBackToWatch()));
             if (wasWatching && !IsWatching)
             {
                 foreach (var selector in _wanted.ToArray())
-                    Announce(selector, null);
+                    NotifyChanged(selector, null);
             }
-            foreach (var (stream, _) in _streams.Where(s => !CanServe(isForAll: s.Value)).ToArray())
+            foreach (var (stream, _) in _streams.Where(s => !CanServe(leaderOnly: s.Value)).ToArray())
                 stream.Cancel();
             await _wake.WaitAsync(PollInterval, _time, cancellationToken);
         }
     }
 
-    private bool IsAloneTooLong()
+    private bool ShouldFallBackToWatch()
     {
-        var listDelay = Shorter(Nodes() * GracePerNode, MaxGrace) + Nodes() * _jitterFactor * ListSpacing;
+        var listDelay = Min(NodeCount() * GracePerNode, MaxGrace) + NodeCount() * _jitterFactor * ListSpacing;
         // The serving agent may lack permission to read Services, and then the other agents would lack it too.
-        var knowsAll = _wanted.All(s => _subscription.Members.ContainsKey(s) || s.IsOfServices && _subscription.WasServed);
+        var hasAllSets = _wanted.All(s => _subscription.Members.ContainsKey(s) || s.IsServiceSet && _subscription.WasServed);
         var trustPeriod = MinTrustPeriod * (1 + _jitterFactor);
         var firstResponseDelay = listDelay > FirstResponseTimeout ? listDelay : FirstResponseTimeout;
-        var connectedDelay = knowsAll ? trustPeriod : firstResponseDelay;
-        if (AloneFor < Shorter(trustPeriod, _others!.IsCutOff ? listDelay : connectedDelay))
+        var connectedDelay = hasAllSets ? trustPeriod : firstResponseDelay;
+        if (UnservedFor < Min(trustPeriod, _remote!.IsCutOff ? listDelay : connectedDelay))
             return false;
         _jitterFactor = _jitter();
         return true;
 
-        static TimeSpan Shorter(TimeSpan a, TimeSpan b) => a < b ? a : b;
+        static TimeSpan Min(TimeSpan a, TimeSpan b) => a < b ? a : b;
     }
 
-    private void Received(PeerSelector selector, string? because)
+    private void OnReceived(PeerSelector selector, string? reason)
     {
-        if (Watched(selector) is null)
-            Announce(selector, because);
+        if (WatchedMembers(selector) is null)
+            NotifyChanged(selector, reason);
     }
 
-    private void Announce(PeerSelector selector, string? because)
+    private void NotifyChanged(PeerSelector selector, string? reason)
     {
-        if (_own.Contains(selector))
-            Changed?.Invoke(selector, because);
-        _publisher.Changed(selector, because);
+        if (_localSelectors.Contains(selector))
+            Changed?.Invoke(selector, reason);
+        _publisher.NotifyChanged(selector, reason);
     }
 }

@@ -14,21 +14,21 @@ internal sealed partial class WatchedPeers(IKubernetesApi api, NodeName node, Ti
     private readonly PeerIndex _index = new();
 
     /// <summary>The pods that the index got from this node instead of the watch. A later pod with the same name may run on another node.</summary>
-    private readonly Dictionary<(string, string), PodInfo> _own = [];
+    private readonly Dictionary<(string, string), PodInfo> _localPods = [];
 
-    private readonly ChangeSignal _follows = new();
+    private readonly ChangeSignal _demandChanged = new();
     private ImmutableSortedSet<PeerSelector> _followed = [];
     private readonly HashSet<string> _nodeNames = new(StringComparer.Ordinal);
     private Informer<PodObject, WatchedPod>? _pods;
-    private PodInfo? _last;
-    private bool _knowsPods;
-    private bool _knowsNodes;
+    private PodInfo? _previousPod;
+    private bool _podsSynced;
+    private bool _nodesSynced;
 
     /// <summary>Whether to watch the cluster's objects.</summary>
-    public bool IsWatching { get; set => Set(ref field, value); } = true;
+    public bool IsWatching { get; set => SetAndSignal(ref field, value); } = true;
 
     /// <summary>Whether to watch the pods even if no followed selector needs them.</summary>
-    public bool KeepsPods { get; set => Set(ref field, value); }
+    public bool KeepsPods { get; set => SetAndSignal(ref field, value); }
 
     /// <summary>A source of the initial pod list, which is tried before the API server.</summary>
     public SnapshotSource<WatchedPod>? CopyPods { get; set; }
@@ -47,18 +47,18 @@ internal sealed partial class WatchedPeers(IKubernetesApi api, NodeName node, Ti
         foreach (var selector in removed)
             _index.Unfollow(selector);
         _followed = _followed.Except(removed).Union(added);
-        _follows.Raise();
+        _demandChanged.Raise();
     }
 
     public ImmutableSortedSet<PolicyPeer>? Members(PeerSelector selector) =>
-        (selector.Scope is not null ? _knowsPods : selector.NodeLabels is not null ? _knowsNodes : KnowsServices(selector)) ? _index.Members(selector) : null;
+        (selector.Scope is not null ? _podsSynced : selector.NodeLabels is not null ? _nodesSynced : HasServiceData(selector)) ? _index.Members(selector) : null;
 
     /// <summary>Corrects the members from another agent with this node's own pods: the node learns who owns an address before the API does.</summary>
-    public ImmutableSortedSet<PolicyPeer> Correct(PeerSelector selector, ImmutableSortedSet<PolicyPeer> told) => selector.Scope is null ? told
-        : told.Except(_own.Values.Where(pod => pod.Claim.IsAttached).SelectMany(pod => In(told, selector, pod))).Union(_index.Members(selector));
+    public ImmutableSortedSet<PolicyPeer> ApplyLocalPods(PeerSelector selector, ImmutableSortedSet<PolicyPeer> received) => selector.Scope is null ? received
+        : received.Except(_localPods.Values.Where(pod => pod.Precedence.IsAttached).SelectMany(pod => MembersOfPod(received, selector, pod))).Union(_index.Members(selector));
 
     /// <summary>The members that have an address of the pod.</summary>
-    public static IEnumerable<PolicyPeer> In(ImmutableSortedSet<PolicyPeer> members, PeerSelector selector, PodInfo pod)
+    public static IEnumerable<PolicyPeer> MembersOfPod(ImmutableSortedSet<PolicyPeer> members, PeerSelector selector, PodInfo pod)
     {
         foreach (var address in selector.AddressesOf(pod))
         {
@@ -70,18 +70,18 @@ internal sealed partial class WatchedPeers(IKubernetesApi api, NodeName node, Ti
         }
     }
 
-    public void SetOwn(PodInfo pod)
+    public void SetLocalPod(PodInfo pod)
     {
-        _own[(pod.Namespace, pod.Name)] = pod;
-        _index.SetPod(Newer(pod, Elsewhere(pod.Namespace, pod.Name)));
+        _localPods[(pod.Namespace, pod.Name)] = pod;
+        _index.SetPod(Newer(pod, FindRemotePod(pod.Namespace, pod.Name)));
         NotifyChange("Pod", pod.Namespace, pod.Name);
     }
 
-    public void RemoveOwn(string ns, string name)
+    public void RemoveLocalPod(string ns, string name)
     {
-        if (!_own.Remove((ns, name)))
+        if (!_localPods.Remove((ns, name)))
             return;
-        if (Elsewhere(ns, name) is { } successor)
+        if (FindRemotePod(ns, name) is { } successor)
             _index.SetPod(successor.Info);
         else
             _index.RemovePod(ns, name);
@@ -99,66 +99,66 @@ internal sealed partial class WatchedPeers(IKubernetesApi api, NodeName node, Ti
 
     public async Task RunAsync(CancellationToken cancellationToken)
     {
-        await TaskGroup.RunAsync(term =>
+        await TaskGroup.RunAsync(token =>
             [
-                WatchAsync(s => s.Scope is not null, Pods, KnowPods, ForgetPod, term, isKept: () => KeepsPods),
-                WatchAsync(s => s.NodeLabels is not null, Nodes, isKnown => _knowsNodes = isKnown, ForgetNode, term),
-                WatchAsync(IsOfEndpoints, Services, isKnown => _knowsServices = isKnown, key => Take(key, (ServicePorts?)null), term),
-                WatchAsync(IsOfEndpoints, Endpoints, isKnown => _knowsEndpoints = isKnown, key => Take(key, (SliceEndpoints?)null), term),
-                WatchAsync(s => s == PeerSelector.ServiceAddresses, Addresses, isKnown => _knowsAddresses = isKnown, key => Take(key, []), term),
+                WatchAsync(s => s.Scope is not null, NewPodInformer, SetPodsSynced, ForgetPod, token, isKept: () => KeepsPods),
+                WatchAsync(s => s.NodeLabels is not null, NewNodeInformer, synced => _nodesSynced = synced, ForgetNode, token),
+                WatchAsync(NeedsEndpoints, NewServiceInformer, synced => _servicesSynced = synced, key => Index(key, (ServicePorts?)null), token),
+                WatchAsync(NeedsEndpoints, NewSliceInformer, synced => _endpointsSynced = synced, key => Index(key, (SliceEndpoints?)null), token),
+                WatchAsync(s => s == PeerSelector.ServiceCidrs, NewCidrInformer, synced => _cidrsSynced = synced, key => Index(key, []), token),
             ], cancellationToken);
     }
 
-    private void Set(ref bool setting, bool value)
+    private void SetAndSignal(ref bool setting, bool value)
     {
         if (setting == value)
             return;
         setting = value;
-        _follows.Raise();
+        _demandChanged.Raise();
     }
 
     /// <summary>Watches as long as a selector needs it, then discards the objects, because they would become stale.</summary>
     private async Task WatchAsync<T, TKept>(
-        Predicate<PeerSelector> needs, Func<Informer<T, TKept>> make, Action<bool> know, Action<ObjectKey> forget, CancellationToken cancellationToken,
+        Predicate<PeerSelector> needs, Func<Informer<T, TKept>> newInformer, Action<bool> setSynced, Action<ObjectKey> forget, CancellationToken cancellationToken,
         Func<bool>? isKept = null)
         where T : class, IApiObject
     {
         while (true)
         {
             await UntilAsync(isNeeded: true, cancellationToken);
-            using var term = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-            var objects = make();
-            await TaskGroup.RunAsync([objects.RunAsync(term.Token), KnowAsync(objects, term.Token), UntilAsync(isNeeded: false, term.Token)], term);
+            using var watchCts = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+            var objects = newInformer();
+            await TaskGroup.RunAsync([objects.RunAsync(watchCts.Token), ReportSyncAsync(objects, watchCts.Token), UntilAsync(isNeeded: false, watchCts.Token)], watchCts);
             cancellationToken.ThrowIfCancellationRequested();
-            know(false);
+            setSynced(false);
             foreach (var key in objects.Objects.Keys)
                 forget(key);
         }
 
-        Task UntilAsync(bool isNeeded, CancellationToken ended) =>
-            _follows.UntilAsync(() => (IsWatching && (isKept?.Invoke() == true || _followed.Any(s => needs(s)))) == isNeeded, ended);
+        Task UntilAsync(bool isNeeded, CancellationToken token) =>
+            _demandChanged.UntilAsync(() => (IsWatching && (isKept?.Invoke() == true || _followed.Any(s => needs(s)))) == isNeeded, token);
 
-        async Task KnowAsync(Informer<T, TKept> objects, CancellationToken ended)
+        async Task ReportSyncAsync(Informer<T, TKept> objects, CancellationToken token)
         {
-            for (var isKnown = false; ; )
+            for (var synced = false; ; )
             {
                 var seen = objects.Changed.Count;
-                if (objects.HasSynced && !isKnown)
+                if (objects.HasSynced && !synced)
                 {
-                    know(isKnown = true);
+                    setSynced(synced = true);
                     foreach (var selector in _followed.Where(s => needs(s)))
                         Changed?.Invoke(selector, null);
                 }
-                await objects.Changed.WaitAsync(seen, ended);
+                await objects.Changed.WaitAsync(seen, token);
             }
         }
     }
 
     // A list from the API server's cache would not be paginated. This node's own pods are included, because the next leader needs them.
-    private Informer<PodObject, WatchedPod> Pods() => _pods = new(api, PodObject.Resource, ObjectQuery.All,
-        pod => Take(new WatchedPod(PodInfoReader.Read(pod), pod.Spec?.NodeName)), time, log, jitter)
+    private Informer<PodObject, WatchedPod> NewPodInformer() => _pods = new(api, PodObject.Resource, ObjectQuery.All,
+        pod => Index(new WatchedPod(PodInfoReader.Read(pod), pod.Spec?.NodeName)), time, log, jitter)
     {
-        Copy = CopyPods is { } copy ? (add, cancellationToken) => copy((key, pod) => add(key, Take(pod)), cancellationToken) : null,
+        InitialSnapshot = CopyPods is { } copy ? (add, cancellationToken) => copy((key, pod) => add(key, Index(pod)), cancellationToken) : null,
         OnChanged = (key, pod) =>
         {
             if (pod is null)
@@ -166,28 +166,28 @@ internal sealed partial class WatchedPeers(IKubernetesApi api, NodeName node, Ti
         },
     };
 
-    private void KnowPods(bool areKnown)
+    private void SetPodsSynced(bool synced)
     {
-        _knowsPods = areKnown;
-        if (areKnown)
+        _podsSynced = synced;
+        if (synced)
             return;
         _pods = null;
         _nodeNames.Clear();
     }
 
-    private Informer<NodeObject, bool> Nodes() => new(api, NodeObject.Resource, ObjectQuery.All, Take, time, log, jitter)
+    private Informer<NodeObject, bool> NewNodeInformer() => new(api, NodeObject.Resource, ObjectQuery.All, Index, time, log, jitter)
     {
-        OnChanged = (key, isThere) =>
+        OnChanged = (key, exists) =>
         {
-            if (!isThere)
+            if (!exists)
                 ForgetNode(key);
         },
     };
 
     private void ForgetPod(ObjectKey pod)
     {
-        if (_own.TryGetValue((pod.Namespace!, pod.Name), out var own))
-            _index.SetPod(own);
+        if (_localPods.TryGetValue((pod.Namespace!, pod.Name), out var local))
+            _index.SetPod(local);
         else
             _index.RemovePod(pod.Namespace!, pod.Name);
         NotifyChange("Pod", pod.Namespace, pod.Name, "is gone");
@@ -199,33 +199,33 @@ internal sealed partial class WatchedPeers(IKubernetesApi api, NodeName node, Ti
         NotifyChange("Node", null, gone.Name, "is gone");
     }
 
-    private WatchedPod Take(WatchedPod seen)
+    private WatchedPod Index(WatchedPod seen)
     {
         var key = new ObjectKey(seen.Info.Namespace, seen.Info.Name);
         // Reuse the cached object if a relist returns an equal one.
-        var pod = _pods?.Objects.GetValueOrDefault(key) is { } known && known == seen ? known : new WatchedPod(Shared(seen.Info, _last), Shared(seen.Node));
-        _last = pod.Info;
+        var pod = _pods?.Objects.GetValueOrDefault(key) is { } cached && cached == seen ? cached : new WatchedPod(Intern(seen.Info, _previousPod), Intern(seen.Node));
+        _previousPod = pod.Info;
         if (pod.Node == node.Value)
         {
             ForgetPod(key);
             return pod;
         }
-        _index.SetPod(_own.TryGetValue((key.Namespace!, key.Name), out var own) ? Newer(own, pod) : pod.Info);
+        _index.SetPod(_localPods.TryGetValue((key.Namespace!, key.Name), out var local) ? Newer(local, pod) : pod.Info);
         NotifyChange("Pod", key.Namespace, key.Name);
         return pod;
     }
 
-    private WatchedPod? Elsewhere(string ns, string name) =>
+    private WatchedPod? FindRemotePod(string ns, string name) =>
         _pods?.Objects.GetValueOrDefault(new ObjectKey(ns, name)) is { } pod && pod.Node != node.Value ? pod : null;
 
     /// <summary>After a forced deletion, a pod's sandbox is still here while its successor of the same name runs on another node.</summary>
-    private static PodInfo Newer(PodInfo own, WatchedPod? other) => other is { Node: not null } && other.Info.Claim.Since >= own.Claim.Since ? other.Info : own;
+    private static PodInfo Newer(PodInfo local, WatchedPod? other) => other is { Node: not null } && other.Info.Precedence.StartedAt >= local.Precedence.StartedAt ? other.Info : local;
 
-    private string? Shared(string? nodeName) =>
-        nodeName is null || _nodeNames.Add(nodeName) || !_nodeNames.TryGetValue(nodeName, out var known) ? nodeName : known;
+    private string? Intern(string? nodeName) =>
+        nodeName is null || _nodeNames.Add(nodeName) || !_nodeNames.TryGetValue(nodeName, out var cached) ? nodeName : cached;
 
     /// <summary>Reuses the previous pod's equal labels and ports. Replicas are adjacent in a list, and copies would take half the index's memory.</summary>
-    private static PodInfo Shared(PodInfo pod, PodInfo? previous) => previous is null || previous.Namespace != pod.Namespace ? pod : pod with
+    private static PodInfo Intern(PodInfo pod, PodInfo? previous) => previous is null || previous.Namespace != pod.Namespace ? pod : pod with
     {
         Namespace = previous.Namespace,
         Labels = pod.Labels.SequenceEqual(previous.Labels) ? previous.Labels : pod.Labels,
@@ -233,23 +233,23 @@ internal sealed partial class WatchedPeers(IKubernetesApi api, NodeName node, Ti
     };
 
     /// <summary>Adds a node to an index, with the addresses that rules match for it.</summary>
-    public static void Put(PeerIndex index, NodeObject node) =>
-        index.SetNode(node.Metadata.Name ?? "", node.Metadata.Labels ?? ImmutableSortedDictionary<string, string>.Empty, node.AddressesOfNode());
+    public static void IndexNode(PeerIndex index, NodeObject node) =>
+        index.SetNode(node.Metadata.Name ?? "", node.Metadata.Labels ?? ImmutableSortedDictionary<string, string>.Empty, node.IpAddresses());
 
-    private bool Take(NodeObject seen)
+    private bool Index(NodeObject seen)
     {
-        Put(_index, seen);
+        IndexNode(_index, seen);
         NotifyChange("Node", null, seen.Metadata.Name ?? "");
         return true;
     }
 
-    private void NotifyChange(string kind, string? ns, string name, string what = "changed")
+    private void NotifyChange(string kind, string? ns, string name, string change = "changed")
     {
         foreach (var selector in _index.TakeChanged())
         {
             // Otherwise every pod of the initial list would be reported as a change.
             if (!IsWatching || Members(selector) is not null)
-                Changed?.Invoke(selector, $"{kind} {(ns is null ? "" : $"{ns}/")}{name} {what}");
+                Changed?.Invoke(selector, $"{kind} {(ns is null ? "" : $"{ns}/")}{name} {change}");
         }
     }
 }

@@ -17,17 +17,17 @@ public static class DirectFlows
     private const uint PrefixConjunction = 1;
 
     /// <summary>The flows that all peers share.</summary>
-    public static IEnumerable<Flow> For(NetworkParameters network, ulong causeSet)
+    public static IEnumerable<Flow> Shared(NetworkParameters network, ulong causeSet)
     {
         ArgumentNullException.ThrowIfNull(network);
         var (gateway, cookie) = (network.Gateway!, new Cookie(RoutingFeature.FlowKind, causeSet));
         yield return Flow(cookie, PipelineTable.Classifier, RoutingPriority.Classifier.UnknownDirect, FromUnderlay(gateway));
         // A probe must test both directions, so a reply through the tunnel does not count.
-        foreach (var own in gateway.PodCidrs.Select(GatewayEndpoint.GatewayOf))
+        foreach (var gatewayIp in gateway.PodCidrs.Select(GatewayEndpoint.GatewayOf))
         {
-            var tunneled = Match.Any.From(network.TunnelPort).OfNetwork(network).To(own);
+            var tunneled = Match.Any.From(network.TunnelPort).InNetwork(network).To(gatewayIp);
             yield return Flow(cookie, PipelineTable.Forward, RoutingPriority.Forward.TunneledProbe,
-                own.IsV6 ? tunneled.Icmp6().IcmpV6Type(EchoReplyV6) : tunneled.Icmp().IcmpType(EchoReply));
+                gatewayIp.IsV6 ? tunneled.Icmp6().IcmpV6Type(EchoReplyV6) : tunneled.Icmp().IcmpType(EchoReply));
         }
         // The host's own packets enter and leave by the same port.
         yield return Flow(cookie, PipelineTable.Output, RoutingPriority.Output.DirectFromHost,
@@ -35,16 +35,16 @@ public static class DirectFlows
     }
 
     /// <summary>Accepts direct packets from one of a peer's pod CIDRs.</summary>
-    public static Flow From(NetworkParameters network, Cidr peerCidr, ulong causeSet)
+    public static Flow FromPeer(NetworkParameters network, Cidr peerCidr, ulong causeSet)
     {
         ArgumentNullException.ThrowIfNull(network);
         return Flow(new Cookie(RoutingFeature.FlowKind, causeSet), PipelineTable.Classifier, RoutingPriority.Classifier.Direct,
             FromUnderlay(network.Gateway!).From(peerCidr),
-            [FlowAction.Load(RoutingLayout.Direct, 1), .. Enter(network, PacketSource.Tunnel, PipelineTable.Conntrack)]);
+            [FlowAction.Load(RoutingLayout.Direct, 1), .. Classify(network, PacketSource.Tunnel, PipelineTable.Conntrack)]);
     }
 
     /// <summary>Sends packets to a peer's pod CIDR directly. Replies from outside that a peer forwards have other sources, and stay in the tunnel.</summary>
-    public static Flow To(NetworkParameters network, Cidr ownCidr, Cidr peerCidr, ulong causeSet) =>
+    public static Flow ToPeer(NetworkParameters network, Cidr ownCidr, Cidr peerCidr, ulong causeSet) =>
         Send(network, Match.Any.From(ownCidr).To(peerCidr), causeSet);
 
     /// <summary>Sends only probes and their replies directly. No other packet goes from one gateway address to another.</summary>
@@ -54,7 +54,7 @@ public static class DirectFlows
     /// <summary>Sends packets from any local pod to the destinations of <see cref="ToNeighbor"/>. A conjunction avoids a flow for each pair.</summary>
     public static IEnumerable<Flow> FromRoutedCidrs(NetworkParameters network, IEnumerable<Cidr> routed, ulong causeSet) =>
     [
-        .. network.Gateway!.PodCidrs.Concat(routed).Select(source => Clause(1, Match.Any.OfNetwork(network).From(source), causeSet)),
+        .. network.Gateway!.PodCidrs.Concat(routed).Select(source => Clause(1, Match.Any.InNetwork(network).From(source), causeSet)),
         Send(network, Match.Any.ConjId(PrefixConjunction), causeSet) with { Priority = RoutingPriority.Forward.DirectPrefix },
     ];
 
@@ -67,7 +67,7 @@ public static class DirectFlows
     private static Flow Send(NetworkParameters network, Match match, ulong causeSet)
     {
         ArgumentNullException.ThrowIfNull(network);
-        return Flow(new Cookie(RoutingFeature.FlowKind, causeSet), PipelineTable.Forward, RoutingPriority.Forward.DirectPeer, match.OfNetwork(network),
+        return Flow(new Cookie(RoutingFeature.FlowKind, causeSet), PipelineTable.Forward, RoutingPriority.Forward.DirectPeer, match.InNetwork(network),
             FlowAction.SetField(OxmField.EthSrc, RoutingMacs.Direct.Bits), FlowAction.SetField(OxmField.EthDst, network.Gateway!.Mac.Bits),
             FlowAction.Load(RoutingLayout.Direct, 1), FlowAction.Load(RegisterLayout.OutPort, network.Gateway.Port.Value), Goto(AfterForward));
     }

@@ -28,10 +28,10 @@ internal static class DirectIngress
     public static string Render(BridgeEvent.BridgeConfigured bridge, IEnumerable<string> devices)
     {
         var text = new StringBuilder($"table {Table}\ndelete table {Table}\ntable {Table} {{\n    chain direct {{\n");
-        foreach (var own in DirectRules.LocalRanges(bridge))
+        foreach (var localCidr in DirectRules.LocalRanges(bridge))
         {
-            var (family, cluster) = (DirectRules.FamilyOf(own), string.Join(", ", bridge.ClusterCidrs.Where(cidr => cidr.IsV6 == own.IsV6)));
-            text.Append(CultureInfo.InvariantCulture, $"        meta iiftype ether meta pkttype host {family} daddr {own} {family} saddr {{ {cluster} }}")
+            var (family, cluster) = (DirectRules.FamilyOf(localCidr), string.Join(", ", bridge.ClusterCidrs.Where(cidr => cidr.IsV6 == localCidr.IsV6)));
+            text.Append(CultureInfo.InvariantCulture, $"        meta iiftype ether meta pkttype host {family} daddr {localCidr} {family} saddr {{ {cluster} }}")
                 .Append(CultureInfo.InvariantCulture, $" meta mark set 0x{RoutingLayout.DirectMark:x} fib saddr . mark . iif oif exists meta mark set 0")
                 .Append(CultureInfo.InvariantCulture, $" ether saddr set {RoutingMacs.Direct} fwd to \"{bridge.Gateway}\"\n");
         }

@@ -26,11 +26,11 @@ public static class DirectRoutes
     public static IReadOnlyList<string> Remove(RouteNetlink host)
     {
         ArgumentNullException.ThrowIfNull(host);
-        var rules = OwnRules(host);
+        var rules = ManagedRules(host);
         foreach (var family in rules.Select(rule => rule.Family).Distinct())
         {
             foreach (var table in s_tables)
-                Fill(host, family, table, []);
+                SyncTable(host, family, table, []);
         }
         foreach (var rule in rules)
             host.DeleteRule(rule);
@@ -41,20 +41,20 @@ public static class DirectRoutes
     {
         var (bridge, changes) = (setup.Bridge!, new List<string>());
         var gateway = host.FindLink(bridge.Gateway.Value)!.Index;
-        var rules = OwnRules(host);
-        foreach (var own in bridge.PodCidrs)
+        var rules = ManagedRules(host);
+        foreach (var podCidr in bridge.PodCidrs)
         {
-            var family = own.Network.NetFamily;
-            var changed = Fill(host, family, BridgeTable, ToBridge(setup, own, gateway))
-                + Fill(host, family, OversizeTable, [ToFragments(host, own, gateway, bridge.MtuBytes)])
-                + Fill(host, family, NeighborTable, ToNeighbors(host, setup, own.IsV6));
+            var family = podCidr.Network.NetFamily;
+            var changed = SyncTable(host, family, BridgeTable, BridgeRoutes(setup, podCidr, gateway))
+                + SyncTable(host, family, OversizeTable, [PrepareOversizeRoute(host, podCidr, gateway, bridge.MtuBytes)])
+                + SyncTable(host, family, NeighborTable, NeighborRoutes(host, setup, podCidr.IsV6));
             foreach (var missing in RulesOf(family).Except(rules))
             {
                 host.AddRule(missing);
                 changed++;
             }
             if (changed > 0)
-                changes.Add($"{changed} {own.Network.Family} routes and rules for direct routing changed");
+                changes.Add($"{changed} {podCidr.Network.Family} routes and rules for direct routing changed");
         }
         return changes;
     }
@@ -66,53 +66,53 @@ public static class DirectRoutes
         new(family, BridgePriority, RoutingLayout.DirectMark, BridgeTable) { Protocol = MarkRule.KernelProtocol, IsInverted = true },
     ];
 
-    private static List<MarkRule> OwnRules(RouteNetlink host) => [.. host.ListRules().Where(rule => s_tables.Contains(rule.Table))];
+    private static List<MarkRule> ManagedRules(RouteNetlink host) => [.. host.ListRules().Where(rule => s_tables.Contains(rule.Table))];
 
     /// <summary>The host can't know the endpoint that the bridge will choose for a Service, so these routes have the tunnel's MTU too.</summary>
-    private static IEnumerable<Route> ToBridge(RoutingHostSetup setup, Cidr own, int gateway)
+    private static IEnumerable<Route> BridgeRoutes(RoutingHostSetup setup, Cidr podCidr, int gateway)
     {
         var bridge = setup.Bridge!;
         var services = setup is { ServesHost: true, HostMtuBytes: not null } ? GatewayLayout.ServiceDestinations(bridge.ServiceCidrs ?? []) : [];
-        return GatewayLayout.Routes([own], [.. bridge.ClusterCidrs.Concat(services).Append(own).Distinct()]).Select(route => new Route
+        return GatewayLayout.Routes([podCidr], [.. bridge.ClusterCidrs.Concat(services).Append(podCidr).Distinct()]).Select(route => new Route
         {
             Destination = GatewayDevice.ToNetwork(route.Destination), Gateway = route.NextHop.ToNet(), OnLink = true, LinkIndex = gateway,
-            Source = route.Source.ToNet(), MtuBytes = route.Destination == own ? null : setup.HostMtuBytes,
+            Source = route.Source.ToNet(), MtuBytes = route.Destination == podCidr ? null : setup.HostMtuBytes,
         });
     }
 
-    private static Route ToFragments(RouteNetlink host, Cidr own, int gateway, int mtuBytes)
+    private static Route PrepareOversizeRoute(RouteNetlink host, Cidr podCidr, int gateway, int mtuBytes)
     {
-        var nextHop = IpAddress.Parse(own.IsV6 ? "fe80::fab:4" : "169.254.1.4").ToNet();
+        var nextHop = IpAddress.Parse(podCidr.IsV6 ? "fe80::fab:4" : "169.254.1.4").ToNet();
         var neighbor = new Neighbour { LinkIndex = gateway, Address = nextHop, Mac = RoutingMacs.Oversize.ToPhysical(), State = NeighbourStates.Permanent };
         if (!host.ListNeighbours(nextHop.AddressFamily, gateway)
             .Any(n => n.Address.Equals(nextHop) && n.State == neighbor.State && Equals(n.Mac, neighbor.Mac)))
             host.ReplaceNeighbour(neighbor);
-        var everything = GatewayDevice.ToNetwork(new Cidr(own.Network, 0));
-        return new Route { Destination = everything, Gateway = nextHop, OnLink = true, LinkIndex = gateway, MtuBytes = mtuBytes };
+        var defaultRoute = GatewayDevice.ToNetwork(new Cidr(podCidr.Network, 0));
+        return new Route { Destination = defaultRoute, Gateway = nextHop, OnLink = true, LinkIndex = gateway, MtuBytes = mtuBytes };
     }
 
-    private static IEnumerable<Route> ToNeighbors(RouteNetlink host, RoutingHostSetup setup, bool isV6)
+    private static IEnumerable<Route> NeighborRoutes(RouteNetlink host, RoutingHostSetup setup, bool isV6)
     {
         var subnets = new ConnectedSubnets(host);
         return
             from peer in setup.Peers.Values
             let hop = peer.Key is null ? subnets.NextHopTo(peer, isV6) : null
             where hop is not null
-            from cidr in peer.PodCidrs.Concat(setup.Prefixes.Of(peer.Peer))
+            from cidr in peer.PodCidrs.Concat(setup.Prefixes.ForNode(peer.Peer))
             where cidr.IsV6 == isV6
             select new Route { Destination = GatewayDevice.ToNetwork(cidr), Gateway = hop.Address.ToNet(), LinkIndex = hop.LinkIndex };
     }
 
     /// <returns>The number of changes.</returns>
-    private static int Fill(RouteNetlink host, AddressFamily family, uint table, IEnumerable<Route> routes)
+    private static int SyncTable(RouteNetlink host, AddressFamily family, uint table, IEnumerable<Route> routes)
     {
         var wanted = routes.Select(route => route with { Table = table }).DistinctBy(route => route.Destination).ToDictionary(route => route.Destination);
         var present = host.ListRoutes(family, table);
-        Route[] gone = [.. present.Where(route => !wanted.ContainsKey(route.Destination))];
+        Route[] stale = [.. present.Where(route => !wanted.ContainsKey(route.Destination))];
         Route[] missing = [.. wanted.Values.Except(present.Select(route => route with { Scope = null, Metric = null }))];
         Array.ForEach(missing, host.ReplaceRoute);
-        foreach (var route in gone)
+        foreach (var route in stale)
             host.DeleteRoute(route);
-        return gone.Length + missing.Length;
+        return stale.Length + missing.Length;
     }
 }

@@ -25,8 +25,8 @@ internal sealed class DirectRules(BridgeEvent.BridgeConfigured bridge, int? host
     // The bridge tracks these packets. The host must not translate them again, and sees only one direction of their connections.
     public void WriteChains(StringBuilder text, NodeRulesetSpec spec)
     {
-        var spoofed = LocalRanges(bridge).Select(own =>
-            $"""iifname != {Gateway} iifname != "lo" {FamilyOf(own)} saddr @cluster{SuffixOf(own)} {FamilyOf(own)} daddr {own} drop""");
+        var spoofed = LocalRanges(bridge).Select(cidr =>
+            $"""iifname != {Gateway} iifname != "lo" {FamilyOf(cidr)} saddr @cluster{SuffixOf(cidr)} {FamilyOf(cidr)} daddr {cidr} drop""");
         text.Append(CultureInfo.InvariantCulture, $$"""
                 chain direct {
                     type filter hook prerouting priority {{BeforeDefragmentation}}; policy accept;
@@ -43,22 +43,22 @@ internal sealed class DirectRules(BridgeEvent.BridgeConfigured bridge, int? host
 
     public IEnumerable<string> RulesOf(NodeChain chain, NodeRulesetSpec spec) => chain switch
     {
-        NodeChain.Forward when hostMtuBytes is { } mtu => bridge.PodCidrs.SelectMany(own => ClampMss(own, mtu)),
-        NodeChain.Postrouting => bridge.PodCidrs.Select(KeepProbes).Concat(LocalRanges(bridge).Select(MasqueradeToNodes)),
+        NodeChain.Forward when hostMtuBytes is { } mtu => bridge.PodCidrs.SelectMany(cidr => ClampMss(cidr, mtu)),
+        NodeChain.Postrouting => bridge.PodCidrs.Select(ExemptProbes).Concat(LocalRanges(bridge).Select(MasqueradeToNodes)),
         _ => [],
     };
 
     private static char SuffixOf(Cidr cidr) => cidr.IsV6 ? '6' : '4';
 
     /// <summary>Pods announce the MSS of their full MTU, and ICMP errors may not reach a client on the Internet.</summary>
-    private IEnumerable<string> ClampMss(Cidr own, int mtu) => ((string[])["iifname", "oifname"]).Select(side =>
-        $"{side} {Gateway} meta mark != 0x{RoutingLayout.DirectMark:x} meta nfproto ipv{SuffixOf(own)} tcp flags & syn == syn "
-        + $"tcp option maxseg size set {mtu - (own.IsV6 ? 40 : 20) - TcpHeaderBytes}");
+    private IEnumerable<string> ClampMss(Cidr cidr, int mtu) => ((string[])["iifname", "oifname"]).Select(side =>
+        $"{side} {Gateway} meta mark != 0x{RoutingLayout.DirectMark:x} meta nfproto ipv{SuffixOf(cidr)} tcp flags & syn == syn "
+        + $"tcp option maxseg size set {mtu - (cidr.IsV6 ? 40 : 20) - TcpHeaderBytes}");
 
     /// <summary>A probe keeps its source address, by which the flows recognize it.</summary>
-    private string KeepProbes(Cidr own) =>
-        $"oifname {Gateway} {FamilyOf(own)} saddr {GatewayEndpoint.GatewayOf(own)} {(own.IsV6 ? "icmpv6" : "icmp")} type echo-request accept";
+    private string ExemptProbes(Cidr cidr) =>
+        $"oifname {Gateway} {FamilyOf(cidr)} saddr {GatewayEndpoint.GatewayOf(cidr)} {(cidr.IsV6 ? "icmpv6" : "icmp")} type echo-request accept";
 
     /// <summary>Masquerades pod traffic to nodes even with masquerading off: the node would reply through its bridge, which has not seen the request.</summary>
-    private string MasqueradeToNodes(Cidr own) => $"oifname != {Gateway} {FamilyOf(own)} saddr {own} {FamilyOf(own)} daddr @vteps{SuffixOf(own)} masquerade";
+    private string MasqueradeToNodes(Cidr cidr) => $"oifname != {Gateway} {FamilyOf(cidr)} saddr {cidr} {FamilyOf(cidr)} daddr @vteps{SuffixOf(cidr)} masquerade";
 }

@@ -21,9 +21,9 @@ public static class OversizeFlows
         // Conntrack and policies have seen the whole packet already.
         yield return Flow(cookie, PipelineTable.Classifier, RoutingPriority.Classifier.Refragmented,
             Match.Any.From(gateway.Port).EthDst(RoutingMacs.Oversize.ToEthAddr()),
-            [FlowAction.Load(RoutingLayout.Refragmented, 1), .. Enter(network, PacketSource.Pod, PipelineTable.Forward)]);
+            [FlowAction.Load(RoutingLayout.Refragmented, 1), .. Classify(network, PacketSource.Pod, PipelineTable.Forward)]);
         yield return Flow(cookie, PipelineTable.Output, RoutingPriority.Output.SizeCheck,
-            Match.Any.OfSource(PacketSource.Pod).Reg(RoutingLayout.Refragmented, 0).Reg(RegisterLayout.OutPort, network.TunnelPort.Value).OfNetwork(network),
+            Match.Any.FromSource(PacketSource.Pod).Reg(RoutingLayout.Refragmented, 0).Reg(RegisterLayout.OutPort, network.TunnelPort.Value).InNetwork(network),
             new CheckPacketLargerAction((ushort)Math.Min(ushort.MaxValue, tunnelMtuBytes + EthernetHeaderBytes), RoutingLayout.Oversize),
             FlowAction.Resubmit((byte)RoutingLayout.TunnelMtuTable));
         yield return ToHost(RoutingPriority.TunnelMtu.Oversize, Match.Any.Reg(RoutingLayout.Oversize, 1));

@@ -19,17 +19,17 @@ internal sealed record RoutingHostSetup(
 
     public bool RoutesPods => Bridge is not null;
 
-    public static HostFeature Feature()
+    public static HostSetupFactory CreateFeature()
     {
         // Cached, because it is needed on every state change, and a cluster may have thousands of peers.
-        (object? Routing, object? Tunnels, object? Bridge, bool AreAllDirect) seen = default;
+        (object? Routing, object? Tunnels, object? Bridge, bool AreAllDirect) cache = default;
         return state =>
         {
             if (state.Bridge.Configured is not { DirectMtuBytes: { } directMtu } bridge || PeerPath.IsTunnelRequired(state))
                 return s_off;
-            if (!ReferenceEquals(seen.Routing, state.Routing) || !ReferenceEquals(seen.Tunnels, state.Tunnels) || !ReferenceEquals(seen.Bridge, bridge))
-                seen = (state.Routing, state.Tunnels, bridge, AreAllDirect(state, hasPrefixes: bridge.RoutedCidrs is not null));
-            var fits = directMtu == bridge.MtuBytes || !PeerPath.IsTunnelUsed(state, seen.AreAllDirect);
+            if (!ReferenceEquals(cache.Routing, state.Routing) || !ReferenceEquals(cache.Tunnels, state.Tunnels) || !ReferenceEquals(cache.Bridge, bridge))
+                cache = (state.Routing, state.Tunnels, bridge, AreAllDirect(state, hasPrefixes: bridge.RoutedCidrs is not null));
+            var fits = directMtu == bridge.MtuBytes || !PeerPath.IsTunnelUsed(state, cache.AreAllDirect);
             return new RoutingHostSetup(bridge, state.Tunnels, fits ? null : bridge.MtuBytes, state.ProxyScope == ServiceScope.All)
             {
                 Prefixes = state.Prefixes,
@@ -40,16 +40,16 @@ internal sealed record RoutingHostSetup(
     public NodeRulesetSpec AddRules(NodeRulesetSpec spec) =>
         Bridge is null ? spec : spec with { Extensions = [.. spec.Extensions, new DirectRules(Bridge, HostMtuBytes)] };
 
-    public void Apply(HostNetwork host, IHostSetup? before)
+    public void Apply(HostNetwork host, IHostSetup? previous)
     {
         if (Bridge is null)
         {
-            if (before is not RoutingHostSetup { Bridge: null })
+            if (previous is not RoutingHostSetup { Bridge: null })
                 Remove(host);
             return;
         }
         // The host's own packets to peers come back from the bridge with a local source address.
-        host.Settings.Set($"net/ipv4/conf/{Bridge.Gateway}/accept_local", "1", host.Changes);
+        host.Sysctls.Set($"net/ipv4/conf/{Bridge.Gateway}/accept_local", "1", host.Changes);
         host.Changes.AddRange(DirectRoutes.Reconcile(host.Netlink, this));
         if (host.Tables.Write(DirectIngress.Table, DirectIngress.Render(Bridge, DirectIngress.DevicesOf(host.Netlink))))
             host.Changes.Add($"nft table {DirectIngress.Table} replaced");

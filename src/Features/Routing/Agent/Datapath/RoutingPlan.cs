@@ -15,7 +15,7 @@ internal sealed class RoutingPlan : IFlowSource
     private const string PeerKind = "direct-path";
 
     private readonly Dictionary<NodeName, (TunnelEvent.TunnelOpened Tunnel, RoutingMode Mode, PeerRoute[] Direct)> _peers = [];
-    private (object Routing, object Tunnels)? _seen;
+    private (object Routing, object Tunnels)? _lastInputs;
     private NetworkParameters? _network;
     private PrefixPlan<(bool V4, bool V6)>? _prefixes;
 
@@ -24,7 +24,7 @@ internal sealed class RoutingPlan : IFlowSource
 
     public void Start(NodeState state, NetworkParameters network, bool hasMeters)
     {
-        (_network, _seen, _prefixes) = (network, null, null);
+        (_network, _lastInputs, _prefixes) = (network, null, null);
         _peers.Clear();
     }
 
@@ -32,57 +32,57 @@ internal sealed class RoutingPlan : IFlowSource
     {
         if (state is not { Bridge.Configured: { DirectMtuBytes: { } directMtu } bridge, Agent.Node: var node })
             return plan;
-        _prefixes ??= NewPrefixPlan(_network!, CauseOf(RoutingChanged.Stream(node)));
+        _prefixes ??= NewPrefixPlan(_network!, OwnerIdOf(RoutingChanged.Stream(node)));
         plan = _prefixes.Update(plan, state, state.Routing, static (paths, peer) => (paths.CarriesPrefixes(peer, false), paths.CarriesPrefixes(peer, true)));
-        if (_seen is var (routing, tunnels) && ReferenceEquals(routing, state.Routing) && ReferenceEquals(tunnels, state.Tunnels))
+        if (_lastInputs is var (routing, tunnels) && ReferenceEquals(routing, state.Routing) && ReferenceEquals(tunnels, state.Tunnels))
             return plan;
         var (builder, stream) = (plan.ToBuilder(), RoutingChanged.Stream(node));
-        var cause = CauseOf(stream);
-        if (_seen is null)
+        var cause = OwnerIdOf(stream);
+        if (_lastInputs is null)
         {
-            builder[stream] = Planned(
+            builder[stream] = ToPlannedFlows(
             [
-                .. DirectFlows.For(_network!, cause),
+                .. DirectFlows.Shared(_network!, cause),
                 .. directMtu > bridge.MtuBytes ? OversizeFlows.For(_network!, bridge.MtuBytes, cause) : [],
                 .. bridge.RoutedCidrs is { } routed ? DirectFlows.FromRoutedCidrs(_network!, routed, cause) : [],
             ]);
         }
-        foreach (var gone in _peers.Keys.Where(peer => state.Tunnels.GetValueOrDefault(peer) is not { Key: null }).ToList())
+        foreach (var removed in _peers.Keys.Where(peer => state.Tunnels.GetValueOrDefault(peer) is not { Key: null }).ToList())
         {
-            _peers.Remove(gone);
-            builder.Remove(OwnerOf(gone));
+            _peers.Remove(removed);
+            builder.Remove(OwnerOf(removed));
         }
         // A tunnel with its own key connects to a node of another CNI plugin.
         foreach (var tunnel in state.Tunnels.Values.Where(t => t.Key is null))
             PlanPeer(builder, tunnel, state.Routing, cause);
-        _seen = (state.Routing, state.Tunnels);
+        _lastInputs = (state.Routing, state.Tunnels);
         return builder.ToImmutable();
     }
 
     private static PrefixPlan<(bool V4, bool V6)> NewPrefixPlan(NetworkParameters network, ulong cause) => new(PeerKind, (_, isDirect, prefix) =>
         (prefix.IsV6 ? isDirect.V6 : isDirect.V4)
-            ? [DirectFlows.From(network, prefix, cause), DirectFlows.ToNeighbor(prefix, cause)]
-            : [DirectFlows.From(network, prefix, cause)]);
+            ? [DirectFlows.FromPeer(network, prefix, cause), DirectFlows.ToNeighbor(prefix, cause)]
+            : [DirectFlows.FromPeer(network, prefix, cause)]);
 
     private static PersistenceId OwnerOf(NodeName peer) => new(PeerKind, peer.Value);
 
-    private static ImmutableArray<PlannedFlow> Planned(IEnumerable<Flow> flows) => [.. flows.Select(PlannedFlow.Of)];
+    private static ImmutableArray<PlannedFlow> ToPlannedFlows(IEnumerable<Flow> flows) => [.. flows.Select(PlannedFlow.Of)];
 
     private void PlanPeer(Plan.Builder plan, TunnelEvent.TunnelOpened tunnel, RoutingState routing, ulong cause)
     {
         PeerRoute[] direct = [.. tunnel.PodCidrs.Where(cidr => routing.IsDirect(tunnel.Peer, cidr)).Select(cidr => routing.Paths[cidr])];
-        if (_peers.TryGetValue(tunnel.Peer, out var known) && ReferenceEquals(known.Tunnel, tunnel) && known.Mode == routing.Mode
-            && known.Direct.SequenceEqual(direct))
+        if (_peers.TryGetValue(tunnel.Peer, out var cached) && ReferenceEquals(cached.Tunnel, tunnel) && cached.Mode == routing.Mode
+            && cached.Direct.SequenceEqual(direct))
             return;
         _peers[tunnel.Peer] = (tunnel, routing.Mode, direct);
         var network = _network!;
         // A node that reverts to tunnel mode still accepts direct packets. It replies to probes through the tunnel, so its peers revert too.
         var sending =
             from peer in tunnel.PodCidrs
-            from own in network.Gateway!.PodCidrs
-            where own.IsV6 == peer.IsV6 && routing.Mode != RoutingMode.Tunnel
-            select routing.IsDirect(tunnel.Peer, peer) ? DirectFlows.To(network, own, peer, cause) : DirectFlows.ProbesTo(network, own, peer, cause);
+            from localCidr in network.Gateway!.PodCidrs
+            where localCidr.IsV6 == peer.IsV6 && routing.Mode != RoutingMode.Tunnel
+            select routing.IsDirect(tunnel.Peer, peer) ? DirectFlows.ToPeer(network, localCidr, peer, cause) : DirectFlows.ProbesTo(network, localCidr, peer, cause);
         var fromPrefixes = direct.Where(path => path.CarriesPrefixes).Select(path => DirectFlows.ToNeighbor(path.PodCidr, cause));
-        plan[OwnerOf(tunnel.Peer)] = Planned([.. tunnel.PodCidrs.Select(cidr => DirectFlows.From(network, cidr, cause)), .. sending, .. fromPrefixes]);
+        plan[OwnerOf(tunnel.Peer)] = ToPlannedFlows([.. tunnel.PodCidrs.Select(cidr => DirectFlows.FromPeer(network, cidr, cause)), .. sending, .. fromPrefixes]);
     }
 }

@@ -15,28 +15,28 @@ internal sealed class AffinityTimeouts
 
     /// <param name="learned">The current flows that Open vSwitch has learned for clients.</param>
     /// <returns>The flows to add.</returns>
-    public ImmutableArray<Flow> Look(ImmutableArray<Flow> learned, ServiceState services)
+    public ImmutableArray<Flow> Reconcile(ImmutableArray<Flow> learned, ServiceState services)
     {
         if (learned.IsEmpty && _cappedFlows.IsEmpty)
             return [];
         var present = learned.Select(f => f.Key).ToHashSet();
         ImmutableArray<Flow> toAdd =
         [
-            .. _cappedFlows.Where(f => !present.Contains(f.Key) && RestOf(f, services) > 0).Select(f => f with { IdleTimeout = (ushort)RestOf(f, services) }),
+            .. _cappedFlows.Where(f => !present.Contains(f.Key) && ExcessSeconds(f, services) > 0).Select(f => f with { IdleTimeout = (ushort)ExcessSeconds(f, services) }),
             .. learned.Where(f => IsOutdated(f, services)).Select(f => f with { IdleTimeout = TimeoutOf(f, services) }),
         ];
-        _cappedFlows = [.. learned.Where(f => f.IdleTimeout == ushort.MaxValue && RestOf(f, services) > 0)];
+        _cappedFlows = [.. learned.Where(f => f.IdleTimeout == ushort.MaxValue && ExcessSeconds(f, services) > 0)];
         return toAdd;
     }
 
     private static bool IsOutdated(Flow flow, ServiceState services) =>
-        TimeoutOf(flow, services) is > 0 and var timeout && flow.IdleTimeout != timeout && flow.IdleTimeout != RestOf(flow, services);
+        TimeoutOf(flow, services) is > 0 and var timeout && flow.IdleTimeout != timeout && flow.IdleTimeout != ExcessSeconds(flow, services);
 
-    private static ushort TimeoutOf(Flow flow, ServiceState services) => (ushort)Math.Min(SecondsOf(flow, services), ushort.MaxValue);
+    private static ushort TimeoutOf(Flow flow, ServiceState services) => (ushort)Math.Min(AffinitySecondsOf(flow, services), ushort.MaxValue);
 
     /// <summary>The seconds by which the Service's timeout exceeds a flow's maximum idle timeout.</summary>
-    private static int RestOf(Flow flow, ServiceState services) => SecondsOf(flow, services) - ushort.MaxValue;
+    private static int ExcessSeconds(Flow flow, ServiceState services) => AffinitySecondsOf(flow, services) - ushort.MaxValue;
 
-    private static int SecondsOf(Flow flow, ServiceState services) =>
+    private static int AffinitySecondsOf(Flow flow, ServiceState services) =>
         flow.Match.Find(RegisterLayout.SelectGroup.Field) is { } group ? services.Find((uint)group.Value & ServiceFrontend.MaxId)?.AffinitySeconds ?? 0 : 0;
 }

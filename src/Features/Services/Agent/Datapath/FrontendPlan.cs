@@ -18,29 +18,29 @@ internal sealed class FrontendPlan(
     /// <summary>The kind of the flows' owners.</summary>
     public const string Kind = "service";
 
-    private readonly ImmutableHashSet<IpAddress> _own = [.. OwnAddresses.Of(bridge)];
-    private readonly Dictionary<IpAddress, int> _portsOfClusterIps = [];
-    private ServiceState _seen = ServiceState.Empty;
+    private readonly ImmutableHashSet<IpAddress> _hostAddresses = [.. LocalNodeAddresses.Of(bridge)];
+    private readonly Dictionary<IpAddress, int> _portCounts = [];
+    private ServiceState _lastState = ServiceState.Empty;
 
     /// <summary>Returns the plan with the flows of these Services.</summary>
     public Plan Update(Plan plan, ServiceState services)
     {
-        if (ReferenceEquals(services, _seen))
+        if (ReferenceEquals(services, _lastState))
             return plan;
         var changed = plan.ToBuilder();
-        var all = new PersistenceId(Kind, "0");
-        if (!plan.ContainsKey(all))
-            changed[all] = Planned([.. ServiceFlows.For(network, causeSet), .. ForHost()]);
-        foreach (var change in services.ChangesSince(_seen))
+        var sharedOwner = new PersistenceId(Kind, "0");
+        if (!plan.ContainsKey(sharedOwner))
+            changed[sharedOwner] = ToPlannedFlows([.. ServiceFlows.For(network, causeSet), .. HostFlows()]);
+        foreach (var change in services.ChangesSince(_lastState))
         {
-            Count(change.New, 1, changed);
-            Count(change.Old, -1, changed);
+            UpdatePortCount(change.New, 1, changed);
+            UpdatePortCount(change.Old, -1, changed);
             if (change.New is { } frontend)
             {
                 var owner = OwnerOf(frontend);
-                var flows = Planned(ServiceFlows.For(network, frontend, _own, causeSet, scope));
+                var flows = ToPlannedFlows(ServiceFlows.For(network, frontend, _hostAddresses, causeSet, scope));
                 // Most changes are endpoint changes, which affect only groups.
-                if (!changed.TryGetValue(owner, out var known) || !known.SequenceEqual(flows))
+                if (!changed.TryGetValue(owner, out var existing) || !existing.SequenceEqual(flows))
                     changed[owner] = flows;
             }
             else
@@ -48,30 +48,30 @@ internal sealed class FrontendPlan(
                 changed.Remove(OwnerOf(change.Old!));
             }
         }
-        _seen = services;
+        _lastState = services;
         return changed.ToImmutable();
     }
 
     /// <summary>A ClusterIP rejects its other ports while it has a frontend. If kube-proxy also runs, that is left to kube-proxy.</summary>
-    private void Count(ServiceFrontend? frontend, int step, Plan.Builder plan)
+    private void UpdatePortCount(ServiceFrontend? frontend, int delta, Plan.Builder plan)
     {
-        if (scope != ServiceScope.All || frontend?.Addresses[0].Address is not { } address || _own.Contains(address))
+        if (scope != ServiceScope.All || frontend?.Addresses[0].Address is not { } address || _hostAddresses.Contains(address))
             return;
-        var before = _portsOfClusterIps.GetValueOrDefault(address);
-        _portsOfClusterIps[address] = before + step;
+        var before = _portCounts.GetValueOrDefault(address);
+        _portCounts[address] = before + delta;
         if (before == 0)
         {
-            plan[OwnerOf(address)] = Planned([ServiceFlows.ForOtherPorts(network, address, causeSet)]);
+            plan[OwnerOf(address)] = ToPlannedFlows([ServiceFlows.RejectUnknownPorts(network, address, causeSet)]);
         }
-        else if (before + step == 0)
+        else if (before + delta == 0)
         {
-            _portsOfClusterIps.Remove(address);
+            _portCounts.Remove(address);
             plan.Remove(OwnerOf(address));
         }
     }
 
-    private ImmutableArray<Flow> ForHost() => scope != ServiceScope.All ? []
-        : HostServiceFlows.For(network, _own.Where(a => nodePorts.IsEmpty || nodePorts.Any(block => block.Contains(a))).Order(), causeSet);
+    private ImmutableArray<Flow> HostFlows() => scope != ServiceScope.All ? []
+        : HostServiceFlows.For(network, _hostAddresses.Where(a => nodePorts.IsEmpty || nodePorts.Any(block => block.Contains(a))).Order(), causeSet);
 
     /// <summary>The frontend that a flow owner stands for; null if it stands for none.</summary>
     public static ServiceFrontend? FrontendOf(PersistenceId owner, ServiceState services) =>
@@ -81,5 +81,5 @@ internal sealed class FrontendPlan(
 
     private static PersistenceId OwnerOf(IpAddress clusterIp) => new(Kind, clusterIp.ToString());
 
-    private static ImmutableArray<PlannedFlow> Planned(ImmutableArray<Flow> flows) => [.. flows.Select(PlannedFlow.Of)];
+    private static ImmutableArray<PlannedFlow> ToPlannedFlows(ImmutableArray<Flow> flows) => [.. flows.Select(PlannedFlow.Of)];
 }

@@ -13,28 +13,28 @@ internal sealed class HostMappings
 {
     private readonly SortedDictionary<uint, ImmutableArray<ServiceMapping>> _byFrontend = [];
     private BridgeEvent.BridgeConfigured? _bridge;
-    private ServiceState _seen = ServiceState.Empty;
+    private ServiceState _lastState = ServiceState.Empty;
     private ImmutableArray<ServiceMapping> _all = [];
 
     /// <returns>The same array instance as long as nothing has changed; null if the bridge does not serve the host.</returns>
-    public ImmutableArray<ServiceMapping>? For(BridgeEvent.BridgeConfigured bridge, ServiceState services)
+    public ImmutableArray<ServiceMapping>? Update(BridgeEvent.BridgeConfigured bridge, ServiceState services)
     {
         if (services.Scope != ServiceScope.All)
             return null;
         if (!ReferenceEquals(bridge, _bridge))
         {
-            (_bridge, _seen) = (bridge, ServiceState.Empty);
+            (_bridge, _lastState) = (bridge, ServiceState.Empty);
             _byFrontend.Clear();
             _all = [];
         }
-        if (ReferenceEquals(services, _seen))
+        if (ReferenceEquals(services, _lastState))
             return _all;
-        var own = OwnAddresses.Of(bridge).ToHashSet();
+        var hostAddresses = LocalNodeAddresses.Of(bridge).ToHashSet();
         var hasChanged = false;
-        foreach (var change in services.ChangesSince(_seen))
+        foreach (var change in services.ChangesSince(_lastState))
         {
             var id = (change.New ?? change.Old)!.Id;
-            ImmutableArray<ServiceMapping> mappings = change.New is { } frontend ? [.. Of(frontend, own)] : [];
+            ImmutableArray<ServiceMapping> mappings = change.New is { } frontend ? [.. MappingsOf(frontend, hostAddresses)] : [];
             if (mappings.SequenceEqual(_byFrontend.GetValueOrDefault(id, [])))
                 continue;
             hasChanged = true;
@@ -43,27 +43,27 @@ internal sealed class HostMappings
             else
                 _byFrontend[id] = mappings;
         }
-        _seen = services;
+        _lastState = services;
         return _all = hasChanged ? [.. _byFrontend.Values.SelectMany(m => m)] : _all;
     }
 
-    private static IEnumerable<ServiceMapping> Of(ServiceFrontend frontend, HashSet<IpAddress> own)
+    private static IEnumerable<ServiceMapping> MappingsOf(ServiceFrontend frontend, HashSet<IpAddress> hostAddresses)
     {
         // A portal is the internal address and port to which the host translates a frontend's connections, so that they enter the bridge.
         var portal = frontend.Portal();
-        var here = frontend.ExternalPolicy == TrafficPolicy.Local ? frontend.EndpointsBy(TrafficPolicy.Local).ToArray() : [];
+        var local = frontend.ExternalPolicy == TrafficPolicy.Local ? frontend.EndpointsFor(TrafficPolicy.Local).ToArray() : [];
         // The policy Local is for external clients. The node's own connections get all endpoints, which the bridge chooses from.
-        var open = here.Length > 0 && here.All(e => own.Contains(e.Address))
-            ? new ServiceMapping(frontend.Protocol, null, frontend.NodePort, here[0].Address, here[0].Port, ForNode: portal)
+        var unrestricted = local.Length > 0 && local.All(e => hostAddresses.Contains(e.Address))
+            ? new ServiceMapping(frontend.Protocol, null, frontend.NodePort, local[0].Address, local[0].Port, HostTarget: portal)
             : new ServiceMapping(frontend.Protocol, null, frontend.NodePort, portal.Address, portal.Port);
         if (frontend.NodePort != 0)
-            yield return open;
+            yield return unrestricted;
         var restricted = frontend.Portal(isRestricted: true);
         foreach (var address in frontend.Addresses.Where(a => a.Kind != ServiceAddressKind.Cluster))
         {
             yield return address.Kind == ServiceAddressKind.LoadBalancer && frontend.SourceRanges is not null
                 ? new ServiceMapping(frontend.Protocol, address.Address, frontend.Port, restricted.Address, restricted.Port)
-                : open with { Address = address.Address, Port = frontend.Port };
+                : unrestricted with { Address = address.Address, Port = frontend.Port };
         }
     }
 }

@@ -13,7 +13,7 @@ namespace Fabric.Services.Agent;
 /// </summary>
 /// <remarks>
 /// An endpoint's replies must return to this bridge, which translated the connection. Those of local pods always do, and pods on peers reply to an address in
-/// this node's pod CIDR. Endpoints reached through the host reply to <see cref="ServicePortal.Client"/>.
+/// this node's pod CIDR. Endpoints reached through the host reply to <see cref="ServicePortal.SnatAddress"/>.
 /// </remarks>
 public static class HostServiceFlows
 {
@@ -29,7 +29,7 @@ public static class HostServiceFlows
         var flows = ImmutableArray.CreateBuilder<Flow>();
         foreach (var address in nodePorts)
         {
-            Add(PipelineTable.Conntrack, ServicePriority.Conntrack.OwnAddress, Match.Any.OfSource(PacketSource.Pod).OfNetwork(network).To(address),
+            Add(PipelineTable.Conntrack, ServicePriority.Conntrack.OwnAddress, Match.Any.FromSource(PacketSource.Pod).InNetwork(network).To(address),
                 Goto(ServiceLayout.NodePortTable));
         }
         foreach (var v6 in gateway.PodCidrs.Select(block => block.IsV6).Distinct().Order())
@@ -40,15 +40,15 @@ public static class HostServiceFlows
 
         void AddFamily(bool v6)
         {
-            var (family, client) = (Family(v6), ServicePortal.Client(v6));
-            var host = family.OfSource(PacketSource.Gateway);
-            Add(PipelineTable.Conntrack, ServicePriority.Conntrack.OwnReply, Match.Any.OfSource(PacketSource.Gateway).OfNetwork(network).To(client),
+            var (family, client) = (Family(v6), ServicePortal.SnatAddress(v6));
+            var host = family.FromSource(PacketSource.Gateway);
+            Add(PipelineTable.Conntrack, ServicePriority.Conntrack.OwnReply, Match.Any.FromSource(PacketSource.Gateway).InNetwork(network).To(client),
                 FlowAction.Load(ServiceLayout.HostReply, 1), Masquerade(NatAction.Existing));
             Add(ServiceLayout.NodePortTable, ServicePriority.NodePort.Track, family, ServiceGroups.Track);
             if (network.IsUserspace)
                 flows.Add(UserspaceFragmentFlows.NotToService(ServiceLayout.NodePortTable, ServicePriority.NodePort.FirstFragment, cookie, v6));
-            flows.AddRange(SourcePortFlows.ForNode(network, GatewayEndpoint.IdentityOf(gateway.PodCidrs.First(block => block.IsV6 == v6)), cookie));
-            Add(PipelineTable.ConntrackState, ServicePriority.ConntrackState.RefusedToHost, host.Reg(ServiceLayout.Refused, 1), From(client));
+            flows.AddRange(SourcePortFlows.ForNode(network, GatewayEndpoint.HostSourceOf(gateway.PodCidrs.First(block => block.IsV6 == v6)), cookie));
+            Add(PipelineTable.ConntrackState, ServicePriority.ConntrackState.RefusedToHost, host.Reg(ServiceLayout.Refused, 1), SnatTo(client));
             AddEndpoints(v6, host, client);
             var reply = family.CtState(CtStates.Rpl | CtStates.Trk).Reg(ServiceLayout.HostReply, 1);
             ActionList reverseDnat =
@@ -88,10 +88,10 @@ public static class HostServiceFlows
                 Add(table, ServicePriority.EndpointConntrack.ErrorToPeer, error.To(block),
                     FlowAction.SetField(source, own.ToNet()), FlowAction.Load(ServiceLayout.Masqueraded, 1), translate);
                 Add(table, ServicePriority.EndpointConntrack.NodeToPeer, host.Reg(RegisterLayout.FromNode, 1).To(block), [.. TrackTranslated]);
-                Add(table, ServicePriority.EndpointConntrack.OutsideToPeer, host.To(block), FlowAction.Load(ServiceLayout.Masqueraded, 1), From(own));
+                Add(table, ServicePriority.EndpointConntrack.OutsideToPeer, host.To(block), FlowAction.Load(ServiceLayout.Masqueraded, 1), SnatTo(own));
             }
             Add(table, ServicePriority.EndpointConntrack.ErrorToHost, error, FlowAction.SetField(source, client.ToNet()), translate);
-            Add(table, ServicePriority.EndpointConntrack.HostToHost, host, From(client));
+            Add(table, ServicePriority.EndpointConntrack.HostToHost, host, SnatTo(client));
         }
 
         ReadOnlySpan<FlowAction> ToHost(MacAddress sender) => new[]
@@ -118,15 +118,15 @@ public static class HostServiceFlows
         if (!FrontendGroups.IsExternal(frontend))
             yield break;
         var cookie = new Cookie(ServicesFeature.FlowKind, causeSet);
-        var to = Family(frontend.IsV6).OfNetwork(network).NwProto(frontend.Protocol);
+        var to = Family(frontend.IsV6).InNetwork(network).NwProto(frontend.Protocol);
         if (frontend.NodePort != 0)
         {
             yield return Flow(cookie, ServiceLayout.NodePortTable, ServicePriority.NodePort.Frontend,
                 Family(frontend.IsV6).NwProto(frontend.Protocol).TpDst(frontend.NodePort), [.. Enter(TrafficPolicy.Cluster)]);
         }
-        var host = to.OfSource(PacketSource.Gateway);
-        var open = frontend.Portal();
-        foreach (var flow in Open(host.To(open.Address).TpDst(open.Port), ServicePriority.Conntrack.Frontend))
+        var host = to.FromSource(PacketSource.Gateway);
+        var portal = frontend.Portal();
+        foreach (var flow in UnrestrictedFlows(host.To(portal.Address).TpDst(portal.Port), ServicePriority.Conntrack.Frontend))
             yield return flow;
         if (frontend.SourceRanges is not { } ranges || frontend.Addresses.All(a => a.Kind != ServiceAddressKind.LoadBalancer))
             yield break;
@@ -145,7 +145,7 @@ public static class HostServiceFlows
         }
         yield return Flow(cookie, PipelineTable.Conntrack, ServicePriority.Conntrack.Frontend, toRestricted);
 
-        IEnumerable<Flow> Open(Match match, ushort priority) => frontend.ExternalPolicy == TrafficPolicy.Cluster
+        IEnumerable<Flow> UnrestrictedFlows(Match match, ushort priority) => frontend.ExternalPolicy == TrafficPolicy.Cluster
             ? [Flow(cookie, PipelineTable.Conntrack, priority, match, [.. Enter(TrafficPolicy.Cluster)])]
             :
             [
@@ -153,24 +153,24 @@ public static class HostServiceFlows
                 Flow(cookie, PipelineTable.Conntrack, priority, match.Reg(RegisterLayout.FromNode, 0), [.. Enter(frontend.ExternalPolicy)]),
             ];
 
-        ActionList Enter(TrafficPolicy policy) => ServiceFlows.Enter(frontend, policy);
+        ActionList Enter(TrafficPolicy policy) => ServiceFlows.EntryActions(frontend, policy);
     }
 
     /// <summary>Keeps the client's address for a local pod outside the node's pod CIDRs.</summary>
     internal static IEnumerable<Flow> ForPod(NetworkParameters network, PodEndpoint pod) =>
         from address in pod.Addresses
         where !network.Gateway!.PodCidrs.Any(block => block.Contains(address))
-        select ToLocalPods(new Cidr(address, address.Width), new Cookie(FlowKind.Pod, pod.CauseSet));
+        select ToLocalPods(new Cidr(address, address.Width), new Cookie(FlowKind.Pod, pod.OwnerId));
 
     /// <summary>Packets of pods and of the host.</summary>
-    internal static Match OfPodOrHost(this Match match) => match.Reg(RegisterLayout.SourceHighBits, (uint)PacketSource.Gateway >> 1);
+    internal static Match FromPodOrHost(this Match match) => match.Reg(RegisterLayout.SourceHighBits, (uint)PacketSource.Gateway >> 1);
 
     private static ActionList TrackTranslated => [FlowAction.Load(RegisterLayout.Translated, 1), ServiceGroups.Track];
 
     private static Flow ToLocalPods(Cidr block, Cookie cookie) => Flow(cookie, ServiceLayout.EndpointConntrackTable,
-        ServicePriority.EndpointConntrack.HostToOwnPod, Family(block.IsV6).OfSource(PacketSource.Gateway).To(block), [.. TrackTranslated]);
+        ServicePriority.EndpointConntrack.HostToOwnPod, Family(block.IsV6).FromSource(PacketSource.Gateway).To(block), [.. TrackTranslated]);
 
-    private static FlowAction From(IpAddress source) => Masquerade(NatAction.Src(source.ToNet()), isNew: true);
+    private static FlowAction SnatTo(IpAddress source) => Masquerade(NatAction.Src(source.ToNet()), isNew: true);
 
     private static FlowAction Masquerade(NatAction nat, bool isNew = false) => FlowAction.Ct(
         commit: isNew, zone: ServiceLayout.MasqueradeZone, table: (byte)ServiceLayout.SourceTable, nat: nat,

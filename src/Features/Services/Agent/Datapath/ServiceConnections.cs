@@ -14,12 +14,12 @@ internal static class ServiceConnections
     public static IEnumerable<CtFlush> StaleAfter(FrontendChange change, ServiceScope scope) => change.Old is not { Protocol: PortRange.Udp } old ? [] :
         (from address in old.Addresses
         let policy = ServiceGroups.PolicyOf(old, address.Kind)
-        from gone in old.EndpointsBy(policy).Select(e => (e.Address, e.Port)).Except((change.New?.EndpointsBy(policy) ?? []).Select(e => (e.Address, e.Port)))
+        from removed in old.EndpointsFor(policy).Select(e => (e.Address, e.Port)).Except((change.New?.EndpointsFor(policy) ?? []).Select(e => (e.Address, e.Port)))
         select new CtFlush
         {
             Zone = ServiceLayout.ServiceZone, Protocol = PortRange.Udp,
             Original = new CtTuple { Destination = address.Address.ToNet(), DestinationPort = old.Port },
-            Reply = new CtTuple { Source = gone.Address.ToNet(), SourcePort = gone.Port },
+            Reply = new CtTuple { Source = removed.Address.ToNet(), SourcePort = removed.Port },
         }).Concat(scope == ServiceScope.All && FrontendGroups.IsExternal(old) ? ForPortals(old, change.New) : []);
 
     /// <summary>The same for connections to a node port or, through the host, to a portal (the DNAT target for addresses other than the ClusterIP).</summary>
@@ -30,13 +30,13 @@ internal static class ServiceConnections
             .. new[] { false, true }.Select(isRestricted => old.Portal(isRestricted)).Select(p => ((IpAddress?)p.Address, p.Port)),
             .. old.NodePort == 0 ? Array.Empty<(IpAddress?, ushort)>() : [(null, old.NodePort)],
         ];
-        return from gone in old.Endpoints.Select(e => (e.Address, e.Port)).Except((@new?.Endpoints ?? []).Select(e => (e.Address, e.Port)))
-               from at in destinations
+        return from removed in old.Endpoints.Select(e => (e.Address, e.Port)).Except((@new?.Endpoints ?? []).Select(e => (e.Address, e.Port)))
+               from destination in destinations
                select new CtFlush
                {
                    Zone = ServiceLayout.ServiceZone, Protocol = PortRange.Udp,
-                   Original = new CtTuple { Destination = at.Address?.ToNet(), DestinationPort = at.Port },
-                   Reply = new CtTuple { Source = gone.Address.ToNet(), SourcePort = gone.Port },
+                   Original = new CtTuple { Destination = destination.Address?.ToNet(), DestinationPort = destination.Port },
+                   Reply = new CtTuple { Source = removed.Address.ToNet(), SourcePort = removed.Port },
                };
     }
 }

@@ -11,7 +11,7 @@ namespace Fabric.Services.Agent;
 /// <param name="nodePorts">The node addresses on which node ports are open, if the bridge serves them; empty: all.</param>
 public sealed class ServiceFlowSource(ImmutableArray<Cidr> nodePorts) : IFlowSource, IRefusalSource
 {
-    private readonly AffinityTimeouts _kept = new();
+    private readonly AffinityTimeouts _affinityTimeouts = new();
     private FrontendPlan? _frontends;
     private ServiceScope _scope;
 
@@ -24,7 +24,7 @@ public sealed class ServiceFlowSource(ImmutableArray<Cidr> nodePorts) : IFlowSou
     {
         _scope = state.Services.Scope;
         _frontends = _scope == ServiceScope.Off ? null : new FrontendPlan(
-            state.Bridge.Configured!, network, state.Agent is { } agent ? FlowPlan.CauseOf(ServiceEvents.Stream(agent.Node)) : 0, _scope, nodePorts);
+            state.Bridge.Configured!, network, state.Agent is { } agent ? FlowPlan.OwnerIdOf(ServiceEvents.Stream(agent.Node)) : 0, _scope, nodePorts);
     }
 
     public Plan Update(Plan plan, NodeState state) => _frontends?.Update(plan, state.Services) ?? plan;
@@ -34,13 +34,13 @@ public sealed class ServiceFlowSource(ImmutableArray<Cidr> nodePorts) : IFlowSou
     public IEnumerable<Flow> ForPod(NetworkParameters network, PodEndpoint pod) =>
         _frontends is null ? [] : [.. ServiceFlows.ForPod(network, pod), .. _scope == ServiceScope.All ? HostServiceFlows.ForPod(network, pod) : []];
 
-    public IEnumerable<GroupUpdate> GroupsSince(NodeState before, NodeState now)
+    public IEnumerable<GroupUpdate> DiffGroups(NodeState before, NodeState now)
     {
         var scope = now.Services.Scope;
-        return Served(now).ChangesSince(Served(before)).Select(change =>
+        return ServedServices(now).ChangesSince(ServedServices(before)).Select(change =>
             new GroupUpdate(FrontendPlan.OwnerOf(change.New ?? change.Old!), GroupsOf(change.Old), GroupsOf(change.New))
             {
-                Stale = ServiceConnections.StaleAfter(change, scope),
+                StaleConnections = ServiceConnections.StaleAfter(change, scope),
                 // An audit rereads Open vSwitch's flows, and gives the learned flows their new timeout.
                 NeedsAudit = change is { Old.AffinitySeconds: > 0 and var old, New.AffinitySeconds: > 0 and var seconds } && old != seconds,
             });
@@ -49,16 +49,16 @@ public sealed class ServiceFlowSource(ImmutableArray<Cidr> nodePorts) : IFlowSou
     }
 
     // Open vSwitch itself adds and removes the flows of session affinity.
-    public ImmutableArray<Flow> Claim(List<Flow> flows, List<GroupDescription> unplanned, NodeState state)
+    public ImmutableArray<Flow> ClaimUnplanned(List<Flow> flows, List<GroupDescription> unplanned, NodeState state)
     {
-        var again = _kept.Look([.. flows.Where(ServiceGroups.IsLearned)], Served(state));
+        var toAdd = _affinityTimeouts.Reconcile([.. flows.Where(ServiceGroups.IsLearned)], ServedServices(state));
         flows.RemoveAll(ServiceGroups.IsLearned);
         unplanned.RemoveAll(ServiceGroups.IsServiceGroup);
-        return again;
+        return toAdd;
     }
 
-    public IEnumerable<FlowRefusal> ObjectsOf(RefusedPart part, NodeState state) =>
+    public IEnumerable<FlowRefusal> AffectedObjects(RefusedPart part, NodeState state) =>
         FrontendPlan.FrontendOf(part.Owner, state.Services) is { } frontend ? [new FlowRefusal("Service", frontend.Namespace, frontend.Name, part.Reason)] : [];
 
-    private static ServiceState Served(NodeState state) => state.Services.Scope == ServiceScope.Off ? ServiceState.Empty : state.Services;
+    private static ServiceState ServedServices(NodeState state) => state.Services.Scope == ServiceScope.Off ? ServiceState.Empty : state.Services;
 }

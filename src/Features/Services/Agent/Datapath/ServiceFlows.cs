@@ -52,7 +52,7 @@ public static class ServiceFlows
                 FlowAction.Load(ServiceLayout.ZoneChecked, 1), FlowAction.Ct(zoneField: RegisterLayout.Zone, table: (byte)ServiceLayout.ConntrackTable));
             var (source, target) = v6 ? (OxmField.Ipv6Src, OxmField.Ipv6Dst) : (OxmField.IpSrc, OxmField.IpDst);
             Add(PipelineTable.Conntrack, ServicePriority.Conntrack.OwnReply,
-                Match.Any.OfSource(PacketSource.Pod).OfNetwork(network).To(s_hairpinSources[v6 ? 1 : 0]),
+                Match.Any.FromSource(PacketSource.Pod).InNetwork(network).To(s_hairpinSources[v6 ? 1 : 0]),
                 FlowAction.Move(source, target), Translate(ServiceLayout.EndpointConntrackTable));
             flows.AddRange(ServiceLookupFlows.For(network, cookie, v6));
             flows.AddRange(SourcePortFlows.For(network, cookie, v6));
@@ -60,7 +60,7 @@ public static class ServiceFlows
                 FlowAction.Move(OxmField.EthSrc, OxmField.EthDst), FlowAction.SetField(OxmField.EthSrc, network.VirtualMac.Bits), FlowAction.ToInPort);
             Add(ServiceLayout.EndpointConntrackTable, ServicePriority.EndpointConntrack.Track, family,
                 FlowAction.Load(RegisterLayout.Translated, 1), ServiceGroups.Track);
-            Add(PipelineTable.Forward, ServicePriority.Forward.Refused, family.OfNetwork(network).Reg(ServiceLayout.Refused, 1),
+            Add(PipelineTable.Forward, ServicePriority.Forward.Refused, family.InNetwork(network).Reg(ServiceLayout.Refused, 1),
                 FlowAction.SetField(OxmField.EthSrc, VirtualMac.RejectMarker.Bits), FlowAction.SetField(OxmField.EthDst, gateway.Mac.Bits),
                 FlowAction.Load(RegisterLayout.OutPort, gateway.Port.Value), Goto(AfterForward));
             AddCommit(family);
@@ -78,9 +78,9 @@ public static class ServiceFlows
             Commit(ServicePriority.Commit.ToService, translated.CtState(CtStates.New | CtStates.Trk), 2);
             Commit(ServicePriority.Commit.ToService, translated.CtState(CtStates.Est | CtStates.Trk, CtStates.Rpl).Reg(ServiceLayout.CtToService, 0), 2);
             var direct = family.Reg(RegisterLayout.Translated, 0).CtState(CtStates.Trk, CtStates.Rpl).Reg(ServiceLayout.CtToService, 1);
-            Commit(ServicePriority.Commit.NoLongerToService, direct.OfSource(PacketSource.Gateway), 1);
-            Commit(ServicePriority.Commit.NoLongerToService, direct.OfSource(PacketSource.Pod), 0);
-            Commit(ServicePriority.Commit.NoLongerToService, direct.OfSource(PacketSource.Tunnel), 0);
+            Commit(ServicePriority.Commit.NoLongerToService, direct.FromSource(PacketSource.Gateway), 1);
+            Commit(ServicePriority.Commit.NoLongerToService, direct.FromSource(PacketSource.Pod), 0);
+            Commit(ServicePriority.Commit.NoLongerToService, direct.FromSource(PacketSource.Tunnel), 0);
         }
 
         void Commit(ushort priority, Match match, uint mark) => Add(PipelineTable.Commit, priority, match, CommitWithMark(mark));
@@ -105,7 +105,7 @@ public static class ServiceFlows
     {
         ArgumentNullException.ThrowIfNull(network);
         ArgumentNullException.ThrowIfNull(pod);
-        var cookie = new Cookie(FlowKind.Pod, pod.CauseSet);
+        var cookie = new Cookie(FlowKind.Pod, pod.OwnerId);
         return pod.Addresses.SelectMany(For);
 
         IEnumerable<Flow> For(IpAddress address)
@@ -118,7 +118,7 @@ public static class ServiceFlows
                     FlowAction.SetField(address.IsV6 ? OxmField.Ipv6Src : OxmField.IpSrc, hairpinSource.ToNet()),
                     .. PodFlows.SetMacs(network, pod), FlowAction.ToInPort,
                 ]),
-                SourcePortFlows.Change(own, address, cookie),
+                SourcePortFlows.RemapPort(own, address, cookie),
                 .. network.IsUserspace && !address.IsV6 ? UserspaceFragmentFlows.ForHairpin(network, pod, address, hairpinSource, cookie) : [],
             ];
         }
@@ -140,12 +140,12 @@ public static class ServiceFlows
         var cookie = new Cookie(ServicesFeature.FlowKind, causeSet);
         var flows = ImmutableArray.CreateBuilder<Flow>();
         var isForAll = scope == ServiceScope.All;
-        var toPort = Family(frontend.IsV6).OfNetwork(network).NwProto(frontend.Protocol).TpDst(frontend.Port);
+        var toPort = Family(frontend.IsV6).InNetwork(network).NwProto(frontend.Protocol).TpDst(frontend.Port);
         foreach (var address in frontend.Addresses.Where(a => isForAll && a.Kind != ServiceAddressKind.Cluster || !own.Contains(a.Address)))
         {
             var to = toPort.To(address.Address);
-            to = isForAll && address.Kind == ServiceAddressKind.Cluster ? to.OfPodOrHost() : to.OfSource(PacketSource.Pod);
-            var enter = Enter(frontend, ServiceGroups.PolicyOf(frontend, address.Kind));
+            to = isForAll && address.Kind == ServiceAddressKind.Cluster ? to.FromPodOrHost() : to.FromSource(PacketSource.Pod);
+            var enter = EntryActions(frontend, ServiceGroups.PolicyOf(frontend, address.Kind));
             if (address.Kind != ServiceAddressKind.LoadBalancer || frontend.SourceRanges is not { } ranges)
             {
                 flows.Add(Flow(cookie, PipelineTable.Conntrack, ServicePriority.Conntrack.Frontend, to, [.. enter]));
@@ -165,21 +165,21 @@ public static class ServiceFlows
             if (frontend.AffinitySeconds == 0)
                 continue;
             var learn = Learn(frontend, cookie);
-            flows.AddRange(ServiceGroups.Number([.. frontend.EndpointsBy(policy)]).Select(e => Flow(
+            flows.AddRange(ServiceGroups.NumberEndpoints([.. frontend.EndpointsFor(policy)]).Select(e => Flow(
                 cookie, ServiceLayout.EndpointDnatTable, ServicePriority.EndpointDnat.Endpoint,
                 Family(frontend.IsV6).Reg(RegisterLayout.SelectGroup, group).Reg(ServiceLayout.AffinityEndpoint, e.Number),
-                learn, ServiceGroups.To(e.Endpoint))));
+                learn, ServiceGroups.DnatTo(e.Endpoint))));
         }
         return flows.ToImmutable();
     }
 
     /// <summary>Refuses connections to the ports of a ClusterIP that no frontend has.</summary>
-    internal static Flow ForOtherPorts(NetworkParameters network, IpAddress clusterIp, ulong causeSet) => Flow(
+    internal static Flow RejectUnknownPorts(NetworkParameters network, IpAddress clusterIp, ulong causeSet) => Flow(
         new Cookie(ServicesFeature.FlowKind, causeSet), PipelineTable.Conntrack, ServicePriority.Conntrack.UnknownPort,
-        Match.Any.OfPodOrHost().OfNetwork(network).To(clusterIp), FlowAction.Load(ServiceLayout.Refused, 1), ServiceGroups.Track);
+        Match.Any.FromPodOrHost().InNetwork(network).To(clusterIp), FlowAction.Load(ServiceLayout.Refused, 1), ServiceGroups.Track);
 
     /// <summary>The actions that start processing a packet to a Service.</summary>
-    internal static ActionList Enter(ServiceFrontend frontend, TrafficPolicy policy) =>
+    internal static ActionList EntryActions(ServiceFrontend frontend, TrafficPolicy policy) =>
         [FlowAction.Load(RegisterLayout.SelectGroup, ServiceGroups.IdOf(frontend, policy)), Translate(ServiceLayout.ConntrackTable)];
 
     /// <summary>Learns the flow that sends the client's next connections to the same endpoint. Each of them resets its idle timer.</summary>

@@ -7,14 +7,14 @@ using Fabric.Messages;
 namespace Fabric.Services.Agent;
 
 /// <summary>Makes the host forward its own connections to Services, and those of external clients, to the bridge.</summary>
-/// <param name="Refuses">Whether the bridge serves Services, and relies on the host to reject connections to those without endpoints.</param>
+/// <param name="RejectsWithoutEndpoints">Whether the bridge serves Services, and relies on the host to reject connections to those without endpoints.</param>
 /// <param name="Mappings">
 /// The targets of connections to Service addresses other than ClusterIPs. Null: the bridge serves neither the node nor external clients.
 /// </param>
 /// <param name="NodePortCidrs">The node addresses on which node ports are open; empty: all.</param>
 /// <param name="MinConntrackEntries">The minimum conntrack table size if there are mappings; 0: its size and timeouts are left unchanged.</param>
 public sealed record ServiceHostSetup(
-    bool Refuses, ImmutableArray<ServiceMapping>? Mappings, ImmutableArray<Cidr> ServiceCidrs, ImmutableArray<Cidr> NodePortCidrs, int MinConntrackEntries)
+    bool RejectsWithoutEndpoints, ImmutableArray<ServiceMapping>? Mappings, ImmutableArray<Cidr> ServiceCidrs, ImmutableArray<Cidr> NodePortCidrs, int MinConntrackEntries)
     : IHostSetup
 {
     /// <summary>Whether the node reaches its node ports at 127.0.0.0/8 too.</summary>
@@ -22,11 +22,11 @@ public sealed record ServiceHostSetup(
 
     public IEnumerable<Cidr> GatewayRoutes => Mappings is null ? [] : [.. GatewayLayout.ServiceDestinations(ServiceCidrs)];
 
-    public static HostFeature Feature(ImmutableArray<Cidr> serviceCidrs, ImmutableArray<Cidr> nodePortCidrs, bool hasLocalhostPorts, int minConntrackEntries)
+    public static HostSetupFactory CreateFeature(ImmutableArray<Cidr> serviceCidrs, ImmutableArray<Cidr> nodePortCidrs, bool hasLocalhostPorts, int minConntrackEntries)
     {
         var mappings = new HostMappings();
         return state => new ServiceHostSetup(
-            state.Services.Scope != ServiceScope.Off, mappings.For(state.Bridge.Configured!, state.Services), serviceCidrs, nodePortCidrs, minConntrackEntries)
+            state.Services.Scope != ServiceScope.Off, mappings.Update(state.Bridge.Configured!, state.Services), serviceCidrs, nodePortCidrs, minConntrackEntries)
         {
             HasLocalhostPorts = hasLocalhostPorts,
         };
@@ -34,23 +34,23 @@ public sealed record ServiceHostSetup(
 
     public NodeRulesetSpec AddRules(NodeRulesetSpec spec) => spec with
     {
-        RefusedMac = Refuses ? VirtualMac.RejectMarker.ToString() : null,
+        RefusedMac = RejectsWithoutEndpoints ? VirtualMac.RejectMarker.ToString() : null,
         Services = Mappings is not { } mappings ? null : new NodeServices
         {
             Mappings = [.. mappings.Select(MappingOf)],
-            OwnMappings = [.. mappings.Where(m => m.ForNode is not null).Select(m => MappingOf(m.OfNode()))],
+            OwnMappings = [.. mappings.Where(m => m.HostTarget is not null).Select(m => MappingOf(m.ForHostClients()))],
             HasLocalhostPorts = HasLocalhostPorts,
             NodePortNetworks = [.. NodePortCidrs.Select(GatewayDevice.ToNetwork)],
-            Masqueraded = [ServicePortal.Client(false).ToNet(), ServicePortal.Client(true).ToNet()],
+            Masqueraded = [ServicePortal.SnatAddress(false).ToNet(), ServicePortal.SnatAddress(true).ToNet()],
         },
     };
 
-    public void Apply(HostNetwork host, IHostSetup? before)
+    public void Apply(HostNetwork host, IHostSetup? previous)
     {
         // The rules have loaded the conntrack module.
         if (Mappings is not null)
-            host.Settings.SizeConntrack(MinConntrackEntries, host.Changes);
-        ServiceDatagrams.Settle(host, this, (before as ServiceHostSetup)?.Mappings);
+            host.Sysctls.SizeConntrack(MinConntrackEntries, host.Changes);
+        ServiceUdpConntrack.FlushStale(host, this, (previous as ServiceHostSetup)?.Mappings);
     }
 
     private static NodePortMapping MappingOf(ServiceMapping mapping) => new()
@@ -65,9 +65,9 @@ public sealed record ServiceHostSetup(
 
 /// <summary>An address and port outside the Service CIDRs at which the node forwards connections to a Service.</summary>
 /// <param name="Address">Null: the node's own addresses.</param>
-/// <param name="ForNode">Where the node's own connections go instead; null: to the same target.</param>
-public sealed record ServiceMapping(byte Protocol, IpAddress? Address, ushort Port, IpAddress Target, ushort TargetPort, ServicePortal? ForNode = null)
+/// <param name="HostTarget">Where the node's own connections go instead; null: to the same target.</param>
+public sealed record ServiceMapping(byte Protocol, IpAddress? Address, ushort Port, IpAddress Target, ushort TargetPort, ServicePortal? HostTarget = null)
 {
     /// <summary>The mapping of the node's own connections.</summary>
-    public ServiceMapping OfNode() => ForNode is { } portal ? new(Protocol, Address, Port, portal.Address, portal.Port) : this;
+    public ServiceMapping ForHostClients() => HostTarget is { } portal ? new(Protocol, Address, Port, portal.Address, portal.Port) : this;
 }

@@ -19,23 +19,23 @@ internal static class ServiceLookupFlows
     public static IEnumerable<Flow> For(NetworkParameters network, Cookie cookie, bool v6)
     {
         var family = Family(v6);
-        var first = family.OfPodOrHost().OfNetwork(network).Reg(ServiceLayout.LookedUp, 0);
+        var firstPass = family.FromPodOrHost().InNetwork(network).Reg(ServiceLayout.LookedUp, 0);
         ActionList lookUp =
             [FlowAction.Load(ServiceLayout.LookedUp, 1), FlowAction.Ct(zone: ServiceLayout.ServiceZone, table: (byte)PipelineTable.Conntrack)];
 
-        var fragments = network.IsUserspace ? UserspaceFragmentFlows.For(first, cookie, v6)
-            : [Flow(cookie, PipelineTable.Conntrack, ServicePriority.Conntrack.LookUp, first.IpFrag(IpFragment.Yes), [.. lookUp])];
+        var fragments = network.IsUserspace ? UserspaceFragmentFlows.For(firstPass, cookie, v6)
+            : [Flow(cookie, PipelineTable.Conntrack, ServicePriority.Conntrack.LookUp, firstPass.IpFrag(IpFragment.Yes), [.. lookUp])];
         foreach (var flow in fragments)
             yield return flow;
-        foreach (var error in v6 ? s_errorsV6.Select(first.Icmp6().IcmpV6Type) : s_errors.Select(first.Icmp().IcmpType))
+        foreach (var error in v6 ? s_errorsV6.Select(firstPass.Icmp6().IcmpV6Type) : s_errors.Select(firstPass.Icmp().IcmpType))
             yield return Flow(cookie, PipelineTable.Conntrack, ServicePriority.Conntrack.LookUp, error, [.. lookUp]);
         yield return Flow(cookie, PipelineTable.ConntrackState, ServicePriority.ConntrackState.LookUp,
-            first.UnknownMidStream().Reg(RegisterLayout.Translated, 0).Reg(ServiceLayout.ZoneChecked, 0),
+            firstPass.UnknownMidStream().Reg(RegisterLayout.Translated, 0).Reg(ServiceLayout.ZoneChecked, 0),
                 [FlowAction.Load(ServiceLayout.Refused, 0), .. lookUp]);
-        var second = family.Reg(ServiceLayout.LookedUp, 1);
-        yield return Flow(cookie, PipelineTable.Conntrack, ServicePriority.Conntrack.Found, second.CtState(CtStates.Est | CtStates.Trk, CtStates.Rpl),
+        var secondPass = family.Reg(ServiceLayout.LookedUp, 1);
+        yield return Flow(cookie, PipelineTable.Conntrack, ServicePriority.Conntrack.Found, secondPass.CtState(CtStates.Est | CtStates.Trk, CtStates.Rpl),
             ServiceFlows.Translate(ServiceLayout.EndpointConntrackTable));
-        yield return Flow(cookie, PipelineTable.Conntrack, ServicePriority.Conntrack.Found, second.CtState(CtStates.Rel | CtStates.Trk, CtStates.Rpl),
+        yield return Flow(cookie, PipelineTable.Conntrack, ServicePriority.Conntrack.Found, secondPass.CtState(CtStates.Rel | CtStates.Trk, CtStates.Rpl),
             TranslateError(ServiceLayout.ServiceZone, ServiceLayout.EndpointConntrackTable));
     }
 

@@ -18,7 +18,7 @@ internal static class SourcePortFlows
 
     public static IEnumerable<Flow> For(NetworkParameters network, Cookie cookie, bool v6) =>
     [
-        .. Detect(Family(v6).OfSource(PacketSource.Pod).OfNetwork(network), cookie),
+        .. DetectClashes(Family(v6).FromSource(PacketSource.Pod).InNetwork(network), cookie),
         Flow(cookie, ServiceLayout.SourcePortTable, ServicePriority.SourcePort.Changed,
             Family(v6).Reg(ServiceLayout.PortChecked, 1).CtState(CtStates.Snat | CtStates.Trk),
             FlowAction.Load(ServiceLayout.Masqueraded, 1), FlowAction.Load(RegisterLayout.Translated, 1), ServiceGroups.Track),
@@ -26,28 +26,28 @@ internal static class SourcePortFlows
             FlowAction.Load(ServiceLayout.PortChecked, 1), ServiceGroups.Track),
     ];
 
-    public static IEnumerable<Flow> ForNode(NetworkParameters network, IpAddress identity, Cookie cookie)
+    public static IEnumerable<Flow> ForNode(NetworkParameters network, IpAddress nodeAddress, Cookie cookie)
     {
-        var node = Family(identity.IsV6).OfSource(PacketSource.Gateway).Reg(RegisterLayout.FromNode, 1).OfNetwork(network);
-        return [.. Detect(node, cookie), Change(node.From(identity), identity, cookie)];
+        var node = Family(nodeAddress.IsV6).FromSource(PacketSource.Gateway).Reg(RegisterLayout.FromNode, 1).InNetwork(network);
+        return [.. DetectClashes(node, cookie), RemapPort(node.From(nodeAddress), nodeAddress, cookie)];
     }
 
     /// <summary>Gives the connection of a client with this address another port.</summary>
-    public static Flow Change(Match client, IpAddress address, Cookie cookie) => Flow(cookie, ServiceLayout.SourcePortTable, ServicePriority.SourcePort.Change,
+    public static Flow RemapPort(Match client, IpAddress address, Cookie cookie) => Flow(cookie, ServiceLayout.SourcePortTable, ServicePriority.SourcePort.Change,
         client.Reg(ServiceLayout.PortChecked, 0),
         FlowAction.Load(ServiceLayout.PortChecked, 1),
         FlowAction.Ct(commit: true, zone: ServiceLayout.MasqueradeZone, table: (byte)ServiceLayout.SourcePortTable,
             nat: NatAction.Src(address.ToNet(), portMin: FirstPort, portMax: LastPort, flags: NatFlags.Random),
             exec: [FlowAction.Move(RegisterLayout.Translated, ServiceLayout.CtToService)]));
 
-    private static IEnumerable<Flow> Detect(Match clients, Cookie cookie)
+    private static IEnumerable<Flow> DetectClashes(Match clients, Cookie cookie)
     {
         var client = clients.Reg(ServiceLayout.PortChecked, 0);
-        var known = client.CtState(CtStates.Est | CtStates.Trk, CtStates.Rpl);
+        var established = client.CtState(CtStates.Est | CtStates.Trk, CtStates.Rpl);
         Match[] clashes =
         [
-            known.Reg(RegisterLayout.Translated, 1).Reg(ServiceLayout.CtToService, 0),
-            known.Reg(RegisterLayout.Translated, 0).Reg(ServiceLayout.CtToService, 1),
+            established.Reg(RegisterLayout.Translated, 1).Reg(ServiceLayout.CtToService, 0),
+            established.Reg(RegisterLayout.Translated, 0).Reg(ServiceLayout.CtToService, 1),
             // The userspace datapath marks the SYN invalid, and reports nothing about the conflicting connection.
             client.NwProto(PortRange.Tcp).CtState(CtStates.Inv | CtStates.Trk).TcpFlags(TcpFlag.Syn, TcpFlag.Syn | TcpFlag.Ack),
         ];

@@ -18,9 +18,9 @@ namespace Fabric.Services.Agent;
 /// One port reports the node's health. A Service with <c>externalTrafficPolicy: Local</c> has its own port, which reports the number of local endpoints. A port
 /// that is in use, for example by kube-proxy until it is removed, is retried. Lives on the event loop; its requests do not.
 /// </remarks>
-/// <param name="isInStep">Whether Open vSwitch is in sync with the node's state.</param>
+/// <param name="isInSync">Whether Open vSwitch is in sync with the node's state.</param>
 /// <param name="address">The address of the node's health check. The Services' health check ports use the same IP address.</param>
-internal sealed class ServiceHealth(IPEndPoint address, EventLoop loop, NodeFold fold, Func<bool> isInStep, OwnNode own, TimeProvider time,
+internal sealed class ServiceHealth(IPEndPoint address, EventLoop loop, NodeProjection projection, Func<bool> isInSync, OwnNode ownNode, TimeProvider time,
     ILogger<ServiceHealth> log)
     : IAgentPart
 {
@@ -30,8 +30,8 @@ internal sealed class ServiceHealth(IPEndPoint address, EventLoop loop, NodeFold
     private static readonly TimeSpan SyncTimeout = TimeSpan.FromSeconds(60);
 
     private readonly LoopProbe _probe = new(loop, time);
-    private readonly Dictionary<int, HttpSocket> _open = [];
-    private readonly HashSet<int> _taken = [];
+    private readonly Dictionary<int, HttpSocket> _listeners = [];
+    private readonly HashSet<int> _busyPorts = [];
 
     // Written on the loop, read by requests.
     private DateTimeOffset _inSyncAt = time.GetUtcNow();
@@ -43,43 +43,43 @@ internal sealed class ServiceHealth(IPEndPoint address, EventLoop loop, NodeFold
         {
             while (true)
             {
-                if (isInStep())
+                if (isInSync())
                     _inSyncAt = time.GetUtcNow();
-                _isNodeDeleting = own.Current is { } node
+                _isNodeDeleting = ownNode.Current is { } node
                     && (node.Metadata.DeletionTimestamp is not null || node.Spec?.Taints?.Any(taint => taint.Key == NodeObject.DeletionTaint) == true);
-                await ListenAsync(cancellationToken);
+                await SyncListenersAsync(cancellationToken);
                 await Task.Delay(PollInterval, time, cancellationToken);
             }
         }
         finally
         {
-            foreach (var socket in _open.Values)
+            foreach (var socket in _listeners.Values)
                 await socket.DisposeAsync();
         }
     }
 
     /// <summary>Opens and closes ports as the node and the Services need them now.</summary>
-    private async Task ListenAsync(CancellationToken cancellationToken)
+    private async Task SyncListenersAsync(CancellationToken cancellationToken)
     {
-        var wanted = fold.State.Services.Frontends.Select(f => (int)f.HealthCheckNodePort).Where(port => port != 0).Append(address.Port).ToHashSet();
-        foreach (var port in _open.Keys.Except(wanted).ToList())
+        var wanted = projection.State.Services.Frontends.Select(f => (int)f.HealthCheckNodePort).Where(port => port != 0).Append(address.Port).ToHashSet();
+        foreach (var port in _listeners.Keys.Except(wanted).ToList())
         {
-            _open.Remove(port, out var socket);
+            _listeners.Remove(port, out var socket);
             await socket!.DisposeAsync();
         }
-        _taken.IntersectWith(wanted);
-        foreach (var port in wanted.Where(port => !_open.ContainsKey(port)))
+        _busyPorts.IntersectWith(wanted);
+        foreach (var port in wanted.Where(port => !_listeners.ContainsKey(port)))
         {
             try
             {
-                _open[port] = await HttpSocket.ListenAsync(new IPEndPoint(address.Address, port),
-                    port == address.Port ? AnswerForNodeAsync : context => AnswerForServiceAsync(port, context), cancellationToken);
-                if (_taken.Remove(port))
+                _listeners[port] = await HttpSocket.ListenAsync(new IPEndPoint(address.Address, port),
+                    port == address.Port ? HandleNodeCheckAsync : context => HandleServiceCheckAsync(port, context), cancellationToken);
+                if (_busyPorts.Remove(port))
                     log.LogInformation("port {Port} is free again, and serves load balancer health checks", port);
             }
             catch (HttpSocketException e)
             {
-                if (_taken.Add(port))
+                if (_busyPorts.Add(port))
                 {
                     log.LogWarning("load balancer health checks can't be served on port {Port}; retrying: {Reason}{Advice}",
                         port, e.Message, e.IsTransient ? "; does kube-proxy still run?" : "");
@@ -88,7 +88,7 @@ internal sealed class ServiceHealth(IPEndPoint address, EventLoop loop, NodeFold
         }
     }
 
-    private async Task AnswerForNodeAsync(HttpContext context)
+    private async Task HandleNodeCheckAsync(HttpContext context)
     {
         var path = context.Request.Path.Value;
         if (path is not ("/healthz" or "/livez"))
@@ -104,14 +104,14 @@ internal sealed class ServiceHealth(IPEndPoint address, EventLoop loop, NodeFold
         {
             NodeEligible = isLiveness ? null : !isDeleting,
             Healthy = isHealthy,
-            Status = fold.State.PodCidrs.Select(block => block.IsV6 ? "IPv6" : "IPv4").Distinct().ToDictionary(name => name, _ => family),
+            Status = projection.State.PodCidrs.Select(block => block.IsV6 ? "IPv6" : "IPv4").Distinct().ToDictionary(name => name, _ => family),
         }, HealthJson.Default.NodeHealth);
     }
 
-    private async Task AnswerForServiceAsync(int port, HttpContext context)
+    private async Task HandleServiceCheckAsync(int port, HttpContext context)
     {
         var isHealthy = await IsHealthyAsync(context.RequestAborted);
-        ServiceFrontend[] frontends = [.. fold.State.Services.Frontends.Where(f => f.HealthCheckNodePort == port)];
+        ServiceFrontend[] frontends = [.. projection.State.Services.Frontends.Where(f => f.HealthCheckNodePort == port)];
         if (frontends.Length == 0)
         {
             // The Service has just been removed.
@@ -129,9 +129,9 @@ internal sealed class ServiceHealth(IPEndPoint address, EventLoop loop, NodeFold
     private async Task<bool> IsHealthyAsync(CancellationToken cancellationToken) =>
         await _probe.IsResponsiveAsync(cancellationToken) && time.GetUtcNow() - _inSyncAt < SyncTimeout;
 
-    private static async Task WriteAsync<T>(HttpContext context, bool isGood, T answer, JsonTypeInfo<T> json)
+    private static async Task WriteAsync<T>(HttpContext context, bool isHealthy, T answer, JsonTypeInfo<T> json)
     {
-        context.Response.StatusCode = isGood ? 200 : 503;
+        context.Response.StatusCode = isHealthy ? 200 : 503;
         context.Response.ContentType = "application/json";
         context.Response.Headers.XContentTypeOptions = "nosniff";
         await context.Response.Body.WriteAsync(JsonSerializer.SerializeToUtf8Bytes(answer, json), context.RequestAborted);

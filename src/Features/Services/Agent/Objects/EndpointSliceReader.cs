@@ -14,19 +14,19 @@ public sealed class EndpointSliceReader(string node, string? zone)
     public SliceDefinition? Read(EndpointSliceObject slice)
     {
         if (ServiceObjectReader.IsUnproxied(slice.Metadata) || slice.AddressType is not ("IPv4" or "IPv6")
-            || slice.Metadata.Labels?.GetValueOrDefault(EndpointSliceObject.ServiceName) is not { Length: > 0 } service)
+            || slice.Metadata.Labels?.GetValueOrDefault(EndpointSliceObject.ServiceNameLabel) is not { Length: > 0 } service)
             return null;
         var problems = new List<ServiceProblem>();
         var isV6 = slice.AddressType == "IPv6";
-        var ports = Ports(slice, problems);
-        var endpoints = Endpoints(slice, isV6, problems);
+        var ports = ReadPorts(slice, problems);
+        var endpoints = ReadEndpoints(slice, isV6, problems);
         return (ports.IsEmpty || endpoints.IsEmpty) && problems.Count == 0 ? null : new SliceDefinition(service, isV6, ports, endpoints)
         {
             Problems = [.. problems.Take(ServiceObjectReader.MaxProblems)],
         };
     }
 
-    private static ImmutableArray<PortDefinition> Ports(EndpointSliceObject slice, List<ServiceProblem> problems)
+    private static ImmutableArray<PortDefinition> ReadPorts(EndpointSliceObject slice, List<ServiceProblem> problems)
     {
         var found = new List<PortDefinition>();
         // A port without a number means all ports, which no Service can use.
@@ -34,18 +34,18 @@ public sealed class EndpointSliceReader(string node, string? zone)
         {
             var (field, protocol, name) = ($"EndpointSlice {slice.Metadata.Name}, ports[{index}]", ServiceObjectReader.ProtocolOf(port), port.Name ?? "");
             if (protocol == 0)
-                problems.Add(new ServiceProblem($"{field}.protocol", ServiceObjectReader.Short(port.Protocol!), "only TCP, UDP and SCTP are served"));
+                problems.Add(new ServiceProblem($"{field}.protocol", ServiceObjectReader.Truncate(port.Protocol!), "only TCP, UDP and SCTP are served"));
             else if (port.Port is not (> 0 and <= ushort.MaxValue and var number))
-                problems.Add(new ServiceProblem($"{field}.port", ServiceObjectReader.Text(port.Port), "write a port from 1 to 65535"));
+                problems.Add(new ServiceProblem($"{field}.port", ServiceObjectReader.FormatNumber(port.Port), "write a port from 1 to 65535"));
             else if (found.Exists(p => (p.Name, p.Protocol) == (name, protocol)))
-                problems.Add(new ServiceProblem(field, ServiceObjectReader.Short(name), "an earlier port has the same name and protocol, and that one is served"));
+                problems.Add(new ServiceProblem(field, ServiceObjectReader.Truncate(name), "an earlier port has the same name and protocol, and that one is served"));
             else
                 found.Add(new PortDefinition(name, protocol, (ushort)number));
         }
         return [.. found];
     }
 
-    private ImmutableArray<EndpointDefinition> Endpoints(EndpointSliceObject slice, bool isV6, List<ServiceProblem> problems)
+    private ImmutableArray<EndpointDefinition> ReadEndpoints(EndpointSliceObject slice, bool isV6, List<ServiceProblem> problems)
     {
         var found = ImmutableArray.CreateBuilder<EndpointDefinition>();
         foreach (var (index, endpoint) in (slice.Endpoints ?? []).Index())
@@ -58,7 +58,7 @@ public sealed class EndpointSliceReader(string node, string? zone)
             if (problem is null)
                 found.Add(new EndpointDefinition(address, traits));
             else
-                problems.Add(new ServiceProblem($"EndpointSlice {slice.Metadata.Name}, endpoints[{index}].addresses[0]", ServiceObjectReader.Short(text),
+                problems.Add(new ServiceProblem($"EndpointSlice {slice.Metadata.Name}, endpoints[{index}].addresses[0]", ServiceObjectReader.Truncate(text),
                     $"{problem}, so this endpoint is skipped"));
         }
         return found.DrainToImmutable();
@@ -73,10 +73,10 @@ public sealed class EndpointSliceReader(string node, string? zone)
             return null;
         var (zones, nodes) = (endpoint.Hints?.ForZones ?? [], endpoint.Hints?.ForNodes ?? []);
         return (isReady ? EndpointTraits.IsReady : 0)
-            | (endpoint.NodeName == node ? EndpointTraits.IsHere : 0)
-            | (zones.IsEmpty ? 0 : EndpointTraits.HasZones)
+            | (endpoint.NodeName == node ? EndpointTraits.IsLocal : 0)
+            | (zones.IsEmpty ? 0 : EndpointTraits.HasZoneHints)
             | (zone is not null && zones.Any(z => z.Name == zone) ? EndpointTraits.IsForZone : 0)
-            | (nodes.IsEmpty ? 0 : EndpointTraits.HasNodes)
+            | (nodes.IsEmpty ? 0 : EndpointTraits.HasNodeHints)
             | (nodes.Any(n => n.Name == node) ? EndpointTraits.IsForNode : 0);
     }
 }

@@ -6,11 +6,11 @@ namespace Fabric.Services.Agent;
 /// <param name="Address">For a node port, the unspecified address of its family.</param>
 internal readonly record struct ServiceClaim(IpAddress Address, byte Protocol, ushort Port)
 {
-    private static readonly (IpAddress V4, IpAddress V6) Node = (IpAddress.V4(0), IpAddress.V6(0));
+    private static readonly (IpAddress V4, IpAddress V6) Unspecified = (IpAddress.V4(0), IpAddress.V6(0));
 
-    public bool IsOfNode => Address == Node.V4 || Address == Node.V6;
+    public bool IsNodePort => Address == Unspecified.V4 || Address == Unspecified.V6;
 
-    public static ServiceClaim OfNode(bool isV6, byte protocol, ushort port) => new(isV6 ? Node.V6 : Node.V4, protocol, port);
+    public static ServiceClaim ForNodePort(bool isV6, byte protocol, ushort port) => new(isV6 ? Unspecified.V6 : Unspecified.V4, protocol, port);
 }
 
 /// <summary>Assigns each address and port to one Service, even if several claim it.</summary>
@@ -23,50 +23,50 @@ internal sealed class ServiceClaims
     private readonly Dictionary<ServiceClaim, ServiceEntry> _owners = [];
     private readonly Dictionary<ServiceClaim, List<ServiceEntry>> _contested = [];
 
-    public bool IsHeldBy(ServiceClaim place, ServiceEntry service) => _owners.GetValueOrDefault(place) == service;
+    public bool IsOwnedBy(ServiceClaim claim, ServiceEntry service) => _owners.GetValueOrDefault(claim) == service;
 
     /// <summary>The Service that owns a claimed address and port.</summary>
-    public ServiceEntry HolderOf(ServiceClaim place) => _owners[place];
+    public ServiceEntry OwnerOf(ServiceClaim claim) => _owners[claim];
 
-    /// <param name="lost">Called with the Service that loses the address and port.</param>
-    public void Claim(ServiceClaim place, ServiceEntry service, Action<ServiceEntry> lost)
+    /// <param name="onLost">Called with the Service that loses the address and port.</param>
+    public void Claim(ServiceClaim claim, ServiceEntry service, Action<ServiceEntry> onLost)
     {
-        if (_owners.TryAdd(place, service))
+        if (_owners.TryAdd(claim, service))
             return;
-        var owner = _owners[place];
-        if (!_contested.TryGetValue(place, out var all))
-            _contested[place] = all = [owner];
-        all.Add(service);
-        if (ComparePrecedence(service, owner, place) > 0)
+        var owner = _owners[claim];
+        if (!_contested.TryGetValue(claim, out var claimants))
+            _contested[claim] = claimants = [owner];
+        claimants.Add(service);
+        if (ComparePrecedence(service, owner, claim) > 0)
             return;
-        _owners[place] = service;
-        lost(owner);
+        _owners[claim] = service;
+        onLost(owner);
     }
 
-    /// <param name="won">Called with the Service that takes over the address and port.</param>
-    public void Release(ServiceClaim place, ServiceEntry service, Action<ServiceEntry> won)
+    /// <param name="onAcquired">Called with the Service that takes over the address and port.</param>
+    public void Release(ServiceClaim claim, ServiceEntry service, Action<ServiceEntry> onAcquired)
     {
-        var wasOwner = IsHeldBy(place, service);
-        if (!_contested.TryGetValue(place, out var all))
+        var wasOwner = IsOwnedBy(claim, service);
+        if (!_contested.TryGetValue(claim, out var claimants))
         {
             if (wasOwner)
-                _owners.Remove(place);
+                _owners.Remove(claim);
             return;
         }
-        all.Remove(service);
+        claimants.Remove(service);
         if (wasOwner)
         {
-            var next = all.Aggregate((a, b) => ComparePrecedence(a, b, place) < 0 ? a : b);
-            _owners[place] = next;
-            won(next);
+            var next = claimants.Aggregate((a, b) => ComparePrecedence(a, b, claim) < 0 ? a : b);
+            _owners[claim] = next;
+            onAcquired(next);
         }
-        if (all.Count == 1)
-            _contested.Remove(place);
+        if (claimants.Count == 1)
+            _contested.Remove(claim);
     }
 
-    private static int ComparePrecedence(ServiceEntry a, ServiceEntry b, ServiceClaim place)
+    private static int ComparePrecedence(ServiceEntry a, ServiceEntry b, ServiceClaim claim)
     {
-        var byKind = b.IsClusterAddress(place.Address).CompareTo(a.IsClusterAddress(place.Address));
+        var byKind = b.IsClusterAddress(claim.Address).CompareTo(a.IsClusterAddress(claim.Address));
         var byAge = a.Definition!.Created.CompareTo(b.Definition!.Created);
         return byKind != 0 ? byKind : byAge != 0 ? byAge : string.CompareOrdinal(a.ToString(), b.ToString());
     }

@@ -25,33 +25,33 @@ internal sealed class ServiceEntry(string ns, string name)
         ImmutableSortedDictionary.Create<string, SliceDefinition>(StringComparer.Ordinal);
 
     public bool IsClusterAddress(IpAddress address) =>
-        Definition is { } known && known.Addresses.Any(a => a.Kind == ServiceAddressKind.Cluster && a.Address == address);
+        Definition is { } spec && spec.Addresses.Any(a => a.Kind == ServiceAddressKind.Cluster && a.Address == address);
 
     /// <summary>The addresses and ports that the Service claims.</summary>
-    public IEnumerable<ServiceClaim> Places => Definition is not { } known ? [] :
-        from port in known.Ports
-        from claim in known.Addresses.Select(a => new ServiceClaim(a.Address, port.Protocol, port.Port))
-            .Concat(port.NodePort == 0 ? [] : known.Addresses.Where(a => a.Kind == ServiceAddressKind.Cluster)
-                .Select(a => ServiceClaim.OfNode(a.Address.IsV6, port.Protocol, port.NodePort)))
+    public IEnumerable<ServiceClaim> Claims => Definition is not { } spec ? [] :
+        from port in spec.Ports
+        from claim in spec.Addresses.Select(a => new ServiceClaim(a.Address, port.Protocol, port.Port))
+            .Concat(port.NodePort == 0 ? [] : spec.Addresses.Where(a => a.Kind == ServiceAddressKind.Cluster)
+                .Select(a => ServiceClaim.ForNodePort(a.Address.IsV6, port.Protocol, port.NodePort)))
         select claim;
 
     /// <summary>The frontends by which a node serves it, with the id 0.</summary>
-    public IEnumerable<ServiceFrontend> Frontends(ServiceClaims places) => Definition is not { } known ? [] :
-        from address in known.Addresses
+    public IEnumerable<ServiceFrontend> Frontends(ServiceClaims claims) => Definition is not { } spec ? [] :
+        from address in spec.Addresses
         where address.Kind == ServiceAddressKind.Cluster
-        from port in known.Ports
-        where places.IsHeldBy(new ServiceClaim(address.Address, port.Protocol, port.Port), this)
-        select Frontend(known, port, address.Address.IsV6, places);
+        from port in spec.Ports
+        where claims.IsOwnedBy(new ServiceClaim(address.Address, port.Protocol, port.Port), this)
+        select BuildFrontend(spec, port, address.Address.IsV6, claims);
 
     /// <summary>The problems of the Service and its EndpointSlices.</summary>
-    public IEnumerable<ServiceProblem> Problems(ServiceClaims places)
+    public IEnumerable<ServiceProblem> Problems(ServiceClaims claims)
     {
         foreach (var problem in (Definition?.Problems ?? []).Concat(Slices.Values.SelectMany(s => s.Problems)))
             yield return problem;
-        foreach (var claim in Places.Where(claim => !places.IsHeldBy(claim, this)))
+        foreach (var claim in Claims.Where(claim => !claims.IsOwnedBy(claim, this)))
         {
-            yield return new ServiceProblem(claim.IsOfNode ? "its node port" : $"its address {claim.Address}, port", $"{claim.Port}",
-                $"Service {places.HolderOf(claim)} already uses it; change the address or port of one of them");
+            yield return new ServiceProblem(claim.IsNodePort ? "its node port" : $"its address {claim.Address}, port", $"{claim.Port}",
+                $"Service {claims.OwnerOf(claim)} already uses it; change the address or port of one of them");
         }
         foreach (var port in Definition?.Ports ?? [])
         {
@@ -64,24 +64,24 @@ internal sealed class ServiceEntry(string ns, string name)
 
     public override string ToString() => $"{ns}/{name}";
 
-    private ServiceFrontend Frontend(ServiceDefinition known, PortDefinition port, bool isV6, ServiceClaims places)
+    private ServiceFrontend BuildFrontend(ServiceDefinition spec, PortDefinition port, bool isV6, ServiceClaims claims)
     {
         ImmutableArray<ServiceAddress> addresses =
         [
-            .. known.Addresses.Where(a => a.Address.IsV6 == isV6 && places.IsHeldBy(new ServiceClaim(a.Address, port.Protocol, port.Port), this)),
+            .. spec.Addresses.Where(a => a.Address.IsV6 == isV6 && claims.IsOwnedBy(new ServiceClaim(a.Address, port.Protocol, port.Port), this)),
         ];
-        var nodePort = port.NodePort != 0 && places.IsHeldBy(ServiceClaim.OfNode(isV6, port.Protocol, port.NodePort), this) ? port.NodePort : (ushort)0;
+        var nodePort = port.NodePort != 0 && claims.IsOwnedBy(ServiceClaim.ForNodePort(isV6, port.Protocol, port.NodePort), this) ? port.NodePort : (ushort)0;
         var isExternal = addresses.Length > 1 || nodePort != 0;
-        var usesCluster = known.InternalPolicy == TrafficPolicy.Cluster || isExternal;
-        var endpoints = EndpointChoice.Of(Slices.Values, port, isV6, usesCluster);
+        var usesCluster = spec.InternalPolicy == TrafficPolicy.Cluster || isExternal;
+        var endpoints = EndpointSelection.Select(Slices.Values, port, isV6, usesCluster);
         return new ServiceFrontend(0, ns, name, port.Name, port.Protocol, port.Port, addresses, nodePort, endpoints)
         {
-            HasOnlyRemoteEndpoints = endpoints.IsEmpty && !EndpointChoice.Of(Slices.Values, port, isV6, usesCluster: true).IsEmpty,
-            AffinitySeconds = known.AffinitySeconds,
-            InternalPolicy = known.InternalPolicy,
-            ExternalPolicy = known.ExternalPolicy,
-            SourceRanges = known.SourceRanges is { } ranges ? [.. ranges.Where(r => r.IsV6 == isV6)] : null,
-            HealthCheckNodePort = known.HealthCheckNodePort,
+            HasOnlyRemoteEndpoints = endpoints.IsEmpty && !EndpointSelection.Select(Slices.Values, port, isV6, usesCluster: true).IsEmpty,
+            AffinitySeconds = spec.AffinitySeconds,
+            InternalPolicy = spec.InternalPolicy,
+            ExternalPolicy = spec.ExternalPolicy,
+            SourceRanges = spec.SourceRanges is { } ranges ? [.. ranges.Where(r => r.IsV6 == isV6)] : null,
+            HealthCheckNodePort = spec.HealthCheckNodePort,
         };
     }
 }

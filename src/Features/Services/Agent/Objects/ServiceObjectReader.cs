@@ -12,7 +12,7 @@ public static class ServiceObjectReader
     public const string Selector = $"!{Headless},!{ProxyName}";
 
     private const string Headless = "service.kubernetes.io/headless";
-    private const string ProxyName = ServiceObject.ProxyName;
+    private const string ProxyName = ServiceObject.ProxyNameLabel;
 
     private const int DefaultAffinitySeconds = 10_800;
     private const int MaxAffinitySeconds = 86_400;
@@ -24,14 +24,14 @@ public static class ServiceObjectReader
         if (IsUnproxied(service.Metadata) || spec.Type == "ExternalName" || spec.ClusterIPs is not [var first, ..] || first is "None" or "")
             return null;
         var problems = new List<ServiceProblem>();
-        var addresses = Addresses(service, problems);
-        var ports = Ports(spec.Ports ?? [], problems);
+        var addresses = ReadAddresses(service, problems);
+        var ports = ReadPorts(spec.Ports ?? [], problems);
         return new ServiceDefinition(service.Metadata.CreationTimestamp ?? default, addresses, ports)
         {
-            AffinitySeconds = spec.SessionAffinity == "ClientIP" ? AffinitySeconds(spec.SessionAffinityConfig?.ClientIP?.TimeoutSeconds, problems) : 0,
-            InternalPolicy = Policy(spec.InternalTrafficPolicy),
-            ExternalPolicy = Policy(spec.ExternalTrafficPolicy),
-            SourceRanges = SourceRanges(spec.LoadBalancerSourceRanges ?? [], problems),
+            AffinitySeconds = spec.SessionAffinity == "ClientIP" ? ReadAffinity(spec.SessionAffinityConfig?.ClientIP?.TimeoutSeconds, problems) : 0,
+            InternalPolicy = ParsePolicy(spec.InternalTrafficPolicy),
+            ExternalPolicy = ParsePolicy(spec.ExternalTrafficPolicy),
+            SourceRanges = ReadSourceRanges(spec.LoadBalancerSourceRanges ?? [], problems),
             HealthCheckNodePort = spec.HealthCheckNodePort is > 0 and <= ushort.MaxValue and var port ? (ushort)port : (ushort)0,
             Problems = [.. problems.Take(MaxProblems)],
         };
@@ -50,9 +50,9 @@ public static class ServiceObjectReader
         _ => 0,
     };
 
-    private static TrafficPolicy Policy(string? text) => text == "Local" ? TrafficPolicy.Local : TrafficPolicy.Cluster;
+    private static TrafficPolicy ParsePolicy(string? text) => text == "Local" ? TrafficPolicy.Local : TrafficPolicy.Cluster;
 
-    private static ImmutableArray<ServiceAddress> Addresses(ServiceObject service, List<ServiceProblem> problems)
+    private static ImmutableArray<ServiceAddress> ReadAddresses(ServiceObject service, List<ServiceProblem> problems)
     {
         var found = new List<ServiceAddress>();
         var spec = service.Spec!;
@@ -69,59 +69,59 @@ public static class ServiceObjectReader
             foreach (var (index, text) in texts.Index().Where(t => t.Item.Length > 0))
             {
                 if (!IpAddress.TryParse(text, CultureInfo.InvariantCulture, out var address))
-                    problems.Add(new ServiceProblem($"{field}[{index}]", Short(text), "no IP address, so the Service is not served there"));
+                    problems.Add(new ServiceProblem($"{field}[{index}]", Truncate(text), "no IP address, so the Service is not served there"));
                 else if (SpecialAddress.NameOf(address) is { } special)
-                    problems.Add(new ServiceProblem($"{field}[{index}]", Short(text), $"{special}, so the Service is not served there"));
+                    problems.Add(new ServiceProblem($"{field}[{index}]", Truncate(text), $"{special}, so the Service is not served there"));
                 else if (kind == ServiceAddressKind.Cluster && found.Exists(a => a.Address.IsV6 == address.IsV6))
-                    problems.Add(new ServiceProblem($"{field}[{index}]", Short(text), "only the first ClusterIP of each IP family is served"));
+                    problems.Add(new ServiceProblem($"{field}[{index}]", Truncate(text), "only the first ClusterIP of each IP family is served"));
                 else
                     found.Add(new ServiceAddress(address, kind));
             }
         }
     }
 
-    private static ImmutableArray<PortDefinition> Ports(ImmutableArray<ServicePort> ports, List<ServiceProblem> problems)
+    private static ImmutableArray<PortDefinition> ReadPorts(ImmutableArray<ServicePort> ports, List<ServiceProblem> problems)
     {
         var found = new List<PortDefinition>();
         foreach (var (index, port) in ports.Index())
         {
             var (field, protocol) = ($"spec.ports[{index}]", ProtocolOf(port));
             if (protocol == 0)
-                problems.Add(new ServiceProblem($"{field}.protocol", Short(port.Protocol!), "only TCP, UDP and SCTP are served"));
+                problems.Add(new ServiceProblem($"{field}.protocol", Truncate(port.Protocol!), "only TCP, UDP and SCTP are served"));
             else if (port.Port is not (> 0 and <= ushort.MaxValue and var number))
-                problems.Add(new ServiceProblem($"{field}.port", Text(port.Port), "write a port from 1 to 65535"));
+                problems.Add(new ServiceProblem($"{field}.port", FormatNumber(port.Port), "write a port from 1 to 65535"));
             else if (found.Exists(p => (p.Protocol, p.Port) == (protocol, number)))
-                problems.Add(new ServiceProblem($"{field}.port", Text(number), "an earlier port of the Service has the same number and protocol, and that one is served"));
+                problems.Add(new ServiceProblem($"{field}.port", FormatNumber(number), "an earlier port of the Service has the same number and protocol, and that one is served"));
             else if (found.Exists(p => (p.Name, p.Protocol) == (port.Name ?? "", protocol)))
-                problems.Add(new ServiceProblem($"{field}.name", Short(port.Name ?? ""), "an earlier port has the same name and protocol, and that one is served"));
+                problems.Add(new ServiceProblem($"{field}.name", Truncate(port.Name ?? ""), "an earlier port has the same name and protocol, and that one is served"));
             else
-                found.Add(new PortDefinition(port.Name ?? "", protocol, (ushort)number, NodePort($"{field}.nodePort", port.NodePort ?? 0, protocol)));
+                found.Add(new PortDefinition(port.Name ?? "", protocol, (ushort)number, ReadNodePort($"{field}.nodePort", port.NodePort ?? 0, protocol)));
         }
         return [.. found];
 
-        ushort NodePort(string field, int number, byte protocol)
+        ushort ReadNodePort(string field, int number, byte protocol)
         {
-            var isTwice = number != 0 && found.Exists(p => p.Protocol == protocol && p.NodePort == number);
-            if (!isTwice && number is >= 0 and <= ushort.MaxValue)
+            var isDuplicate = number != 0 && found.Exists(p => p.Protocol == protocol && p.NodePort == number);
+            if (!isDuplicate && number is >= 0 and <= ushort.MaxValue)
                 return (ushort)number;
-            problems.Add(new ServiceProblem(field, Text(number), isTwice
+            problems.Add(new ServiceProblem(field, FormatNumber(number), isDuplicate
                 ? "an earlier port of the Service has the same number and protocol, and that one is served"
                 : "not a valid port, so this node port is not opened"));
             return 0;
         }
     }
 
-    private static int AffinitySeconds(int? seconds, List<ServiceProblem> problems)
+    private static int ReadAffinity(int? seconds, List<ServiceProblem> problems)
     {
         if ((seconds ?? DefaultAffinitySeconds) is >= 1 and <= MaxAffinitySeconds and var valid)
             return valid;
-        problems.Add(new ServiceProblem("spec.sessionAffinityConfig.clientIP.timeoutSeconds", Text(seconds),
+        problems.Add(new ServiceProblem("spec.sessionAffinityConfig.clientIP.timeoutSeconds", FormatNumber(seconds),
             $"write 1 to {MaxAffinitySeconds}; until then the default of {DefaultAffinitySeconds} applies"));
         return DefaultAffinitySeconds;
     }
 
     /// <summary>An invalid range admits no client, so a Service that was meant to be restricted stays restricted.</summary>
-    private static ImmutableArray<Cidr>? SourceRanges(ImmutableArray<string> texts, List<ServiceProblem> problems)
+    private static ImmutableArray<Cidr>? ReadSourceRanges(ImmutableArray<string> texts, List<ServiceProblem> problems)
     {
         if (texts.IsEmpty)
             return null;
@@ -134,12 +134,12 @@ public static class ServiceObjectReader
                 && int.TryParse(parts[1], NumberStyles.None, CultureInfo.InvariantCulture, out var prefix) && prefix <= address.Width)
                 found.Add(new Cidr(address, prefix));
             else
-                problems.Add(new ServiceProblem($"spec.loadBalancerSourceRanges[{index}]", Short(text), "write ADDRESS/PREFIX; until then it admits no client"));
+                problems.Add(new ServiceProblem($"spec.loadBalancerSourceRanges[{index}]", Truncate(text), "write ADDRESS/PREFIX; until then it admits no client"));
         }
         return [.. found.Distinct().Order()];
     }
 
-    internal static string Short(string text) => text.Length == 0 ? "\"\"" : text.Length <= 60 ? text : $"{text[..59]}…";
+    internal static string Truncate(string text) => text.Length == 0 ? "\"\"" : text.Length <= 60 ? text : $"{text[..59]}…";
 
-    internal static string Text(int? number) => number?.ToString(CultureInfo.InvariantCulture) ?? "";
+    internal static string FormatNumber(int? number) => number?.ToString(CultureInfo.InvariantCulture) ?? "";
 }

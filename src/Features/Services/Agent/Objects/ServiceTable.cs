@@ -17,7 +17,7 @@ public sealed class ServiceTable
     /// <summary>The Services that may differ from the state, in the order in which they changed.</summary>
     private readonly Queue<ServiceEntry> _changed = [];
 
-    private readonly HashSet<ServiceEntry> _isChanged = [];
+    private readonly HashSet<ServiceEntry> _queued = [];
     private readonly SortedDictionary<string, ImmutableArray<ServiceProblem>> _problems = new(StringComparer.Ordinal);
     private uint _lastId;
 
@@ -27,10 +27,10 @@ public sealed class ServiceTable
         _lastId = state.LastId;
         foreach (var frontend in state.Frontends)
         {
-            var service = Entry(frontend.Namespace, frontend.Name);
+            var service = GetOrAddEntry(frontend.Namespace, frontend.Name);
             service.Ids.Add((FrontendKey.Of(frontend), frontend.Id));
             _ids.Add(frontend.Id);
-            Changed(service);
+            MarkDirty(service);
         }
     }
 
@@ -40,13 +40,13 @@ public sealed class ServiceTable
     /// <param name="definition">Null: it is gone, or nodes do not serve it.</param>
     public void SetService(string ns, string name, ServiceDefinition? definition)
     {
-        var service = Entry(ns, name);
-        foreach (var claim in service.Places)
-            _claims.Release(claim, service, Changed);
+        var service = GetOrAddEntry(ns, name);
+        foreach (var claim in service.Claims)
+            _claims.Release(claim, service, MarkDirty);
         service.Definition = definition;
-        foreach (var claim in service.Places)
-            _claims.Claim(claim, service, Changed);
-        Changed(service);
+        foreach (var claim in service.Claims)
+            _claims.Claim(claim, service, MarkDirty);
+        MarkDirty(service);
     }
 
     /// <param name="definition">Null: it was deleted, or has no usable endpoint.</param>
@@ -54,16 +54,16 @@ public sealed class ServiceTable
     {
         if (_serviceOf.Remove((ns, slice), out var before) && before != definition?.Service)
         {
-            var old = Entry(ns, before);
+            var old = GetOrAddEntry(ns, before);
             old.Slices = old.Slices.Remove(slice);
-            Changed(old);
+            MarkDirty(old);
         }
         if (definition is null)
             return;
         _serviceOf[(ns, slice)] = definition.Service;
-        var service = Entry(ns, definition.Service);
+        var service = GetOrAddEntry(ns, definition.Service);
         service.Slices = service.Slices.SetItem(slice, definition);
-        Changed(service);
+        MarkDirty(service);
     }
 
     /// <summary>Whether <see cref="Update"/> has something to do.</summary>
@@ -71,36 +71,36 @@ public sealed class ServiceTable
 
     /// <summary>Brings the node's state up to date.</summary>
     /// <param name="state">The state that the last call returned.</param>
-    /// <param name="most">The maximum number of Services to process, because the loop has other work too. The rest wait for the next call.</param>
+    /// <param name="maxServices">The maximum number of Services to process, because the loop has other work too. The rest wait for the next call.</param>
     /// <returns>The same state if nothing differs.</returns>
-    public ServiceState Update(ServiceState state, int most = int.MaxValue)
+    public ServiceState Update(ServiceState state, int maxServices = int.MaxValue)
     {
         var (changed, removed) = (ImmutableArray.CreateBuilder<ServiceFrontend>(), ImmutableArray.CreateBuilder<uint>());
-        while (most-- > 0 && _changed.TryDequeue(out var service))
+        while (maxServices-- > 0 && _changed.TryDequeue(out var service))
         {
-            _isChanged.Remove(service);
+            _queued.Remove(service);
             var wanted = service.Frontends(_claims).ToDictionary(FrontendKey.Of);
-            foreach (var gone in service.Ids.Where(known => !wanted.ContainsKey(known.Key)).ToList())
+            foreach (var stale in service.Ids.Where(assigned => !wanted.ContainsKey(assigned.Key)).ToList())
             {
-                service.Ids.Remove(gone);
-                _ids.Remove(gone.Id);
-                removed.Add(gone.Id);
+                service.Ids.Remove(stale);
+                _ids.Remove(stale.Id);
+                removed.Add(stale.Id);
             }
             foreach (var (key, frontend) in wanted)
             {
-                var id = service.Ids.Find(known => known.Key == key).Id;
+                var id = service.Ids.Find(assigned => assigned.Key == key).Id;
                 if (id == 0)
                     service.Ids.Add((key, id = NextId()));
-                var now = frontend with { Id = id };
-                if (!now.Equals(state.Find(id)))
-                    changed.Add(now);
+                var updated = frontend with { Id = id };
+                if (!updated.Equals(state.Find(id)))
+                    changed.Add(updated);
             }
-            Settle(service);
+            FinishUpdate(service);
         }
         return state.With(changed.DrainToImmutable(), removed.DrainToImmutable());
     }
 
-    private void Settle(ServiceEntry service)
+    private void FinishUpdate(ServiceEntry service)
     {
         ImmutableArray<ServiceProblem> problems = [.. service.Problems(_claims).Take(ServiceObjectReader.MaxProblems)];
         if (problems.IsEmpty)
@@ -119,16 +119,16 @@ public sealed class ServiceTable
         return _lastId;
     }
 
-    private ServiceEntry Entry(string ns, string name)
+    private ServiceEntry GetOrAddEntry(string ns, string name)
     {
         if (!_services.TryGetValue((ns, name), out var entry))
             _services[(ns, name)] = entry = new ServiceEntry(ns, name);
         return entry;
     }
 
-    private void Changed(ServiceEntry service)
+    private void MarkDirty(ServiceEntry service)
     {
-        if (_isChanged.Add(service))
+        if (_queued.Add(service))
             _changed.Enqueue(service);
     }
 }

@@ -21,17 +21,17 @@ public enum EndpointTraits : byte
     None = 0,
 
     /// <summary>It has zone hints, which may or may not include this node's zone.</summary>
-    HasZones = 1,
+    HasZoneHints = 1,
 
     /// <summary>Clients in this node's zone should prefer it.</summary>
     IsForZone = 2,
 
-    HasNodes = 4,
+    HasNodeHints = 4,
 
     IsForNode = 8,
 
     /// <summary>It is on this node.</summary>
-    IsHere = 16,
+    IsLocal = 16,
 
     IsReady = 32,
 }

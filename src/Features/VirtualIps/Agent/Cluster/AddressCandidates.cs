@@ -8,79 +8,79 @@ namespace Fabric.VirtualIps.Agent;
 /// <remarks>An instance is used for one reconciliation pass.</remarks>
 /// <param name="members">Null for a node that may announce addresses; else why it may not.</param>
 /// <param name="objects">Null outside Kubernetes.</param>
-internal sealed class AddressCandidates(AddressObservation seen, AddressAssignments.State assignments, ImmutableSortedDictionary<NodeName, string?> members,
+internal sealed class AddressCandidates(AddressObservation observed, AddressAssignments.State assignments, ImmutableSortedDictionary<NodeName, string?> members,
     ImmutableSortedDictionary<NodeName, NodeObservation>? objects, ClusterInterfaces interfaces, bool ignoresExcludeLabel)
 {
-    public const string Excluded = $"its Node object has the label {NodeObservation.ExcludeLabel}";
+    public const string ExcludeLabelReason = $"its Node object has the label {NodeObservation.ExcludeLabel}";
 
     /// <summary>Each address stores its candidates, so that any agent can move it at a failure. In a large cluster a sample is enough for that.</summary>
-    private const int MaxStored = 16;
+    private const int MaxCandidates = 16;
 
     private const int MaxNamed = 3;
 
-    private readonly Dictionary<string, AddressClaim> _claims = seen.Claims.ToDictionary(c => c.Ref.Uid, StringComparer.Ordinal);
-    private readonly Dictionary<(string? Pool, Cidr? Subnet, bool IsForService), Eligible> _eligible = [];
+    private readonly Dictionary<string, AddressClaim> _claims = observed.Claims.ToDictionary(c => c.Ref.Uid, StringComparer.Ordinal);
+    private readonly Dictionary<(string? Pool, Cidr? Subnet, bool IsForService), Eligibility> _eligible = [];
 
     /// <param name="Nodes">The eligible nodes, sorted by name.</param>
-    /// <param name="Refused">The other members, each with the reason why it is ineligible.</param>
-    /// <param name="IsAll">Whether every member that may announce addresses at all is eligible.</param>
-    private sealed record Eligible(ImmutableSortedSet<NodeName> Nodes, ImmutableSortedDictionary<NodeName, string> Refused, bool IsAll);
+    /// <param name="Ineligible">The other members, each with the reason why it is ineligible.</param>
+    /// <param name="IsUnrestricted">Whether every member that may announce addresses at all is eligible.</param>
+    private sealed record Eligibility(ImmutableSortedSet<NodeName> Nodes, ImmutableSortedDictionary<NodeName, string> Ineligible, bool IsUnrestricted);
 
-    public static bool IsLoadBalancerIp(ImmutableArray<ClusterAddresses.Use> uses) =>
-        uses.All(use => use.Holder.Kind == Fabric.Kubernetes.ServiceObject.Resource.Kind);
+    public static bool IsLoadBalancerIp(ImmutableArray<ClusterAddresses.VirtualIpAllocation> allocations) =>
+        allocations.All(use => use.Holder.Kind == Fabric.Kubernetes.ServiceObject.Resource.Kind);
 
     /// <returns>The only nodes that may announce the address, or null for all.</returns>
-    public (ImmutableArray<NodeName>? Among, AddressAssignments.Details Details) For(IpAddress address, ImmutableArray<ClusterAddresses.Use> uses)
+    public (ImmutableArray<NodeName>? Among, AddressAssignments.Details Details) Find(IpAddress address, ImmutableArray<ClusterAddresses.VirtualIpAllocation> allocations)
     {
-        var pool = seen.Pools.Where(p => p.Ref.Name == uses[0].Pool).Concat(seen.Pools.Where(p => p.Ranges.Any(r => r.Contains(address)))).FirstOrDefault();
-        var claims = uses.Select(u => _claims.GetValueOrDefault(u.Holder.Uid)).OfType<AddressClaim>().ToList();
-        var eligible = EligibleFor(pool, interfaces.SubnetOf(address), IsLoadBalancerIp(uses));
-        var local = WithEndpoints(claims, address.IsV6);
+        var pool = observed.Pools.Where(p => p.Ref.Name == allocations[0].Pool).Concat(observed.Pools.Where(p => p.Ranges.Any(r => r.Contains(address)))).FirstOrDefault();
+        var claims = allocations.Select(u => _claims.GetValueOrDefault(u.Holder.Uid)).OfType<AddressClaim>().ToList();
+        var eligible = EligibleFor(pool, interfaces.SubnetOf(address), IsLoadBalancerIp(allocations));
+        var local = NodesWithEndpoints(claims, address.IsV6);
         var before = assignments.Places.GetValueOrDefault(address);
-        var among = eligible.IsAll && !eligible.Nodes.IsEmpty ? local
+        var candidates = eligible.IsUnrestricted && !eligible.Nodes.IsEmpty ? local
             : Sample(local is { } only ? eligible.Nodes.Intersect(only) : eligible.Nodes, address, before);
-        var whyNotHere = before?.Node is { } node ? eligible.Refused.GetValueOrDefault(node) : null;
-        var whyNowhere = among is { IsEmpty: true } && local is not { IsEmpty: true } ? WhyNowhere(eligible, local) : null;
-        return (among, new AddressAssignments.Details(BindingOf(pool, claims), whyNotHere, whyNowhere));
+        var moveReason = before?.Node is { } node ? eligible.Ineligible.GetValueOrDefault(node) : null;
+        var unassignedReason = candidates is { IsEmpty: true } && local is not { IsEmpty: true } ? DescribeNoCandidate(eligible, local) : null;
+        return (candidates, new AddressAssignments.Details(BindingOf(pool, claims), moveReason, unassignedReason));
     }
 
     /// <summary>Omits the ports while any agent runs an earlier release: as leader it would not update them, and new ports would stay closed.</summary>
     private AddressBinding? BindingOf(PoolObservation? pool, List<AddressClaim> claims)
     {
         var binding = new AddressBinding(pool is { Interfaces.IsEmpty: false } ? pool.Interfaces : null,
-            interfaces.HasEarlierAgent ? null : [.. claims.SelectMany(c => c.Ports).Distinct().Order(StringComparer.Ordinal)]);
+            interfaces.HasLegacyAgent ? null : [.. claims.SelectMany(c => c.Ports).Distinct().Order(StringComparer.Ordinal)]);
         return binding is { Interfaces: null, Ports: null } ? null : binding;
     }
 
     /// <summary>The nodes with endpoints of all Services with the policy Local. A Service that would leave no common node is ignored.</summary>
-    private static ImmutableArray<NodeName>? WithEndpoints(List<AddressClaim> claims, bool isV6)
+    private static ImmutableArray<NodeName>? NodesWithEndpoints(List<AddressClaim> claims, bool isV6)
     {
         ImmutableArray<NodeName>? common = null;
-        foreach (var nodes in claims.Where(c => c.Places is not null).Select(c => c.Places!.Of(isV6)))
+        foreach (var nodes in claims.Where(c => c.EndpointLocations is not null).Select(c => c.EndpointLocations!.ForFamily(isV6)))
         {
-            ImmutableArray<NodeName> both = common is { IsEmpty: false } known ? [.. known.Intersect(nodes)] : nodes;
+            ImmutableArray<NodeName> both = common is { IsEmpty: false } previous ? [.. previous.Intersect(nodes)] : nodes;
             common = both.IsEmpty ? common ?? both : both;
         }
-        return common is { IsEmpty: true } && claims.Any(c => c.Places is null) ? null : common;
+        return common is { IsEmpty: true } && claims.Any(c => c.EndpointLocations is null) ? null : common;
     }
 
-    private Eligible EligibleFor(PoolObservation? pool, Cidr? subnet, bool isForService)
+    private Eligibility EligibleFor(PoolObservation? pool, Cidr? subnet, bool isForService)
     {
         var key = (pool?.Ref.Name, subnet, isForService);
-        if (_eligible.TryGetValue(key, out var known))
-            return known;
-        var refused = members.Keys.Select(n => (Node: n, Why: WhyNot(n, pool, subnet, isForService))).Where(n => n.Why is not null)
+        if (_eligible.TryGetValue(key, out var cached))
+            return cached;
+        var ineligible = members.Keys.Select(n => (Node: n, Why: IneligibleReason(n, pool, subnet, isForService))).Where(n => n.Why is not null)
             .ToImmutableSortedDictionary(n => n.Node, n => n.Why!);
-        return _eligible[key] = new Eligible([.. members.Keys.Where(n => !refused.ContainsKey(n))], refused, refused.Keys.All(n => members[n] is not null));
+        return _eligible[key] = new Eligibility([.. members.Keys.Where(n => !ineligible.ContainsKey(n))], ineligible, ineligible.Keys.All(n => members[n] is not null));
     }
 
-    private string? WhyNot(NodeName node, PoolObservation? pool, Cidr? subnet, bool isForService)
+    private string? IneligibleReason(NodeName node, PoolObservation? pool, Cidr? subnet, bool isForService)
     {
-        var (found, nics) = (objects?.GetValueOrDefault(node), interfaces.Of(node));
-        if (pool?.NodeSelector?.Matches(found?.Labels) == false)
+        var (nodeObject, nics) = (objects?.GetValueOrDefault(node), interfaces.InterfacesOf(node));
+        if (pool?.NodeSelector?.Matches(nodeObject?.Labels) == false)
             return $"the nodeSelector of address pool {pool.Ref.Name} does not select it";
-        if (isForService && !ignoresExcludeLabel && found?.IsExcludedFromLoadBalancing == true)
-            return $"{Excluded}, and --ignore-exclude-lb is off";
+        if (isForService && !ignoresExcludeLabel && nodeObject?.IsExcludedFromLoadBalancing == true)
+            return $"{ExcludeLabelReason}, and --ignore-exclude-lb is off";
         if (pool is { Interfaces: { IsEmpty: false } names })
         {
             return nics is null ? "its agent runs an earlier release"
@@ -97,18 +97,18 @@ internal sealed class AddressCandidates(AddressObservation seen, AddressAssignme
     /// <summary>Prefers the stored candidates, so that a node that joins changes no address.</summary>
     private ImmutableArray<NodeName> Sample(ImmutableSortedSet<NodeName> nodes, IpAddress address, AddressAssignments.Assignment? before)
     {
-        if (nodes.Count <= MaxStored)
+        if (nodes.Count <= MaxCandidates)
             return [.. nodes];
         var start = (int)(NodeLoad.Hash(address.ToString()) % nodes.Count);
         var preferred = new[] { before?.Node }.OfType<NodeName>().Concat(before?.Among ?? []).Where(nodes.Contains)
             .Concat(Enumerable.Range(start, nodes.Count).Select(i => nodes[i % nodes.Count]));
-        var fit = preferred.Where(n => members[n] is null && !assignments.Failed.ContainsKey(n));
-        return [.. (fit.Any() ? fit : preferred).Distinct().Take(MaxStored).Order()];
+        var healthy = preferred.Where(n => members[n] is null && !assignments.Failed.ContainsKey(n));
+        return [.. (healthy.Any() ? healthy : preferred).Distinct().Take(MaxCandidates).Order()];
     }
 
-    private static string WhyNowhere(Eligible eligible, ImmutableArray<NodeName>? local)
+    private static string DescribeNoCandidate(Eligibility eligible, ImmutableArray<NodeName>? local)
     {
-        var reasons = eligible.Refused.Where(r => local?.Contains(r.Key) != false).DistinctBy(r => r.Value).Take(MaxNamed)
+        var reasons = eligible.Ineligible.Where(r => local?.Contains(r.Key) != false).DistinctBy(r => r.Value).Take(MaxNamed)
             .Select(r => $"; node {r.Key}: {r.Value}");
         return $"no node {(local is null ? "" : "with an endpoint of its Service ")}may announce it{string.Concat(reasons)}";
     }

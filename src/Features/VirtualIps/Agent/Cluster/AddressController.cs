@@ -2,21 +2,21 @@ using System.Collections.Immutable;
 using Fabric.Actors;
 using Fabric.Cluster;
 using Fabric.Messages;
-using static Fabric.Cluster.SingletonTerm;
+using static Fabric.Cluster.LeaderTerm;
 
 namespace Fabric.VirtualIps.Agent;
 
 /// <summary>Allocates the pools' addresses to the objects that claim them, assigns each address to a node, and updates the objects' status.</summary>
 /// <remarks>Nothing here waits for Kubernetes: it uses the objects as last seen, and a separate loop writes their status.</remarks>
 /// <param name="source">Null outside Kubernetes.</param>
-public sealed class AddressController(SingletonTerm term, IAddressObjects? source, bool ignoresExcludeLabel) : ISingletonController, IRangeOwner
+public sealed class AddressController(LeaderTerm term, IAddressObjects? source, bool ignoresExcludeLabel) : ISingletonController, IRangeOwner
 {
     /// <summary>Keeps a reconciliation pass short, because joining nodes wait for it. The next pass follows at once, and allocates the rest.</summary>
     private const int MaxAllocationsPerPass = 50;
 
     private static readonly ClusterAddresses s_addresses = new();
 
-    private readonly ClusterEntity<ClusterAddresses.State> _addresses = term.Entities.Of(ClusterAddresses.Stream);
+    private readonly ClusterEntity<ClusterAddresses.State> _addresses = term.Entities.Get(ClusterAddresses.Stream);
     private readonly QuarantineTimer<IpAddress, ClusterAddresses.AddressQuarantine> _quarantine = new(term.Time);
     private readonly AddressAssigner _assigner = new(term, ignoresExcludeLabel);
 
@@ -26,29 +26,29 @@ public sealed class AddressController(SingletonTerm term, IAddressObjects? sourc
         _addresses.State.Pools.SelectMany(pool => pool.Value, (pool, range) => new UsedRange(range, $"{range}", $"a range of AddressPool {pool.Key}"));
 
     public Task WatchAsync(CancellationToken cancellationToken) => source is null
-        ? Quiet.Delay(Timeout.InfiniteTimeSpan, term.Time, cancellationToken)
+        ? NoThrow.Delay(Timeout.InfiniteTimeSpan, term.Time, cancellationToken)
         : TaskGroup.RunAsync(token => [source.RunAsync(token), source.Changed.ForwardAsync(term.Changed, token)], cancellationToken);
 
     public async Task<TimeSpan?> ReconcileAsync(CancellationToken cancellationToken)
     {
-        var (answers, retry) = source?.Look() is { } objects ? await AllocateAsync(objects, cancellationToken) : default;
-        retry = Sooner(retry, await _assigner.AssignAsync(source?.Look(), cancellationToken));
-        if (answers is not null)
-            source!.Answer(answers with { Places = _assigner.Places });
+        var (statuses, retry) = source?.Snapshot() is { } objects ? await AllocateAsync(objects, cancellationToken) : default;
+        retry = MinDelay(retry, await _assigner.AssignAsync(source?.Snapshot(), cancellationToken));
+        if (statuses is not null)
+            source!.SetDesiredStatus(statuses with { Assignments = _assigner.Assignments });
         return retry;
     }
 
-    private async Task<(AddressAnswers? Answers, TimeSpan? Retry)> AllocateAsync(AddressObservation objects, CancellationToken cancellationToken)
+    private async Task<(AddressStatuses? Answers, TimeSpan? Retry)> AllocateAsync(AddressObservation objects, CancellationToken cancellationToken)
     {
         if (await term.LoadAsync(_addresses, cancellationToken) is { } loadRetry)
             return (null, loadRetry);
-        if ((objects.Pools.IsEmpty ? [] : await UsedRanges.ReadAsync(term, this, cancellationToken)) is not { } taken)
+        if ((objects.Pools.IsEmpty ? [] : await UsedRanges.ReadAsync(term, this, cancellationToken)) is not { } usedRanges)
             return (null, RetryAfter);
-        var verdicts = PoolVerdict.Of(objects.Pools, taken, term.Interfaces.Reserved);
+        var verdicts = PoolVerdict.ValidateAll(objects.Pools, usedRanges, term.Interfaces.ReservedAddresses);
         if (await SetPoolsAsync(verdicts, cancellationToken) is { } poolsRetry)
             return (null, poolsRetry);
         var refused = new Dictionary<string, string>(StringComparer.Ordinal);
-        var prepared = await source!.PrepareAsync(objects.Claims, refused, cancellationToken);
+        var prepareRetry = await source!.PrepareAsync(objects.Claims, refused, cancellationToken);
         if (await ReleaseAsync(objects.Claims, cancellationToken) is { } releaseRetry)
             return (null, releaseRetry);
         var (expired, next) = _quarantine.Update(_addresses.State.Quarantined, term.Settings.Quarantine);
@@ -56,23 +56,23 @@ public sealed class AddressController(SingletonTerm term, IAddressObjects? sourc
             && term.RetryIfFailed(await _addresses.AskAsync(new ClusterAddresses.Command.EndQuarantine(expired), cancellationToken)) is { } retryAfter)
             return (null, retryAfter);
         var (refusals, retry) = await AllocateClaimsAsync(objects.Claims, cancellationToken);
-        var held = HeldByUid();
-        var answers = new AddressAnswers(
-            verdicts.ToImmutableSortedDictionary(v => v.Pool.Ref.Uid, v => v.Report(_addresses.State), StringComparer.Ordinal),
-            objects.Claims.Where(s => refusals.Contains(s.Ref.Uid)).ToImmutableSortedDictionary(s => s.Ref.Uid, Answer, StringComparer.Ordinal));
-        return (answers, Sooner(Sooner(next, prepared), retry));
+        var allocations = AllocationsByUid();
+        var statuses = new AddressStatuses(
+            verdicts.ToImmutableSortedDictionary(v => v.Pool.Ref.Uid, v => v.ToReport(_addresses.State), StringComparer.Ordinal),
+            objects.Claims.Where(s => refusals.Contains(s.Ref.Uid)).ToImmutableSortedDictionary(s => s.Ref.Uid, StatusOf, StringComparer.Ordinal));
+        return (statuses, MinDelay(MinDelay(next, prepareRetry), retry));
 
-        ClaimAnswer Answer(AddressClaim s) => VerdictOn(s, held).Answer(
+        AddressClaimStatus StatusOf(AddressClaim s) => Evaluate(s, allocations).DesiredStatus(
             [.. refusals[s.Ref.Uid].OfType<string>(), .. refused.TryGetValue(s.Ref.Uid, out var reason) ? [reason] : Array.Empty<string>()]);
     }
 
     private async Task<TimeSpan?> SetPoolsAsync(ImmutableArray<PoolVerdict> verdicts, CancellationToken cancellationToken)
     {
         var present = verdicts.ToDictionary(v => v.Pool.Ref.Name, StringComparer.Ordinal);
-        foreach (var gone in _addresses.State.Pools.Keys.Where(p => !present.TryGetValue(p, out var v) || v.Fault is not null).ToList())
+        foreach (var poolName in _addresses.State.Pools.Keys.Where(p => !present.TryGetValue(p, out var v) || v.Fault is not null).ToList())
         {
-            var verdict = present.GetValueOrDefault(gone);
-            var remove = new ClusterAddresses.Command.RemovePool(gone, verdict?.Fault ?? "its object was deleted");
+            var verdict = present.GetValueOrDefault(poolName);
+            var remove = new ClusterAddresses.Command.RemovePool(poolName, verdict?.Fault ?? "its object was deleted");
             if (term.RetryIfFailed(await _addresses.AskAsync(remove, cancellationToken, verdict?.Pool.Ref)) is { } retry)
                 return retry;
         }
@@ -87,14 +87,14 @@ public sealed class AddressController(SingletonTerm term, IAddressObjects? sourc
 
     private async Task<TimeSpan?> ReleaseAsync(ImmutableArray<AddressClaim> claims, CancellationToken cancellationToken)
     {
-        var (present, held) = (claims.ToDictionary(s => s.Ref.Uid, StringComparer.Ordinal), HeldByUid());
-        foreach (var (address, use) in held.SelectMany(h => h).ToList())
+        var (present, allocations) = (claims.ToDictionary(s => s.Ref.Uid, StringComparer.Ordinal), AllocationsByUid());
+        foreach (var (address, use) in allocations.SelectMany(h => h).ToList())
         {
-            var seen = present.GetValueOrDefault(use.Holder.Uid);
-            if ((seen is null ? "it was deleted, or no longer requests an address" : VerdictOn(seen, held).ReleaseReason(address)) is not { } reason)
+            var claim = present.GetValueOrDefault(use.Holder.Uid);
+            if ((claim is null ? "it was deleted, or no longer requests an address" : Evaluate(claim, allocations).ReleaseReason(address)) is not { } reason)
                 continue;
-            var release = new ClusterAddresses.Command.Return(use.Holder, address, reason);
-            if (term.RetryIfFailed(await _addresses.AskAsync(release, cancellationToken, seen?.Ref)) is { } retry)
+            var release = new ClusterAddresses.Command.ReleaseIp(use.Holder, address, reason);
+            if (term.RetryIfFailed(await _addresses.AskAsync(release, cancellationToken, claim?.Ref)) is { } retry)
                 return retry;
         }
         return null;
@@ -104,31 +104,31 @@ public sealed class AddressController(SingletonTerm term, IAddressObjects? sourc
     private async Task<(ILookup<string, string?> Refusals, TimeSpan? Retry)> AllocateClaimsAsync(
         ImmutableArray<AddressClaim> claims, CancellationToken cancellationToken)
     {
-        var (held, refusals, sent) = (HeldByUid(), new List<(string Uid, string? Refusal)>(), 0);
+        var (allocations, refusals, sent) = (AllocationsByUid(), new List<(string Uid, string? Refusal)>(), 0);
         TimeSpan? retry = null;
-        var requests = AddressRequests.Of(claims, seen => VerdictOn(seen, held));
-        foreach (var (index, (seen, allocate)) in requests.Index())
+        var requests = AddressRequests.Build(claims, claim => Evaluate(claim, allocations));
+        foreach (var (index, (claim, allocate)) in requests.Index())
         {
             // This is the only writer of the stream, so commands that would be rejected or change nothing need not reach the store.
             var decision = s_addresses.Decide(_addresses.State, allocate, term.Time.GetUtcNow());
             if (decision is Decision.Rejected refused)
-                refusals.Add((seen.Ref.Uid, refused.Reason.Message));
+                refusals.Add((claim.Ref.Uid, refused.Reason.Message));
             if (decision is not Decision.Accepted { Events.IsEmpty: false })
                 continue;
             if (++sent > MaxAllocationsPerPass)
                 return (Refusals(index), TimeSpan.Zero);
-            switch (await _addresses.AskAsync(allocate, cancellationToken, seen.Ref))
+            switch (await _addresses.AskAsync(allocate, cancellationToken, claim.Ref))
             {
-                case AskResult.Replied { Reply: ClusterAddresses.Reply.Given { Address: null } }:
+                case AskResult.Replied { Reply: ClusterAddresses.Reply.IpAllocated { Address: null } }:
                     retry = TimeSpan.Zero;
                     break;
                 case AskResult.Replied:
                     break;
                 case AskResult.Rejected rejected:
-                    refusals.Add((seen.Ref.Uid, rejected.Reason.Message));
+                    refusals.Add((claim.Ref.Uid, rejected.Reason.Message));
                     break;
                 case var other:
-                    return (Refusals(index), term.Failed(other));
+                    return (Refusals(index), term.ReportAndRequeue(other));
             }
         }
         return (Refusals(requests.Length), retry);
@@ -136,8 +136,8 @@ public sealed class AddressController(SingletonTerm term, IAddressObjects? sourc
         // Don't update the status of an object with a pending request: that would remove an address that the object is about to keep.
         ILookup<string, string?> Refusals(int handled)
         {
-            var open = requests.Skip(handled).Select(r => r.Claim.Ref.Uid).ToHashSet(StringComparer.Ordinal);
-            return claims.Select(c => (c.Ref.Uid, Refusal: (string?)null)).Concat(refusals).Where(r => !open.Contains(r.Uid))
+            var pending = requests.Skip(handled).Select(r => r.Claim.Ref.Uid).ToHashSet(StringComparer.Ordinal);
+            return claims.Select(c => (c.Ref.Uid, Refusal: (string?)null)).Concat(refusals).Where(r => !pending.Contains(r.Uid))
                 .ToLookup(r => r.Uid, r => r.Refusal, StringComparer.Ordinal);
         }
     }
@@ -145,9 +145,9 @@ public sealed class AddressController(SingletonTerm term, IAddressObjects? sourc
     private bool WouldChange(ClusterAddresses.Command command) =>
         s_addresses.Decide(_addresses.State, command, term.Time.GetUtcNow()) is not Decision.Accepted { Events.IsEmpty: true };
 
-    private ILookup<string, (IpAddress Address, ClusterAddresses.Use Use)> HeldByUid() => _addresses.State.Held
+    private ILookup<string, (IpAddress Address, ClusterAddresses.VirtualIpAllocation Use)> AllocationsByUid() => _addresses.State.Held
         .SelectMany(h => h.Value.Select(use => (Address: h.Key, Use: use))).ToLookup(h => h.Use.Holder.Uid, StringComparer.Ordinal);
 
-    private ClaimVerdict VerdictOn(AddressClaim seen, ILookup<string, (IpAddress Address, ClusterAddresses.Use Use)> held) =>
-        new(seen, _addresses.State, held[seen.Ref.Uid].Select(h => h.Address));
+    private ClaimVerdict Evaluate(AddressClaim claim, ILookup<string, (IpAddress Address, ClusterAddresses.VirtualIpAllocation Use)> allocations) =>
+        new(claim, _addresses.State, allocations[claim.Ref.Uid].Select(h => h.Address));
 }

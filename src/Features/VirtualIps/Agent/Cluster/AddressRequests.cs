@@ -6,19 +6,19 @@ namespace Fabric.VirtualIps.Agent;
 internal static class AddressRequests
 {
     /// <returns>First the requests for an address that clients already use, then those for a specific address, then those for any.</returns>
-    public static ImmutableArray<(AddressClaim Claim, ClusterAddresses.Command.Give Give)> Of(
-        ImmutableArray<AddressClaim> claims, Func<AddressClaim, ClaimVerdict> verdictOn)
+    public static ImmutableArray<(AddressClaim Claim, ClusterAddresses.Command.AllocateIp Give)> Build(
+        ImmutableArray<AddressClaim> claims, Func<AddressClaim, ClaimVerdict> evaluate)
     {
-        var published = claims.SelectMany(c => c.Shown.Select(a => (Address: a, c.Holder))).DistinctBy(p => p.Address)
+        var published = claims.SelectMany(c => c.StatusAddresses.Select(a => (Address: a, c.Holder))).DistinctBy(p => p.Address)
             .ToImmutableDictionary(p => p.Address, p => p.Holder);
         var byKey = claims.Where(c => c.Sharing is not null).ToLookup(c => c.Sharing!.Key, StringComparer.Ordinal);
         var incompatible = new Dictionary<(string Key, bool IsLocal, string Backends), ImmutableDictionary<string, bool>>();
         return
         [
             .. from claim in claims
-               from give in verdictOn(claim).Wants()
-               orderby give.Known is not null && (give.Wished ?? give.Known) == give.Known ? 0 : give.Wished is not null ? 1 : 2
-               select (claim, give with { Published = published, Incompatible = IncompatibleWith(claim) }),
+               from request in evaluate(claim).AllocationCommands()
+               orderby request.Preferred is not null && (request.Requested ?? request.Preferred) == request.Preferred ? 0 : request.Requested is not null ? 1 : 2
+               select (claim, request with { Published = published, Incompatible = IncompatibleWith(claim) }),
         ];
 
         // One node announces an address. With the policy Local that node must have a pod of each Service, which only equal selectors guarantee.
@@ -27,11 +27,11 @@ internal static class AddressRequests
             if (claim.Sharing is not { Key: var key })
                 return ImmutableDictionary<string, bool>.Empty;
             var kind = (key, claim.IsLocal, BackendsOf(claim));
-            return incompatible.TryGetValue(kind, out var known) ? known : incompatible[kind] = byKey[key]
+            return incompatible.TryGetValue(kind, out var cached) ? cached : incompatible[kind] = byKey[key]
                 .Where(other => (claim.IsLocal || other.IsLocal) && BackendsOf(other) != BackendsOf(claim))
                 .ToImmutableDictionary(other => other.Ref.Uid, other => other.IsLocal, StringComparer.Ordinal);
         }
     }
 
-    private static string BackendsOf(AddressClaim claim) => claim.Backends ?? claim.Ref.Uid;
+    private static string BackendsOf(AddressClaim claim) => claim.SelectorKey ?? claim.Ref.Uid;
 }

@@ -8,11 +8,11 @@ namespace Fabric.VirtualIps.Agent;
 /// For a Service without a load balancer class, the status shows which load balancer serves it. If it has an address that is neither allocated to the Service
 /// nor in a matching pool, another load balancer has written it, and Fabric leaves the Service alone.
 /// </remarks>
-internal sealed class ClaimVerdict(AddressClaim seen, ClusterAddresses.State state, IEnumerable<IpAddress> held)
+internal sealed class ClaimVerdict(AddressClaim claim, ClusterAddresses.State state, IEnumerable<IpAddress> allocated)
 {
-    private readonly ImmutableArray<IpAddress> _held = [.. held];
+    private readonly ImmutableArray<IpAddress> _allocated = [.. allocated];
 
-    public bool HasOtherLoadBalancer => !seen.IsFabrics && (seen.ShowsHost || seen.Shown.Any(a => !IsOwn(a) && !IsOffered(a)));
+    public bool HasOtherLoadBalancer => !claim.HasFabricClass && (claim.HasStatusHostname || claim.StatusAddresses.Any(a => !BelongsToClaim(a) && !IsInMatchingPool(a)));
 
     /// <summary>Why an address of the Service must be released now, or null.</summary>
     /// <remarks>
@@ -20,43 +20,43 @@ internal sealed class ClaimVerdict(AddressClaim seen, ClusterAddresses.State sta
     /// </remarks>
     public string? ReleaseReason(IpAddress address)
     {
-        if (seen.Families.IsEmpty)
-            return seen.Shown.Contains(address) ? null : "it no longer requests an address from Fabric";
+        if (claim.Families.IsEmpty)
+            return claim.StatusAddresses.Contains(address) ? null : "it no longer requests an address from Fabric";
         // An invalid spec does not show what was requested before, so nothing changes.
-        if (seen.Fault is not null && !seen.IsService)
+        if (claim.Fault is not null && !claim.IsService)
             return null;
         if (HasOtherLoadBalancer)
             return "another load balancer has given it an address";
-        return seen.Families.Contains(address.IsV6) ? null : $"it asks for no {address.Family} address any more";
+        return claim.Families.Contains(address.IsV6) ? null : $"it asks for no {address.Family} address any more";
     }
 
     /// <summary>The commands that request an address of each family; none if Fabric does not serve the Service.</summary>
     /// <remarks>A Service keeps the address in its status in spite of a faulty annotation, or one that names a pool of its former load balancer.</remarks>
-    public IEnumerable<ClusterAddresses.Command.Give> Wants() =>
-        from isV6 in HasOtherLoadBalancer ? [] : seen.Families
-        let known = Of(seen.Shown, isV6)
-        where seen.Fault is null || seen.IsService && known is not null
-        let pools = seen.RequestedPool is null || known is not null ? seen.Pools : [.. seen.Pools.Where(p => p == seen.RequestedPool)]
-        select new ClusterAddresses.Command.Give(seen.Holder, isV6, pools, Of(seen.Wished, isV6), known, seen.Sharing) { IsLocal = seen.IsLocal };
+    public IEnumerable<ClusterAddresses.Command.AllocateIp> AllocationCommands() =>
+        from isV6 in HasOtherLoadBalancer ? [] : claim.Families
+        let published = FirstOfFamily(claim.StatusAddresses, isV6)
+        where claim.Fault is null || claim.IsService && published is not null
+        let pools = claim.RequestedPool is null || published is not null ? claim.Pools : [.. claim.Pools.Where(p => p == claim.RequestedPool)]
+        select new ClusterAddresses.Command.AllocateIp(claim.Holder, isV6, pools, FirstOfFamily(claim.RequestedAddresses, isV6), published, claim.Sharing) { IsLocal = claim.IsLocal };
 
     /// <param name="refusals">Why the Service got no address, or not the one that it asks for.</param>
-    public ClaimAnswer Answer(IReadOnlyCollection<string> refusals)
+    public AddressClaimStatus DesiredStatus(IReadOnlyCollection<string> refusals)
     {
         if (HasOtherLoadBalancer)
-            return new ClaimAnswer(seen, _held, null, null);
-        if (seen.Families.IsEmpty)
-            return new ClaimAnswer(seen, _held, seen.Shown.Any(_held.Contains) ? [.. seen.Shown.Except(_held)] : null, null);
+            return new AddressClaimStatus(claim, _allocated, null, null);
+        if (claim.Families.IsEmpty)
+            return new AddressClaimStatus(claim, _allocated, claim.StatusAddresses.Any(_allocated.Contains) ? [.. claim.StatusAddresses.Except(_allocated)] : null, null);
         // If no pool exists, another load balancer may still serve the Service.
-        var isUnclaimed = state.Pools.IsEmpty && _held.IsEmpty && !seen.IsFabrics;
-        var requested = seen.RequestedPool is { } pool ? $"; its annotation address-pool requests the pool {pool}" : "";
-        var trouble = seen.Fault ?? (isUnclaimed || refusals.Count == 0 ? null : string.Join("; ", refusals.Distinct()) + requested);
-        return new ClaimAnswer(seen, _held, isUnclaimed ? null : [.. seen.Families.SelectMany(isV6 => _held.Where(a => a.IsV6 == isV6))], trouble);
+        var isUnclaimed = state.Pools.IsEmpty && _allocated.IsEmpty && !claim.HasFabricClass;
+        var requested = claim.RequestedPool is { } pool ? $"; its annotation address-pool requests the pool {pool}" : "";
+        var pendingReason = claim.Fault ?? (isUnclaimed || refusals.Count == 0 ? null : string.Join("; ", refusals.Distinct()) + requested);
+        return new AddressClaimStatus(claim, _allocated, isUnclaimed ? null : [.. claim.Families.SelectMany(isV6 => _allocated.Where(a => a.IsV6 == isV6))], pendingReason);
     }
 
-    private static IpAddress? Of(ImmutableArray<IpAddress> addresses, bool isV6) =>
+    private static IpAddress? FirstOfFamily(ImmutableArray<IpAddress> addresses, bool isV6) =>
         addresses.Where(a => a.IsV6 == isV6).Select(a => (IpAddress?)a).FirstOrDefault();
 
-    private bool IsOwn(IpAddress address) => _held.Contains(address) || state.Quarantined.GetValueOrDefault(address)?.Holder.Uid == seen.Ref.Uid;
+    private bool BelongsToClaim(IpAddress address) => _allocated.Contains(address) || state.Quarantined.GetValueOrDefault(address)?.Holder.Uid == claim.Ref.Uid;
 
-    private bool IsOffered(IpAddress address) => seen.Pools.Any(p => state.Pools.GetValueOrDefault(p, []).Any(r => r.Contains(address)));
+    private bool IsInMatchingPool(IpAddress address) => claim.Pools.Any(p => state.Pools.GetValueOrDefault(p, []).Any(r => r.Contains(address)));
 }

@@ -8,12 +8,12 @@ namespace Fabric.VirtualIps.Agent;
 /// <summary>The address pools and the objects that request addresses, which the leader watches and updates while it holds the lease.</summary>
 public interface IAddressObjects
 {
-    /// <summary>Raised after each change of the result of <see cref="Look"/>.</summary>
+    /// <summary>Raised after each change of the result of <see cref="Snapshot"/>.</summary>
     ChangeSignal Changed { get; }
 
     /// <summary>All objects; null until they have been read in full since <see cref="RunAsync"/> began.</summary>
     /// <remarks>They may be stale: an object may have changed since, and may not have its latest status yet.</remarks>
-    AddressObservation? Look();
+    AddressObservation? Snapshot();
 
     /// <inheritdoc cref="IAddressClaimSource.PrepareAsync"/>
     Task<TimeSpan?> PrepareAsync(ImmutableArray<AddressClaim> claims, Dictionary<string, string> refusals, CancellationToken cancellationToken) =>
@@ -22,7 +22,7 @@ public interface IAddressObjects
     /// <summary>
     /// Sets the desired status of each object, by its uid. Other objects are left unchanged. Returns at once; <see cref="RunAsync"/> writes the differences.
     /// </summary>
-    void Answer(AddressAnswers answers);
+    void SetDesiredStatus(AddressStatuses statuses);
 
     /// <summary>Watches the objects and writes their status until cancelled, and then returns. Failures are reported and retried.</summary>
     Task RunAsync(CancellationToken cancellationToken);
@@ -47,18 +47,18 @@ public sealed record PoolObservation(
 /// <param name="Families">
 /// The IP families of a Service's ClusterIPs, or those that another object may have: false is IPv4, true IPv6. Empty if it requests no address from Fabric.
 /// </param>
-/// <param name="Shown">The addresses in its status.</param>
+/// <param name="StatusAddresses">The addresses in its status.</param>
 /// <param name="Pools">The matching pools, in order of preference.</param>
-public record AddressClaim(ObjectRef Ref, ImmutableArray<bool> Families, ImmutableArray<IpAddress> Shown, ImmutableArray<string> Pools)
+public record AddressClaim(ObjectRef Ref, ImmutableArray<bool> Families, ImmutableArray<IpAddress> StatusAddresses, ImmutableArray<string> Pools)
 {
     /// <summary>Whether it explicitly requests Fabric. Other load balancers may serve a Service without a load balancer class.</summary>
-    public bool IsFabrics { get; init; }
+    public bool HasFabricClass { get; init; }
 
     /// <summary>Whether its status has a hostname, which Fabric never writes.</summary>
-    public bool ShowsHost { get; init; }
+    public bool HasStatusHostname { get; init; }
 
     /// <summary>The specific addresses that it requests, at most one of each family; empty for any address.</summary>
-    public ImmutableArray<IpAddress> Wished { get; init; } = [];
+    public ImmutableArray<IpAddress> RequestedAddresses { get; init; } = [];
 
     /// <summary>Null: it does not share its addresses.</summary>
     public AddressSharing? Sharing { get; init; }
@@ -67,7 +67,7 @@ public record AddressClaim(ObjectRef Ref, ImmutableArray<bool> Families, Immutab
     public ImmutableArray<string> Ports { get; init; } = [];
 
     /// <summary>Namespace and pod selector: equal for Services with the same pods. Null without a selector.</summary>
-    public string? Backends { get; init; }
+    public string? SelectorKey { get; init; }
 
     /// <summary>The only pool from which it wants a new address; null: any of <see cref="Pools"/>.</summary>
     public string? RequestedPool { get; init; }
@@ -76,7 +76,7 @@ public record AddressClaim(ObjectRef Ref, ImmutableArray<bool> Families, Immutab
     public bool IsLocal { get; init; }
 
     /// <summary>The nodes that have its endpoints; null: it accepts connections on every node.</summary>
-    public EndpointLocations? Places { get; init; }
+    public EndpointLocations? EndpointLocations { get; init; }
 
     /// <summary>Why its request is invalid, naming the field; null if it is valid.</summary>
     public string? Fault { get; init; }
@@ -89,19 +89,19 @@ public record AddressClaim(ObjectRef Ref, ImmutableArray<bool> Families, Immutab
 /// <summary>The nodes that have endpoints of each family, in the order of their names.</summary>
 public sealed record EndpointLocations(ImmutableArray<NodeName> V4, ImmutableArray<NodeName> V6)
 {
-    public ImmutableArray<NodeName> Of(bool isV6) => isV6 ? V6 : V4;
+    public ImmutableArray<NodeName> ForFamily(bool isV6) => isV6 ? V6 : V4;
 }
 
 /// <summary>The desired status of the objects, by uid.</summary>
-public sealed record AddressAnswers(
-    ImmutableSortedDictionary<string, PoolReport> Pools, ImmutableSortedDictionary<string, ClaimAnswer> Claims)
+public sealed record AddressStatuses(
+    ImmutableSortedDictionary<string, PoolReport> Pools, ImmutableSortedDictionary<string, AddressClaimStatus> Claims)
 {
-    public static AddressAnswers None { get; } = new(
+    public static AddressStatuses None { get; } = new(
         ImmutableSortedDictionary.Create<string, PoolReport>(StringComparer.Ordinal),
-        ImmutableSortedDictionary.Create<string, ClaimAnswer>(StringComparer.Ordinal));
+        ImmutableSortedDictionary.Create<string, AddressClaimStatus>(StringComparer.Ordinal));
 
     /// <summary>The node of each address.</summary>
-    public ImmutableSortedDictionary<IpAddress, AddressAssignments.Assignment> Places { get; init; } = ImmutableSortedDictionary<IpAddress,
+    public ImmutableSortedDictionary<IpAddress, AddressAssignments.Assignment> Assignments { get; init; } = ImmutableSortedDictionary<IpAddress,
         AddressAssignments.Assignment>.Empty;
 }
 
@@ -112,7 +112,7 @@ public sealed record AddressAnswers(
 /// <param name="Message">A human-readable description of the problem and its fix.</param>
 public sealed record PoolReport(long Generation, int Used, long Free, bool IsReady, string Reason, string Message);
 
-/// <param name="Held">All addresses that the claim has.</param>
+/// <param name="Allocated">All addresses that the claim has.</param>
 /// <param name="Addresses">The addresses that the Service's status should list; null leaves it unchanged.</param>
-/// <param name="Trouble">Why it lacks an address, or did not get the requested one; null if it has all.</param>
-public sealed record ClaimAnswer(AddressClaim Claim, ImmutableArray<IpAddress> Held, ImmutableArray<IpAddress>? Addresses, string? Trouble);
+/// <param name="PendingReason">Why it lacks an address, or did not get the requested one; null if it has all.</param>
+public sealed record AddressClaimStatus(AddressClaim Claim, ImmutableArray<IpAddress> Allocated, ImmutableArray<IpAddress>? Addresses, string? PendingReason);

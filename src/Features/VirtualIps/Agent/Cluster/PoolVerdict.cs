@@ -12,37 +12,37 @@ internal sealed record PoolVerdict(PoolObservation Pool, string Reason, string? 
     public const string Overlaps = "Overlaps";
 
     /// <summary>Validates all pools. If two overlap, the older one is used, so that a new pool never disturbs one that is in use.</summary>
-    /// <param name="taken">The CIDRs that are in use for other purposes, each with a description.</param>
+    /// <param name="usedRanges">The CIDRs that are in use for other purposes, each with a description.</param>
     /// <param name="reserved">The network and broadcast addresses of the nodes' subnets. The pools in the verdicts lack them.</param>
-    public static ImmutableArray<PoolVerdict> Of(
-        ImmutableArray<PoolObservation> pools, IReadOnlyCollection<UsedRange> taken, ImmutableSortedSet<IpAddress> reserved)
+    public static ImmutableArray<PoolVerdict> ValidateAll(
+        ImmutableArray<PoolObservation> pools, IReadOnlyCollection<UsedRange> usedRanges, ImmutableSortedSet<IpAddress> reserved)
     {
         var verdicts = ImmutableArray.CreateBuilder<PoolVerdict>(pools.Length);
         foreach (var pool in pools.OrderBy(p => p.CreatedAt).ThenBy(p => p.Ref.Name, StringComparer.Ordinal))
-            verdicts.Add(Validate(pool, verdicts, taken));
-        return [.. verdicts.Select(v => v.Fault is null ? v.Without(reserved) : v)];
+            verdicts.Add(Validate(pool, verdicts, usedRanges));
+        return [.. verdicts.Select(v => v.Fault is null ? v.ExcludeReserved(reserved) : v)];
     }
 
-    private PoolVerdict Without(ImmutableSortedSet<IpAddress> reserved) =>
+    private PoolVerdict ExcludeReserved(ImmutableSortedSet<IpAddress> reserved) =>
         Pool.Ranges.SelectMany(r => r.Except(reserved)).ToImmutableArray() is { IsEmpty: false } ranges
             ? this with { Pool = Pool with { Ranges = ranges } }
             : new PoolVerdict(Pool, Invalid, "spec.addresses has only network or broadcast addresses of the nodes' subnets: add host addresses");
 
-    private static PoolVerdict Validate(PoolObservation pool, IEnumerable<PoolVerdict> older, IReadOnlyCollection<UsedRange> taken)
+    private static PoolVerdict Validate(PoolObservation pool, IEnumerable<PoolVerdict> older, IReadOnlyCollection<UsedRange> usedRanges)
     {
         if (pool.Fault is { } fault)
             return new PoolVerdict(pool, Invalid, fault);
         foreach (var range in pool.Ranges)
         {
-            if (taken.FirstOrDefault(t => range.Overlaps(t.Range)) is { } other)
+            if (usedRanges.FirstOrDefault(t => range.Overlaps(t.Range)) is { } other)
                 return new PoolVerdict(pool, Overlaps, $"{range} overlaps {other}: remove it from the pool");
-            if (older.FirstOrDefault(o => o.Fault is null && o.Pool.Ranges.Any(range.Overlaps)) is { } rival)
-                return new PoolVerdict(pool, Overlaps, $"{range} overlaps the older address pool {rival.Pool.Ref.Name}: remove the overlap from one of them");
+            if (older.FirstOrDefault(o => o.Fault is null && o.Pool.Ranges.Any(range.Overlaps)) is { } overlapping)
+                return new PoolVerdict(pool, Overlaps, $"{range} overlaps the older address pool {overlapping.Pool.Ref.Name}: remove the overlap from one of them");
         }
         return new PoolVerdict(pool, "", null);
     }
 
-    public PoolReport Report(ClusterAddresses.State state)
+    public PoolReport ToReport(ClusterAddresses.State state)
     {
         var (used, quarantined, free) = state.Count(Pool.Ranges);
         return Fault is { } fault ? new PoolReport(Pool.Generation, used, 0, false, Reason, fault)

@@ -12,24 +12,24 @@ namespace Fabric.VirtualIps.Agent;
 public interface IVirtualIpDriver
 {
     /// <summary>The kernel counts lifetimes in whole seconds, and checks them once a second.</summary>
-    static TimeSpan Shortest { get; } = TimeSpan.FromSeconds(3);
+    static TimeSpan MinLifetime { get; } = TimeSpan.FromSeconds(3);
 
     /// <summary>No failover should wait longer than this for a dead host.</summary>
-    static TimeSpan Longest { get; } = TimeSpan.FromDays(1);
+    static TimeSpan MaxLifetime { get; } = TimeSpan.FromDays(1);
 
     /// <summary>Configures exactly these addresses, and removes all others. New ones are announced to the neighbors in the background.</summary>
     /// <param name="addresses">Empty: the host releases all addresses.</param>
-    /// <param name="atMost">
-    /// From <see cref="Shortest"/> to <see cref="Longest"/>: the addresses expire within this time unless this is called again. The kernel enforces the
+    /// <param name="lifetime">
+    /// From <see cref="MinLifetime"/> to <see cref="MaxLifetime"/>: the addresses expire within this time unless this is called again. The kernel enforces the
     /// lifetime, so a host whose agent has died stops announcing too. They may expire up to two seconds earlier.
     /// </param>
     /// <exception cref="KernelException">
     /// Some addresses can't be added: the message says which, why, and what to do. All others are configured, and unwanted ones are removed.
     /// </exception>
-    Task HoldAsync(ImmutableArray<VirtualIp> addresses, TimeSpan atMost, CancellationToken cancellationToken);
+    Task ConfigureAsync(ImmutableArray<VirtualIp> addresses, TimeSpan lifetime, CancellationToken cancellationToken);
 
     /// <summary>Extends the lifetime of the host's current virtual IPs, and changes nothing else.</summary>
-    Task RenewAsync(TimeSpan atMost, CancellationToken cancellationToken);
+    Task RenewAsync(TimeSpan lifetime, CancellationToken cancellationToken);
 
     /// <summary>The host's current virtual IPs, sorted; an earlier agent may have added them.</summary>
     Task<ImmutableArray<IpAddress>> ReadAsync(CancellationToken cancellationToken);

@@ -41,70 +41,70 @@ public sealed class LinuxVirtualIpDriver : IVirtualIpDriver, IDisposable
         _announcements = new VirtualIpAnnouncements(_host, _lock, time, log);
     }
 
-    public Task HoldAsync(ImmutableArray<VirtualIp> addresses, TimeSpan atMost, CancellationToken cancellationToken) =>
-        ChangeAsync(timeLeft => Hold(addresses, timeLeft), atMost, cancellationToken);
+    public Task ConfigureAsync(ImmutableArray<VirtualIp> addresses, TimeSpan lifetime, CancellationToken cancellationToken) =>
+        ChangeAsync(timeLeft => Configure(addresses, timeLeft), lifetime, cancellationToken);
 
-    public Task RenewAsync(TimeSpan atMost, CancellationToken cancellationToken) => ChangeAsync(timeLeft =>
+    public Task RenewAsync(TimeSpan lifetime, CancellationToken cancellationToken) => ChangeAsync(timeLeft =>
     {
         var links = _host.ListLinks().ToDictionary(l => l.Index);
-        Put(Held().Where(a => links.ContainsKey(a.LinkIndex)).Select(a => KeyValuePair.Create(IpAddress.From(a.Address), links[a.LinkIndex])), timeLeft, []);
-    }, atMost, cancellationToken);
+        AddOrRenew(ListManaged().Where(a => links.ContainsKey(a.LinkIndex)).Select(a => KeyValuePair.Create(IpAddress.From(a.Address), links[a.LinkIndex])), timeLeft, []);
+    }, lifetime, cancellationToken);
 
     public Task<ImmutableArray<IpAddress>> ReadAsync(CancellationToken cancellationToken) => KernelCall.RunAsync("read virtual IPs",
-        () => Held().Select(a => IpAddress.From(a.Address)).Distinct().Order().ToImmutableArray(), cancellationToken);
+        () => ListManaged().Select(a => IpAddress.From(a.Address)).Distinct().Order().ToImmutableArray(), cancellationToken);
 
-    private Task<bool> ChangeAsync(Action<Func<TimeSpan>> change, TimeSpan atMost, CancellationToken cancellationToken)
+    private Task<bool> ChangeAsync(Action<Func<TimeSpan>> change, TimeSpan lifetime, CancellationToken cancellationToken)
     {
-        ArgumentOutOfRangeException.ThrowIfLessThan(atMost, IVirtualIpDriver.Shortest);
-        ArgumentOutOfRangeException.ThrowIfGreaterThan(atMost, IVirtualIpDriver.Longest);
-        var called = _time.GetTimestamp();
+        ArgumentOutOfRangeException.ThrowIfLessThan(lifetime, IVirtualIpDriver.MinLifetime);
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(lifetime, IVirtualIpDriver.MaxLifetime);
+        var startedAt = _time.GetTimestamp();
         return KernelCall.RunAsync(Operation, () =>
         {
             lock (_lock)
             {
-                change(() => atMost - ExpiryDelay - _time.GetElapsedTime(called));
+                change(() => lifetime - ExpiryDelay - _time.GetElapsedTime(startedAt));
                 return true;
             }
         }, cancellationToken);
     }
 
-    private void Hold(ImmutableArray<VirtualIp> addresses, Func<TimeSpan> timeLeft)
+    private void Configure(ImmutableArray<VirtualIp> addresses, Func<TimeSpan> timeLeft)
     {
-        var existing = _host.ListAddresses().ToLookup(ManagedAddress.Is);
-        var assignments = new VirtualIpInterfaces(_host.ListLinks(), existing[false], _underlay);
+        var existing = _host.ListAddresses().ToLookup(ManagedAddress.IsVirtualIp);
+        var interfaces = new VirtualIpInterfaces(_host.ListLinks(), existing[false], _underlay);
         var faults = new List<(IpAddress Address, string Fault, bool IsTransient)>();
         var wanted = new Dictionary<IpAddress, Link>();
         foreach (var (address, binding) in addresses.DistinctBy(a => a.Address).OrderBy(a => a.Address))
         {
-            if (assignments.Find(address, binding?.Interfaces, out var fault) is { } link)
+            if (interfaces.Find(address, binding?.Interfaces, out var fault) is { } link)
                 wanted.Add(address, link);
             else
                 faults.Add((address, fault, false));
         }
-        var stays = existing[true].ToLookup(a => wanted.GetValueOrDefault(IpAddress.From(a.Address))?.Index == a.LinkIndex);
+        var byRetained = existing[true].ToLookup(a => wanted.GetValueOrDefault(IpAddress.From(a.Address))?.Index == a.LinkIndex);
         // The host must never be reachable at a virtual IP: the reject rule comes before the address is added, and stays until it is removed.
-        foreach (var gone in stays[false])
-            _host.DeleteAddress(gone);
+        foreach (var stale in byRetained[false])
+            _host.DeleteAddress(stale);
         _firewall.Write([.. addresses.Where(a => wanted.ContainsKey(a.Address))]);
-        _announcements.KeepOnly(stays[true].Select(a => a.Address));
-        Put(wanted, timeLeft, faults);
+        _announcements.KeepOnly(byRetained[true].Select(a => a.Address));
+        AddOrRenew(wanted, timeLeft, faults);
     }
 
     /// <param name="faults">The faults found so far.</param>
-    private void Put(IEnumerable<KeyValuePair<IpAddress, Link>> wanted, Func<TimeSpan> timeLeft,
+    private void AddOrRenew(IEnumerable<KeyValuePair<IpAddress, Link>> wanted, Func<TimeSpan> timeLeft,
         List<(IpAddress Address, string Fault, bool IsTransient)> faults)
     {
-        var linked = new List<System.Net.IPAddress>();
+        var announceable = new List<System.Net.IPAddress>();
         foreach (var (address, link) in wanted)
         {
             if (Add(address, link, timeLeft()) is { } fault)
                 faults.Add((address, fault.Text, fault.IsTransient));
             else if (link.IsLowerUp)
-                linked.Add(address.ToNet());
+                announceable.Add(address.ToNet());
         }
-        _announcements.Renewed(linked);
+        _announcements.AnnounceDue(announceable);
         if (faults.Count > 0)
-            throw new KernelException(RejectionCode.Kernel, Operation, TextOf(faults), faults.All(f => f.IsTransient));
+            throw new KernelException(RejectionCode.Kernel, Operation, FormatFaults(faults), faults.All(f => f.IsTransient));
     }
 
     private (string Text, bool IsTransient)? Add(IpAddress address, Link link, TimeSpan timeLeft)
@@ -113,7 +113,7 @@ public sealed class LinuxVirtualIpDriver : IVirtualIpDriver, IDisposable
             return ("its lifetime expired before it could be added", true);
         try
         {
-            _host.ReplaceAddress(ManagedAddress.On(link, address.ToNet(), timeLeft));
+            _host.ReplaceAddress(ManagedAddress.Create(link, address.ToNet(), timeLeft));
             return null;
         }
         catch (NetlinkException e) when (address.IsV6 && e.Errno == AccessDenied)
@@ -126,11 +126,11 @@ public sealed class LinuxVirtualIpDriver : IVirtualIpDriver, IDisposable
         }
     }
 
-    private IEnumerable<InterfaceAddress> Held() => _host.ListAddresses().Where(ManagedAddress.Is);
+    private IEnumerable<InterfaceAddress> ListManaged() => _host.ListAddresses().Where(ManagedAddress.IsVirtualIp);
 
-    private static string TextOf(List<(IpAddress Address, string Fault, bool)> faults) => string.Join("; ", faults.GroupBy(f => f.Fault).Select(same =>
-        $"{string.Join(", ", same.Take(MaxNames).Select(f => f.Address))}{(same.Count() > MaxNames ? $" and {same.Count() - MaxNames} more" : "")} "
-            + $"can't be configured on this node: {same.Key}"));
+    private static string FormatFaults(List<(IpAddress Address, string Fault, bool)> faults) => string.Join("; ", faults.GroupBy(f => f.Fault).Select(group =>
+        $"{string.Join(", ", group.Take(MaxNames).Select(f => f.Address))}{(group.Count() > MaxNames ? $" and {group.Count() - MaxNames} more" : "")} "
+            + $"can't be configured on this node: {group.Key}"));
 
     /// <summary>Releases its resources. The addresses remain until they expire.</summary>
     public void Dispose()

@@ -12,15 +12,15 @@ namespace Fabric.VirtualIps.Agent;
 /// Later announcements correct neighbors that have since received one from a previous owner. They are sent only on renewal, when the agent knows that it still
 /// owns the address.
 /// </remarks>
-/// <param name="holding">Held while addresses change, so that an address that has just moved to another node is not announced.</param>
+/// <param name="addressLock">Held while addresses change, so that an address that has just moved to another node is not announced.</param>
 /// <param name="log">Receives send failures.</param>
-internal sealed class VirtualIpAnnouncements(RouteNetlink host, Lock holding, TimeProvider time, ILogger log) : IDisposable
+internal sealed class VirtualIpAnnouncements(RouteNetlink host, Lock addressLock, TimeProvider time, ILogger log) : IDisposable
 {
     /// <summary>The total number of initial announcements, as in MetalLB.</summary>
     private const int InitialAnnouncements = 5;
 
     /// <summary>Unsolicited advertisements must be at least a second apart (RFC 4861, 7.2.6).</summary>
-    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(1100);
+    private static readonly TimeSpan RepeatInterval = TimeSpan.FromMilliseconds(1100);
 
     /// <summary>The kernel of a previous owner without a running agent answers for up to 45 s. Each renewal within this time announces.</summary>
     private static readonly TimeSpan ConflictWindow = TimeSpan.FromSeconds(60);
@@ -30,10 +30,10 @@ internal sealed class VirtualIpAnnouncements(RouteNetlink host, Lock holding, Ti
 
     private readonly Dictionary<IPAddress, (long First, long Last)> _announced = [];
     private readonly AddressAnnouncer _announcer = AddressAnnouncer.Open();
-    private readonly CancellationTokenSource _ended = new();
-    private readonly Dictionary<IPAddress, int> _left = [];
+    private readonly CancellationTokenSource _stopping = new();
+    private readonly Dictionary<IPAddress, int> _repeatsLeft = [];
     private bool _isRunning;
-    private string? _reported;
+    private string? _lastFailure;
 
     /// <summary>Forgets all other addresses, which count as new when they come back. The caller holds the lock.</summary>
     public void KeepOnly(IEnumerable<IPAddress> addresses)
@@ -43,23 +43,23 @@ internal sealed class VirtualIpAnnouncements(RouteNetlink host, Lock holding, Ti
     }
 
     /// <summary>Announces the addresses that are new or due. The caller holds the lock.</summary>
-    /// <param name="held">All virtual IPs that the host has on interfaces with a link.</param>
-    public void Renewed(IReadOnlyCollection<IPAddress> held)
+    /// <param name="virtualIps">All virtual IPs that the host has on interfaces with a link.</param>
+    public void AnnounceDue(IReadOnlyCollection<IPAddress> virtualIps)
     {
-        KeepOnly(held);
+        KeepOnly(virtualIps);
         var (now, due) = (time.GetTimestamp(), new HashSet<IPAddress>());
-        foreach (var address in held)
+        foreach (var address in virtualIps)
         {
             if (!_announced.TryGetValue(address, out var sent))
-                (sent, _left[address]) = ((now, now), InitialAnnouncements - 1);
-            else if (time.GetElapsedTime(sent.Last, now) < (time.GetElapsedTime(sent.First, now) < ConflictWindow ? Pause : RefreshInterval))
+                (sent, _repeatsLeft[address]) = ((now, now), InitialAnnouncements - 1);
+            else if (time.GetElapsedTime(sent.Last, now) < (time.GetElapsedTime(sent.First, now) < ConflictWindow ? RepeatInterval : RefreshInterval))
                 continue;
             _announced[address] = (sent.First, now);
             due.Add(address);
         }
         if (due.Count > 0)
             Send(due.Contains);
-        if (_isRunning || _left.Count == 0)
+        if (_isRunning || _repeatsLeft.Count == 0)
             return;
         _isRunning = true;
         _ = RepeatAsync();
@@ -69,21 +69,21 @@ internal sealed class VirtualIpAnnouncements(RouteNetlink host, Lock holding, Ti
     {
         while (true)
         {
-            await Task.Delay(Pause, time, _ended.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            lock (holding)
+            await Task.Delay(RepeatInterval, time, _stopping.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            lock (addressLock)
             {
-                if (_left.Count == 0 || _ended.IsCancellationRequested)
+                if (_repeatsLeft.Count == 0 || _stopping.IsCancellationRequested)
                 {
                     _isRunning = false;
                     return;
                 }
-                Send(_left.ContainsKey);
-                foreach (var (address, left) in _left.ToArray())
+                Send(_repeatsLeft.ContainsKey);
+                foreach (var (address, repeats) in _repeatsLeft.ToArray())
                 {
-                    if (left == 1)
-                        _left.Remove(address);
+                    if (repeats == 1)
+                        _repeatsLeft.Remove(address);
                     else
-                        _left[address] = left - 1;
+                        _repeatsLeft[address] = repeats - 1;
                 }
             }
         }
@@ -96,7 +96,7 @@ internal sealed class VirtualIpAnnouncements(RouteNetlink host, Lock holding, Ti
         try
         {
             var links = host.ListLinks().ToDictionary(l => l.Index);
-            foreach (var configured in host.ListAddresses().Where(a => ManagedAddress.Is(a) && isWanted(a.Address)))
+            foreach (var configured in host.ListAddresses().Where(a => ManagedAddress.IsVirtualIp(a) && isWanted(a.Address)))
             {
                 // A tunnel without a MAC address needs no announcement.
                 if (links.GetValueOrDefault(configured.LinkIndex) is { } link && link.Mac.GetAddressBytes().Length == 6)
@@ -107,9 +107,9 @@ internal sealed class VirtualIpAnnouncements(RouteNetlink host, Lock holding, Ti
         {
             failure = e.Message;
         }
-        if (failure is not null && failure != _reported)
+        if (failure is not null && failure != _lastFailure)
             log.LogWarning("neighbors may still have a virtual IP's previous MAC address: {Reason}", failure);
-        _reported = failure;
+        _lastFailure = failure;
     }
 
     private string? TrySend(Link link, IPAddress address)
@@ -127,9 +127,9 @@ internal sealed class VirtualIpAnnouncements(RouteNetlink host, Lock holding, Ti
 
     public void Dispose()
     {
-        lock (holding)
+        lock (addressLock)
         {
-            _ended.Cancel();
+            _stopping.Cancel();
             _announcer.Dispose();
         }
     }

@@ -37,16 +37,16 @@ internal sealed class VirtualIpFirewall : IDisposable
     public void Write(ImmutableArray<VirtualIp> addresses)
     {
         var elements = addresses.SelectMany(ElementsOf).ToHashSet();
-        _table.Write(TextOf(elements), elements.Count == 0 || _elements.Count == 0 ? null
+        _table.Write(Render(elements), elements.Count == 0 || _elements.Count == 0 ? null
             : Commands("delete", _elements.Except(elements)) + Commands("add", elements.Except(_elements)));
         _elements = elements;
     }
 
-    private static IEnumerable<(string Set, string Element)> ElementsOf(VirtualIp held)
+    private static IEnumerable<(string Set, string Element)> ElementsOf(VirtualIp virtualIp)
     {
-        var (address, suffix) = (held.Address.ToString(), held.Address.IsV6 ? '6' : '4');
+        var (address, suffix) = (virtualIp.Address.ToString(), virtualIp.Address.IsV6 ? '6' : '4');
         yield return ($"held{suffix}", address);
-        if (held.Binding?.Ports is not { } ports)
+        if (virtualIp.Binding?.Ports is not { } ports)
             yield break;
         yield return ($"filtered{suffix}", address);
         foreach (var port in ports)
@@ -56,11 +56,11 @@ internal sealed class VirtualIpFirewall : IDisposable
         }
     }
 
-    internal static string TextOf(HashSet<(string Set, string Element)> elements)
+    internal static string Render(HashSet<(string Set, string Element)> elements)
     {
         // "table" before "delete": deleting a table that does not exist would fail.
-        var gone = $"table inet {Table}\ndelete table inet {Table}\n";
-        return elements.Count == 0 ? gone : gone + $$"""
+        var deleteTable = $"table inet {Table}\ndelete table inet {Table}\n";
+        return elements.Count == 0 ? deleteTable : deleteTable + $$"""
             table inet {{Table}} {
                 set held4 {
                     typeof ip daddr;

@@ -7,12 +7,12 @@ namespace Fabric.VirtualIps.Agent;
 
 /// <summary>Finds the interface on which a virtual IP is announced.</summary>
 /// <param name="links">The host's interfaces.</param>
-/// <param name="own">The host's own addresses.</param>
+/// <param name="hostAddresses">The host's own addresses.</param>
 /// <param name="underlay">The node's underlay addresses.</param>
-internal sealed class VirtualIpInterfaces(IEnumerable<Link> links, IEnumerable<InterfaceAddress> own, ImmutableArray<IpAddress> underlay)
+internal sealed class VirtualIpInterfaces(IEnumerable<Link> links, IEnumerable<InterfaceAddress> hostAddresses, ImmutableArray<IpAddress> underlay)
 {
     private readonly Dictionary<int, Link> _links = links.ToDictionary(l => l.Index);
-    private readonly ILookup<IpAddress, InterfaceAddress> _own = own.ToLookup(a => IpAddress.From(a.Address));
+    private readonly ILookup<IpAddress, InterfaceAddress> _hostAddresses = hostAddresses.ToLookup(a => IpAddress.From(a.Address));
 
     /// <summary>The interface whose subnet contains the address, else the underlay interface.</summary>
     /// <param name="interfaces">If not null, the first of these interfaces is used instead. Interfaces with a link are preferred in both cases.</param>
@@ -20,11 +20,11 @@ internal sealed class VirtualIpInterfaces(IEnumerable<Link> links, IEnumerable<I
     public Link? Find(IpAddress address, ImmutableArray<string>? interfaces, out string fault)
     {
         fault = "";
-        if (_own[address].FirstOrDefault(a => LinkOf(a) is { } holder && !LocalAddresses.IsServiceDevice(holder)) is { } taken)
+        if (_hostAddresses[address].FirstOrDefault(a => LinkOf(a) is { } device && !LocalAddresses.IsServiceDevice(device)) is { } conflict)
         {
-            var name = LinkOf(taken)!.Name;
+            var name = LinkOf(conflict)!.Name;
             fault = $"another program has already configured it on {name}: remove it from the pool, or from the host "
-                + $"(ip address delete {taken.Address}/{taken.PrefixLength} dev {name})";
+                + $"(ip address delete {conflict.Address}/{conflict.PrefixLength} dev {name})";
             return null;
         }
         if (interfaces is { } names)
@@ -33,9 +33,9 @@ internal sealed class VirtualIpInterfaces(IEnumerable<Link> links, IEnumerable<I
             fault = named is null ? $"the host has no interface {string.Join(" or ", names)}: correct spec.interfaces of the pool" : "";
             return named;
         }
-        var nearest = _own.SelectMany(a => a).Where(a => a.PrefixLength < address.Width && IsNotLoopback(a) && SubnetOf(a).Contains(address))
+        var bestMatch = _hostAddresses.SelectMany(a => a).Where(a => a.PrefixLength < address.Width && IsNotLoopback(a) && SubnetOf(a).Contains(address))
             .MaxBy(a => (LinkOf(a)!.IsLowerUp, a.PrefixLength));
-        var chosen = nearest ?? underlay.OrderBy(u => u.IsV6 != address.IsV6).SelectMany(u => _own[u]).FirstOrDefault(IsNotLoopback);
+        var chosen = bestMatch ?? underlay.OrderBy(u => u.IsV6 != address.IsV6).SelectMany(u => _hostAddresses[u]).FirstOrDefault(IsNotLoopback);
         if (chosen is null)
         {
             fault = "it is in no interface's subnet, and the node's underlay interface does not use ARP: "

@@ -21,7 +21,7 @@ internal sealed class ConvertCommand(CommonOptions common, Kubectl kubectl)
         Description = "A file with MetalLB's objects; - is standard input. Default: the objects in the cluster, read with kubectl", HelpName = "FILE",
     };
 
-    public Command Make(Action<Command, string[]> examples)
+    public Command Create(Action<Command, string[]> setExamples)
     {
         var metalLb = new Command("metallb",
             $"Prints Fabric's objects for MetalLB's pools{string.Concat(InstalledFeatures.Of<IMetalLbConverter>().Select(f => f.Description))}, "
@@ -29,8 +29,8 @@ internal sealed class ConvertCommand(CommonOptions common, Kubectl kubectl)
         metalLb.SetAction(RunAsync);
         var convert = new Command(Name, "Converts another project's objects into Fabric's.") { metalLb };
         string[] lines = ["fabric convert metallb >pools.yaml", "fabric convert metallb -f metallb.yaml | kubectl apply -f -"];
-        examples(metalLb, lines);
-        examples(convert, lines[..1]);
+        setExamples(metalLb, lines);
+        setExamples(convert, lines[..1]);
         return convert;
     }
 
@@ -46,11 +46,11 @@ internal sealed class ConvertCommand(CommonOptions common, Kubectl kubectl)
         var conversion = new MetalLbConversion(objects);
         var pools = conversion.Run();
         ProgressLine.End();
-        await using (var output = AnswerStream.Buffered())
-            output.Write(ManifestText.Of(pools, common.IsJson(parsed)));
+        await using (var output = StdoutStream.Buffered())
+            output.Write(ManifestText.Format(pools, common.IsJson(parsed)));
         foreach (var note in conversion.Warnings.Concat(conversion.Errors))
             await Console.Error.WriteLineAsync($"fabric: {note}");
-        return conversion.Errors.Count == 0 ? ExitCode.Ok : ExitCode.Wrong;
+        return conversion.Errors.Count == 0 ? ExitCode.Ok : ExitCode.Failure;
     }
 
     private static async Task<List<JsonElement>> ReadAsync(string file, CancellationToken cancellationToken)

@@ -14,7 +14,7 @@ public sealed class MetalLbConversion(IReadOnlyCollection<JsonElement> input)
 {
     public ILookup<string?, MetalLbObject> Objects { get; } = input.Select(Read).OfType<MetalLbObject>().ToLookup(o => o.Kind);
 
-    public List<string> Warnings { get; } = [.. input.SelectMany(MetalLbFields.Unread)];
+    public List<string> Warnings { get; } = [.. input.SelectMany(MetalLbFields.FindUnsupported)];
 
     /// <summary>Why objects were skipped.</summary>
     public List<string> Errors { get; } = [];
@@ -29,18 +29,18 @@ public sealed class MetalLbConversion(IReadOnlyCollection<JsonElement> input)
         }
         var pools = Convert("IPAddressPool", "pool", AddressPoolObject.Resource.Kind, pool =>
             JsonSerializer.SerializeToNode(new AddressPoolObject(new ObjectMeta(), SpecOf(pool)), AddressPoolObject.Resource.Json)!["spec"]!.DeepClone());
-        var converted = Objects["IPAddressPool"].Where(pool => pools.Exists(made => $"{made["metadata"]!["name"]}" == pool.Metadata?.Name)).ToList();
+        var converted = Objects["IPAddressPool"].Where(pool => pools.Exists(manifest => $"{manifest["metadata"]!["name"]}" == pool.Metadata?.Name)).ToList();
         return [.. pools, .. InstalledFeatures.Of<IMetalLbConverter>().SelectMany(feature => feature.Convert(this, converted))];
     }
 
     public List<JsonObject> Convert(string from, string noun, string kind, Func<MetalLbObject, JsonNode> specOf)
     {
-        var made = new List<JsonObject>();
+        var manifests = new List<JsonObject>();
         foreach (var o in Objects[from])
         {
             try
             {
-                made.Add(new JsonObject
+                manifests.Add(new JsonObject
                 {
                     ["apiVersion"] = AddressPoolObject.Resource.ApiVersion, ["kind"] = kind,
                     ["metadata"] = new JsonObject { ["name"] = o.Metadata?.Name ?? throw new FormatException("it has no name") }, ["spec"] = specOf(o),
@@ -51,7 +51,7 @@ public sealed class MetalLbConversion(IReadOnlyCollection<JsonElement> input)
                 Errors.Add($"{noun} {o.Metadata?.Name} is skipped: {e.Message}");
             }
         }
-        return made;
+        return manifests;
     }
 
     private AddressPoolSpec SpecOf(MetalLbObject pool)
@@ -67,9 +67,9 @@ public sealed class MetalLbConversion(IReadOnlyCollection<JsonElement> input)
             Warnings.Add($"pool {name}: Fabric announces on the first of {string.Join(", ", interfaces)} that is up, not on all");
         return new AddressPoolSpec(
             MetalLbAddresses.Convert(spec.Addresses ?? [], spec.AvoidBuggyIPs), NamespacesOf(name, spec.ServiceAllocation),
-            AnyOf(spec.ServiceAllocation?.ServiceSelectors ?? [], "serviceSelectors"), Priority: PriorityOf(spec.ServiceAllocation),
+            MergeSelectors(spec.ServiceAllocation?.ServiceSelectors ?? [], "serviceSelectors"), Priority: PriorityOf(spec.ServiceAllocation),
             NodeSelector: layer2.TrueForAll(a => a.NodeSelectors is [_, ..])
-                ? AnyOf([.. layer2.SelectMany(a => a.NodeSelectors!.Value)], "nodeSelectors") : null,
+                ? MergeSelectors([.. layer2.SelectMany(a => a.NodeSelectors!.Value)], "nodeSelectors") : null,
             Interfaces: interfaces.IsEmpty ? null : interfaces, AutoAssign: spec.AutoAssign == false ? false : null);
     }
 
@@ -99,12 +99,12 @@ public sealed class MetalLbConversion(IReadOnlyCollection<JsonElement> input)
         : 1 + Objects["IPAddressPool"].Select(p => p.Spec?.ServiceAllocation?.Priority ?? 0).Where(other => other >= allocation.Priority).Distinct().Count();
 
     /// <summary>MetalLB's lists match if any selector does. A single selector can express that only for values of the same label.</summary>
-    public static ObjectSelector? AnyOf(ImmutableArray<ObjectSelector> selectors, string field)
+    public static ObjectSelector? MergeSelectors(ImmutableArray<ObjectSelector> selectors, string field)
     {
         if (selectors.IsEmpty || selectors.Any(s => s is null or { IsEmpty: true }))
             return null;
         if (selectors.Length == 1)
-            return selectors[0].Checked(field);
+            return selectors[0].ValidateOrNull(field);
         var terms = selectors.Select(s => s switch
         {
             { MatchLabels.Count: 1, MatchExpressions: null or [] } =>
@@ -119,7 +119,7 @@ public sealed class MetalLbConversion(IReadOnlyCollection<JsonElement> input)
 
     private static MetalLbObject? Read(JsonElement o)
     {
-        if (o.ValueKind != JsonValueKind.Object || !o.TryGetProperty("kind", out var kind) || $"{kind}" != "Namespace" && !MetalLbFields.IsRead($"{kind}"))
+        if (o.ValueKind != JsonValueKind.Object || !o.TryGetProperty("kind", out var kind) || $"{kind}" != "Namespace" && !MetalLbFields.IsSupported($"{kind}"))
             return null;
         try
         {

@@ -35,7 +35,7 @@ public abstract class UserBridgeBench
     public Task EventuallyAsync(Func<bool> condition, string what) => EventuallyAsync(() => Task.FromResult(condition()), what);
 
     /// <summary>A pod's access port; <paramref name="number"/> makes everything its own.</summary>
-    public static WantedUserPort Port(int number, string bridge = Bridge) => new(
+    public static DesiredUserPort Port(int number, string bridge = Bridge) => new(
         new InterfaceName($"fabtu{number}"),
         AttachmentId.Parse($"pod{number}/net1"),
         $"/run/netns/pod{number}",

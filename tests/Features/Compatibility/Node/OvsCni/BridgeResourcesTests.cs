@@ -53,7 +53,7 @@ public sealed class BridgeResourcesTests
     [InlineData("br0\n", false)]
     public void A_bridge_whose_name_no_resource_can_have_is_left_out(string bridge, bool isNamed)
     {
-        Assert.Equal(isNamed, BridgeCapacity.CanBeNamed(bridge));
+        Assert.Equal(isNamed, BridgeCapacity.IsValidResourceName(bridge));
         Assert.Equal(isNamed ? $"{Ours}{bridge}=1000" : "", Difference(Node(), bridge));
     }
 

@@ -117,7 +117,7 @@ public sealed class BridgeWatchTests
         private async Task ObserveAsync(CancellationToken cancellationToken)
         {
             var from = _node!.Metadata.ResourceVersion!;
-            await foreach (var change in Api.Api.WatchAsync(NodeObject.Resource, ObjectQuery.All, from, accepted: null, cancellationToken))
+            await foreach (var change in Api.Api.WatchAsync(NodeObject.Resource, ObjectQuery.All, from, onAccepted: null, cancellationToken))
             {
                 if (change is not WatchEvent<NodeObject>.Put put)
                     continue;

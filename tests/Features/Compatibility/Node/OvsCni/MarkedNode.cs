@@ -74,7 +74,7 @@ internal sealed class MarkedNode
     {
         var page = await Api.Api.ListAsync(NodeObject.Resource, ObjectQuery.All, 0, null, null, _ending.Token);
         See(page.Items.FirstOrDefault());
-        await foreach (var change in Api.Api.WatchAsync(NodeObject.Resource, ObjectQuery.All, page.ResourceVersion, accepted: null, _ending.Token))
+        await foreach (var change in Api.Api.WatchAsync(NodeObject.Resource, ObjectQuery.All, page.ResourceVersion, onAccepted: null, _ending.Token))
         {
             if (change is WatchEvent<NodeObject>.Put put)
                 See(put.Object);

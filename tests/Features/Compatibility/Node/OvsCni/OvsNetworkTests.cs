@@ -18,7 +18,7 @@ public sealed class OvsNetworkTests
         Encoding.UTF8.GetBytes($$"""{"cniVersion": "0.4.0", "name": "mynet", "type": "ovs" {{(members.Length > 0 ? "," : "")}} {{members}} }"""));
 
     private static CniConfiguration Read(string members, string args = "", string command = "ADD") =>
-        Assert.IsType<CniParse.Parsed>(CniRequest.Parse(Frame(members, command, args), s_id, new OvsConfigurationReader())).Request.Configuration;
+        Assert.IsType<CniParseResult.Parsed>(CniRequest.Parse(Frame(members, command, args), s_id, new OvsConfigurationReader())).Request.Configuration;
 
     private static OvsNetwork Ovs(string members, string args = "") => Read(members, args).Ovs!;
 
@@ -40,7 +40,7 @@ public sealed class OvsNetworkTests
     public void Vlan_trunk_and_mode_make_the_port_s_vlans(string members, string mode, int? tag, string trunks)
     {
         var network = Ovs("\"bridge\": \"br1\"" + (members.Length > 0 ? ", " : "") + members);
-        Assert.Equal((mode, tag, trunks), (network.VlanMode, network.Tag, UserBridgePort.Ranges(network.Trunks)));
+        Assert.Equal((mode, tag, trunks), (network.VlanMode, network.Tag, UserBridgePort.FormatRanges(network.Trunks)));
     }
 
     [Theory]
@@ -83,7 +83,7 @@ public sealed class OvsNetworkTests
         "configuration_path = /etc/ovs.conf is invalid: it must be a file with a JSON object; line 1, column 2")]
     public void A_bad_value_is_refused_by_its_key_and_its_pod_can_be_deleted(string members, string named)
     {
-        var error = Assert.IsType<CniParse.Failed>(CniRequest.Parse(Frame(members), s_id, new OvsConfigurationReader())).Error;
+        var error = Assert.IsType<CniParseResult.Failed>(CniRequest.Parse(Frame(members), s_id, new OvsConfigurationReader())).Error;
         Assert.Equal(CniErrorCode.InvalidConfiguration, error.Code);
         Assert.StartsWith(named, error.Message, StringComparison.Ordinal);
         Assert.Contains("must be", error.Message, StringComparison.Ordinal);
@@ -105,7 +105,7 @@ public sealed class OvsNetworkTests
         Assert.Equal(database, Ovs($"\"bridge\": \"br1\", \"socket_file\": \"{given}\"").Database);
 
     [Fact]
-    public void A_server_with_tls_is_refused_with_the_reason() => Assert.Contains("no certificate", Assert.IsType<CniParse.Failed>(
+    public void A_server_with_tls_is_refused_with_the_reason() => Assert.Contains("no certificate", Assert.IsType<CniParseResult.Failed>(
         CniRequest.Parse(Frame("\"bridge\": \"br1\", \"socket_file\": \"ssl:192.0.2.1:6640\""), s_id, new OvsConfigurationReader())).Error.Message, StringComparison.Ordinal);
 
     [Theory]
@@ -120,9 +120,9 @@ public sealed class OvsNetworkTests
     [Fact]
     public void The_link_has_as_long_as_ovs_cni_looks_for_it()
     {
-        Assert.Equal(3000, Ovs("\"bridge\": \"br1\"").UpWithinMs);
-        Assert.Equal(3000, Ovs("\"bridge\": \"br1\", \"link_state_check_retries\": 0").UpWithinMs);
-        Assert.Equal(4000, Ovs("\"bridge\": \"br1\", \"link_state_check_retries\": 2, \"link_state_check_interval\": 2000").UpWithinMs);
+        Assert.Equal(3000, Ovs("\"bridge\": \"br1\"").LinkUpTimeoutMs);
+        Assert.Equal(3000, Ovs("\"bridge\": \"br1\", \"link_state_check_retries\": 0").LinkUpTimeoutMs);
+        Assert.Equal(4000, Ovs("\"bridge\": \"br1\", \"link_state_check_retries\": 2, \"link_state_check_interval\": 2000").LinkUpTimeoutMs);
     }
 
     [Theory]

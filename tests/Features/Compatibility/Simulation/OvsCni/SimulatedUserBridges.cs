@@ -36,8 +36,8 @@ internal sealed class SimulatedUserBridges : IUserBridges
         }, StringComparer.Ordinal);
     }
 
-    public async Task<ImmutableArray<UserPortRepair>> KeepAsync(
-        string database, Func<ImmutableArray<WantedUserPort>> ports, CancellationToken cancellationToken)
+    public async Task<ImmutableArray<UserPortRepair>> EnsurePortsAsync(
+        string database, Func<ImmutableArray<DesiredUserPort>> ports, CancellationToken cancellationToken)
     {
         await StepAsync("keep ports", cancellationToken);
         var repairs = ImmutableArray.CreateBuilder<UserPortRepair>();
@@ -54,19 +54,19 @@ internal sealed class SimulatedUserBridges : IUserBridges
                 if (there is null)
                     Join(port.Port.Bridge, port.Name.Value, port.Port.Mirrors ?? []);
                 repairs.Add(new UserPortRepair(
-                    port.Attachment, [there is null ? "there was no port" : $"its port had tag={there.Tag}"], null, IsMade: there is null));
+                    port.Attachment, [there is null ? "there was no port" : $"its port had tag={there.Tag}"], null, WasCreated: there is null));
             }
         }
         _state.Mirrors.RemoveAll(m => m.IsOwn && m.IsEmpty);
         return repairs.ToImmutable();
     }
 
-    public async Task MirrorAsync(string database, MirrorChange change, CancellationToken cancellationToken)
+    public async Task UpdateMirrorsAsync(string database, MirrorChange change, CancellationToken cancellationToken)
     {
         await StepAsync("change mirrors", cancellationToken);
-        foreach (var mirror in _state.Mirrors.Where(m => m.Bridge == change.Bridge && change.Left.Contains(m.Name)).ToArray())
+        foreach (var mirror in _state.Mirrors.Where(m => m.Bridge == change.Bridge && change.RemoveFrom.Contains(m.Name)).ToArray())
             Leave(mirror, change.Port, change.IsConsumer);
-        Join(change.Bridge, change.Port, change.Uses);
+        Join(change.Bridge, change.Port, change.Roles);
         var abandoned = _state.Mirrors.Where(m => m.Bridge == change.Bridge && m.IsEmpty).ToArray();
         if (abandoned.Length == 0)
             return;
@@ -74,7 +74,7 @@ internal sealed class SimulatedUserBridges : IUserBridges
         _state.Mirrors.RemoveAll(m => m.IsEmpty && abandoned.Contains(m));
     }
 
-    public async Task<ImmutableSortedSet<InterfaceName>> FindGoneAsync(ImmutableArray<InterfaceName> devices, CancellationToken cancellationToken)
+    public async Task<ImmutableSortedSet<InterfaceName>> FindMissingDevicesAsync(ImmutableArray<InterfaceName> devices, CancellationToken cancellationToken)
     {
         await StepAsync("look for devices", cancellationToken);
         return [.. devices.Where(d => !_machine.Kernel.Links.ContainsKey(d.Value))];
@@ -90,7 +90,7 @@ internal sealed class SimulatedUserBridges : IUserBridges
             : throw new SwitchException($"open port {name}", "could not open network device (No such device)", isTransient: false);
     }
 
-    public async Task RemoveAsync(string database, Predicate<AttachmentId> isWanted, CancellationToken cancellationToken)
+    public async Task PrunePortsAsync(string database, Predicate<AttachmentId> isWanted, CancellationToken cancellationToken)
     {
         await StepAsync("remove ports", cancellationToken);
         foreach (var name in _state.Rows.Values.Where(r => !isWanted(r.Made.Attachment)).Select(r => r.Made.Name).ToArray())
@@ -101,7 +101,7 @@ internal sealed class SimulatedUserBridges : IUserBridges
         }
     }
 
-    public async Task<string?> RemoveForeignAsync(
+    public async Task<string?> RemoveOvsCniPortAsync(
         string database, string sandbox, InterfaceName ifName, InterfaceName? representor, CancellationToken cancellationToken)
     {
         // Nobody runs ovs-cni here.
@@ -110,7 +110,7 @@ internal sealed class SimulatedUserBridges : IUserBridges
     }
 
     // Nobody runs ovs-cni here.
-    public Task RemoveBrokenForeignAsync(string database, CancellationToken cancellationToken) => StepAsync("remove foreign ports", cancellationToken);
+    public Task PruneOvsCniPortsAsync(string database, CancellationToken cancellationToken) => StepAsync("remove foreign ports", cancellationToken);
 
     public async Task<ImmutableArray<string>> ReadPortRecordsAsync(string database, CancellationToken cancellationToken)
     {
@@ -130,7 +130,7 @@ internal sealed class SimulatedUserBridges : IUserBridges
         });
     }
 
-    private void Join(string bridge, string port, ImmutableArray<MirrorUse> uses)
+    private void Join(string bridge, string port, ImmutableArray<PortMirrorRole> uses)
     {
         foreach (var use in uses)
         {

@@ -38,7 +38,7 @@ internal sealed class UserBridgeState(KernelState kernel)
     }
 
     /// <summary>Puts the port as it is wanted.</summary>
-    public void Put(WantedUserPort port)
+    public void Put(DesiredUserPort port)
     {
         var number = Rows.GetValueOrDefault(port.Name)?.OfPort ?? ++_lastOfPort;
         Rows[port.Name] = new Row(port) { OfPort = number, Tag = port.Port.Tag };
@@ -73,7 +73,7 @@ internal sealed class UserBridgeState(KernelState kernel)
 
         public MirrorOnBridge Seen => new(Name, [.. _sources], [.. _destinations], Output);
 
-        public void Join(string port, MirrorUse use)
+        public void Join(string port, PortMirrorRole use)
         {
             if (use.Ingress)
                 _sources.Add(port);
@@ -97,9 +97,9 @@ internal sealed class UserBridgeState(KernelState kernel)
     }
 
     /// <summary>A port in the database.</summary>
-    internal sealed class Row(WantedUserPort made)
+    internal sealed class Row(DesiredUserPort made)
     {
-        public WantedUserPort Made { get; } = made;
+        public DesiredUserPort Made { get; } = made;
 
         public required int OfPort { get; init; }
 

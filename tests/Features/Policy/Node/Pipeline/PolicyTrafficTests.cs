@@ -174,7 +174,7 @@ public sealed class PolicyTrafficTests(PipelineLab lab) : IClassFixture<Pipeline
         await connection.ReceivePacketsAsync(packet =>
         {
             Interlocked.Increment(ref copies);
-            drops.Take(packet);
+            drops.Enqueue(packet);
         });
         lab.Node1.Ovs.Appctl("revalidator/purge");
 
@@ -233,9 +233,9 @@ public sealed class PolicyTrafficTests(PipelineLab lab) : IClassFixture<Pipeline
                 .WithPod("1A", 11, lab.Pod1A.Endpoint.Addresses);
         }
         _state = changes.Aggregate(_state, (state, change) => state.With(change));
-        var change = _programmed.ChangeTo(
-            _plan.For(_state).Where(owned => owned.Key.Kind == PolicyOwner.Kind).ToImmutableSortedDictionary(o => o.Key, o => o.Value));
-        var (removed, added) = _programmed.ToSend(change);
+        var change = _programmed.Diff(
+            _plan.Compute(_state).Where(owned => owned.Key.Kind == PolicyOwner.Kind).ToImmutableSortedDictionary(o => o.Key, o => o.Value));
+        var (removed, added) = _programmed.ToFlowMods(change);
         await lab.Node1.ChangeAsync(removed, added);
         _programmed.Confirm(change);
     }

@@ -69,7 +69,7 @@ public sealed class PolicyVerdictTests
     private static string? CountedOtherwise(NodeState state, ConnectionTuple connection, PacketTrace trace)
     {
         var asked = new Messages.ConnectionTuple(connection.From, connection.To, connection.Protocol, connection.Port);
-        var node = OwnAddresses.Of(state.Bridge.Configured);
+        var node = LocalNodeAddresses.Of(state.Bridge.Configured);
         foreach (var (direction, own, other, field) in new[]
         {
             (PolicyDirection.Egress, connection.From, connection.To, RegisterLayout.EgressRule.Field),
@@ -131,12 +131,12 @@ public sealed class PolicyVerdictTests
         using var deadline = new CancellationTokenSource(TimeSpan.FromMinutes(2));
         await using var scratch = await ScratchSwitch.StartAsync(
             Directory.CreateTempSubdirectory("fab-t-pol-").FullName, TimeProvider.System, deadline.Token);
-        var rules = Enumerable.Range(1, RulePosition.RulesOfOnePriority - 1)
+        var rules = Enumerable.Range(1, RulePosition.RulesPerPriority - 1)
             .Select(id => PolicyStates.Rule((uint)id, PolicyDirection.Ingress, [id == 1 ? "many" : "few"], new PortRange(PortRange.Tcp, 80))).ToArray();
         var state = RandomPolicies.Start.WithPod("db", 20, [IpAddress.Parse("10.244.1.20")]).With(new PoliciesChanged("a", [.. rules], [],
             [new PeerSetChanged("many", [.. Enumerable.Range(0, 10_000).Select(PeerAt)], []), new PeerSetChanged("few", [PeerAt(7)], [])], [],
             [new PodPolicies("default", "db", null, false, true, true, [.. rules.Select(r => new AppliedRule(r.Id))])], []));
-        var flows = AgentTestOptions.NewFlowPlan().For(state).Values.SelectMany(f => f).Select(f => f.Flow).ToArray();
+        var flows = AgentTestOptions.NewFlowPlan().Compute(state).Values.SelectMany(f => f).Select(f => f.Flow).ToArray();
         Assert.Equal(255, flows.Max(f => f.Actions.OfType<ConjunctionAction>().Count()));
 
         await scratch.AddBridgeAsync("br-many", [], flows, deadline.Token);
@@ -152,7 +152,7 @@ public sealed class PolicyVerdictTests
     /// <summary>The policies' tables, with nothing before, between and behind them: a port of its own leads into each network.</summary>
     private static FlowTables TablesOf(FlowPlan plan, NodeState state)
     {
-        var policies = plan.For(state).Values.SelectMany(f => f).Select(f => f.Flow).Where(f =>
+        var policies = plan.Compute(state).Values.SelectMany(f => f).Select(f => f.Flow).Where(f =>
             (PipelineTable)f.Table is PipelineTable.EgressAdmin or PipelineTable.EgressPolicy or PipelineTable.EgressDefault
                 or PipelineTable.IngressAdmin or PipelineTable.IngressPolicy or PipelineTable.IngressDefault);
         string[] around =

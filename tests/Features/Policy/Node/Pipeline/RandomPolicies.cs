@@ -104,7 +104,7 @@ internal sealed class RandomPolicies(int seed)
     /// <summary>Services with endpoints outside of the pods' addresses, whose endpoints may come later.</summary>
     private IEnumerable<PeerSetChanged> ServiceChanges(PolicyState policies)
     {
-        yield return Replaced(ServiceSets.Outside, Services.Where(_ => !One(4)));
+        yield return Replaced(ServiceSets.NonPodServices, Services.Where(_ => !One(4)));
         foreach (var service in Services.Where(_ => One(2)))
         {
             yield return Replaced($"endpoints of {service}", Outside.Where(_ => One(2))

@@ -61,13 +61,13 @@ internal sealed class CompiledNode(LabNode node, CompiledNode? before = null)
     /// <summary>Learns who is in the sets that are new to it or have changed, and journals what that comes to.</summary>
     public PoliciesChanged Settle(PeerIndex peers, ImmutableArray<PeerSelector> changedSets, string because)
     {
-        foreach (var selector in changedSets.Where(_policies.Followed.Contains))
+        foreach (var selector in changedSets.Where(_policies.FollowedSelectors.Contains))
             _policies.SetMembers(selector, peers.Members(selector));
         // Which Services have endpoints outside says which endpoints to follow.
-        while (!ReferenceEquals(_followed, _policies.Followed))
+        while (!ReferenceEquals(_followed, _policies.FollowedSelectors))
         {
-            var (before, @new) = (_followed, _policies.Followed.Except(_followed));
-            _followed = _policies.Followed;
+            var (before, @new) = (_followed, _policies.FollowedSelectors.Except(_followed));
+            _followed = _policies.FollowedSelectors;
             foreach (var selector in @new)
                 peers.Follow(selector);
             foreach (var selector in before.Except(_followed))
@@ -115,7 +115,7 @@ internal sealed class CompiledNode(LabNode node, CompiledNode? before = null)
         return new PodInfo(pod.Namespace()!, pod.Name(), LabelsOf(pod), [.. interfaces.Select(i => IpAddress.From(i.Address))], PortsOf(pod))
         {
             IsHostNetwork = onHost,
-            Claim = new AddressPrecedence(IsAttached: false, PodSight.IsLeaving(pod), default),
+            Precedence = new AddressPrecedence(IsAttached: false, PodSight.IsLeaving(pod), default),
             Networks = status.Where(i => i!["default"] is null).ToImmutableSortedDictionary(
                 i => i.Text("name")!, i => i.Items("ips").Select(ip => IpAddress.Parse(ip.GetValue<string>())).ToImmutableArray()),
         };

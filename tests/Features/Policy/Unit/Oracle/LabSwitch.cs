@@ -63,7 +63,7 @@ internal sealed class LabSwitch
 
     public LabPort PortOf(PodInterface pod) => _ports[AttachmentOf(pod)];
 
-    public static ImmutableArray<PlannedFlow> FlowsOf(FlowPlan plan, NodeState state) => [.. plan.For(state).SelectMany(owned => owned.Value)];
+    public static ImmutableArray<PlannedFlow> FlowsOf(FlowPlan plan, NodeState state) => [.. plan.Compute(state).SelectMany(owned => owned.Value)];
 
     private static AttachmentId AttachmentOf(PodInterface pod) =>
         AttachmentId.Parse($"{pod.Pod.Namespace()}-{pod.Pod.Name()}/{(pod.Network is null ? "eth0" : "net1")}");

@@ -27,7 +27,7 @@ internal sealed class HostServices(PipelineLab lab)
     public async Task PrepareAsync()
     {
         var node = lab.Node1;
-        var own = OwnAddresses.Of(_bridge);
+        var own = LocalNodeAddresses.Of(_bridge);
         await node.ChangeAsync([],
         [
             .. ServiceFlows.For(node.Parameters, 9), .. HostServiceFlows.For(node.Parameters, own, 9),
@@ -47,7 +47,7 @@ internal sealed class HostServices(PipelineLab lab)
     public async Task ServeAsync(params ImmutableArray<ServiceFrontend> frontends)
     {
         var node = lab.Node1;
-        var own = OwnAddresses.Of(_bridge).ToHashSet();
+        var own = LocalNodeAddresses.Of(_bridge).ToHashSet();
         var flows = frontends.SelectMany(f => ServiceFlows.For(node.Parameters, f, own, CauseSet, ServiceScope.All)).ToArray();
         var kept = flows.Select(flow => flow.Key).ToHashSet();
         await using (var connection = await node.ConnectAsync())
@@ -61,8 +61,8 @@ internal sealed class HostServices(PipelineLab lab)
             ];
             await connection.ApplyBundleAsync(changes);
         }
-        var mappings = new HostMappings().For(_bridge, ServiceState.Empty.With(frontends, []).With(ServiceScope.All, true));
-        var setup = new ServiceHostSetup(Refuses: true, mappings, [], NodePortCidrs, 0) { HasLocalhostPorts = HasLocalhostPorts };
+        var mappings = new HostMappings().Update(_bridge, ServiceState.Empty.With(frontends, []).With(ServiceScope.All, true));
+        var setup = new ServiceHostSetup(RejectsWithoutEndpoints: true, mappings, [], NodePortCidrs, 0) { HasLocalhostPorts = HasLocalhostPorts };
         node.SetNodeRules(spec => setup.AddRules(spec) with
         {
             ServiceCidrs = [IPNetwork.Parse("10.96.0.0/12"), IPNetwork.Parse("fd00:10:96::/48")],

@@ -27,7 +27,7 @@ public sealed class ManyServicesTests
             new ServicesChanged("test", [.. Enumerable.Range(1, Services).Select(Frontend)], [], []) { Scope = ServiceScope.Pods }));
         var plan = AgentTestOptions.NewFlowPlan();
 
-        var flows = plan.For(state).Values.SelectMany(f => f).Select(f => f.Flow).ToArray();
+        var flows = plan.Compute(state).Values.SelectMany(f => f).Select(f => f.Flow).ToArray();
         var groups = state.Services.Frontends.SelectMany(ServiceGroups.For).ToArray();
         await connection.ApplyBundleAsync([.. groups.Select(GroupMod.Set), .. flows.Select(FlowMod.Add)], deadline.Token);
         var there = (await connection.DumpGroupsAsync(deadline.Token)).ToDictionary(g => g.Id);
@@ -37,7 +37,7 @@ public sealed class ManyServicesTests
         {
             var change = new EndpointsChanged((uint)(i * 37), [new ServiceEndpoint(IpAddress.Parse("10.244.255.1"), 8080)], []);
             var next = state.With(state.Services.Apply(i + 1, new ServicesChanged("test", [], [], [change])));
-            Assert.Equal(flows.Length, plan.For(next).Values.Sum(f => f.Length));
+            Assert.Equal(flows.Length, plan.Compute(next).Values.Sum(f => f.Length));
             await connection.ApplyBundleAsync(
                 [.. next.Services.ChangesSince(state.Services).SelectMany(c => ServiceGroups.For(c.New!)).Select(GroupMod.Set)], deadline.Token);
             state = next;

@@ -82,7 +82,7 @@ public sealed class ServiceFlowsTests
             [PolicyStates.Rule(1, PolicyDirection.Egress, ["known"], new PortRange(PortRange.Tcp, 8080))], [],
             [new PeerSetChanged("known", [PolicyPeer.Parse("10.244.2.5/32"), PolicyPeer.Parse("172.30.0.9/32")], [])], [],
             [new PodPolicies("default", "a", null, false, false, true, [new AppliedRule(1)])], []));
-        var flows = FlowTables.Of(AgentTestOptions.NewFlowPlan().For(state).Values.SelectMany(f => f).Select(f => f.Flow));
+        var flows = FlowTables.Of(AgentTestOptions.NewFlowPlan().Compute(state).Values.SelectMany(f => f).Select(f => f.Flow));
         var packet = Packet.Parse("in_port=11,tcp,dl_src=0a:58:00:00:00:0b,dl_dst=0a:fa:b0:00:00:01,nw_src=10.244.1.11,nw_dst=10.96.0.1,tp_dst=80");
 
         // A pod can't keep itself away, and always reaches its own node.
@@ -98,7 +98,7 @@ public sealed class ServiceFlowsTests
     public void Pods_find_node_ports_at_the_addresses_that_are_named()
     {
         var plan = AgentTestOptions.NewFlowPlan(("nodeport-addresses", "172.30.0.0/24"));
-        Assert.Equal(["nw_dst=172.30.0.1"], plan.For(StateWith(ServiceScope.All, Frontend(1, "10.96.0.1"))).Values.SelectMany(f => f)
+        Assert.Equal(["nw_dst=172.30.0.1"], plan.Compute(StateWith(ServiceScope.All, Frontend(1, "10.96.0.1"))).Values.SelectMany(f => f)
             .Where(f => f.Text.Text.EndsWith("goto_table:45", StringComparison.Ordinal)).Select(f => f.Flow.Match.ToString().Split(',')[^1]));
     }
 
@@ -113,7 +113,7 @@ public sealed class ServiceFlowsTests
         foreach (var (removed, end) in new[] { (3u, "refused"), (1u, "refused"), (2u, "to the host") })
         {
             state = state.With(state.Services.With([], [removed]));
-            var trace = PacketTrace.Run(FlowTables.Of(plan.For(state).Values.SelectMany(f => f).Select(f => f.Flow)), packet, new TraceOptions());
+            var trace = PacketTrace.Run(FlowTables.Of(plan.Compute(state).Values.SelectMany(f => f).Select(f => f.Flow)), packet, new TraceOptions());
             var sent = Assert.Single(Assert.IsType<TraceVerdict.Sent>(trace.Verdict).Outputs);
             Assert.Equal($"{end}: 10.96.0.1:81", Describe(sent.Port, sent.Packet, s_pods[0].Addresses[0]));
         }
@@ -128,7 +128,7 @@ public sealed class ServiceFlowsTests
         {
             Addresses = [ServiceAddress.Parse("10.96.0.1"), ServiceAddress.Parse("loadbalancer 192.0.2.1")], SourceRanges = [Cidr.Parse(range)],
         };
-        var own = OwnAddresses.Of(PolicyStates.BridgeOf(PipelineExample.Network)).ToHashSet();
+        var own = LocalNodeAddresses.Of(PolicyStates.BridgeOf(PipelineExample.Network)).ToHashSet();
 
         Assert.Equal(admits, HostServiceFlows.For(PipelineExample.Network, frontend, own, 5)
             .Any(flow => flow.Priority == 210 && flow.Match.ToString().Contains("reg0=0x12/0x1f", StringComparison.Ordinal)));
@@ -140,10 +140,10 @@ public sealed class ServiceFlowsTests
         var frontend = Frontend(1, "10.96.0.1") with { Endpoints = [new(IpAddress.Parse(s_endpoints[0][0]), 8080)] };
         var plan = AgentTestOptions.NewFlowPlan();
         var state = StateWith(frontend);
-        var before = plan.For(state);
+        var before = plan.Compute(state);
         var change = new EndpointsChanged(1, [new(IpAddress.Parse(s_endpoints[0][2]), 8080)], []);
-        var after = plan.For(state.With(state.Services.Apply(2, new ServicesChanged("test", [], [], [change]))));
-        Assert.True(new ProgrammedFlows().ChangeTo(before).Added.Length > 0);
+        var after = plan.Compute(state.With(state.Services.Apply(2, new ServicesChanged("test", [], [], [change]))));
+        Assert.True(new ProgrammedFlows().Diff(before).Added.Length > 0);
         Assert.All(before, owned => Assert.True(after[owned.Key] == owned.Value, $"{owned.Key} is made anew"));
     }
 
@@ -152,11 +152,11 @@ public sealed class ServiceFlowsTests
     {
         var state = StateWith(Frontend(1, "10.96.0.1"));
         var plan = AgentTestOptions.NewFlowPlan();
-        Assert.Contains(plan.For(state).Keys, owner => owner.Kind == FrontendPlan.Kind);
+        Assert.Contains(plan.Compute(state).Keys, owner => owner.Kind == FrontendPlan.Kind);
 
         state = state.With(state.Services.Apply(2, new ServicesChanged("test", [], [], []) { Scope = ServiceScope.Off }));
 
-        Assert.Equal(Texts(AgentTestOptions.NewFlowPlan().For(state.With(ServiceState.Empty))), Texts(plan.For(state)));
+        Assert.Equal(Texts(AgentTestOptions.NewFlowPlan().Compute(state.With(ServiceState.Empty))), Texts(plan.Compute(state)));
 
         static IEnumerable<string> Texts(ImmutableSortedDictionary<PersistenceId, ImmutableArray<PlannedFlow>> plan) =>
             plan.Values.SelectMany(f => f).Select(f => f.Text.Text);
@@ -176,7 +176,7 @@ public sealed class ServiceFlowsTests
         var state = StateWith(frontends) is var all && all.Bridge.Configured is { } bridge
             ? all with { Bridge = all.Bridge with { Configured = bridge with { NodeAddresses = [own] } } }
             : throw new InvalidOperationException();
-        var flows = FlowTables.Of(AgentTestOptions.NewFlowPlan().For(state).Values.SelectMany(f => f).Select(f => f.Flow));
+        var flows = FlowTables.Of(AgentTestOptions.NewFlowPlan().Compute(state).Values.SelectMany(f => f).Select(f => f.Flow));
         var groups = frontends.SelectMany(ServiceGroups.For).ToImmutableDictionary(g => g.Id);
 
         foreach (var pod in s_pods)
@@ -211,7 +211,7 @@ public sealed class ServiceFlowsTests
         {
             NodePort = (ushort)(30_000 + id), ExternalPolicy = (TrafficPolicy)random.Next(2),
         }).ToArray();
-        var flows = FlowTables.Of(AgentTestOptions.NewFlowPlan().For(StateWith(ServiceScope.All, frontends)).Values.SelectMany(f => f).Select(f => f.Flow));
+        var flows = FlowTables.Of(AgentTestOptions.NewFlowPlan().Compute(StateWith(ServiceScope.All, frontends)).Values.SelectMany(f => f).Select(f => f.Flow));
         var groups = frontends.SelectMany(f => FrontendGroups.For(f, ServiceScope.All)).ToImmutableDictionary(g => g.Id);
 
         foreach (var frontend in frontends)
@@ -242,7 +242,7 @@ public sealed class ServiceFlowsTests
 
     private static string[] HostSees(ServiceFrontend frontend, TrafficPolicy policy)
     {
-        var serving = frontend.EndpointsBy(policy).ToArray();
+        var serving = frontend.EndpointsFor(policy).ToArray();
         return serving.Length == 0 ? [policy == TrafficPolicy.Local && !frontend.Endpoints.IsEmpty ? "dropped" : "refused"] :
         [
             .. serving.Select(e => s_pods.FirstOrDefault(p => p.Addresses.Contains(e.Address)) is { Name: { } name } ? $"to pod {name}: {e.Address}:{e.Port}"

@@ -91,9 +91,9 @@ public sealed class ServiceGroupsTests
     public void An_endpoints_number_does_not_depend_on_the_others()
     {
         ImmutableArray<ServiceEndpoint> all = [.. Frontend(5_000).Endpoints];
-        var numbers = ServiceGroups.Number(all).ToDictionary(e => e.Endpoint, e => e.Number);
+        var numbers = ServiceGroups.NumberEndpoints(all).ToDictionary(e => e.Endpoint, e => e.Number);
         Assert.Equal(all.Length, numbers.Values.Distinct().Count());
-        Assert.All(ServiceGroups.Number([.. all.Where((_, i) => i % 3 == 0)]), e => Assert.Equal(numbers[e.Endpoint], e.Number));
+        Assert.All(ServiceGroups.NumberEndpoints([.. all.Where((_, i) => i % 3 == 0)]), e => Assert.Equal(numbers[e.Endpoint], e.Number));
         Assert.All(numbers.Values, number => Assert.True(number >= 1u << 31));
     }
 

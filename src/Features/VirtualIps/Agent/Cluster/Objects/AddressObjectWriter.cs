@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using Fabric.Kubernetes;
 using Fabric.Messages;
 using Microsoft.Extensions.Logging;
-using static Fabric.Cluster.SingletonTerm;
+using static Fabric.Cluster.LeaderTerm;
 
 namespace Fabric.VirtualIps.Agent;
 
@@ -12,7 +12,7 @@ namespace Fabric.VirtualIps.Agent;
 /// </remarks>
 internal sealed class AddressObjectWriter(IKubernetesApi api, NodeName node, TimeProvider time, ILogger log)
 {
-    public const string Pending = "FabricAddressPending";
+    public const string PendingEventReason = "FabricAddressPending";
 
     /// <summary>Another load balancer may serve a Service without a load balancer class, and needs a moment to do so.</summary>
     private static readonly TimeSpan PendingGrace = TimeSpan.FromSeconds(5);
@@ -21,41 +21,41 @@ internal sealed class AddressObjectWriter(IKubernetesApi api, NodeName node, Tim
 
     // All by uid.
     private readonly Dictionary<string, Attempt> _attempts = new(StringComparer.Ordinal);
-    private readonly Dictionary<string, Trouble> _troubles = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, PendingClaim> _pending = new(StringComparer.Ordinal);
     private readonly Backoff _backoff = new(MaxRetryAfter);
     private string? _fault;
 
     /// <summary>The last write to an object, whether accepted or rejected.</summary>
     /// <param name="Version">The version that was patched. The API server drops fields that its schema lacks, so the version may be unchanged.</param>
-    /// <param name="DeclinedAt">A clock timestamp; null: the write was accepted.</param>
-    private sealed record Attempt(string Version, object Answer, long? DeclinedAt);
+    /// <param name="RejectedAt">A clock timestamp; null: the write was accepted.</param>
+    private sealed record Attempt(string Version, object Desired, long? RejectedAt);
 
     /// <param name="Since">A clock timestamp.</param>
-    private sealed record Trouble(string Text, long Since, bool IsSaid);
+    private sealed record PendingClaim(string Text, long Since, bool IsReported);
 
     /// <returns>The time until the next write is due; null if only a new desired status triggers one.</returns>
     public async Task<TimeSpan?> WriteAsync(
-        IEnumerable<AddressPoolObject> pools, ImmutableArray<ClaimObject> claims, AddressAnswers answers, CancellationToken cancellationToken)
+        IEnumerable<AddressPoolObject> pools, ImmutableArray<ClaimObject> claims, AddressStatuses statuses, CancellationToken cancellationToken)
     {
-        Forget(_attempts, [.. pools.Select(p => p.Metadata.Uid!), .. claims.Select(c => c.Claim.Ref.Uid)]);
-        Forget(_troubles, [.. claims.Select(c => c.Claim.Ref.Uid)]);
+        Prune(_attempts, [.. pools.Select(p => p.Metadata.Uid!), .. claims.Select(c => c.Claim.Ref.Uid)]);
+        Prune(_pending, [.. claims.Select(c => c.Claim.Ref.Uid)]);
         TimeSpan? next = null;
         string? fault = null;
         try
         {
             foreach (var pool in pools)
             {
-                if (answers.Pools.GetValueOrDefault(pool.Metadata.Uid!) is { } answer && AddressStatus.Of(pool, answer, time.GetUtcNow()) is { } status)
-                    await TryAsync(pool.Metadata.Uid!, pool.Metadata.ResourceVersion!, answer, status, patch => api.PatchAsync(
+                if (statuses.Pools.GetValueOrDefault(pool.Metadata.Uid!) is { } desired && AddressStatusPatch.Of(pool, desired, time.GetUtcNow()) is { } status)
+                    await TryPatchAsync(pool.Metadata.Uid!, pool.Metadata.ResourceVersion!, desired, status, patch => api.PatchAsync(
                         AddressPoolObject.Resource, null, pool.Metadata.Name!, patch, "status", cancellationToken));
             }
             foreach (var (claim, apiVersion, statusFor, patchAsync) in claims)
             {
-                if (answers.Claims.GetValueOrDefault(claim.Ref.Uid) is not { } answer)
+                if (statuses.Claims.GetValueOrDefault(claim.Ref.Uid) is not { } desired)
                     continue;
-                if (statusFor(answer, answers) is { } status)
-                    await TryAsync(claim.Ref.Uid, claim.Ref.ResourceVersion, status, status, patch => patchAsync(patch, cancellationToken));
-                next = Sooner(next, await ReportPendingAsync(claim, apiVersion, answer.Trouble, cancellationToken));
+                if (statusFor(desired, statuses) is { } status)
+                    await TryPatchAsync(claim.Ref.Uid, claim.Ref.ResourceVersion, status, status, patch => patchAsync(patch, cancellationToken));
+                next = MinDelay(next, await ReportPendingAsync(claim, apiVersion, desired.PendingReason, cancellationToken));
             }
             _backoff.Reset();
         }
@@ -69,22 +69,22 @@ internal sealed class AddressObjectWriter(IKubernetesApi api, NodeName node, Tim
         _fault = fault;
         return next;
 
-        async Task TryAsync(string uid, string version, object answer, string content, Func<ApiPatch, Task> patch)
+        async Task TryPatchAsync(string uid, string version, object desired, string content, Func<ApiPatch, Task> patch)
         {
-            if (_attempts.GetValueOrDefault(uid) is { } before && before.Version == version && before.Answer.Equals(answer))
+            if (_attempts.GetValueOrDefault(uid) is { } before && before.Version == version && before.Desired.Equals(desired))
             {
-                if (before.DeclinedAt is not { } at)
+                if (before.RejectedAt is not { } at)
                     return;
-                if (MaxRetryAfter - time.GetElapsedTime(at) is var left && left > TimeSpan.Zero)
+                if (MaxRetryAfter - time.GetElapsedTime(at) is var remaining && remaining > TimeSpan.Zero)
                 {
-                    (next, fault) = (Sooner(next, left), fault ?? _fault);
+                    (next, fault) = (MinDelay(next, remaining), fault ?? _fault);
                     return;
                 }
             }
             try
             {
                 await patch(StatusPatch.Patch(content));
-                _attempts[uid] = new Attempt(version, answer, null);
+                _attempts[uid] = new Attempt(version, desired, null);
             }
             catch (KubernetesException e) when (e.Fault is ApiFault.Conflict or ApiFault.NotFound)
             {
@@ -93,8 +93,8 @@ internal sealed class AddressObjectWriter(IKubernetesApi api, NodeName node, Tim
             catch (KubernetesException e) when (!e.IsTransient)
             {
                 // The error may affect only this object, so the others are still written.
-                _attempts[uid] = new Attempt(version, answer, time.GetTimestamp());
-                (next, fault) = (Sooner(next, MaxRetryAfter), fault ?? e.Message);
+                _attempts[uid] = new Attempt(version, desired, time.GetTimestamp());
+                (next, fault) = (MinDelay(next, MaxRetryAfter), fault ?? e.Message);
             }
         }
     }
@@ -105,32 +105,32 @@ internal sealed class AddressObjectWriter(IKubernetesApi api, NodeName node, Tim
         var uid = claim.Ref.Uid;
         if (text is null)
         {
-            _troubles.Remove(uid);
+            _pending.Remove(uid);
             return null;
         }
-        if (_troubles.GetValueOrDefault(uid) is not { } trouble || trouble.Text != text)
-            _troubles[uid] = trouble = new Trouble(text, time.GetTimestamp(), false);
-        if (trouble.IsSaid)
+        if (_pending.GetValueOrDefault(uid) is not { } pending || pending.Text != text)
+            _pending[uid] = pending = new PendingClaim(text, time.GetTimestamp(), false);
+        if (pending.IsReported)
             return null;
-        if (PendingGrace - time.GetElapsedTime(trouble.Since) is var left && left > TimeSpan.Zero)
-            return left;
-        var about = new InvolvedObject(apiVersion, claim.Ref.Kind, claim.Ref.Name, claim.Ref.Namespace is "" ? null : claim.Ref.Namespace, uid);
+        if (PendingGrace - time.GetElapsedTime(pending.Since) is var remaining && remaining > TimeSpan.Zero)
+            return remaining;
+        var involved = new InvolvedObject(apiVersion, claim.Ref.Kind, claim.Ref.Name, claim.Ref.Namespace is "" ? null : claim.Ref.Namespace, uid);
         try
         {
-            await FaultEvent.WriteAsync(api, node, about, Pending, text, time.GetUtcNow(), cancellationToken);
+            await WarningEvents.WriteAsync(api, node, involved, PendingEventReason, text, time.GetUtcNow(), cancellationToken);
         }
         catch (KubernetesException e) when (!e.IsTransient)
         {
             // Its namespace is being deleted, or this agent may not write Events.
             log.LogWarning("the Event about the pending address of {Holder} could not be written: {Reason}", claim.Holder, e.Message);
         }
-        _troubles[uid] = trouble with { IsSaid = true };
+        _pending[uid] = pending with { IsReported = true };
         return null;
     }
 
-    private static void Forget<T>(Dictionary<string, T> what, HashSet<string> present)
+    private static void Prune<T>(Dictionary<string, T> byUid, HashSet<string> present)
     {
-        foreach (var uid in what.Keys.Where(uid => !present.Contains(uid)).ToList())
-            what.Remove(uid);
+        foreach (var uid in byUid.Keys.Where(uid => !present.Contains(uid)).ToList())
+            byUid.Remove(uid);
     }
 }

@@ -24,10 +24,10 @@ public static class AddressPoolReader
         ObjectSelector? nodes = null;
         try
         {
-            nodes = pool.Spec?.NodeSelector?.Checked("spec.nodeSelector");
-            ranges = Ranges(pool.Spec?.Addresses ?? []);
-            pool.Spec?.ServiceSelector?.Checked("spec.serviceSelector");
-            pool.Spec?.EgressSelector?.Checked("spec.egressSelector");
+            nodes = pool.Spec?.NodeSelector?.ValidateOrNull("spec.nodeSelector");
+            ranges = ParseRanges(pool.Spec?.Addresses ?? []);
+            pool.Spec?.ServiceSelector?.ValidateOrNull("spec.serviceSelector");
+            pool.Spec?.EgressSelector?.ValidateOrNull("spec.egressSelector");
         }
         catch (FormatException e)
         {
@@ -41,14 +41,14 @@ public static class AddressPoolReader
         };
     }
 
-    public static bool NamesServices(AddressPoolObject pool) => pool.Spec is { Namespaces.IsEmpty: false } or { ServiceSelector: not null };
+    public static bool SelectsServices(AddressPoolObject pool) => pool.Spec is { Namespaces.IsEmpty: false } or { ServiceSelector: not null };
 
     /// <summary>Whether a pool matches a Service. A pool that selects only other kinds of objects does not.</summary>
-    public static bool IsFor(AddressPoolObject pool, ObjectMeta service) => (pool.Spec?.EgressSelector is null || NamesServices(pool))
+    public static bool MatchesService(AddressPoolObject pool, ObjectMeta service) => (pool.Spec?.EgressSelector is null || SelectsServices(pool))
         && (pool.Spec?.Namespaces is not { IsEmpty: false } namespaces || namespaces.Contains(service.Namespace!))
         && (pool.Spec?.ServiceSelector is not { IsEmpty: false } selector || selector.Matches(service.Labels));
 
-    private static ImmutableArray<AddressRange> Ranges(ImmutableArray<string> texts)
+    private static ImmutableArray<AddressRange> ParseRanges(ImmutableArray<string> texts)
     {
         if (texts.IsEmpty)
             throw new FormatException("spec.addresses must have a CIDR or FIRST-LAST");
@@ -56,9 +56,9 @@ public static class AddressPoolReader
         foreach (var (index, text) in texts.Index())
         {
             var path = string.Create(CultureInfo.InvariantCulture, $"spec.addresses[{index}]");
-            var range = Range(path, text.Replace(" ", "", StringComparison.Ordinal));
-            if (s_special.FirstOrDefault(s => range.Overlaps(s.Cidr)) is { What: { } what })
-                throw new FormatException($"{path} '{text}' has {what} addresses, which are not routable: remove them");
+            var range = ParseRange(path, text.Replace(" ", "", StringComparison.Ordinal));
+            if (s_special.FirstOrDefault(s => range.Overlaps(s.Cidr)) is { What: { } kind })
+                throw new FormatException($"{path} '{text}' has {kind} addresses, which are not routable: remove them");
             if (ranges.FindIndex(range.Overlaps) is >= 0 and var earlier)
                 throw new FormatException($"{path} '{text}' overlaps '{texts[earlier]}': write each address once");
             ranges.Add(range);
@@ -66,7 +66,7 @@ public static class AddressPoolReader
         return [.. ranges];
     }
 
-    private static AddressRange Range(string path, string text)
+    private static AddressRange ParseRange(string path, string text)
     {
         if (AddressRange.TryParse(text, CultureInfo.InvariantCulture, out var range))
             return range;

@@ -10,7 +10,7 @@ namespace Fabric.VirtualIps.Agent;
 /// <remarks>Used on one loop.</remarks>
 internal sealed class EndpointNodes(IKubernetesApi api, TimeProvider time, ILogger log)
 {
-    private readonly Informer<EndpointSliceObject, Slice?> _slices = new(api, EndpointSliceObject.Resource, ObjectQuery.All, Slice.Of, time, log);
+    private readonly Informer<EndpointSliceObject, Slice?> _slices = new(api, EndpointSliceObject.Resource, ObjectQuery.All, Slice.ForService, time, log);
     private readonly AsyncSignal _firstUse = new();
     private (object Slices, ILookup<ObjectKey, Slice> ByService)? _cache;
 
@@ -18,9 +18,9 @@ internal sealed class EndpointNodes(IKubernetesApi api, TimeProvider time, ILogg
     /// <param name="Terminating">The nodes with serving terminating endpoints; they count only if no endpoint is ready.</param>
     private sealed record Slice(ObjectKey Service, bool IsV6, ImmutableArray<NodeName> Ready, ImmutableArray<NodeName> Terminating)
     {
-        public static Slice? Of(EndpointSliceObject slice)
+        public static Slice? ForService(EndpointSliceObject slice)
         {
-            if (slice.Metadata.Labels?.GetValueOrDefault(EndpointSliceObject.ServiceName) is not { Length: > 0 } service
+            if (slice.Metadata.Labels?.GetValueOrDefault(EndpointSliceObject.ServiceNameLabel) is not { Length: > 0 } service
                 || slice.AddressType is not ("IPv4" or "IPv6"))
                 return null;
             ImmutableArray<SliceEndpoint> endpoints = slice.Endpoints ?? [];
@@ -30,24 +30,24 @@ internal sealed class EndpointNodes(IKubernetesApi api, TimeProvider time, ILogg
         }
 
         private static ImmutableArray<NodeName> NodesOf(IEnumerable<SliceEndpoint> endpoints) =>
-            [.. endpoints.Select(e => e.NodeName).OfType<string>().Where(n => NodeName.Fault(n) is null).Distinct().Select(n => new NodeName(n)).Order()];
+            [.. endpoints.Select(e => e.NodeName).OfType<string>().Where(n => NodeName.Validate(n) is null).Distinct().Select(n => new NodeName(n)).Order()];
     }
 
     public ChangeSignal Changed => _slices.Changed;
 
     /// <summary>Whether all EndpointSlices have been read. The first call starts the watch.</summary>
-    public bool AreKnown()
+    public bool StartAndCheckSynced()
     {
         _firstUse.Set();
         return _slices.HasSynced;
     }
 
-    public EndpointLocations Of(string ns, string service)
+    public EndpointLocations ForService(string ns, string service)
     {
         if (_cache is not { } cached || !ReferenceEquals(cached.Slices, _slices.Objects))
             _cache = cached = (_slices.Objects, _slices.Objects.Values.OfType<Slice>().ToLookup(s => s.Service));
-        var own = cached.ByService[new ObjectKey(ns, service)].ToLookup(s => s.IsV6);
-        return new EndpointLocations(Nodes(own[false]), Nodes(own[true]));
+        var byFamily = cached.ByService[new ObjectKey(ns, service)].ToLookup(s => s.IsV6);
+        return new EndpointLocations(Nodes(byFamily[false]), Nodes(byFamily[true]));
     }
 
     public async Task RunAsync(CancellationToken cancellationToken)

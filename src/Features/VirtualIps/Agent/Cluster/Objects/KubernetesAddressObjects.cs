@@ -9,25 +9,25 @@ namespace Fabric.VirtualIps.Agent;
 
 /// <summary>The cluster's AddressPools, and the objects that claim their addresses. An instance serves one leader term.</summary>
 /// <remarks>Used on one loop.</remarks>
-/// <param name="others">The kinds of claims other than Services.</param>
+/// <param name="otherSources">The kinds of claims other than Services.</param>
 /// <param name="node">The source of the Events on the objects.</param>
 /// <param name="log">Receives a failure message, only once while the failure lasts.</param>
-public sealed class KubernetesAddressObjects(IKubernetesApi api, IEnumerable<IAddressClaimSource> others, NodeName node, TimeProvider time,
+public sealed class KubernetesAddressObjects(IKubernetesApi api, IEnumerable<IAddressClaimSource> otherSources, NodeName node, TimeProvider time,
     ILogger log) : IAddressObjects
 {
     // A cluster with the manifests of an earlier release lacks this CRD.
     private readonly Informer<AddressPoolObject, AddressPoolObject> _pools =
-        new(api, AddressPoolObject.Resource, ObjectQuery.All, p => p, time, log) { MayBeAbsent = true };
+        new(api, AddressPoolObject.Resource, ObjectQuery.All, p => p, time, log) { IsOptional = true };
 
-    private readonly ImmutableArray<IAddressClaimSource> _sources = [new ServiceClaimSource(api, time, log), .. others];
+    private readonly ImmutableArray<IAddressClaimSource> _sources = [new ServiceClaimSource(api, time, log), .. otherSources];
     private readonly AddressObjectWriter _writer = new(api, node, time, log);
-    private readonly ChangeSignal _answered = new();
-    private AddressAnswers _answers = AddressAnswers.None;
+    private readonly ChangeSignal _statusesChanged = new();
+    private AddressStatuses _statuses = AddressStatuses.None;
     private (long Changes, AddressObservation? Objects)? _cache;
 
     public ChangeSignal Changed { get; } = new();
 
-    public AddressObservation? Look()
+    public AddressObservation? Snapshot()
     {
         if (_cache?.Changes != Changed.Count)
             _cache = (Changed.Count, _pools.HasSynced ? Observe() : null);
@@ -38,14 +38,14 @@ public sealed class KubernetesAddressObjects(IKubernetesApi api, IEnumerable<IAd
     {
         TimeSpan? next = null;
         foreach (var source in _sources)
-            next = SingletonTerm.Sooner(next, await source.PrepareAsync(claims, refusals, cancellationToken));
+            next = LeaderTerm.MinDelay(next, await source.PrepareAsync(claims, refusals, cancellationToken));
         return next;
     }
 
-    public void Answer(AddressAnswers answers)
+    public void SetDesiredStatus(AddressStatuses statuses)
     {
-        _answers = answers;
-        _answered.Raise();
+        _statuses = statuses;
+        _statusesChanged.Raise();
     }
 
     public async Task RunAsync(CancellationToken cancellationToken)
@@ -66,14 +66,14 @@ public sealed class KubernetesAddressObjects(IKubernetesApi api, IEnumerable<IAd
         var claims = _sources.Select(s => s.Claims(pools)).ToList();
         if (claims.Exists(c => c is null))
             return null;
-        ImmutableArray<PoolObservation> read = [.. pools.Select(AddressPoolReader.Read)];
-        PoolObservation[] manual = [.. read.Where((_, i) => pools[i].Spec?.AutoAssign == false)];
-        return new(read, [.. claims.SelectMany(c => c!.Value).Select(claim => manual.Aggregate(claim, WithoutUnrequested))]);
+        ImmutableArray<PoolObservation> observed = [.. pools.Select(AddressPoolReader.Read)];
+        PoolObservation[] manual = [.. observed.Where((_, i) => pools[i].Spec?.AutoAssign == false)];
+        return new(observed, [.. claims.SelectMany(c => c!.Value).Select(claim => manual.Aggregate(claim, RemoveUnrequestedPool))]);
     }
 
     /// <summary>An address in the object's status counts as a request, so that it survives a takeover from another load balancer.</summary>
-    private static AddressClaim WithoutUnrequested(AddressClaim claim, PoolObservation pool) =>
-        claim.RequestedPool == pool.Ref.Name || claim.Wished.Concat(claim.Shown).Any(address => pool.Ranges.Any(range => range.Contains(address)))
+    private static AddressClaim RemoveUnrequestedPool(AddressClaim claim, PoolObservation pool) =>
+        claim.RequestedPool == pool.Ref.Name || claim.RequestedAddresses.Concat(claim.StatusAddresses).Any(address => pool.Ranges.Any(range => range.Contains(address)))
             ? claim
             : claim with { Pools = claim.Pools.Remove(pool.Ref.Name) };
 
@@ -82,9 +82,9 @@ public sealed class KubernetesAddressObjects(IKubernetesApi api, IEnumerable<IAd
     {
         while (true)
         {
-            var seen = _answered.Count;
-            var next = await _writer.WriteAsync(_pools.Objects.Values, [.. _sources.SelectMany(s => s.Objects)], _answers, cancellationToken);
-            await _answered.WaitAsync(seen, next, time, cancellationToken);
+            var seen = _statusesChanged.Count;
+            var next = await _writer.WriteAsync(_pools.Objects.Values, [.. _sources.SelectMany(s => s.Objects)], _statuses, cancellationToken);
+            await _statusesChanged.WaitAsync(seen, next, time, cancellationToken);
         }
     }
 }

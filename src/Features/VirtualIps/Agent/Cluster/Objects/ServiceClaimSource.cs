@@ -13,18 +13,18 @@ internal sealed class ServiceClaimSource(IKubernetesApi api, TimeProvider time, 
     private readonly EndpointNodes _endpoints = new(api, time, log);
 
     public IEnumerable<ClaimObject> Objects => Requests.Select(r => r.Claim).Select(claim => new ClaimObject(claim, ServiceObject.Resource.ApiVersion,
-        (answer, _) => answer.Addresses is { } given && !given.SequenceEqual(claim.Shown) ? AddressStatus.Of(claim.Ref.ResourceVersion, given) : null,
+        (status, _) => status.Addresses is { } desired && !desired.SequenceEqual(claim.StatusAddresses) ? AddressStatusPatch.Of(claim.Ref.ResourceVersion, desired) : null,
         (patch, token) => api.PatchAsync(ServiceObject.Resource, claim.Ref.Namespace, claim.Ref.Name, patch, "status", token)));
 
     private IEnumerable<Request> Requests => _services.Objects.Values.OfType<Request>();
 
     public ImmutableArray<AddressClaim>? Claims(IReadOnlyList<AddressPoolObject> pools) =>
-        !_services.HasSynced || Requests.Any(r => r.Claim.IsLocal) && !_endpoints.AreKnown() ? null :
+        !_services.HasSynced || Requests.Any(r => r.Claim.IsLocal) && !_endpoints.StartAndCheckSynced() ? null :
         [
             .. Requests.Select(r => r.Claim with
             {
-                Pools = [.. pools.Where(p => AddressPoolReader.IsFor(p, r.Metadata)).Select(p => p.Metadata.Name!)],
-                Places = r.Claim.IsLocal ? _endpoints.Of(r.Claim.Ref.Namespace, r.Claim.Ref.Name) : null,
+                Pools = [.. pools.Where(p => AddressPoolReader.MatchesService(p, r.Metadata)).Select(p => p.Metadata.Name!)],
+                EndpointLocations = r.Claim.IsLocal ? _endpoints.ForService(r.Claim.Ref.Namespace, r.Claim.Ref.Name) : null,
             }),
         ];
 

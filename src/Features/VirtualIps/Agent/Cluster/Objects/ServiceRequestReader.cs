@@ -17,7 +17,7 @@ internal static class ServiceRequestReader
     /// <summary>Services with the same value may share an address if they have no port in common.</summary>
     public const string SharingKey = "fabric.cni.dev/sharing-key";
 
-    private const string Balanced = "LoadBalancer";
+    private const string LoadBalancerType = "LoadBalancer";
 
     private const string KubeVipAddresses = "kube-vip.io/loadbalancerIPs";
 
@@ -30,48 +30,48 @@ internal static class ServiceRequestReader
     public static AddressClaim? Read(ServiceObject service)
     {
         var (meta, spec, ingress) = (service.Metadata, service.Spec, service.Status?.LoadBalancer?.Ingress ?? []);
-        var asks = spec?.Type == Balanced && spec.LoadBalancerClass is null or "" or Class;
-        if (!asks && ingress.IsEmpty)
+        var wantsAddress = spec?.Type == LoadBalancerType && spec.LoadBalancerClass is null or "" or Class;
+        if (!wantsAddress && ingress.IsEmpty)
             return null;
         var addresses = ingress.Select(i => Parse(i.Ip)).ToList();
         var claim = new AddressClaim(
             new ObjectRef(ServiceObject.Resource.Kind, meta.Namespace!, meta.Name!, meta.Uid!, meta.ResourceVersion!),
-            asks ? [.. (spec!.ClusterIPs ?? []).Select(Parse).OfType<IpAddress>().Select(a => a.IsV6).Distinct()] : [],
+            wantsAddress ? [.. (spec!.ClusterIPs ?? []).Select(Parse).OfType<IpAddress>().Select(a => a.IsV6).Distinct()] : [],
             [.. addresses.OfType<IpAddress>()], [])
         {
-            IsFabrics = asks && spec!.LoadBalancerClass == Class,
-            ShowsHost = addresses.Contains(null),
-            IsLocal = asks && spec!.ExternalTrafficPolicy == "Local",
-            Ports = asks ? Ports(spec!) : [],
-            Backends = spec?.Selector is { Count: > 0 } selector ? $"{meta.Namespace}/{string.Join(',', selector.Select(l => $"{l.Key}={l.Value}"))}" : null,
-            RequestedPool = First(meta, s_pools)?.Value,
+            HasFabricClass = wantsAddress && spec!.LoadBalancerClass == Class,
+            HasStatusHostname = addresses.Contains(null),
+            IsLocal = wantsAddress && spec!.ExternalTrafficPolicy == "Local",
+            Ports = wantsAddress ? Ports(spec!) : [],
+            SelectorKey = spec?.Selector is { Count: > 0 } selector ? $"{meta.Namespace}/{string.Join(',', selector.Select(l => $"{l.Key}={l.Value}"))}" : null,
+            RequestedPool = FirstAnnotation(meta, s_pools)?.Value,
         };
-        return asks ? RequestedAddresses(claim, meta, spec!) : claim;
+        return wantsAddress ? WithRequestedAddresses(claim, meta, spec!) : claim;
     }
 
-    private static AddressClaim RequestedAddresses(AddressClaim claim, ObjectMeta meta, ServiceSpec spec)
+    private static AddressClaim WithRequestedAddresses(AddressClaim claim, ObjectMeta meta, ServiceSpec spec)
     {
-        var annotation = First(meta, s_addresses);
+        var annotation = FirstAnnotation(meta, s_addresses);
         var (field, text) = annotation is var (name, value) ? ($"the annotation {name}", value) : ("spec.loadBalancerIP", spec.LoadBalancerIP ?? "");
         // kube-vip has no sharing key: Services that request the same address share it. The unspecified address requests any one, by DHCP.
         var isKubeVip = annotation?.Name == KubeVipAddresses;
         if (isKubeVip && text.Split(',', StringSplitOptions.TrimEntries).All(part => Parse(part)?.Bits == 0))
             (isKubeVip, text) = (false, "");
-        if ((First(meta, s_sharingKeys)?.Value ?? (isKubeVip ? KubeVipAddresses : null)) is { } key)
+        if ((FirstAnnotation(meta, s_sharingKeys)?.Value ?? (isKubeVip ? KubeVipAddresses : null)) is { } key)
             claim = claim with { Sharing = new AddressSharing(key, claim.Ports) };
-        var wished = ImmutableArray.CreateBuilder<IpAddress>();
+        var requested = ImmutableArray.CreateBuilder<IpAddress>();
         foreach (var part in text.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries))
         {
-            if (Parse(part) is not { } address || wished.Any(w => w.IsV6 == address.IsV6))
-                return claim with { Fault = $"{field} must be an address, or one of each family, not '{Short(text)}'" };
+            if (Parse(part) is not { } address || requested.Any(w => w.IsV6 == address.IsV6))
+                return claim with { Fault = $"{field} must be an address, or one of each family, not '{Truncate(text)}'" };
             if (!claim.Families.Contains(address.IsV6))
                 return claim with { Fault = $"{field} asks for {address}, but the Service has no {address.Family} ClusterIP" };
-            wished.Add(address);
+            requested.Add(address);
         }
-        return claim with { Wished = wished.ToImmutable() };
+        return claim with { RequestedAddresses = requested.ToImmutable() };
     }
 
-    private static (string Name, string Value)? First(ObjectMeta meta, string[] annotations)
+    private static (string Name, string Value)? FirstAnnotation(ObjectMeta meta, string[] annotations)
     {
         foreach (var name in annotations)
         {
@@ -88,5 +88,5 @@ internal static class ServiceRequestReader
 
     private static IpAddress? Parse(string? text) => IpAddress.TryParse(text, CultureInfo.InvariantCulture, out var address) ? address : null;
 
-    private static string Short(string text) => text.Length <= 80 ? text : $"{text[..79]}…";
+    private static string Truncate(string text) => text.Length <= 80 ? text : $"{text[..79]}…";
 }

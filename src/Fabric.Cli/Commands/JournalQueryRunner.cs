@@ -1,0 +1,44 @@
+using System.CommandLine;
+using System.Text.Json.Serialization.Metadata;
+using Fabric.CommandLine.Commands;
+using Fabric.CommandLine.Output;
+using Fabric.CommandLine.Sources;
+using Fabric.History;
+using Fabric.Messages;
+
+namespace Fabric.Cli;
+
+/// <summary>A query that is answered from one node's journal, whether or not its agent is running.</summary>
+/// <param name="history">Options shared with the command's other queries; null to create new ones.</param>
+/// <param name="timeOption">The option that selects the time; null for --at.</param>
+internal sealed class JournalQueryRunner(CommonOptions common, HistoryOptions? history = null, Option<string?>? timeOption = null)
+{
+    private readonly HistoryOptions _history = history ?? new();
+
+    public void AddTo(Command command, bool hasAtOption)
+    {
+        if (hasAtOption)
+            command.Add(_history.At);
+        command.Add(_history.Journals);
+    }
+
+    /// <param name="evaluate">Computes the answer for the selected time, which defaults to the newest event.</param>
+    /// <param name="subjects">Determines which node to query; null for the local node.</param>
+    /// <param name="write">Prints the answer as text. Its time and the journal's range are printed afterwards.</param>
+    public async Task RunAsync<T>(ParseResult parsed, Func<NodeHistory, Moment, Task<T>> evaluate, Func<JsonTypeInfo<T>> json,
+        Action<T, TextWriter, DateTimeOffset> write, CancellationToken cancellationToken, params QuerySubject[] subjects)
+        where T : IPointInTimeResult
+    {
+        var now = DateTimeOffset.UtcNow;
+        var option = timeOption ?? _history.At;
+        var at = HistoryOptions.ParseBound(parsed.GetValue(option), option.Name, now);
+        await using var journal = await _history.OpenOneAsync(parsed, cancellationToken, subjects);
+        var result = await evaluate(journal, await journal.FindMomentAsync(at, cancellationToken));
+        await ResultPrinter.WriteAsync(common, parsed, result, json, (shown, output) =>
+        {
+            write(shown, output, now);
+            foreach (var line in AsOfLines.Of(shown.AsOf!, now))
+                output.Write($"{line}\n");
+        });
+    }
+}

@@ -1,0 +1,64 @@
+using Fabric.CommandLine.Commands;
+using Fabric.CommandLine.Sources;
+using Fabric.History;
+using Fabric.Messages;
+
+namespace Fabric.Cli;
+
+/// <summary>Finds the pods that have had an address on several nodes. A pod CIDR passes from a deleted node to a new one.</summary>
+internal static class IpHistoryQuery
+{
+    /// <summary>Everything that the nodes' own journals and the archive have.</summary>
+    public static HistoryRange FullRange { get; } = new(DateTimeOffset.UnixEpoch.AddDays(1), OnlyFile: Path.GetFileName(HistoryOptions.DefaultJournal));
+
+    public static async Task<IpHistoryResult> SearchJournalsAsync(IpAddress address, IEnumerable<string> journals, CancellationToken cancellationToken) =>
+        Merge(address, await Task.WhenAll(journals.Select(journal => ReadAsync(address, journal, null, cancellationToken))));
+
+    /// <summary>
+    /// Reads the journals of the nodes that had the address according to the archive, those that it was routed to, and the one whose pod CIDR contains it now.
+    /// </summary>
+    /// <returns>Null if only the pod CIDR's current node can have records of the address.</returns>
+    public static async Task<IpHistoryResult?> SearchClusterAsync(
+        IpAddress address, string? localJournal, AgentClient agent, ClusterHistory history, CancellationToken cancellationToken)
+    {
+        var archived = await history.SearchAsync(archive => archive.FindAddressAsync(address, cancellationToken)) ?? [];
+        var owners = history.Members.Members.Where(m => !m.IsFormer && m.PodCidrs.Any(cidr => cidr.Contains(address))).Select(m => m.Node).ToList();
+        var routed = owners.Count == 0 && File.Exists(localJournal) ? await FindRoutedAsync(address, localJournal, cancellationToken) : [];
+        if (archived.IsEmpty && routed.Count == 0)
+            return null;
+        var parts = await NodeQuery.ForEachAsync(archived.Union(owners).Union(routed), ReadNodeAsync, cancellationToken);
+        return parts.SelectMany(results => results).ToArray() is [_, ..] all ? Merge(address, all) : null;
+
+        async Task<IpHistoryResult[]> ReadNodeAsync(NodeName node)
+        {
+            if (await history.RestoreAsync(node) is not { } restored)
+            {
+                var fetched = await FetchedJournals.TryFetchAsync(agent, node, null, cancellationToken);
+                return fetched is null ? [] : [await ReadAsync(address, fetched, null, cancellationToken)];
+            }
+            FetchedJournals.ReportGaps(restored.Gaps, node);
+            return await Task.WhenAll(restored.Periods.Select(period =>
+                ReadAsync(address, period.Journal, period == restored.Periods[^1] && history.IsMember(node) ? null : period.To, cancellationToken)));
+        }
+    }
+
+    private static async Task<List<NodeName>> FindRoutedAsync(IpAddress address, string path, CancellationToken cancellationToken)
+    {
+        await using var journal = await NodeHistory.OpenAsync(path, cancellationToken);
+        var owners = await PrefixHistory.ReadAsync(journal, DateTimeOffset.MinValue, cancellationToken);
+        return [.. owners.Where(owner => owner.Prefix.Contains(address)).Select(owner => owner.Node)];
+    }
+
+    private static IpHistoryResult Merge(IpAddress address, IpHistoryResult[] parts) =>
+        new(address, [.. parts.SelectMany(part => part.Holders).OrderBy(holder => holder.From ?? holder.To)], parts[^1].AsOf);
+
+    /// <param name="end">When the journal ended, which also ends the allocations of its remaining pods; null for the node's current journal.</param>
+    private static async Task<IpHistoryResult> ReadAsync(IpAddress address, string path, DateTimeOffset? end, CancellationToken cancellationToken)
+    {
+        await using var journal = await NodeHistory.OpenAsync(path, cancellationToken);
+        var last = await journal.StateAtAsync(at: null, cancellationToken);
+        var holders = (await new AddressHistory(journal).ListAllocationsAsync(address, cancellationToken)).Select(holder => holder with { Node = last.State.Agent?.Node })
+            .Select(holder => holder.To is null && end is not null ? holder with { To = end, Why = "unknown: the node's history ends" } : holder);
+        return new IpHistoryResult(address, [.. holders], HistoricalResults.AsOf(journal, last.Moment));
+    }
+}

@@ -1,0 +1,14 @@
+using System.Net;
+using Fabric.Kubernetes;
+
+namespace Fabric.HistoryServer;
+
+/// <summary>The settings for serving users' queries through the Kubernetes API server.</summary>
+/// <param name="Address">Where the API server connects.</param>
+/// <param name="Agent">The agent to ask first. The others have the same port.</param>
+/// <param name="CliPath">The path of the command <c>fabric</c>.</param>
+internal sealed record UserApiOptions(KubernetesTarget Kubernetes, IPEndPoint Address, IPEndPoint Agent, string CliPath, QueryLimits Limits);
+
+/// <param name="PerMinute">The maximum number of queries per user and minute.</param>
+/// <param name="Parallel">The maximum number of concurrent queries of all users.</param>
+internal sealed record QueryLimits(TimeSpan MaxRange, int PerMinute, int Parallel);

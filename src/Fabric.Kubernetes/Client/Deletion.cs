@@ -1,4 +1,0 @@
-namespace Fabric.Kubernetes;
-
-/// <summary>The body of a deletion (DeleteOptions, meta/v1).</summary>
-internal sealed record Deletion(string ApiVersion, string Kind, DeletePreconditions? Preconditions);

@@ -1,0 +1,6 @@
+using System.Collections.Immutable;
+
+namespace Fabric.Messages;
+
+/// <summary>Addresses from an IPAM plugin that needs the interface first, as DHCP does.</summary>
+public sealed record DeferredIpamLease(ImmutableArray<AddressPrefix> Addresses, ImmutableArray<PodRoute> Routes, DelegatedIpamResult Answer);

@@ -1,6 +1,0 @@
-using System.Collections.Immutable;
-
-namespace Fabric.Messages;
-
-/// <summary>Addresses from an IPAM plugin that needs the interface first, as DHCP does.</summary>
-public sealed record LateLease(ImmutableArray<AddressPrefix> Addresses, ImmutableArray<PodRoute> Routes, DelegatedAnswer Answer);

@@ -1,0 +1,92 @@
+using System.Collections.Immutable;
+using System.Diagnostics;
+using System.Text.Json.Serialization;
+
+namespace Fabric.Messages;
+
+/// <summary>
+/// The stored format of <c>attachment-ready/1</c>. Early releases also use it for later changes of a ready attachment. Such a record repeats the
+/// original values, and sets at most one of the last six properties.
+/// </summary>
+internal sealed record StoredAttachmentReady(int Attempt, int HostIfIndex, MacAddress HostMac, int PodIfIndex, MacAddress Mac, OfPort OfPort,
+    [property: Redact(Sensitive.Identifier)] string InterfaceUuid)
+{
+    public const string Manifest = "attachment-ready/1";
+
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public DateTimeOffset? LinkMadeAt { get; init; }
+
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public DateTimeOffset? ForwardingAt { get; init; }
+
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public ImmutableArray<PodRoute>? RoutesLeftOut { get; init; }
+
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public int? UserOfPort { get; init; }
+
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public ImmutableArray<string>? LinkRepairs { get; init; }
+
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public MacAddress? NewMac { get; init; }
+
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public DeferredIpamLease? Lease { get; init; }
+
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public UserBridgePort? UserBridge { get; init; }
+
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public ServiceChainConfig? Chains { get; init; }
+
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public int? NewMtuBytes { get; init; }
+
+    public PortEvent ToEvent()
+    {
+        var ready = new PortEvent.AttachmentReady(
+            Attempt, HostIfIndex, HostMac, PodIfIndex, Mac, OfPort, InterfaceUuid, LinkMadeAt, ForwardingAt, RoutesLeftOut, UserOfPort);
+        return NewMac is { } mac ? new PortEvent.MacChanged(mac) { Ready = ready }
+            : LinkRepairs is { } findings ? new PortEvent.LinkRepaired(findings) { Ready = ready }
+            : Lease is { } lease ? new PortEvent.AddressesLeased(lease) { Ready = ready }
+            : UserBridge is { } port ? new PortEvent.UserBridgePortChanged(port) { Ready = ready }
+            : Chains is { } chains ? new PortEvent.ChainsChanged(chains) { Ready = ready }
+            : NewMtuBytes is { } mtu ? new PortEvent.MtuChanged(mtu) { Ready = ready }
+            : ready;
+    }
+
+    public static StoredAttachmentReady Of(PortEvent.AttachmentReady e) => new(
+        e.Attempt, e.HostIfIndex, e.HostMac, e.PodIfIndex, e.Mac, e.OfPort, e.InterfaceUuid)
+    {
+        LinkMadeAt = e.LinkMadeAt, ForwardingAt = e.ForwardingAt, RoutesLeftOut = e.RoutesLeftOut, UserOfPort = e.UserOfPort,
+    };
+
+    /// <summary>Declares this format as the <see cref="LegacyFormat"/> of a change event.</summary>
+    /// <param name="property">The JSON property that identifies the change.</param>
+    public static LegacyFormat AsLegacyFormat(string property) =>
+        new(Manifest, StoredFormatJson.Default.StoredAttachmentReady, $"\"{property}\":", (e, _) => FromChange((PortEvent.AttachmentChanged)e));
+
+    private static StoredAttachmentReady FromChange(PortEvent.AttachmentChanged change) => change switch
+    {
+        PortEvent.LinkRepaired e => OriginalValues(e) with { LinkRepairs = e.Findings },
+        PortEvent.MacChanged e => OriginalValues(e) with { NewMac = e.Mac },
+        PortEvent.AddressesLeased e => OriginalValues(e) with { Lease = e.Lease },
+        PortEvent.UserBridgePortChanged e => OriginalValues(e) with { UserBridge = e.Place },
+        PortEvent.ChainsChanged e => OriginalValues(e) with { Chains = e.Use },
+        PortEvent.MtuChanged e => OriginalValues(e) with { NewMtuBytes = e.MtuBytes },
+        _ => throw new UnreachableException(change.ToString()),
+    };
+
+    private static StoredAttachmentReady OriginalValues(PortEvent.AttachmentChanged e) =>
+        Of(e.Ready ?? new PortEvent.AttachmentReady(0, 0, default, 0, default, UserBridgePort.NoOfPort, "")) with { LinkMadeAt = null, ForwardingAt = null };
+}
+
+/// <summary>The JSON format of stored types that are not events themselves.</summary>
+[JsonSourceGenerationOptions(
+    PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase,
+    RespectNullableAnnotations = true,
+    RespectRequiredConstructorParameters = true)]
+[JsonSerializable(typeof(StoredAttachmentReady))]
+[JsonSerializable(typeof(StoredAgentEvent))]
+internal sealed partial class StoredFormatJson : JsonSerializerContext;

@@ -1,0 +1,32 @@
+using Fabric.Agent.Features;
+using Fabric.Agent.Kubernetes;
+using Fabric.Kubernetes;
+using Fabric.Messages;
+
+namespace Fabric.Node.Install;
+
+/// <summary>Removes the agent's changes from the Node object.</summary>
+internal sealed class NodeObjectCleanup(KubernetesTarget target, NodeName node, IEnumerable<HostCleanup> features, TimeProvider time) : IDisposable
+{
+    // Kept between attempts, so that each one tries the next of the API server's endpoints.
+    private KubernetesApi? _api;
+
+    public void Dispose() => _api?.Dispose();
+
+    /// <exception cref="KubernetesException">The API refuses, or does not answer.</exception>
+    public async Task RemoveAsync(Action<string> report, CancellationToken cancellationToken)
+    {
+        var api = _api ??= KubernetesApi.Open(target, time, Random.Shared.NextDouble);
+        try
+        {
+            if (await NodeObjectReconciler.RemoveConditionAsync(api, node, cancellationToken))
+                report($"condition NetworkUnavailable of Node {node} removed");
+            foreach (var feature in features)
+                await feature.CleanNodeAsync(api, node, cancellationToken);
+        }
+        catch (KubernetesException e) when (e.Fault is ApiFault.NotFound)
+        {
+            // The Node object has been deleted.
+        }
+    }
+}

@@ -1,0 +1,204 @@
+using System.Collections.Immutable;
+using Fabric.Actors;
+using Fabric.Agent.Base;
+using Fabric.Agent.CniServer;
+using Fabric.Agent.Kubernetes;
+using Fabric.Datapath.Reconcile;
+using Fabric.Entities;
+using Fabric.Kubernetes;
+using Fabric.Kubernetes.Pods;
+using Fabric.Messages;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
+
+namespace Fabric.Compatibility.Agent;
+
+/// <summary>This node's part of the NetworkChaining chains: which pods forward packets on its networks, and the routes of its own pods.</summary>
+/// <remarks>
+/// Lives on the event loop. The configuration is journalled, so a node that starts without the API server forwards as before. A user who can annotate a pod
+/// could claim another pod's address for it. So this node trusts the API server's data about its own pods only if the journal agrees.
+/// </remarks>
+public sealed class NetworkChainReconciler(IKubernetesApi api, KnownPods pods, NodeName node, NodeProjection projection, IEntityHost host, ChainRoutes routes,
+    Func<CniSettings> settings, TimeProvider time, ILogger<NetworkChainReconciler> log) : IAgentPart
+{
+    /// <summary>How soon a deleted route is restored.</summary>
+    private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(5);
+
+    private static readonly TimeSpan AskTimeout = TimeSpan.FromSeconds(10);
+
+    private readonly ChainWatcher _chains = new(api, time);
+    private readonly Informer<NamespaceObject, NamespaceObject> _namespaces = new(
+        api, NamespaceObject.Resource, ObjectQuery.All, o => o, time, NullLogger.Instance) { ListsFromCache = true };
+
+    private readonly Ovn4nfvWarnings _warnings = new(api, Ovn4nfvKind.All.Single(k => !k.IsNetwork), node, time);
+    private readonly AsyncSignal _wake = new();
+    private readonly Dictionary<AttachmentId, string> _routeErrors = [];
+    private string? _fault;
+
+    /// <summary>Watches the objects until cancelled.</summary>
+    public async Task RunAsync(CancellationToken cancellationToken)
+    {
+        var (networks, ports) = (projection.State.Networks, projection.State.Ports);
+        void WakeIfChanged()
+        {
+            if (!ReferenceEquals(networks, projection.State.Networks) || !ReferenceEquals(ports, projection.State.Ports))
+                _wake.Set();
+        }
+        projection.Changed += WakeIfChanged;
+        try
+        {
+            await TaskGroup.RunAsync(token =>
+            [
+                _chains.RunAsync(token), WatchNamespacesAsync(token), _chains.Changed.SubscribeAsync(_wake.Set, token),
+                _namespaces.Changed.SubscribeAsync(_wake.Set, token), pods.CacheChanged.SubscribeAsync(_wake.Set, token), ReconcileLoopAsync(token),
+            ], cancellationToken);
+        }
+        finally
+        {
+            projection.Changed -= WakeIfChanged;
+        }
+
+        async Task ReconcileLoopAsync(CancellationToken stopping)
+        {
+            while (true)
+            {
+                await _wake.WaitAsync(PollInterval, time, stopping);
+                (networks, ports) = (projection.State.Networks, projection.State.Ports);
+                // Keep the current state while the API server is unavailable.
+                if (_chains.Snapshot() is { } chains && (_namespaces.HasSynced || !chains.Any(SelectsPods)))
+                    await JournalAsync(chains, stopping);
+                await SetRoutesAsync(stopping);
+            }
+        }
+    }
+
+    /// <summary>Watches namespaces only once a chain selects pods by namespace labels, which few clusters do.</summary>
+    private async Task WatchNamespacesAsync(CancellationToken cancellationToken)
+    {
+        await _chains.Changed.UntilAsync(() => _chains.Snapshot()?.Any(SelectsPods) == true, cancellationToken);
+        await _namespaces.RunAsync(cancellationToken);
+    }
+
+    private static bool SelectsPods((Ovn4nfvObject Object, NetworkChain? Chain, ChainPlan? Plan, string? Fault) chain) =>
+        chain.Chain is { } spec && spec.Left.Concat(spec.Right).Any(e => e.PodSelector is not null);
+
+    private async Task JournalAsync(
+        ImmutableArray<(Ovn4nfvObject Object, NetworkChain? Chain, ChainPlan? Plan, string? Fault)> chains, CancellationToken cancellationToken)
+    {
+        var transits = new List<(NetworkName Network, TransitPod Transit, ObjectRef Object)>();
+        var uses = new Dictionary<AttachmentId, (ServiceChainConfig Use, ObjectRef Object)>();
+        foreach (var (stored, chain, plan, _) in chains)
+        {
+            if (plan is null)
+                continue;
+            var cause = new ObjectRef("NetworkChaining", stored.Metadata.Namespace!, stored.Metadata.Name!, stored.Metadata.Uid!,
+                stored.Metadata.ResourceVersion!);
+            transits.AddRange(plan.Transits().Where(t => t.Transit.Node != node || PortOf(t.Network, t.Transit) is not null)
+                .Select(t => (t.Network, t.Transit, cause)));
+            for (var i = 0; i < plan.Hops.Length; i++)
+            {
+                var hopRoutes = plan.RoutesOf(i);
+                foreach (var network in plan.Networks[i].Concat(plan.Networks[i + 1]).Where(_ => plan.Hops[i].Node == node))
+                    AddUse(PortsOf(plan.Hops[i].Namespace, plan.Hops[i].Name, network.Name), new ServiceChainConfig([.. hopRoutes[network.Name]], Forwards: true), cause);
+            }
+            string[] missing =
+            [
+                .. plan.Transits().Select(t => WrongNetworkError(t.Network, t.Transit)).OfType<string>(),
+                .. AddEndPods(plan, chain!.Left, isLeft: true, cause), .. AddEndPods(plan, chain.Right, isLeft: false, cause),
+            ];
+            if (missing.Length > 0)
+                await WarnAsync(stored, "PodNotOnNetwork", $"node {node}: {string.Join("; ", missing)}", cancellationToken);
+        }
+        foreach (var joined in projection.State.Networks.Values.ToArray())
+        {
+            var desired = transits.Where(t => t.Network == joined.Network).OrderBy(t => t.Transit.Address).ToArray();
+            if (!(joined.Transits ?? []).SequenceEqual(desired.Select(t => t.Transit)))
+            {
+                await host.AskAsync(NodeNetworks.Id(node), new NodeNetworks.Command.SetTransits(joined.Network, [.. desired.Select(t => t.Transit)]),
+                    new AskContext(CorrelationId.None, AskTimeout, null, desired.FirstOrDefault().Object));
+            }
+        }
+        foreach (var (attachment, port) in projection.State.Ports.Where(p => p.Value.Stage == PortStage.Ready).ToArray())
+        {
+            var (use, cause) = uses.GetValueOrDefault(attachment, (ServiceChainConfig.None, null!));
+            if ((port.Request!.Chains ?? ServiceChainConfig.None) != use)
+            {
+                await host.AskAsync(Port.Id(attachment), new Port.Command.SetChainConfig(port.Attempt, use),
+                    new AskContext(CorrelationId.None, AskTimeout, null, cause));
+            }
+        }
+
+        IEnumerable<string> AddEndPods(ChainPlan plan, ImmutableArray<ChainEnd> ends, bool isLeft, ObjectRef cause)
+        {
+            var networks = plan.Networks[isLeft ? 0 : ^1];
+            foreach (var pod in (pods.All ?? []).Where(p => p is { HasPodNetwork: true, PolicyInfo: not null } && ends.Any(e => SelectsPod(e, p.PolicyInfo))))
+            {
+                if (networks.FirstOrDefault(n => PortsOf(pod.Namespace, pod.Name, n.Name).Any()) is { } attached)
+                    AddUse(PortsOf(pod.Namespace, pod.Name, attached.Name), new ServiceChainConfig(plan.EntryRoutes(attached, isLeft), Forwards: false), cause);
+                else
+                    yield return $"pod {pod.Namespace}/{pod.Name} can't use the chain without an interface on {string.Join(" or ", networks.Select(n => n.Name))}";
+            }
+        }
+
+        void AddUse(IEnumerable<AttachmentId> attachments, ServiceChainConfig use, ObjectRef cause)
+        {
+            foreach (var attachment in attachments)
+            {
+                var (other, first) = uses.GetValueOrDefault(attachment, (ServiceChainConfig.None, cause));
+                uses[attachment] = (new ServiceChainConfig([.. other.Routes.Union(use.Routes).OrderBy(r => r.Destination)], other.Forwards || use.Forwards), first);
+            }
+        }
+    }
+
+    private bool SelectsPod(ChainEnd end, PodInfo pod) => end.PodSelector?.Matches(pod.Labels) == true
+        && (end.NamespaceSelector is null || end.NamespaceSelector.Matches(_namespaces.Objects.GetValueOrDefault(new ObjectKey(null, pod.Namespace))?.Metadata.Labels));
+
+    private IEnumerable<AttachmentId> PortsOf(string ns, string name, NetworkName network) => projection.State.Ports
+        .Where(p => p.Value is { Stage: PortStage.Ready, Request: { Pod: { } pod, Virtual: { } attached } }
+            && attached.Network == network && (pod.Namespace, pod.Name) == (ns, name))
+        .Select(p => p.Key);
+
+    /// <summary>The local port that exactly matches the API server's data about the pod.</summary>
+    private PortState? PortOf(NetworkName network, TransitPod transit) => projection.State.Ports.Values.FirstOrDefault(
+        p => p is { Stage: PortStage.Ready, Request: { Pod: { } pod, Virtual: { } attached } } && attached.Network == network && pod.ToString() == transit.Pod
+            && p.Request.Mac == transit.Mac && p.Addresses.Any(a => a.Address == transit.Address));
+
+    /// <summary>A message if a local pod has the address on a different network than the chain's; otherwise null.</summary>
+    private string? WrongNetworkError(NetworkName network, TransitPod transit) => projection.State.Ports.Values.FirstOrDefault(
+        p => p is { Stage: PortStage.Ready, Request: { Pod: { } pod, Virtual: { } attached } } && attached.Network != network && pod.ToString() == transit.Pod
+            && p.Request.Mac == transit.Mac && p.Addresses.Any(a => a.Address == transit.Address)) is { Request.Virtual: { } actual }
+        ? $"pod {transit.Pod} has {transit.Address} on network {actual.Network}, not on {network}" : null;
+
+    private async Task SetRoutesAsync(CancellationToken cancellationToken)
+    {
+        var used = projection.State.Ports.Where(p => p.Value is { Stage: PortStage.Ready, IsOrphaned: false, Request.Chains: not null })
+            .GroupBy(p => p.Key.Container).ToArray();
+        foreach (var gone in _routeErrors.Keys.Where(a => !projection.State.Ports.ContainsKey(a)).ToArray())
+            _routeErrors.Remove(gone);
+        foreach (var pod in used)
+        {
+            var (first, request) = (pod.First().Key, pod.First().Value.Request!);
+            var (interfaces, bypassCidrs) = (pod.ToImmutableSortedDictionary(p => p.Key.IfName, p => p.Value.Request!.Chains!), settings().ClusterDestinations);
+            var error = await Task.Run(() => routes.Apply(request.Sandbox, interfaces, bypassCidrs), cancellationToken);
+            if (error is null)
+                _routeErrors.Remove(first);
+            else if (_routeErrors.GetValueOrDefault(first) != error)
+                log.LogWarning("the chain routes of pod {Pod} can't be configured; retrying: {Reason}", request.Pod, _routeErrors[first] = error);
+        }
+    }
+
+    private async Task WarnAsync(Ovn4nfvObject stored, string reason, string message, CancellationToken cancellationToken)
+    {
+        try
+        {
+            await _warnings.WriteAsync(stored, reason, message, cancellationToken);
+        }
+        catch (KubernetesException e)
+        {
+            // Do not let this failure block the other chains.
+            if (_fault != e.Message)
+                log.LogWarning("{Problem}; the status of NetworkChaining {Chain} can't be written: {Reason}",
+                    message, ObjectKey.Of(stored), _fault = e.Message);
+        }
+    }
+}

@@ -1,0 +1,97 @@
+using System.Collections.Immutable;
+using Fabric.History;
+using Fabric.Messages;
+
+namespace Fabric.Diagnosis;
+
+/// <summary>One client's connections to the destination, in one IP family and to one port.</summary>
+internal sealed class ClientRoute(ConnectionEnd client, IpAddress source, PacketProtocol protocol, ushort port)
+{
+    public ConnectionEnd Client => client;
+
+    public IpAddress Source => source;
+
+    public PacketProtocol Protocol => protocol;
+
+    public ushort Port => port;
+
+    public string PortName => DiagnosisText.Port(protocol, port);
+
+    public ServiceTimeline? Service { get; init; }
+
+    /// <summary>The addresses at which a proxy translates the connections; empty if the client connects to the targets themselves.</summary>
+    public ImmutableArray<IpAddress> Frontends { get; init; } = [];
+
+    /// <summary>The node at which the connections enter the pod network, usually the client's own; null if unknown.</summary>
+    public NodeName? EntryNode { get; set; } = client.Node;
+
+    /// <summary>The packet to a LoadBalancer IP, external IP or node port, which rules may stop before it has an endpoint.</summary>
+    public PacketQuery? FrontendPacket { get; set; }
+
+    public List<Leg> Legs { get; } = [];
+
+    /// <summary>The attempts as recorded by the first node on the path, oldest first. The leg is null if no endpoint or an unexpected one was chosen.</summary>
+    public List<(Attempt Attempt, Leg? Leg)> Attempts { get; } = [];
+
+    /// <summary>The client's attempts to any destination, oldest first.</summary>
+    public List<Attempt> ClientAttempts { get; } = [];
+
+    /// <summary>Ordered by how well they explain a failed attempt, best first.</summary>
+    public List<Finding> Findings { get; } = [];
+
+    public IEnumerable<NodeName> Nodes => Legs.SelectMany(leg => leg.Nodes).Concat(new[] { client.Node, EntryNode }.OfType<NodeName>()).Distinct();
+
+    /// <summary>Whether the attempt belongs to this route.</summary>
+    public bool Includes(Attempt attempt)
+    {
+        var flow = attempt.Flow;
+        if (flow.Source.Address != source || attempt.Protocol != protocol || flow.Lookup is not null || !client.Period.Contains(attempt.Time, Attempt.Tolerance))
+            return false;
+        if (Frontends.IsEmpty)
+            return LegOf(attempt) is not null;
+        // A packet that is denied on its way back from kube-proxy no longer shows its Service.
+        if (attempt.Outcome is null && flow.Service is null && LegOf(attempt) is not null)
+            return true;
+        return flow.Service is { Address: null, Name: var name }
+            ? name == Service!.Versions[^1].Service.Key && LegOf(attempt) is not null
+            : Frontends.Contains(flow.RequestedAddress) && attempt.RequestedPort == port;
+    }
+
+    public Leg? LegOf(Attempt attempt) => Legs.FindLast(leg => leg.Matches(attempt, default)) ?? Legs.Find(leg => leg.Matches(attempt, Attempt.Tolerance));
+}
+
+/// <summary>The branch of a <see cref="ClientRoute"/> to one pod or endpoint, for the period in which that is a valid target.</summary>
+/// <param name="packet">The packet as it arrives at the target's node.</param>
+internal sealed class Leg(ConnectionEnd target, Period period, PacketQuery packet)
+{
+    public ConnectionEnd Target { get; set; } = target;
+
+    public Period Period => period;
+
+    public PacketQuery Packet => packet;
+
+    public IpAddress Address => packet.Target.Address!.Value;
+
+    public ushort Port => packet.Port ?? 0;
+
+    /// <summary>The nodes that its packets crossed, in order.</summary>
+    public List<(Period Period, NodeName[] Nodes)> Paths { get; } = [];
+
+    /// <summary>The attempts as the target's node recorded them, if that is not the first node.</summary>
+    public List<Attempt> TargetAttempts { get; } = [];
+
+    /// <summary>Where its packets left the pod network, oldest first; empty if they stay inside.</summary>
+    public List<NetworkExit> Exits { get; } = [];
+
+    /// <summary>Whether the rules were evaluated up to the target at the end of its period.</summary>
+    public bool IsFullyTraced { get; set; }
+
+    public IEnumerable<NodeName> Nodes => Paths.SelectMany(path => path.Nodes).Concat(Target.Node is { } node ? [node] : []);
+
+    public bool Matches(Attempt attempt, TimeSpan margin) =>
+        attempt.Flow.Target.Address == Address && attempt.Flow.Port == Port && period.Contains(attempt.Time, margin);
+}
+
+/// <summary>How packets left the pod network, starting at a given time.</summary>
+/// <param name="Origin">The event that changed it; null for the first.</param>
+internal sealed record NetworkExit(DateTimeOffset From, PacketOutcome.ToHost Outcome, string? Origin);

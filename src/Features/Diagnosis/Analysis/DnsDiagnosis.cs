@@ -1,0 +1,49 @@
+using Fabric.DomainNames;
+using Fabric.History;
+
+namespace Fabric.Diagnosis;
+
+/// <summary>Diagnoses the DNS lookup that precedes a connection.</summary>
+internal static class DnsDiagnosis
+{
+    private const int MaxResolvers = 3, MaxLegs = 16;
+
+    /// <summary>Plans routes to the resolvers that the clients queried, or else to the cluster's DNS Service.</summary>
+    /// <returns>Empty if the destination has no DNS name and no DNS query has failed.</returns>
+    public static async Task<List<RoutePlan>> PlanAsync(EvidenceSource source, RoutePlan plan)
+    {
+        var (names, clients, target) = (new NameResolver(source), plan.Connection.Source, plan.Connection.Target);
+        var queries = plan.Attempts.FindAll(attempt => attempt is { RequestedPort: DnsLayout.DnsPort, Protocol: PacketProtocol.Udp, Flow.Lookup: null });
+        // Applications find a Service by its name.
+        var isImplied = target is { Service: not null, Address: null } && queries.Exists(query => !query.IsSuccess)
+            && !plan.Routes.Exists(route => route.Port == DnsLayout.DnsPort);
+        if (target.Domain is null && !isImplied || clients.Instances.All(client => client.Pod is null))
+            return [];
+        var resolvers = new List<ResolvedEndpoint?>();
+        foreach (var flow in queries.Select(query => query.Flow).Reverse().DistinctBy(flow => flow.Service?.Name ?? $"{flow.RequestedAddress}")
+            .Take(MaxResolvers))
+            resolvers.Add(await names.ResolveFlowTargetAsync(flow));
+        if (resolvers.Count == 0)
+            resolvers.Add(await names.FindClusterDnsAsync());
+        var plans = new List<RoutePlan>();
+        foreach (var resolver in resolvers.OfType<ResolvedEndpoint>())
+            plans.Add(await new RoutePlanner(source, MaxLegs).PlanAsync(new ConnectionQuery(clients, resolver, PacketProtocol.Udp, DnsLayout.DnsPort)));
+        return plans;
+    }
+
+    /// <summary>Groups the resolvers' error responses, such as NXDOMAIN, into incidents.</summary>
+    /// <param name="successes">Connections to the name, which end an incident.</param>
+    public static IEnumerable<Incident> ErrorIncidents(IEnumerable<Attempt> attempts, IEnumerable<Attempt> successes, DateTimeOffset end) =>
+        from lookup in attempts.Where(attempt => attempt.Flow.Lookup is not null).GroupBy(attempt => attempt.Flow.Lookup!)
+        from errors in OutcomeFindings.SplitAtGaps(lookup)
+        let last = errors[^1]
+        let count = errors.Sum(error => error.Count)
+        let to = successes.Where(success => success.Time > last.Time).Min(success => (DateTimeOffset?)success.Time)
+            ?? (end - last.Time > OutcomeFindings.MaxGap ? last.Time : null)
+        select new Incident(Cause.Lookup, $"the DNS lookup fails with {lookup.Key}", errors[0].PreviousTime is null ? errors[0].Time : null, to, count,
+            [.. errors.Select(error => $"{error.Flow.Source.WorkloadName} → {lookup.Key.Name}").Distinct()], [],
+            [$"The resolver {last.Flow.Target.Address} gave this answer {DiagnosisText.Count(count, "time")}, last at {DiagnosisText.Time(last.Time)}."],
+            to is not null ? null : lookup.Key.Error == FailedLookup.NoSuchName ? new Remedy("The name does not exist. Check its spelling and its DNS record.")
+                : new Remedy("Check the resolver and its upstream servers:", "kubectl logs -n kube-system -l k8s-app=kube-dns"))
+        { IsOfLookup = true };
+}

@@ -1,0 +1,116 @@
+using System.Globalization;
+using System.Text.RegularExpressions;
+using Fabric.CommandLine;
+using Fabric.Messages;
+
+namespace Fabric.Diagnosis;
+
+/// <summary>The kind of object that a source or destination argument names.</summary>
+internal enum EndpointKind
+{
+    /// <summary>A pod, or else a Service, or else a workload.</summary>
+    Any,
+    Address,
+    Domain,
+    Pod,
+    Service,
+    Deployment,
+    StatefulSet,
+    DaemonSet,
+    ReplicaSet,
+    Job,
+    CronJob,
+}
+
+/// <summary>A connection's source or destination, as the user wrote it.</summary>
+/// <param name="Namespace">For a domain name, the namespace that the client searches first.</param>
+internal sealed partial record EndpointName(EndpointKind Kind, string Namespace, string Name)
+{
+    public IpAddress? Address { get; private init; }
+
+    public ushort? Port { get; private init; }
+
+    /// <summary>The kind as it was written. Without a namespace before it, it may be a namespace itself, as in <c>job/runner</c>.</summary>
+    public string? KindPrefix { get; private init; }
+
+    private bool IsUrl { get; init; }
+
+    /// <exception cref="CommandException">The text has none of the accepted forms.</exception>
+    public static EndpointName Parse(string text, string ns)
+    {
+        if (IpAddress.TryParse(text, null, out var address))
+            return FromAddress(address, ns);
+        if (text.Contains("://", StringComparison.Ordinal))
+            return ParseUrl(text, ns) ?? throw Invalid(text);
+        var colon = text.LastIndexOf(':');
+        if (colon < 0)
+            return ParseName(text, ns) ?? throw Invalid(text);
+        var isPort = ushort.TryParse(text.AsSpan(colon + 1), NumberStyles.None, CultureInfo.InvariantCulture, out var port) && port > 0;
+        var host = ParseName(text[..colon], ns) ?? throw Invalid(text);
+        return isPort ? host with { Port = port } : throw new CommandException(ExitCode.Usage, $"the port in '{text}' is not a number from 1 to 65535");
+    }
+
+    public static EndpointName FromAddress(IpAddress address, string ns = "") => new(EndpointKind.Address, ns, $"{address}") { Address = address };
+
+    /// <summary>The port of <c>--port</c>, or else of the name. Only a URL's port, which may be implied, can be overridden.</summary>
+    /// <exception cref="CommandException">They differ.</exception>
+    public ushort? ResolvePort(ushort? option) => option is null || Port is null || option == Port || IsUrl
+        ? option ?? Port
+        : throw new CommandException(ExitCode.Usage, $"{this} has the port {Port}, and --port is {option}: leave out one of them");
+
+    public override string ToString() => Kind switch
+    {
+        EndpointKind.Address or EndpointKind.Domain => Name,
+        EndpointKind.Any or EndpointKind.Pod => $"{Namespace}/{Name}",
+        _ => $"{Kind} {Namespace}/{Name}",
+    };
+
+    private static EndpointName? ParseUrl(string text, string ns)
+    {
+        if (!Uri.TryCreate(text.StartsWith("jdbc:", StringComparison.Ordinal) ? text["jdbc:".Length..] : text, UriKind.Absolute, out var url)
+            || ParseName(url.IdnHost, ns) is not { } host)
+            return null;
+        ushort? port = url.Port > 0 ? (ushort)url.Port : url.Scheme switch
+        {
+            "postgres" or "postgresql" => 5432,
+            "mysql" => 3306,
+            "redis" or "rediss" => 6379,
+            "mongodb" => 27017,
+            "amqp" => 5672,
+            _ => null,
+        };
+        return host with { Kind = host.Address is null ? EndpointKind.Domain : EndpointKind.Address, Port = port, IsUrl = true };
+    }
+
+    private static EndpointName? ParseName(string text, string ns) => text.Split('/') switch
+    {
+        _ when IpAddress.TryParse(text.Trim('[', ']'), null, out var address) => FromAddress(address, ns),
+        var parts when !parts.All(part => NamePattern().IsMatch(part)) => null,
+        [var name] when name.All(letter => char.IsAsciiDigit(letter) || letter == '.') => null,
+        [var name] => new(name.Contains('.', StringComparison.Ordinal) ? EndpointKind.Domain : EndpointKind.Any, ns, name.TrimEnd('.').ToLowerInvariant()),
+        [var prefix, var name] => KindOf(prefix) is { } kind ? new(kind, ns, name) { KindPrefix = prefix } : new(EndpointKind.Any, prefix, name),
+        [var givenNs, var prefix, var name] when KindOf(prefix) is { } kind => new(kind, givenNs, name),
+        [var prefix, var givenNs, var name] when KindOf(prefix) is { } kind => new(kind, givenNs, name),
+        _ => null,
+    };
+
+    /// <summary>Parses a kind in any of kubectl's spellings, with or without its API group.</summary>
+    private static EndpointKind? KindOf(string prefix) => prefix.Split('.')[0].ToLowerInvariant() switch
+    {
+        "po" or "pod" or "pods" => EndpointKind.Pod,
+        "svc" or "service" or "services" => EndpointKind.Service,
+        "deploy" or "deployment" or "deployments" => EndpointKind.Deployment,
+        "sts" or "statefulset" or "statefulsets" => EndpointKind.StatefulSet,
+        "ds" or "daemonset" or "daemonsets" => EndpointKind.DaemonSet,
+        "rs" or "replicaset" or "replicasets" => EndpointKind.ReplicaSet,
+        "job" or "jobs" => EndpointKind.Job,
+        "cj" or "cronjob" or "cronjobs" => EndpointKind.CronJob,
+        _ => null,
+    };
+
+    private static CommandException Invalid(string text) => new(ExitCode.Usage,
+        $"'{text}' is not a pod (shop/web-0), a workload (deploy/web), a Service (svc/db), an address, a DNS name or a URL");
+
+    [GeneratedRegex(@"\A[A-Za-z0-9_][A-Za-z0-9_.-]{0,252}\z")]
+    private static partial Regex NamePattern();
+}

@@ -1,0 +1,32 @@
+using System.Text.RegularExpressions;
+using Fabric.Policy;
+
+namespace Fabric.Diagnosis;
+
+/// <summary>Infers a pod's workload from its generated name. Every journal has pod names, including those of deleted pods.</summary>
+internal static partial class PodNames
+{
+    /// <summary>A longer prefix is cut to this length before five random characters are appended.</summary>
+    private const int MaxPrefixLength = 58, SuffixLength = 5;
+
+    public static bool BelongsTo(string pod, EndpointKind kind, string workload)
+    {
+        var prefix = $"{workload}-";
+        if (kind != EndpointKind.StatefulSet && pod.Length == MaxPrefixLength + SuffixLength && Math.Min(MaxPrefixLength, prefix.Length) is var kept
+            && pod.StartsWith(prefix[..kept], StringComparison.Ordinal) && TruncatedSuffix().IsMatch(pod.AsSpan(kept)))
+            return true;
+        return pod.StartsWith(prefix, StringComparison.Ordinal) && Workloads.PodSuffix().Match(pod, workload.Length) is { Success: true } end
+            && end.Index == workload.Length && kind switch
+            {
+                EndpointKind.Deployment => end.Groups["hash"].Success,
+                EndpointKind.StatefulSet => pod.AsSpan(prefix.Length).IndexOfAnyExceptInRange('0', '9') < 0,
+                EndpointKind.CronJob => end.Groups["time"].Success,
+                EndpointKind.Job => end.Groups["plain"].Success || end.Groups["index"].Success,
+                EndpointKind.DaemonSet or EndpointKind.ReplicaSet => end.Groups["plain"].Success,
+                _ => true,
+            };
+    }
+
+    [GeneratedRegex($@"\A({Workloads.SuffixAlphabet}|\d){{5,15}}\z", RegexOptions.ExplicitCapture)]
+    private static partial Regex TruncatedSuffix();
+}

@@ -1,0 +1,198 @@
+using System.Collections.Immutable;
+using Fabric.CommandLine;
+using Fabric.History;
+using Fabric.Messages;
+
+namespace Fabric.Diagnosis;
+
+/// <summary>Diagnoses why one source does or does not reach one destination.</summary>
+/// <remarks>A route is one client's connections to the destination. It has a leg for each target pod or endpoint.</remarks>
+internal sealed class ConnectionDiagnosis(EvidenceSource source, RoutePlan plan, List<RoutePlan> lookups)
+{
+    private const int MaxLegs = 64;
+
+    private readonly List<ClientRoute> _activeRoutes = plan.Routes.FindAll(route => route.Client.Period.IsOpen);
+    private readonly List<Attempt> _successes = [.. plan.Routes.SelectMany(route => route.Attempts, (_, p) => p.Attempt).Where(attempt => attempt.IsSuccess)];
+
+    private string From => plan.Connection.Source.Name;
+
+    private string To =>
+        plan.Connection.Target.Name + (plan.Routes.Count == 0 ? "" : $" ({string.Join(", ", plan.Routes.Select(r => r.PortName).Distinct())})");
+
+    /// <param name="ns">The default namespace. Unless it was given explicitly, the destination defaults to the source's namespace instead.</param>
+    /// <exception cref="UnknownNameException">A name matched nothing in the time range.</exception>
+    /// <exception cref="CommandException">The arguments don't describe a valid connection.</exception>
+    public static async Task<DiagnosisResult> DiagnoseAsync(
+        EvidenceSource source, string from, string to, (string Name, bool IsExplicit) ns, PacketProtocol? protocol, ushort? port, bool isEstablished = false)
+    {
+        var names = new NameResolver(source);
+        var clients = await names.ResolveSourceAsync(EndpointName.Parse(from, ns.Name));
+        var target = EndpointName.Parse(to, ns.IsExplicit ? ns.Name : clients.Instances[^1].Namespace ?? ns.Name);
+        port = target.ResolvePort(port);
+        if (protocol == PacketProtocol.Icmp && port is not null)
+            throw new CommandException(ExitCode.Usage, "a ping has no port: leave out --port or --proto icmp");
+        try
+        {
+            return await DiagnoseAsync(source, new ConnectionQuery(clients, await names.ResolveTargetAsync(target, port, clients.Instances), protocol, port, isEstablished));
+        }
+        catch (UnknownNameException e) when (e.IsHidden)
+        {
+            // A client whose DNS lookup fails never connects, so the destination is hidden from a namespace-scoped user.
+            var unresolved = new ResolvedEndpoint($"{target}", []) { Domain = target.Kind == EndpointKind.Domain ? target.Name : $"{target.Name}.{target.Namespace}" };
+            if (await DiagnoseAsync(source, new ConnectionQuery(clients, unresolved, protocol, port)) is { IsFailing: true } result)
+                return result;
+            throw;
+        }
+    }
+
+    private static async Task<DiagnosisResult> DiagnoseAsync(EvidenceSource source, ConnectionQuery connection)
+    {
+        var plan = await new RoutePlanner(source, MaxLegs).PlanAsync(connection);
+        var lookups = await DnsDiagnosis.PlanAsync(source, plan);
+        plan.Notes.AddRange(await Investigation.RunAsync(source, [plan, .. lookups]));
+        return new ConnectionDiagnosis(source, plan, lookups).BuildResult();
+    }
+
+    private static bool FailsCompletely(ClientRoute route)
+    {
+        var ongoing = route.Findings.FindAll(finding => finding.Period.IsOpen && !finding.IsPartial);
+        return ongoing.Count > 0 && route.Legs.TrueForAll(leg => !leg.Period.IsOpen || ongoing.Exists(finding => finding.AppliesTo(leg)));
+    }
+
+    private DiagnosisResult BuildResult()
+    {
+        var incidents = LookupIncidents().Concat(Incidents.Of([plan], source.Range.Since)).OrderByDescending(i => i.To ?? DateTimeOffset.MaxValue).ToList();
+        var nodes = plan.Routes.SelectMany(route => route.Nodes).Distinct().ToImmutableArray();
+        // A team (a namespace-scoped user) sees a route only if it has recorded attempts, and those may be on a missing node.
+        var needed = nodes.Union(lookups.SelectMany(lookup => lookup.Routes).SelectMany(route => route.Nodes))
+            .Union(source.Team is null ? [] : plan.Connection.Source.Instances.Select(client => client.Node).OfType<NodeName>());
+        ImmutableArray<UnresponsiveNode> missing =
+            [.. needed.Where(source.MissingNodes.ContainsKey).Order().Select(node => new UnresponsiveNode(node, source.MissingNodes[node]))];
+        var isGone = !plan.Connection.Source.Instances.Any(client => client.Period.IsOpen && !client.Addresses.IsEmpty);
+        var (status, summary) = isGone ? SummarizeNoPod(incidents) : incidents is [{ To: null } first, ..] ? SummarizeFailing(first) : SummarizeNotFailing(incidents, missing);
+        var mostRelevant = plan.Routes.SelectMany(route => route.Findings).Where(finding => finding.Leg is not null).MaxBy(finding => finding.Period.To)?.Leg
+            ?? plan.Routes.SelectMany(route => route.Legs).MaxBy(leg => leg.Period.To);
+        var notes = plan.Notes.Union(Notes(status)).Union(source.Gaps);
+        return new DiagnosisResult(status, summary, source.Range.Since, source.EndTime, [.. incidents], [.. notes], missing)
+        {
+            SummaryCoversFirstIncident = status is DiagnosisStatus.Fails or DiagnosisStatus.Partly && incidents.Count > 0,
+            Trace = (mostRelevant?.Packet, nodes),
+        };
+    }
+
+    private IEnumerable<Incident> LookupIncidents()
+    {
+        var domain = plan.Connection.Target.Domain;
+        var errors = plan.Attempts.Where(a => domain is not null && $"{a.Flow.Lookup?.Name}.".StartsWith($"{domain}.", StringComparison.Ordinal));
+        return Incidents.Of(lookups, source.Range.Since).Where(incident => incident.Attempts > 0 || incident.Cause != Cause.Mtu && domain is not null)
+            // A client that connects meanwhile does not need the lookup.
+            .Where(incident => domain is not null || !_successes.Exists(success => PeriodOf(incident).Contains(success.Time, -Attempt.Tolerance)))
+            .Select(incident => incident with
+            {
+                Reason = $"its DNS lookup fails: {incident.Reason}", IsOfLookup = true,
+                Evidence = incident.Evidence.Insert(0, $"The lookup is {DiagnosisText.List(incident.Connections)}."),
+            })
+            .Concat(DnsDiagnosis.ErrorIncidents(errors, _successes, source.EndTime));
+    }
+
+    private static Period PeriodOf(Incident incident) => new(incident.From ?? DateTimeOffset.MinValue, incident.To ?? DateTimeOffset.MaxValue);
+
+    /// <summary>Joins incidents that overlap, because the client saw one outage. They are ordered by their ends, the latest first.</summary>
+    private static List<Incident> MergeOverlapping(List<Incident> incidents)
+    {
+        var outages = new List<Incident>();
+        foreach (var incident in incidents)
+        {
+            if (outages is not [.., var later] || PeriodOf(incident).To < PeriodOf(later).From)
+                outages.Add(incident);
+            else if (PeriodOf(incident).From < PeriodOf(later).From)
+                outages[^1] = later with { From = incident.From };
+        }
+        return outages;
+    }
+
+    private (DiagnosisStatus, string) SummarizeNoPod(List<Incident> incidents)
+    {
+        if (plan.Connection.Source.Instances.Where(client => !client.Period.IsOpen).Max(client => (DateTimeOffset?)client.Period.To) is not { } end)
+            return (DiagnosisStatus.Gone, $"{From} has not started: no pod of it has an address.");
+        if (incidents is [var last, ..] && end - last.To < Attempt.Tolerance)
+            return (DiagnosisStatus.Fails, $"{From} could not reach {To} {last.PeriodText}, when its pod ended: {last.Reason}.");
+        var attempts = DiagnosisText.Count(_successes.Sum(success => success.Count), "attempt");
+        return (DiagnosisStatus.Gone, $"{From} has had no pod since {DiagnosisText.Time(end)}. Until then, {attempts} to reach {To} succeeded.");
+    }
+
+    private (DiagnosisStatus, string) SummarizeFailing(Incident incident)
+    {
+        var passed = _activeRoutes.SelectMany(route => route.Attempts.Where(p => p.Attempt.IsSuccess && route.Findings.Exists(f =>
+            f is { Cause: Cause.Policy or Cause.Dropped, Period.IsOpen: true } && f.Leg == p.Leg
+            && f.Period.Contains(p.Attempt.Time, -2 * Attempt.Tolerance)))).ToList();
+        if (incident is { Cause: Cause.Policy or Cause.Dropped, IsOfLookup: false } && passed.Count > 0)
+        {
+            var last = DiagnosisText.Time(passed.Max(p => p.Attempt.Time));
+            return (DiagnosisStatus.Partly, $"{From} still reached {To} at {last}, although {incident.PeriodText} {incident.Reason}. Run fabric verify.");
+        }
+        var lookupRoutes = lookups.SelectMany(lookup => lookup.Routes).Where(route => route.Client.Period.IsOpen).ToList();
+        return _activeRoutes.TrueForAll(FailsCompletely) && !plan.IsTruncated || incident.Cause == Cause.Lookup || incident.IsOfLookup && lookupRoutes.TrueForAll(FailsCompletely)
+            ? (DiagnosisStatus.Fails, $"{From} can't reach {To} {incident.PeriodText}: {incident.Reason}.")
+            : (DiagnosisStatus.Partly, $"Some connections from {From} to {To} fail {incident.PeriodText}: {incident.Reason}.");
+    }
+
+    private (DiagnosisStatus, string) SummarizeNotFailing(List<Incident> incidents, ImmutableArray<UnresponsiveNode> missing)
+    {
+        if (source.Team is { } team && plan.Routes.Count == 0)
+        {
+            return (DiagnosisStatus.Unknown, TeamRouteFilter.BelongsToTeam(plan.Connection.Source, team) || TeamRouteFilter.BelongsToTeam(plan.Connection.Target, team)
+                ? $"No attempt from {From} to {To} was recorded. Try to connect, and ask again."
+                : $"Neither {From} nor {To} is in namespace {team.Namespace}. Ask about one of its pods or Services.");
+        }
+        if (plan.Routes.Count == 0)
+            return (DiagnosisStatus.Fails, $"{From} can't reach {To}: they have no addresses of the same IP family.");
+        var earlier = MergeOverlapping(incidents) switch
+        {
+            [] => "",
+            [var only] => $" It failed {only.PeriodText}.",
+            [var last, ..] all => $" It failed {all.Count} times, last {last.PeriodText}.",
+        };
+        var legs = _activeRoutes.SelectMany(route => route.Legs).Where(leg => leg.Period.IsOpen).ToList();
+        var unknown = !missing.IsEmpty ? $"the evidence of {DiagnosisText.List(missing.Select(node => node.Node.Value))} is missing"
+            : legs.Count == 0 && source.Team is not null ? "no attempt to its present addresses was recorded"
+            : legs.Count == 0 ? "the destination's addresses are not known"
+            : legs.Exists(leg => !leg.IsFullyTraced) ? "its packets could not be traced through the pod network" : null;
+        if (unknown is not null)
+            return (DiagnosisStatus.Unknown, $"It is not known whether {From} reaches {To}: {unknown}.{earlier}");
+        var recent = _activeRoutes.SelectMany(route => route.Attempts.Where(p => p.Attempt.IsSuccess && IsConclusive(route, p.Attempt, p.Leg)), (_, p) => p.Attempt)
+            .ToList();
+        if (recent.Count == 0)
+            return (DiagnosisStatus.Allowed,
+                $"{From} is allowed to reach {To}, but no new connection was observed{(earlier.Length > 0 ? " since the failure" : "")}.{earlier}");
+        var proof = $"{DiagnosisText.Count(Math.Max(1, recent.Sum(a => a.Count)), "attempt")} succeeded, the last at {DiagnosisText.Time(recent.Max(a => a.Time))}";
+        return plan.IsTruncated || plan.Connection.Target.Domain is not null && lookups.Count == 0
+            ? (DiagnosisStatus.Allowed, $"No failure from {From} to {To} is known, and {proof}. Parts of the path were not checked.{earlier}")
+            : (DiagnosisStatus.Works, $"{From} reaches {To}{(earlier.Length > 0 ? " again" : "")}: {proof}.{earlier}");
+
+        // A success proves nothing for a replaced target, or if a failure has come since.
+        static bool IsConclusive(ClientRoute route, Attempt success, Leg? leg) => (leg is null || route.Legs.Exists(current => current.Period.IsOpen && current.Packet == leg.Packet))
+            && !route.Findings.Exists(finding => (finding.AppliesTo(leg) || finding.Leg!.Address == leg!.Address)
+                && (finding.Period.To - success.Time > Attempt.Tolerance || finding.Failures.Exists(f => f.Time > success.Time)));
+    }
+
+    private IEnumerable<string> Notes(DiagnosisStatus status)
+    {
+        // Behind another node's node port, only the endpoint's node knows which one was chosen.
+        var idle = _activeRoutes.SelectMany(route => route.Legs).Where(leg => leg.Period.IsOpen
+            && !_successes.Exists(a => a.Flow.Target.Address == leg.Address) && !leg.TargetAttempts.Exists(arrival => arrival.IsSuccess));
+        if (status == DiagnosisStatus.Works && idle.Select(leg => $"{leg.Target}").ToList() is [_, ..] unused)
+            yield return $"No attempt to {DiagnosisText.List(unused)} was observed. The rules allow it.";
+        if (plan.Connection.Target.Domain is not null && lookups.Count == 0)
+            yield return "The DNS lookup was not checked, because the client's resolver is not known.";
+        var targets = plan.Connection.Target.Instances.SelectMany(end => end.Addresses).ToHashSet();
+        var others = plan.Attempts.Where(a =>
+            !a.IsSuccess && targets.Contains(a.Flow.Target.Address) && !plan.Routes.Exists(route => route.Port == a.Flow.Port));
+        if (plan.Connection.Port is null && others.Select(a => a.Flow.PortName).ToList() is [_, ..] ports)
+            yield return $"Attempts to {DiagnosisText.List(ports)} have failed: ask with --port.";
+        var otherProtocols = plan.Attempts.Where(a => !a.IsSuccess && targets.Contains(a.Flow.Target.Address) && a.Flow.Port == plan.Connection.Port
+            && !plan.Routes.Exists(route => route.Protocol == a.Protocol));
+        if (plan.Connection.Protocol is null && otherProtocols.Select(a => a.Flow.PortName).ToList() is [_, ..] protocols)
+            yield return $"Attempts to {DiagnosisText.List(protocols)} have failed: ask with --proto.";
+    }
+}

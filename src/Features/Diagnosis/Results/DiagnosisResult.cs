@@ -1,0 +1,100 @@
+using System.Collections.Immutable;
+using System.Text.Json.Serialization;
+using Fabric.History;
+using Fabric.Messages;
+
+namespace Fabric.Diagnosis;
+
+/// <summary>The result of <c>fabric why</c>, which the web UI shows too.</summary>
+/// <param name="Status">At the end of the time range.</param>
+/// <param name="Summary">The result in one line.</param>
+/// <param name="Incidents">Ongoing incidents first. The rest are ordered newest first for a single connection, and largest first otherwise.</param>
+/// <param name="Notes">Caveats about the result's completeness.</param>
+/// <param name="Missing">The nodes whose evidence was needed but unavailable.</param>
+public sealed record DiagnosisResult(DiagnosisStatus Status, string Summary, DateTimeOffset Since, DateTimeOffset Until, ImmutableArray<Incident> Incidents,
+    ImmutableArray<string> Notes, ImmutableArray<UnresponsiveNode> Missing)
+{
+    [JsonIgnore]
+    public bool IsFailing => Status is DiagnosisStatus.Fails or DiagnosisStatus.Partly;
+
+    [JsonIgnore]
+    public string StatusSymbol => IsFailing ? "✗" : Status == DiagnosisStatus.Works ? "✓" : "?";
+
+    /// <summary>The missing nodes and the notes, a sentence each.</summary>
+    [JsonIgnore]
+    public IEnumerable<string> Caveats => Missing.GroupBy(node => node.Error, node => node.Node.Value)
+        .Select(nodes => $"The evidence of {DiagnosisText.List(nodes)} is missing: {nodes.Key}").Concat(Notes);
+
+    /// <summary>Whether <see cref="Summary"/> already gives the first incident's time and reason.</summary>
+    [JsonIgnore]
+    public bool SummaryCoversFirstIncident { get; init; }
+
+    /// <summary>The most relevant packet to trace, and the nodes that it may cross.</summary>
+    [JsonIgnore]
+    internal (PacketQuery? Packet, ImmutableArray<NodeName> Nodes) Trace { get; init; } = (null, []);
+}
+
+/// <summary>A period in which connections failed for one reason.</summary>
+/// <param name="From">Null if it began before the time range.</param>
+/// <param name="To">Null if it is ongoing.</param>
+/// <param name="Attempts">How many failed attempts were recorded.</param>
+/// <param name="Connections">The affected connections, as <c>SOURCE → TARGET (PORT)</c>.</param>
+/// <param name="Evidence">A sentence for each observation.</param>
+public sealed record Incident(Cause Cause, string Reason, DateTimeOffset? From, DateTimeOffset? To, long Attempts, ImmutableArray<string> Connections,
+    ImmutableArray<ObjectChange> Changes, ImmutableArray<string> Evidence, Remedy? Remedy)
+{
+    /// <summary>Whether it affected the DNS lookup rather than the connection itself.</summary>
+    public bool IsOfLookup { get; init; }
+
+    /// <summary>Whether clients tried meanwhile, even if <see cref="Attempts"/> can't count them.</summary>
+    [JsonIgnore]
+    public bool HadAttempts { get; init; }
+
+    [JsonIgnore]
+    public string PeriodText => (From, To) switch
+    {
+        ({ } from, { } to) => $"from {DiagnosisText.Time(from)} to {DiagnosisText.Time(to)}",
+        ({ } from, null) => $"since {DiagnosisText.Time(from)}",
+        (null, { } to) => $"until {DiagnosisText.Time(to)}",
+        _ => "during the whole time range",
+    };
+}
+
+/// <summary>A suggested fix for an incident.</summary>
+/// <param name="Command">Can be pasted into a shell.</param>
+public sealed record Remedy(string Text, string? Command = null);
+
+[JsonConverter(typeof(JsonStringEnumConverter<DiagnosisStatus>))]
+public enum DiagnosisStatus
+{
+    /// <summary>The rules allow it, and connections were established.</summary>
+    [JsonStringEnumMemberName("works")]
+    Works,
+
+    /// <summary>Nothing is known to fail, but no success was observed.</summary>
+    [JsonStringEnumMemberName("allowed")]
+    Allowed,
+
+    /// <summary>A part of the path could not be checked.</summary>
+    [JsonStringEnumMemberName("unknown")]
+    Unknown,
+
+    /// <summary>The source has no pod.</summary>
+    [JsonStringEnumMemberName("gone")]
+    Gone,
+
+    /// <summary>Only some clients, endpoints, ports or packets fail.</summary>
+    [JsonStringEnumMemberName("partly")]
+    Partly,
+
+    [JsonStringEnumMemberName("fails")]
+    Fails,
+}
+
+/// <summary>The JSON output for a query that is not about one packet.</summary>
+internal sealed record DiagnosisDocument(DiagnosisResult Diagnosis);
+
+[JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, Converters = [typeof(Rfc3339TimeConverter)])]
+[JsonSerializable(typeof(DiagnosisDocument))]
+[JsonSerializable(typeof(WhyResult))]
+internal sealed partial class DiagnosisJson : JsonSerializerContext;

@@ -1,0 +1,169 @@
+using System.Collections.Immutable;
+using Fabric.CommandLine.Checks;
+using Fabric.FlowRecords;
+using Fabric.History;
+using Fabric.Messages;
+using Fabric.Policy;
+
+namespace Fabric.Diagnosis;
+
+/// <summary>Lists the failed connections of one pod, workload or Service, a namespace or the cluster, grouped by cause.</summary>
+/// <param name="scope">Describes the scope in messages, as in "connections in the cluster".</param>
+/// <param name="filter">Selects the flows.</param>
+internal sealed class FailureSurvey(EvidenceSource source, string scope, Func<Attempt, bool> filter)
+{
+    private const int MaxConnections = 24, MaxLegs = 8, MaxNodes = 32;
+
+    private readonly NameResolver _names = new(source);
+
+    /// <remarks>It omits the pods of <c>fabric check</c>, which provokes denials and reports its own failures.</remarks>
+    public static Task<DiagnosisResult> RunForClusterAsync(EvidenceSource source) =>
+        new FailureSurvey(source, "in the cluster", a => !CheckObjects.IsTestPod($"{a.Flow.Source}") && !CheckObjects.IsTestPod($"{a.Flow.Target}"))
+            .RunAsync(source.Nodes.Select(node => node.Name));
+
+    /// <exception cref="UnknownNameException">The namespace had no pod.</exception>
+    public static async Task<DiagnosisResult> RunForNamespaceAsync(EvidenceSource source, string ns)
+    {
+        var names = new NameResolver(source);
+        var pods = (await names.ListPodsAsync(ns)).ToList();
+        if (pods.Count == 0 || source.MissingNodes.Count > 0)
+            pods.AddRange(await source.CurrentPodsAsync(ns));
+        if (pods.Count == 0)
+        {
+            // A team (a namespace-scoped user) may not use -A, so it is not suggested to one.
+            var similar = UnknownNameException.FindSimilarNames(ns, (await names.ListPodsAsync()).Select(pod => pod.Namespace).OfType<string>());
+            throw new UnknownNameException($"no pod of namespace {ns} is known since {DiagnosisText.Time(source.Range.Since)}. "
+                + (similar.Length > 0 ? $"Did you mean {DiagnosisText.List(similar, "or")}?" : $"Name another with -n{(source.Team is null ? ", or all with -A" : "")}."));
+        }
+        var matchesPods = AddressFilter(pods);
+        return await new FailureSurvey(source, $"in namespace {ns}", a => matchesPods(a) || a.Flow.Service?.Name?.Split('/')[0] == ns)
+            .RunAsync(pods.Select(pod => pod.Node).OfType<NodeName>());
+    }
+
+    /// <exception cref="UnknownNameException">A name matched nothing in the time range.</exception>
+    public static async Task<DiagnosisResult> RunForNameAsync(EvidenceSource source, EndpointName name, PacketProtocol? protocol, ushort? port)
+    {
+        var target = await new NameResolver(source).ResolveTargetAsync(name, port = name.ResolvePort(port), []);
+        var endpoints = target.Service?.Endpoints.Select(endpoint => (endpoint.Address, endpoint.Port?.Port)).ToHashSet() ?? [];
+        var nodePorts = target.Service?.Versions.SelectMany(version => version.Service.Ports).Where(p => p.NodePort > 0)
+            .Select(p => (p.Protocol, p.NodePort)).ToHashSet() ?? [];
+        var matchesPods = AddressFilter(target.Instances);
+        return await new FailureSurvey(source, $"of {target.Name}", a => MatchesPort(a) && (matchesPods(a) || MatchesService(a.Flow) || MatchesDomain(a.Flow)))
+            .RunAsync(target.Instances.Select(end => end.Node).Concat(endpoints.Select(endpoint => source.OwnerOf(endpoint.Address)?.Name)).OfType<NodeName>());
+
+        bool MatchesPort(Attempt a) => a.Protocol == (protocol ?? a.Protocol) && (port is null || a.Flow.Port == port || a.RequestedPort == port);
+
+        bool MatchesService(TrafficFlow flow) => target.Service?.IsAddressedBy(flow) == true || IsToNodePort(flow) || IsToEndpoint(flow);
+
+        bool IsToNodePort(TrafficFlow flow) =>
+            nodePorts.Contains((flow.Protocol, flow.Service?.Port ?? flow.Port)) && flow is not { Service: null, Target.Kind: TrafficEndKind.Pod };
+
+        // An endpoint's node does not see the Service, and a headless one has no address.
+        bool IsToEndpoint(TrafficFlow flow) =>
+            flow.Service is null && (endpoints.Contains((flow.Target.Address, flow.Port)) || endpoints.Contains((flow.Target.Address, null)));
+
+        bool MatchesDomain(TrafficFlow flow) => target.Domain is { } domain && (flow.Lookup?.Name == domain || flow.Target.Domains.Contains(domain));
+    }
+
+    private static Func<Attempt, bool> AddressFilter(IEnumerable<ConnectionEnd> ends)
+    {
+        var periods = ends.SelectMany(end => end.Addresses, (end, address) => (end.Period, address)).ToLookup(p => p.address, p => p.Period);
+        return a => periods[a.Flow.Source.Address].Concat(periods[a.Flow.Target.Address]).Any(period => period.Contains(a.Time, Attempt.Tolerance));
+    }
+
+    /// <summary>Removes duplicates. Both nodes record a connection between them, but only the client's node knows the Service.</summary>
+    private static IEnumerable<Attempt> Deduplicate(List<Attempt> attempts)
+    {
+        var sent = attempts.Where(IsClientSide).Select(KeyOf).ToHashSet();
+        return attempts.Where(attempt => attempt.Flow.Lookup is not null || IsClientSide(attempt) || !sent.Contains(KeyOf(attempt)));
+
+        static bool IsClientSide(Attempt a) => a.Flow.Service is not null || a.Node == a.Flow.Source.Node && a.Node != a.Flow.Target.Node;
+
+        static (IpAddress, IpAddress, byte, ushort) KeyOf(Attempt a) =>
+            (a.Flow.TranslatedSource ?? a.Flow.Source.Address, a.Flow.Target.Address, a.Flow.Protocol, a.Flow.Port);
+    }
+
+    /// <param name="nodes">The nodes that run the queried pods.</param>
+    private async Task<DiagnosisResult> RunAsync(IEnumerable<NodeName> nodes)
+    {
+        // An attempt that never arrived is known only to its client's node, which may be any.
+        var records = await source.QueryAsync(source.Nodes.Select(node => node.Name), EvidenceRoutes.Attempts, _ => source.Range with { OnlyFailed = true });
+        var failed = Deduplicate([.. Attempt.Extract(records, source.Range)]).Where(filter).ToList();
+        var notes = records.SelectMany(node => node.Value.Gaps, (node, gap) => (node.Key.Value, gap)).GroupBy(p => p.gap, p => p.Value)
+            .Select(group => $"{(group.Count() == 1 ? "Node" : "Each of the nodes")} {DiagnosisText.List(group)}: {group.Key}.").ToList();
+        var candidates = Deduplicate([.. failed.Where(attempt => attempt.Flow.Lookup is null), .. await FindAtRiskAsync(nodes, records, notes)])
+            .GroupBy(a => (a.Flow.Source.WorkloadName, a.Flow.Source.Address.IsV6,
+                Target: a.Flow.Service?.Name ?? $"{a.Flow.RequestedAddress}", a.Protocol, a.RequestedPort))
+            .OrderByDescending(group => group.Where(attempt => !attempt.IsSuccess).Sum(attempt => attempt.Count)).ToList();
+        if (candidates.Count > MaxConnections)
+            notes.Add($"{DiagnosisText.Count(candidates.Count - MaxConnections, "smaller connection")} of this kind were not examined: fabric observe --failed lists all.");
+        var plans = new List<RoutePlan>();
+        foreach (var group in candidates.Take(MaxConnections))
+            plans.Add(await new RoutePlanner(source, MaxLegs).PlanAsync(await ConnectionOfAsync([.. group])));
+        if (plans.Count > 0)
+            notes.AddRange(await Investigation.RunAsync(source, plans));
+        foreach (var route in plans.SelectMany(plan => plan.Routes))
+            EndAbandonedAddresses(route);
+        ImmutableArray<Incident> incidents =
+        [
+            .. Incidents.Of(plans, source.Range.Since)
+            .Where(i => i.HadAttempts || i.Cause is Cause.Mtu or Cause.SwitchDown or Cause.ConntrackFull or Cause.NodeDown)
+                .Concat(DnsDiagnosis.ErrorIncidents(failed, [], source.EndTime)).OrderByDescending(incident => (incident.To is null, incident.Attempts)),
+        ];
+        var (status, summary) = Summarize(incidents, isComplete: source.MissingNodes.Count == 0 && records.Values.All(node => node.HasRecords), failed.Count > 0);
+        return new DiagnosisResult(status, summary, source.Range.Since, source.EndTime, incidents, [.. notes.Union(source.Gaps)],
+            [.. source.MissingNodes.OrderBy(node => node.Key).Select(node => new UnresponsiveNode(node.Key, node.Value))])
+        {
+            SummaryCoversFirstIncident = incidents is [{ To: null }, .. var others] && others.All(other => other.To is not null),
+        };
+    }
+
+    /// <summary>Ends each finding about a removed pod's address when the client stops using it. The address itself never works again.</summary>
+    private void EndAbandonedAddresses(ClientRoute route)
+    {
+        for (var i = 0; i < route.Findings.Count; i++)
+        {
+            if (route.Frontends.IsEmpty && route.Findings[i] is { Cause: Cause.NoPod, Period.IsOpen: true, Failures.IsEmpty: false } lost)
+                route.Findings[i] = lost with { Period = lost.Period with { To = StaleAddressFindings.AbandonedAt(route, lost.Failures, source.EndTime) } };
+        }
+    }
+
+    /// <summary>Finds the connections that normally pass through faulty nodes, because some faults leave no record of failed attempts.</summary>
+    private async Task<IEnumerable<Attempt>> FindAtRiskAsync(IEnumerable<NodeName> nodes, Dictionary<NodeName, NodeAttempts> records, List<string> notes)
+    {
+        var faulty = nodes.Distinct().Where(node => records.GetValueOrDefault(node)?.HasFaults == true).ToList();
+        if (faulty.Count > MaxNodes)
+            notes.Add($"{faulty.Count} nodes have recorded faults, and {MaxNodes} of them were examined.");
+        var evidence = await source.QueryAsync(faulty.Take(MaxNodes), EvidenceRoutes.Node, _ => source.Range);
+        return Attempt.Extract(await source.QueryAsync(evidence.Keys, EvidenceRoutes.Attempts, _ => source.Range), source.Range).Where(a => a.IsSuccess && filter(a)
+            && evidence[a.Node].Faults.Any(fault => fault.Peer is null || fault.Peer == a.Flow.Source.Node || fault.Peer == a.Flow.Target.Node));
+    }
+
+    private async Task<ConnectionQuery> ConnectionOfAsync(List<Attempt> attempts)
+    {
+        var (last, clients) = (attempts[^1], new List<ConnectionEnd>());
+        foreach (var group in attempts.GroupBy(attempt => attempt.Flow.Source.Address).OrderByDescending(group => group.Max(a => a.Time)).Take(MaxLegs))
+        {
+            var owners = (await _names.ResolveAddressAsync(group.Key)).Instances;
+            clients.AddRange(owners.Where(end => owners.Length == 1 || group.Any(attempt => end.Period.Contains(attempt.Time, Attempt.Tolerance))));
+        }
+        var name = clients.Find(client => client.Pod is not null)?.Pod is { } pod ? Workloads.FromPodName(pod) : last.Flow.Source.WorkloadName;
+        return new ConnectionQuery(new ResolvedEndpoint(name, [.. clients]), await _names.ResolveFlowTargetAsync(last.Flow), last.Protocol,
+            last.RequestedPort == 0 ? null : last.RequestedPort);
+    }
+
+    private (DiagnosisStatus, string) Summarize(ImmutableArray<Incident> incidents, bool isComplete, bool hasFailures)
+    {
+        var since = $"since {DiagnosisText.Time(source.Range.Since)}";
+        var healthy = isComplete ? DiagnosisStatus.Allowed : DiagnosisStatus.Unknown;
+        return incidents.Where(incident => incident.To is null).ToList() switch
+        {
+            [var only] => (DiagnosisStatus.Fails, $"Connections {scope} fail {only.PeriodText}: {only.Reason}."),
+            [var largest, ..] all => (DiagnosisStatus.Fails, $"Connections {scope} fail for {all.Count} reasons. The largest: {largest.Reason}."),
+            _ when !incidents.IsEmpty => (healthy, $"No connection {scope} is known to fail now, after {DiagnosisText.Count(incidents.Length, "incident")} {since}."),
+            _ when hasFailures =>
+                (DiagnosisStatus.Unknown, $"Attempts {scope} have failed {since}, and their cause is not known: fabric observe --failed lists them."),
+            _ => (healthy, $"No failed connection {scope} was recorded {since}{(isComplete ? "" : ", but records are missing")}."),
+        };
+    }
+}

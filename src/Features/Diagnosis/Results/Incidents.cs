@@ -1,0 +1,111 @@
+using Fabric.FlowRecords;
+
+namespace Fabric.Diagnosis;
+
+/// <summary>Merges the findings of routes into incidents.</summary>
+/// <remarks>A route is one client's connections to the destination. It has a leg for each target pod or endpoint.</remarks>
+internal static class Incidents
+{
+    public static List<Incident> Of(IEnumerable<RoutePlan> plans, DateTimeOffset since)
+    {
+        var all = from plan in plans from route in plan.Routes from finding in route.Findings select new RouteFinding(plan, route, finding);
+        return
+        [
+            .. all.GroupBy(part => (part.Finding.Cause, part.Finding.Reason)).SelectMany(GroupOverlapping).Where(IsReportable).Select(parts => Merge(parts, since))
+                .OrderByDescending(incident => (incident.To ?? DateTimeOffset.MaxValue, incident.Attempts)),
+        ];
+    }
+
+    private static IEnumerable<List<RouteFinding>> GroupOverlapping(IEnumerable<RouteFinding> parts)
+    {
+        var (group, end) = (new List<RouteFinding>(), DateTimeOffset.MinValue);
+        foreach (var part in parts.OrderBy(part => part.Finding.Period.From))
+        {
+            if (group.Count > 0 && part.Finding.Period.From - end > TimeSpan.FromSeconds(1))
+            {
+                yield return group;
+                group = [];
+            }
+            group.Add(part);
+            end = part.Finding.Period.To > end ? part.Finding.Period.To : end;
+        }
+        yield return group;
+    }
+
+    /// <summary>Filters out startup noise: every new pod or Service is briefly unreachable, which matters only if a client tried to connect.</summary>
+    private static bool IsReportable(List<RouteFinding> parts) => parts.Exists(part => part.Finding is { Period.IsOpen: true } or { Failures.IsEmpty: false }
+        || part.Finding.Period.To - part.Finding.Period.From > Attempt.Tolerance && (part.Finding.Cause is not (Cause.NoPod or Cause.NoEndpoint)
+            || part.Route.Legs.Exists(leg => leg.Period.From < part.Finding.Period.From)));
+
+    private static Incident Merge(List<RouteFinding> parts, DateTimeOffset since)
+    {
+        var period = new Period(parts[0].Finding.Period.From, parts.Max(part => part.Finding.Period.To));
+        var latest = parts.MaxBy(part => (part.Finding.Period.To, part.Finding.Failures.Count))!;
+        // The same attempt is recorded as unanswered on the client's node, and as denied on the target's.
+        var attempts = parts.GroupBy(part => (part.Route.Source, part.Route.Protocol, part.Finding.Leg?.Address, part.Finding.Leg?.Port),
+                part => part.Finding.Failures)
+            .Sum(group => group.SelectMany(failures => failures).GroupBy(a => a.Node).Select(Attempt.CountDistinct).DefaultIfEmpty().Max());
+        string?[] evidence = [parts[0].Finding.Origin, .. latest.Finding.Evidence, DescribeScope(parts, period), DescribeCounts(parts, period, attempts)];
+        return new Incident(latest.Finding.Cause, latest.Finding.Reason, period.From < since ? null : period.From, period.IsOpen ? null : period.To, attempts,
+            [.. parts.Select(p => $"{p.Plan.Connection.Source.Name} → {p.Plan.Connection.Target.Name} ({p.Route.PortName})").Distinct()],
+            parts[0].Finding.Changes, [.. evidence.OfType<string>()], period.IsOpen ? latest.Finding.Remedy : null)
+        {
+            HadAttempts = attempts > 0 || LiesBetweenFailures(parts, period),
+        };
+    }
+
+    /// <summary>
+    /// Whether the incident lies between a minute's first and last failure. Only those have timestamps, so adjacent incidents count its attempts.
+    /// </summary>
+    private static bool LiesBetweenFailures(List<RouteFinding> parts, Period period) => parts.Exists(part => !part.Finding.IsMomentary
+        && part.Route.Attempts.Exists(p => p.Attempt is { IsSuccess: false, Count: > 1 } a && a.PreviousTime < period.From && a.Time > period.To));
+
+    /// <returns>Null if all queried connections are affected.</returns>
+    private static string? DescribeScope(List<RouteFinding> parts, Period period)
+    {
+        if (parts.Exists(part => part.Plan != parts[0].Plan))
+            return null;
+        var last = new Period(period.To.AddMilliseconds(-1), period.To);
+        var active = parts.FindAll(part => !period.IsOpen || part.Finding.Period.IsOpen);
+        var routes = parts[0].Plan.Routes.FindAll(route => route.Client.Period.Overlaps(last));
+        string?[] limits =
+        [
+            DescribeSubset("clients", active.Select(part => $"{part.Route.Client}"), routes.Select(route => $"{route.Client}")),
+            active.Exists(part => part.Finding.Leg is null) ? null : DescribeSubset("endpoints", active.Select(part => $"{part.Finding.Leg!.Target}"),
+                active.SelectMany(part => part.Route.Legs).Where(leg => leg.Period.Overlaps(last)).Select(leg => $"{leg.Target}")),
+            DescribeSubset("ports", active.Select(part => part.Route.PortName), routes.Select(route => route.PortName)),
+            DescribeSubset("IP families", active.Select(part => $"{part.Route.Source.Family}"), routes.Select(route => $"{route.Source.Family}")),
+        ];
+        return limits.OfType<string>().ToList() is [_, ..] subsets ? $"It affects only {DiagnosisText.List(subsets)}." : null;
+
+        static string? DescribeSubset(string noun, IEnumerable<string> affected, IEnumerable<string> all) => all.Except(affected).Any()
+            ? $"{affected.Distinct().Count()} of {all.Union(affected).Count()} {noun} ({DiagnosisText.List(affected.Order(StringComparer.Ordinal))})"
+            : null;
+    }
+
+    private static string DescribeCounts(List<RouteFinding> parts, Period period, long attempts)
+    {
+        var failures = parts.SelectMany(part => part.Finding.Failures).ToList();
+        var successes = parts.SelectMany(part => part.Route.Attempts.Where(p => p.Attempt.IsSuccess && part.Finding.AppliesTo(p.Leg)), (_, p) => p.Attempt)
+            .ToList();
+        var meanwhile = Attempt.CountDistinct(successes.Where(attempt => period.Contains(attempt.Time, -Attempt.Tolerance)));
+        var before = Attempt.CountDistinct(successes.Where(attempt => attempt.Time - period.From < Attempt.Tolerance && attempt.Time < period.To));
+        var outcome = parts[0].Finding.Cause == Cause.Policy
+            ? "denied"
+            : DiagnosisText.List(failures.Select(a => a.Outcome is { } o ? TrafficOutcomes.NameOf(o) : "denied"), "or");
+        var failed = (attempts, parts[0].Finding.Cause) switch
+        {
+            ( > 0, _) =>
+                $"{DiagnosisText.Count(attempts, "attempt")} {(attempts == 1 ? "was" : "were")} {outcome}, the last at {DiagnosisText.Time(failures.Max(a => a.Time))}.",
+            (_, Cause.Mtu) => "Connections are established, and stall when they send more.",
+            (_, Cause.SwitchDown or Cause.ConntrackFull) => "Attempts can't be recorded in this state.",
+            _ when LiesBetweenFailures(parts, period) => "Its failed attempts are counted with the other incidents of that minute.",
+            _ => "No failed attempt was recorded.",
+        };
+        return parts[0].Finding.Cause == Cause.Mtu ? failed : failed
+            + (before > 0 ? $" {DiagnosisText.Count(before, "attempt")} succeeded before." : "")
+            + (meanwhile > 0 ? $" {DiagnosisText.Count(meanwhile, "attempt")} succeeded meanwhile." : "");
+    }
+
+    private sealed record RouteFinding(RoutePlan Plan, ClientRoute Route, Finding Finding);
+}

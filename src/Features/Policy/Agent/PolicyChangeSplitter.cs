@@ -1,0 +1,75 @@
+using System.Collections.Immutable;
+
+namespace Fabric.Policy.Agent;
+
+/// <summary>Splits a large change into several events, so that none blocks the journal and its readers for long. Pure.</summary>
+/// <remarks>
+/// Sets come before the rules that name them, rules come before the pods that they apply to, and unused items are removed last. As a result, no
+/// intermediate state allows traffic that both the old and the new state forbid.
+/// </remarks>
+internal static class PolicyChangeSplitter
+{
+    /// <summary>The approximate maximum size of an event's JSON.</summary>
+    public const int MaxBytes = 64 * 1024;
+
+    private const int MaxPeersPerPart = 256;
+
+    /// <returns>An ordered sequence of changes with the same combined effect; empty for an empty change.</returns>
+    public static IEnumerable<PoliciesChanged> Split(PoliciesChanged change, int maxBytes = MaxBytes)
+    {
+        if (change.IsEmpty)
+            yield break;
+        var part = Empty(change.Because);
+        var size = 0;
+        foreach (var (bytes, add) in Pieces(change))
+        {
+            if (size > 0 && size + bytes > maxBytes)
+            {
+                yield return part;
+                (part, size) = (Empty(change.Because), 0);
+            }
+            part = add(part);
+            size += bytes;
+        }
+        // The policies count as read only after the last part.
+        yield return part with { AreRead = change.AreRead, AnyExist = change.AnyExist };
+    }
+
+    private static PoliciesChanged Empty(string reason) => new(reason, [], [], [], [], [], []);
+
+    private static IEnumerable<(int Bytes, Func<PoliciesChanged, PoliciesChanged> Add)> Pieces(PoliciesChanged change)
+    {
+        foreach (var set in change.Sets)
+        {
+            // A new set may be empty.
+            if (set.Added.IsEmpty && set.Removed.IsEmpty)
+                yield return (set.Set.Length + 40, part => part with { Sets = part.Sets.Add(set) });
+            var removed = set.Removed.Chunk(MaxPeersPerPart).Select(peers => Piece(peers, part => WithPeers(part, set.Set, [], [.. peers])));
+            var added = set.Added.Chunk(MaxPeersPerPart).Select(peers => Piece(peers, part => WithPeers(part, set.Set, [.. peers], [])));
+            // Adding a peer to a rule allows more, but adding a Service endpoint allows less, because that endpoint must be allowed too.
+            foreach (var piece in ServiceSets.IsServiceSet(set.Set) ? added.Concat(removed) : removed.Concat(added))
+                yield return piece;
+
+            (int, Func<PoliciesChanged, PoliciesChanged>) Piece(PolicyPeer[] peers, Func<PoliciesChanged, PoliciesChanged> add) =>
+                (set.Set.Length + 30 * peers.Length, add);
+        }
+        foreach (var rule in change.Rules)
+        {
+            var bytes = 250 + (rule.Peers ?? []).Sum(p => p.Length + 3) + 15 * (rule.Ports ?? []).Length;
+            yield return (bytes, part => part with { Rules = part.Rules.Add(rule) });
+        }
+        foreach (var pod in change.Pods)
+            yield return (150 + 40 * pod.Rules.Length, part => part with { Pods = part.Pods.Add(pod) });
+        foreach (var pod in change.FreedPods)
+            yield return (pod.Length + 3, part => part with { FreedPods = part.FreedPods.Add(pod) });
+        foreach (var rule in change.RemovedRules)
+            yield return (8, part => part with { RemovedRules = part.RemovedRules.Add(rule) });
+        foreach (var set in change.RemovedSets)
+            yield return (set.Length + 3, part => part with { RemovedSets = part.RemovedSets.Add(set) });
+    }
+
+    private static PoliciesChanged WithPeers(PoliciesChanged part, string set, ImmutableArray<PolicyPeer> added, ImmutableArray<PolicyPeer> removed) =>
+        part.Sets is [.., { } last] && last.Set == set
+            ? part with { Sets = part.Sets.SetItem(part.Sets.Length - 1, new PeerSetChanged(set, last.Added.AddRange(added), last.Removed.AddRange(removed))) }
+            : part with { Sets = part.Sets.Add(new PeerSetChanged(set, added, removed)) };
+}

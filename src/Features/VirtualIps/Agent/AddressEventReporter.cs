@@ -1,0 +1,90 @@
+using System.Collections.Immutable;
+using System.Globalization;
+using Fabric.Agent.Base;
+using Fabric.Agent.Kubernetes;
+using Fabric.Kubernetes;
+using Fabric.Messages;
+using Microsoft.Extensions.Logging;
+
+namespace Fabric.VirtualIps.Agent;
+
+/// <summary>Reports on a Service which node announces its addresses, or why none does, with one Event for each change.</summary>
+/// <remarks>All agents have the same state, so only the leader reports it. Lives on the event loop.</remarks>
+/// <param name="readState">The owner and the announcing node of each address; null until they have been read.</param>
+/// <param name="isLeader">Whether this agent is the one that reports.</param>
+internal sealed class AddressEventReporter(IKubernetesApi api, NodeName node, Func<(ClusterAddresses.State? Addresses, AddressAssignments.State? Places)> readState,
+    Func<bool> isLeader, TimeProvider time, ILogger<AddressEventReporter> log) : IAgentPart
+{
+    public const string AssignedReason = "FabricAddressPlaced";
+
+    public const string UnannouncedReason = "FabricAddressUnanswered";
+
+    private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(2);
+
+    /// <summary>The pause between Events. A failed node may have announced a thousand Services, and the API server is busy then.</summary>
+    private static readonly TimeSpan EventSpacing = TimeSpan.FromMilliseconds(100);
+
+    /// <summary>Older changes were reported by an earlier leader, and their Events may have expired since.</summary>
+    private static readonly TimeSpan MaxChangeAge = TimeSpan.FromMinutes(10);
+
+    /// <summary>A new Service needs a moment for its endpoints.</summary>
+    private static readonly TimeSpan UnannouncedGrace = TimeSpan.FromSeconds(5);
+
+    // By owner uid: the time of the latest change that has been reported.
+    private readonly Dictionary<string, DateTimeOffset> _reported = new(StringComparer.Ordinal);
+    private readonly ApiWriteLoop _writes = new(PollInterval, time, log);
+
+    public Task RunAsync(CancellationToken cancellationToken) =>
+        _writes.RunAsync(async () => !isLeader() || await TryReportAsync(cancellationToken), cancellationToken);
+
+    private async Task<bool> TryReportAsync(CancellationToken cancellationToken)
+    {
+        if (readState() is not ({ } addresses, { } assignments))
+            return true;
+        // Other kinds of owners report their nodes in their own way.
+        var services = addresses.Held.SelectMany(h => h.Value.Select(u => (u.Holder, Address: h.Key)))
+            .Where(h => h.Holder.Kind == ServiceObject.Resource.Kind).ToLookup(h => h.Holder, h => h.Address);
+        foreach (var gone in _reported.Keys.Except(services.Select(s => s.Key.Uid), StringComparer.Ordinal).ToList())
+            _reported.Remove(gone);
+        foreach (var service in services)
+        {
+            var since = _reported.GetValueOrDefault(service.Key.Uid, time.GetUtcNow() - MaxChangeAge);
+            ImmutableArray<(IpAddress Address, AddressAssignments.Assignment Place)> changed =
+                [.. service.Where(assignments.Places.ContainsKey).Select(a => (a, assignments.Places[a])).Where(p => p.Item2.Since > since)];
+            if (changed.IsEmpty || changed.Any(p => p.Place.Node is null && time.GetUtcNow() - p.Place.Since < UnannouncedGrace))
+                continue;
+            if (!await TryReportAsync(service.Key, changed, cancellationToken))
+                return false;
+            _reported[service.Key.Uid] = changed.Max(p => p.Place.Since);
+            await Task.Delay(EventSpacing, time, cancellationToken);
+        }
+        return true;
+    }
+
+    private async Task<bool> TryReportAsync(
+        AddressOwner service, ImmutableArray<(IpAddress Address, AddressAssignments.Assignment Place)> changed, CancellationToken cancellationToken)
+    {
+        var text = string.Join("; ", changed.GroupBy(c => (c.Place.Node, c.Place.Reason)).Select(group =>
+            $"{(group.Key.Node is { } at ? $"node {at}" : "no node")} announces {string.Join(", ", group.Select(c => c.Address))}: {group.Key.Reason}"));
+        var (type, reason) = changed.Any(c => c.Place.Node is null) ? ("Warning", UnannouncedReason) : ("Normal", AssignedReason);
+        var changeId = changed.Max(c => c.Place.Since).ToUnixTimeMilliseconds().ToString(CultureInfo.InvariantCulture);
+        try
+        {
+            await DeduplicatedEvent.WriteAsync(api, node,
+                new InvolvedObject(ServiceObject.Resource.ApiVersion, service.Kind, service.Name, service.Namespace, service.Uid),
+                new EventText(type, reason, text, changeId), time.GetUtcNow(), cancellationToken);
+        }
+        catch (KubernetesException e) when (!e.IsTransient)
+        {
+            // Its namespace is being deleted, or this agent may not write Events.
+            log.LogWarning("the Event about the announcing node of {Service} could not be written: {Reason}", service, e.Message);
+        }
+        catch (KubernetesException e)
+        {
+            _writes.Failed("Events about announcing nodes can't be written, and are tried again", e);
+            return false;
+        }
+        _writes.Succeeded();
+        return true;
+    }
+}
