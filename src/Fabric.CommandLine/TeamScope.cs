@@ -35,7 +35,7 @@ public sealed record TeamScope(string Namespace, DateTimeOffset Since, TimeSpan 
     /// <summary>Whether the object NAMESPACE/NAME is the team's.</summary>
     public bool Owns(string? key) => key?.StartsWith($"{Namespace}/", StringComparison.Ordinal) == true;
 
-    /// <summary>Redacts an answer's "as of" details: the name of an unreadable event is hidden.</summary>
+    /// <summary>Redacts a result's "as of" details: the name of an unreadable event is hidden.</summary>
     public static AsOfInfo? RedactAsOf(AsOfInfo? asOf) => asOf is null ? null
         : new AsOfInfo(asOf.Time, asOf.Ordering, asOf.Journal, asOf.Gap, asOf.StoppedAt is null ? null : "an event of a newer version");
 
@@ -46,7 +46,7 @@ public sealed record TeamScope(string Namespace, DateTimeOffset Since, TimeSpan 
         if (until - since > MaxRange + s_tolerance)
             throw new CommandException(ExitCode.Usage, $"a query may cover at most {MaxRange.TotalHours:0} hours: choose a later --since, or add --until");
         if (until < Since)
-            throw new CommandException(ExitCode.Usage, $"namespace {Namespace} was created at {Rfc3339TimeConverter.Text(Since)}: ask about a later time");
+            throw new CommandException(ExitCode.Usage, $"namespace {Namespace} was created at {Rfc3339TimeConverter.Text(Since)}: query a later time");
         return since > Since ? since : Since;
     }
 }

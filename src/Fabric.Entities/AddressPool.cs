@@ -91,7 +91,8 @@ public sealed class AddressPool : IEntity<AddressPool.State>
 
         public string ListBlocks() => string.Join(", ", Blocks.Select(block => block.Cidr));
 
-        internal State WithoutBlock(Cidr cidr) => this with { AddedBlocks = ExtraBlocks.RemoveAll(block => block.Cidr == cidr) is [_, ..] remaining ? remaining : null };
+        internal State WithoutBlock(Cidr cidr) =>
+            this with { AddedBlocks = ExtraBlocks.RemoveAll(block => block.Cidr == cidr) is [_, ..] remaining ? remaining : null };
     }
 
     public string Kind => PersistenceKind;

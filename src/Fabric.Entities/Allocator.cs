@@ -14,8 +14,8 @@ namespace Fabric.Entities;
 /// <param name="Holders">The owner of each allocated number.</param>
 /// <param name="Last">The most recently allocated number.</param>
 public sealed record Allocator<T>(
-    ImmutableSortedDictionary<AttachmentId, T> Held,
-    ImmutableSortedDictionary<T, AttachmentId> Holders,
+    [property: JsonPropertyName("held")] ImmutableSortedDictionary<AttachmentId, T> Held,
+    [property: JsonPropertyName("holders")] ImmutableSortedDictionary<T, AttachmentId> Holders,
     [property: JsonPropertyName("resting")] ImmutableSortedDictionary<T, DateTimeOffset> Quarantined,
     T? Last)
     where T : struct, IComparable<T>

@@ -26,7 +26,7 @@ public sealed class Bridge : IEntity<Bridge.State>
         {
         }
 
-        /// <remarks>The node's own addresses, the routed CIDRs, the direct MTU and the reserved bytes stay as they are.</remarks>
+        /// <summary>Replaces the configuration, except for the four settings that have their own commands below.</summary>
         public sealed record Configure(BridgeEvent.BridgeConfigured Desired) : Command;
 
         /// <param name="Addresses">As <see cref="BridgeEvent.BridgeConfigured.NodeAddresses"/>.</param>

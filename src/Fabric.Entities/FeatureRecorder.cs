@@ -16,7 +16,7 @@ public sealed class FeatureRecorder(string kind) : IEntity<FeatureRecorder.State
 
     public string Kind => kind;
 
-    // A failed append leaves no gap to record: the writer's next event is the difference from the journal's state.
+    // Not StreamKind.Record, which journals a gap after a failed append: the feature's next event includes the change that was lost.
     public StreamKind StreamKind => StreamKind.Decision;
 
     public string StateManifest => "left-out/1";

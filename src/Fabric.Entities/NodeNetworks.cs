@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Diagnostics;
+using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 using Fabric.Actors;
 using Fabric.Messages;
@@ -65,7 +66,8 @@ public sealed class NodeNetworks : IEntity<NodeNetworks.State>
     }
 
     /// <param name="LastGiven">The most recently assigned zone. The next search starts after it, so that a freed zone is not reused soon.</param>
-    public sealed record State(ImmutableSortedDictionary<NetworkName, NetworkEvent.NetworkJoined> Networks, int LastGiven);
+    public sealed record State(ImmutableSortedDictionary<NetworkName, NetworkEvent.NetworkJoined> Networks,
+        [property: JsonPropertyName("lastGiven")] int LastGiven);
 
     public string Kind => PersistenceKind;
 
@@ -117,7 +119,9 @@ public sealed class NodeNetworks : IEntity<NodeNetworks.State>
             return Decision.AcceptAndReply(new Reply.Joined());
         var others = state.Networks.Remove(join.Network).Values;
         var shared = join.IsRouted ? others.FirstOrDefault(n => n.IsRouted)?.ConntrackZone : null;
-        var dedicated = existing?.ConntrackZone is { } before && others.All(n => n.ConntrackZone != before) ? existing.ConntrackZone : AllocateZone(state, join.AllocateZone);
+        var dedicated = existing?.ConntrackZone is { } before && others.All(n => n.ConntrackZone != before)
+            ? existing.ConntrackZone
+            : AllocateZone(state, join.AllocateZone);
         if ((shared ?? dedicated) is not { } zone)
             return Decision.Reject(RejectionCode.ZonesExhausted, "every conntrack zone of this node belongs to a network");
         var uplink = existing is null ? join.Uplink : existing.Uplink;

@@ -34,6 +34,7 @@ public sealed record NodeState(
     } = ImmutableSortedDictionary<NetworkName, NetworkEvent.NetworkJoined>.Empty;
 
     /// <summary>Networks in which this node may have lost its blocks, because it was removed from the cluster after joining them.</summary>
+    [JsonPropertyName("doubtfulNetworks")]
     public ImmutableSortedSet<NetworkName> DoubtfulNetworks
     {
         get;

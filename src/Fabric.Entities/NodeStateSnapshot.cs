@@ -50,7 +50,7 @@ public static class NodeStateSnapshot
         }
     }
 
-    /// <summary>A slice that an older snapshot lacks stays empty. A property of an unknown feature is skipped.</summary>
+    /// <summary>Reads the features' slices. One that an older snapshot lacks stays empty, and that of an unknown feature is skipped.</summary>
     private static NodeState WithSlices(NodeState state, ReadOnlySpan<byte> json)
     {
         var reader = new Utf8JsonReader(json);

@@ -8,7 +8,7 @@ namespace Fabric.Entities;
 
 /// <summary>
 /// The lifecycle of one pod interface, from CNI ADD to DEL. The request is journalled before any work is done, and the address is released only after
-/// flows, port and link are removed.
+/// flows, port and link are removed. Plumbing means creating these three, and unplumbing means removing them.
 /// </summary>
 public sealed class Port : IEntity<PortState>
 {
@@ -321,7 +321,7 @@ public sealed class Port : IEntity<PortState>
 
     private static bool IsDetaching(PortState state) => state.Stage is PortStage.Unplumbing or PortStage.Releasing;
 
-    // A pool's block may have changed since, but never its family.
+    // Matches by IP family alone, because a pool's CIDR can change.
     public static bool IsPoolOf(PersistenceId pool, IpAddress address) => pool.Key.EndsWith(address.IsV6 ? "-v6" : "-v4", StringComparison.Ordinal);
 }
 

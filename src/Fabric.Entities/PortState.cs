@@ -42,7 +42,7 @@ public sealed record PortState(
     ImmutableSortedDictionary<PersistenceId, PortEvent.AddressAssigned> Assigned,
     OfPort? OfPort,
     PortEvent.AttachmentReady? Ready,
-    ImmutableSortedSet<PersistenceId> Holdings,
+    [property: JsonPropertyName("holdings")] ImmutableSortedSet<PersistenceId> Holdings,
     int Retries,
     bool IsOrphaned = false)
 {

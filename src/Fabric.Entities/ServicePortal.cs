@@ -4,7 +4,7 @@ namespace Fabric.Entities;
 
 /// <summary>
 /// The node-internal address and port to which the host translates connections to a NodePort, external IP or LoadBalancer IP. It encodes the
-/// frontend's number, so the bridge finds the Service whichever address the client used.
+/// number of the frontend (a Service port), so the bridge finds the Service whichever address the client used.
 /// </summary>
 /// <param name="Port">32,768 and above.</param>
 public readonly record struct ServicePortal(IpAddress Address, ushort Port)

@@ -34,7 +34,7 @@ public sealed class Tunnel : IEntity<Tunnel.State>
 
     public JsonTypeInfo<State> StateJson => NodeStateJson.Default.TunnelState;
 
-    /// <summary>A node has thousands of tunnels, and each changes about once.</summary>
+    /// <summary>Idle tunnels are passivated: a node has thousands, and each changes about once.</summary>
     public bool StaysInMemory => false;
 
     public State Initial { get; } = new((TunnelEvent.TunnelOpened?)null);

@@ -18,7 +18,8 @@ public sealed class MembersTableTests
     {
         var agent = new AgentEntry("up", Seat: 1, IsControl: false, [.. unreachableFrom], member.Since);
         using var output = new StringWriter();
-        Tables.WriteMembers(new MembersResult(member.Since, NodeName.Parse("node-a"), null, [member with { Agent = agent }]), verbose: false, all: false, output);
+        Tables.WriteMembers(
+            new MembersResult(member.Since, NodeName.Parse("node-a"), null, [member with { Agent = agent }]), verbose: false, all: false, output);
         return output.ToString();
     }
 }

@@ -25,7 +25,7 @@ public sealed class ClusterHistory : IDisposable
     private readonly CancellationToken _cancellation;
     private readonly Dictionary<NodeName, MemberEntry> _currentMembers;
     private readonly Lazy<DirectoryInfo> _folder = new(() => Directory.CreateTempSubdirectory("fabric-archive-"));
-    private readonly ConcurrentDictionary<(NodeName Node, bool HasFailed), Lazy<Task<RestoredNode?>>> _restored = [];
+    private readonly ConcurrentDictionary<(NodeName Node, bool HasAgentFailed), Lazy<Task<RestoredNode?>>> _restored = [];
     private readonly ConcurrentDictionary<NodeName, string> _missingNodes = [];
     private readonly IHistoryArchive? _archive;
     private volatile string? _archiveError;
@@ -45,7 +45,8 @@ public sealed class ClusterHistory : IDisposable
     public IEnumerable<string> Gaps =>
     [
         .. _missingNodes.OrderBy(node => node.Key).Take(MaxGaps).Select(node => $"the history of node {node.Key} is missing: {node.Value}"),
-        .. new[] { _missingNodes.Count > MaxGaps ? $"the history of {_missingNodes.Count - MaxGaps} more nodes is missing" : null, _archiveError }.OfType<string>(),
+        .. new[] { _missingNodes.Count > MaxGaps ? $"the history of {_missingNodes.Count - MaxGaps} more nodes is missing" : null, _archiveError }
+            .OfType<string>(),
     ];
 
     /// <exception cref="CommandException">The agent does not answer.</exception>
@@ -101,7 +102,7 @@ public sealed class ClusterHistory : IDisposable
     /// <returns>Null if the caller should query the agent instead.</returns>
     public Task<RestoredNode?> RestoreAsync(NodeName node) => RestoreAsync(node, hasFailed: _restored.ContainsKey((node, true)));
 
-    /// <summary>Restores a node's files after a request to its agent has failed. On a path with too small an MTU, only short responses arrive.</summary>
+    /// <summary>Restores a node's files after a request to its agent has failed. A running agent's long responses are lost if the MTU is wrong.</summary>
     /// <returns>Null if the archive does not have it either.</returns>
     public Task<RestoredNode?> RestoreAfterFailureAsync(NodeName node) => RestoreAsync(node, hasFailed: true);
 
@@ -122,7 +123,8 @@ public sealed class ClusterHistory : IDisposable
             return null;
         if (localStart is { } first && first < end && end - archived.To > s_maxLag)
         {
-            _missingNodes[node] = $"its local history begins at {Rfc3339TimeConverter.Text(first)}, and the archive lags. Use --until to query an earlier period";
+            _missingNodes[node] =
+                $"its local history begins at {Rfc3339TimeConverter.Text(first)}, and the archive lags. Use --until to query an earlier period";
             return null;
         }
         try

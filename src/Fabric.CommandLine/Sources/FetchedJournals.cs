@@ -107,7 +107,7 @@ public static class FetchedJournals
 
     private static Lazy<DirectoryInfo> NewFolder() => new(() => Directory.CreateTempSubdirectory("fabric-journals-"));
 
-    // diff and events have their own --node, which selects the output.
+    // Read only the global --node option: the diff and events commands have their own, which filters the output.
     private static string? NodeOptionValue(ParseResult parsed) =>
         parsed.GetResult("--node") is System.CommandLine.Parsing.OptionResult { Option.Recursive: true } ? parsed.GetValue<string>("--node") : null;
 }

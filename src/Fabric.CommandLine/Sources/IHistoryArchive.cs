@@ -60,7 +60,7 @@ public sealed record RestoredNode(NodeName Node, ImmutableArray<RestoredPeriod> 
 
     /// <summary>The gaps for a query that reads only <see cref="Journal"/>.</summary>
     public IEnumerable<string> JournalGaps => Periods is not [.., var earlier, var last] ? Gaps : Gaps.Add(
-        $"its journal begins again at {Rfc3339TimeConverter.Text(last.From)}. For the time before, ask about "
+        $"its journal begins again at {Rfc3339TimeConverter.Text(last.From)}. For earlier history, query "
         + $"{Rfc3339TimeConverter.Text(earlier.To.AddMilliseconds(-1))} or earlier, with --until or --at");
 }
 

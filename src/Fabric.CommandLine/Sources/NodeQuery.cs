@@ -7,16 +7,16 @@ using Fabric.Messages;
 
 namespace Fabric.CommandLine.Sources;
 
-/// <summary>Queries the local agent, another node's agent or all agents, and prints each answer.</summary>
+/// <summary>Queries the local agent, another node's agent or all agents, and prints each result.</summary>
 public static class NodeQuery
 {
     /// <summary>Each request takes one of the admin socket's 64 connections, and the agent closes further ones.</summary>
     public const int MaxParallelRequests = 16;
 
-    /// <param name="write">Writes an answer as human-readable text.</param>
-    /// <param name="headingPrefix">The prefix of lines that are not part of an answer.</param>
-    /// <param name="select">Selects the requested part of an answer; null selects all of it.</param>
-    /// <returns>The highest exit code of all answers; <see cref="ExitCode.Unreachable"/> if an agent did not answer.</returns>
+    /// <param name="write">Writes a result as human-readable text.</param>
+    /// <param name="headingPrefix">The prefix of lines that are not part of a result.</param>
+    /// <param name="select">Selects the requested part of a result; null selects all of it.</param>
+    /// <returns>The highest exit code of all results; <see cref="ExitCode.Unreachable"/> if an agent did not answer.</returns>
     public static async Task<int> QueryAndPrintAsync<T>(CommonOptions common, ParseResult parsed, string path, JsonTypeInfo<T> json,
         Action<T, TextWriter> write, Func<T, int>? exitCode, CancellationToken cancellationToken, string headingPrefix = "",
         Func<T, T>? select = null)
@@ -67,7 +67,7 @@ public static class NodeQuery
     public static NodeName[] ActiveNodes(MembersResult members) =>
         [.. members.Members.Where(m => !m.IsFormer && m.State is not ("down" or "removed")).Select(m => m.Node).Append(members.Node).Distinct().Order()];
 
-    /// <summary>Reports a node that did not respond, among the other nodes' answers.</summary>
+    /// <summary>Reports a node that did not respond, among the other nodes' results.</summary>
     public static async Task ReportNoResponseAsync(
         CommonOptions common, ParseResult parsed, NodeName node, string error, CancellationToken cancellationToken)
     {
@@ -81,13 +81,13 @@ public static class NodeQuery
         await Console.Error.WriteLineAsync($"fabric: node {node} did not answer: {error}");
     }
 
-    /// <summary>Queries several nodes concurrently. A node that does not respond has an error instead of an answer.</summary>
-    public static (NodeName Node, Task<(byte[]? Body, T? Answer, string? Fault)> Answer)[] QueryEach<T>(
+    /// <summary>Queries several nodes concurrently. A node that does not respond has an error instead of a result.</summary>
+    public static (NodeName Node, Task<(byte[]? Body, T? Result, string? Fault)> Answer)[] QueryEach<T>(
         AgentClient agent, IEnumerable<NodeName> nodes, string path, JsonTypeInfo<T> json, CancellationToken cancellationToken)
     {
         return StartEach(nodes, QueryNodeAsync, cancellationToken);
 
-        async Task<(byte[]? Body, T? Answer, string? Fault)> QueryNodeAsync(NodeName node)
+        async Task<(byte[]? Body, T? Result, string? Fault)> QueryNodeAsync(NodeName node)
         {
             try
             {

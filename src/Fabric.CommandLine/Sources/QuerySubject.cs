@@ -61,7 +61,8 @@ public sealed record QuerySubject(string Name, EventQuery? Events)
             else if (remotePorts.Ports.Max(p => p.Since) is var newest && !remotePorts.Ports.IsEmpty && (found is null || newest > since))
                 (found, since) = (node, newest);
         }
-        found ??= await FindByEventsAsync(agent, localPorts.Node, others.Except(unresponsive), cancellationToken) ?? await FindArchivedAsync(agent, cancellationToken);
+        found ??= await FindByEventsAsync(agent, localPorts.Node, others.Except(unresponsive), cancellationToken)
+            ?? await FindArchivedAsync(agent, cancellationToken);
         if (found is null && unresponsive.Count > 0)
             ProgressLine.WriteMessage($"fabric: {Name} may be on a node whose agent does not answer: {string.Join(", ", unresponsive)}");
         return found is null || found == localPorts.Node ? null : ReportFound(found.Value);

@@ -59,7 +59,7 @@ internal sealed class BfdPorts(OpenVSwitchDatabase db, BridgeEvent.BridgeConfigu
         }
     }
 
-    /// <summary><c>fabp</c> and 11 hexadecimal digits of the name's SHA-256: an interface's name has at most 15 characters.</summary>
+    /// <summary>The port's name: <c>fabp</c> and 11 hex digits of the peer name's SHA-256, because interface names have at most 15 characters.</summary>
     private static InterfaceName NameOf(NodeName peer) =>
         new("fabp" + Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(peer.Value)))[..11]);
 

@@ -113,7 +113,7 @@ public sealed class EchoSocket : IDisposable
         BinaryPrimitives.WriteUInt16BigEndian(message.AsSpan(6), sequence);
         if (!_isV6)
         {
-            // The kernel only computes the checksum of ICMPv6.
+            // Compute the ICMPv4 checksum here: the kernel does so only for ICMPv6.
             var sum = (message[0] << 8) + _identifier + sequence;
             // Adding the carry can cause another.
             sum = (sum & 0xffff) + (sum >> 16);

@@ -31,7 +31,8 @@ internal sealed record GatewayPlan(
         // If a foreign route via a router covers a local pod CIDR, add a route for that CIDR, so that local pods stay reachable.
         var shadowedCidrs = podCidrs.Where(block => foreign.Any(o => !IsConnectedRoute(o) && DestinationOf(o).Contains(block)));
         return new GatewayPlan(addresses,
-            [.. GatewayLayout.Routes(podCidrs, [.. clusterCidrs, .. shadowedCidrs, .. extra]).Where(r => addresses.Any(a => a.Value == r.Source))], foreign, subnets);
+            [.. GatewayLayout.Routes(podCidrs, [.. clusterCidrs, .. shadowedCidrs, .. extra]).Where(r => addresses.Any(a => a.Value == r.Source))],
+            foreign, subnets);
     }
 
     public static Cidr DestinationOf(Route route) => new(IpAddress.From(route.Destination.BaseAddress), route.Destination.PrefixLength);
@@ -39,7 +40,8 @@ internal sealed record GatewayPlan(
     /// <summary>Whether a route is within a cluster CIDR. A wider route counts only if it is connected, and its source address is in one.</summary>
     private static bool Overlaps(ImmutableArray<Cidr> clusterCidrs, Route route) =>
         route.Kind is RouteKind.Unicast or RouteKind.Blackhole or RouteKind.Unreachable or RouteKind.Prohibit
-        && clusterCidrs.Any(c => c.Contains(DestinationOf(route)) || IsConnectedRoute(route) && route.Source is { } source && c.Contains(IpAddress.From(source)));
+        && clusterCidrs.Any(c => c.Contains(DestinationOf(route))
+            || IsConnectedRoute(route) && route.Source is { } source && c.Contains(IpAddress.From(source)));
 
     private static bool IsConnectedRoute(Route route) => route is { Kind: RouteKind.Unicast, Gateway: null, LinkIndex: not 0 };
 }

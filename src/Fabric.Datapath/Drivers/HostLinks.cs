@@ -33,7 +33,7 @@ internal sealed class HostLinks(RouteNetlink host, IngressDrop ingressDrop, bool
             if (wrongLimits.Contains(request.IfIndex))
             {
                 host.LimitRate(request.IfIndex, BucketOf(request.Ingress!));
-                findings.Add("what the pod receives was not limited as it asks for");
+                findings.Add("the pod's ingress bandwidth limit was missing or wrong");
             }
             if (findings.Count > 0)
                 repairs.Add(new HostLinkRepair(request.Attachment, findings.ToImmutable()));

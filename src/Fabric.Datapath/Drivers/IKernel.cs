@@ -7,7 +7,7 @@ namespace Fabric.Datapath.Drivers;
 /// <remarks>Used from the event loop; calls complete on it.</remarks>
 public interface IKernel
 {
-    /// <summary>Creates the veth pair of an attachment, or adopts the existing one.</summary>
+    /// <summary>Creates the veth pair of an attachment (a pod interface), or adopts the existing one.</summary>
     Task<PodLinkResult> AttachAsync(PodLinkRequest request, Sandbox sandbox, CancellationToken cancellationToken);
 
     /// <summary>Announces the pod's addresses on its link (gratuitous ARP, unsolicited NA).</summary>
@@ -70,7 +70,7 @@ public interface IKernel
     /// <returns>False if the pod's network namespace can't be opened.</returns>
     Task<bool> SetMtuAsync(PortEvent.AttachmentRequested request, int previousMtu, CancellationToken cancellationToken);
 
-    /// <summary>All host ends with Fabric's alias.</summary>
+    /// <summary>Lists the host ends of pods' links, which are recognized by Fabric's interface alias.</summary>
     Task<ImmutableArray<HostLink>> ListHostLinksAsync(CancellationToken cancellationToken);
 
     /// <summary>Repairs the host ends of pods' links. A missing one is skipped.</summary>

@@ -44,7 +44,9 @@ public interface ISwitch
     /// <summary>The BFD status of each monitored peer, as last reported by OVSDB.</summary>
     ImmutableSortedDictionary<NodeName, BfdStatus> BfdSessions { get; }
 
-    /// <summary>Called on the loop when <see cref="Ports"/>, <see cref="BfdSessions"/>, <see cref="BridgeDrift"/> or <see cref="IsConnected"/> has changed.</summary>
+    /// <summary>
+    /// Called on the loop when <see cref="Ports"/>, <see cref="BfdSessions"/>, <see cref="BridgeDrift"/> or <see cref="IsConnected"/> has changed.
+    /// </summary>
     Action? Changed { get; set; }
 
     /// <summary>

@@ -30,7 +30,8 @@ public static class LocalAddresses
     {
         using var netlink = RouteNetlink.Open();
         // Temporary IPv6 addresses (RFC 8981) change daily, and are never a destination.
-        var addresses = netlink.ListAddresses().Where(a => IsNodeAddress(a) && !(a.Address.GetAddressBytes().Length == 16 && a.Flags.HasFlag(AddressFlags.Secondary)))
+        var addresses = netlink.ListAddresses()
+            .Where(a => IsNodeAddress(a) && !(a.Address.GetAddressBytes().Length == 16 && a.Flags.HasFlag(AddressFlags.Secondary)))
             .Take(MaxAddresses).ToLookup(a => a.LinkIndex);
         return
         [

@@ -179,12 +179,13 @@ public sealed class OvsSwitch(string database, string runDirectory, TimeProvider
         OpenFlowAsync($"delete meter {meter}", connection => connection.DeleteMeterAsync(meter, cancellationToken));
 
     public Task FlushConnectionsAsync(ImmutableArray<ZonedAddress> addresses, CancellationToken cancellationToken) =>
-        OpenFlowAsync($"flush the connections of {addresses.Length} addresses", connection => ConnectionTableOf(connection).FlushAsync(addresses, cancellationToken));
+        OpenFlowAsync($"flush the connections of {addresses.Length} addresses",
+            connection => ConnectionTableOf(connection).FlushAsync(addresses, cancellationToken));
 
     public Task FlushConnectionsAsync(ImmutableArray<CtFlush> filters, CancellationToken cancellationToken) =>
         OpenFlowAsync("flush connections", connection => ConnectionTableOf(connection).FlushAsync(filters, cancellationToken));
 
-    /// <summary>Call it after flows have changed through another connection; see <see cref="DatapathFlowPurge"/>.</summary>
+    /// <summary>Schedules a <see cref="DatapathFlowPurge"/> if needed. Call it after changing flows through another OpenFlow connection.</summary>
     public void SchedulePurge()
     {
         if (_needsPurge)
@@ -259,7 +260,7 @@ public sealed class OvsSwitch(string database, string runDirectory, TimeProvider
             await CheckDatapathAsync(bridge, cancellationToken);
             HasMeters = await HasMetersAsync(connection, cancellationToken);
             await MonitorFlowsAsync(connection, cancellationToken);
-            // Services on the userspace datapath, and the guard of the overlay port, match the port of a first fragment.
+            // Let flows match the L4 port of a first fragment. OverlayGuard needs that, and so do Services on the userspace datapath.
             await connection.SetFragmentHandlingAsync(FragmentHandling.NxMatch, cancellationToken);
             if (PacketReceived is { } received)
                 await connection.ReceivePacketsAsync(received, cancellationToken);

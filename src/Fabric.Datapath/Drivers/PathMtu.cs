@@ -27,7 +27,8 @@ internal sealed class PathMtu(RouteNetlink netlink)
         UnderlayPath[] peerPaths = [.. peers.Where(p => p.IsV6 == localAddress.IsV6).Select(p => PathTo(p.ToNet(), localAddress)).OfType<UnderlayPath>()];
         if (peerPaths.MinBy(w => w.MtuBytes) is { } smallest)
             return new UnderlayMtu(smallest, smallest, HasKnownPeers: true);
-        UnderlayPath[] candidates = [.. new[] { PathTo(localAddress.IsV6 ? ExternalV6 : ExternalV4, localAddress), DevicePath(linkIndex) }.OfType<UnderlayPath>()];
+        UnderlayPath[] candidates =
+            [.. new[] { PathTo(localAddress.IsV6 ? ExternalV6 : ExternalV4, localAddress), DevicePath(linkIndex) }.OfType<UnderlayPath>()];
         // An address on lo without a default route means a routed underlay, where any route may be the path to a peer.
         if (candidates.Length == 0)
             candidates = [.. netlink.ListRoutes(localAddress.ToNet().AddressFamily).Select(RoutePath).OfType<UnderlayPath>()];
@@ -40,7 +41,8 @@ internal sealed class PathMtu(RouteNetlink netlink)
     public bool UsesOtherSource(IpAddress localAddress, IEnumerable<IpAddress> peers)
     {
         IPAddress[] destinations = [.. peers.Where(p => p.IsV6 == localAddress.IsV6).Select(p => p.ToNet())];
-        return (destinations.Length > 0 ? destinations : [localAddress.IsV6 ? ExternalV6 : ExternalV4]).Any(peer => SourceTo(peer) is { } source && source != localAddress);
+        return (destinations.Length > 0 ? destinations : [localAddress.IsV6 ? ExternalV6 : ExternalV4])
+            .Any(peer => SourceTo(peer) is { } source && source != localAddress);
     }
 
     private IpAddress? SourceTo(IPAddress destination)

@@ -11,7 +11,7 @@ internal sealed class SwitchDatabase(string database, TimeProvider time)
 {
     private OvsdbSubscription? _changes;
     private BridgeSetup? _setup;
-    private long _removalConfig;
+    private long _removalConfig; // The next_cfg number of the last port removal.
     private bool _wasLost;
 
     public Action? Changed { get; set; }

@@ -37,10 +37,11 @@ public static class PeerFlows
     }
 
     /// <summary>Accepts a peer's tunnel packets with an inner source in this block.</summary>
-    public static IEnumerable<Flow> IngressFlows(NetworkParameters network, Peer peer, Cidr block, Cookie cookie) => InboundVtepPair(network, peer).Select(pair =>
-        Flow(cookie, PipelineTable.Classifier, FlowPriority.Classifier.KnownSource,
-            MatchOuter(Match.Any.From(network.TunnelPort).TunId(peer.Key ?? network.Vni.Value), pair.Vtep, pair.Own).From(block),
-            [.. Classify(network, PacketSource.Tunnel, PipelineTable.Conntrack)]));
+    public static IEnumerable<Flow> IngressFlows(NetworkParameters network, Peer peer, Cidr block, Cookie cookie) =>
+        InboundVtepPair(network, peer).Select(pair =>
+            Flow(cookie, PipelineTable.Classifier, FlowPriority.Classifier.KnownSource,
+                MatchOuter(Match.Any.From(network.TunnelPort).TunId(peer.Key ?? network.Vni.Value), pair.Vtep, pair.Own).From(block),
+                [.. Classify(network, PacketSource.Tunnel, PipelineTable.Conntrack)]));
 
     /// <summary>Tunnels the packets for this block to a peer.</summary>
     public static IEnumerable<Flow> EgressFlows(NetworkParameters network, Peer peer, Cidr block, Cookie cookie)

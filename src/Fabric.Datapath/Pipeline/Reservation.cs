@@ -1,6 +1,6 @@
 namespace Fabric.Datapath.Pipeline;
 
-/// <summary>A range of numbers, including both ends, that belongs to the core or to one feature.</summary>
+/// <summary>An inclusive range of datapath numbers (tables, priorities, register bits or marks) that belongs to the core or to one feature.</summary>
 public sealed record Reservation(string Owner, NumberKind Kind, uint First, uint Last)
 {
     /// <summary>The table of a <see cref="NumberKind.Priority"/>.</summary>

@@ -1,6 +1,6 @@
 namespace Fabric.Datapath.Pipeline;
 
-/// <summary>Ensures that no number in the datapath has two meanings. The agent runs it at its start, before it changes anything.</summary>
+/// <summary>Checks that the core and features reserve no table, priority, bit or mark twice. Runs at agent startup, before any change.</summary>
 public static class ReservationCheck
 {
     /// <exception cref="InvalidOperationException">Reservations collide or are invalid. The message has a line for each problem.</exception>

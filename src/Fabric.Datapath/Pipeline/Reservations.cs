@@ -3,7 +3,7 @@ using Fabric.Ovs.OpenFlow;
 
 namespace Fabric.Datapath.Pipeline;
 
-/// <summary>Collects the numbers that one owner uses in the datapath, for <see cref="ReservationCheck"/>. Each method adds to this instance.</summary>
+/// <summary>Collects the tables, priorities, bits and marks of one owner (the core or a feature) for <see cref="ReservationCheck"/>. Mutable.</summary>
 /// <remarks>Numbers are declared rather than allocated, because journals, connections and installed flows keep them across upgrades.</remarks>
 /// <param name="owner">The name of the feature's folder.</param>
 public sealed class Reservations(string owner)

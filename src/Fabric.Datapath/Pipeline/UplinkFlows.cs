@@ -148,7 +148,8 @@ public static class UplinkFlows
     private static IEnumerable<bool> Families(NetworkParameters network) => network.ClusterCidrs.Select(c => c.IsV6).Distinct().Order();
 
     private static Flow ReplyFlow(Cookie cookie, NetworkParameters network, Cidr block) =>
-        ArpNdResponder.ReplyFlow(cookie, FlowPriority.ArpNdResponder.UplinkPodAddress, Match.Any.FromSource(PacketSource.Pod).InNetwork(network), network, block);
+        ArpNdResponder.ReplyFlow(cookie, FlowPriority.ArpNdResponder.UplinkPodAddress,
+            Match.Any.FromSource(PacketSource.Pod).InNetwork(network), network, block);
 
     private static Flow DropSpoofed(Cookie cookie, NetworkParameters network, Cidr block) =>
         Flow(cookie, PipelineTable.ArpNdResponder, FlowPriority.ArpNdResponder.UplinkSourceInBlock,

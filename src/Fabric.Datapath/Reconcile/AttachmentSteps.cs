@@ -7,7 +7,8 @@ namespace Fabric.Datapath.Reconcile;
 
 /// <summary>The steps of creating and removing an attachment (a pod interface) that are the same for every bridge.</summary>
 /// <remarks>Lives on the event loop. Ignores a request that a newer attempt or stage of the port has made obsolete.</remarks>
-public sealed class AttachmentSteps(NodeProjection projection, Sandboxes sandboxes, PodLinkQueue links, IEntityHost host, TimeProvider time, IPortDriverObserver observer)
+public sealed class AttachmentSteps(
+    NodeProjection projection, Sandboxes sandboxes, PodLinkQueue links, IEntityHost host, TimeProvider time, IPortDriverObserver observer)
 {
     /// <summary>The timeout for one driver call, with all its steps.</summary>
     public static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(25);

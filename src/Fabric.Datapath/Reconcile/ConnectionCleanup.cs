@@ -11,7 +11,7 @@ namespace Fabric.Datapath.Reconcile;
 /// A flush scans the whole conntrack table, so it runs concurrently with the reconciler's passes. Requests that arrive meanwhile are batched into the
 /// next flush. Lives on the event loop.
 /// </remarks>
-/// <param name="onFlushed">Called when a flush has ended, so that a pass begins the next one.</param>
+/// <param name="onFlushed">Called when a flush has ended, so that the reconciler can start the next flush.</param>
 internal sealed class ConnectionCleanup(ISwitch ovs, FlowPlan plan, Action onFlushed)
 {
     private readonly HashSet<(AttachmentId, int)> _flushed = [];

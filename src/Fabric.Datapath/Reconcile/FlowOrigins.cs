@@ -20,10 +20,10 @@ public sealed class FlowOrigins(IEnumerable<CauseRule> rules)
     private readonly CauseRule[] _rules = [.. rules];
     private readonly Dictionary<PersistenceId, EventCause> _byOwner = [];
 
-    /// <summary>The causes for the owners of features' flows that changed recently.</summary>
+    /// <summary>The cause of each recent change to a feature's flows, by owner.</summary>
     private readonly Dictionary<PersistenceId, (EventCause Cause, long Ordering)> _recent = [];
 
-    /// <summary>The last event of a feature, by the kinds of its owners.</summary>
+    /// <summary>For each owner kind, the last event of the feature that it belongs to.</summary>
     private readonly Dictionary<string, EventCause> _byKind = new(StringComparer.Ordinal);
 
     /// <summary>The agent's last start, or a later loss of Open vSwitch. It is the cause of a full resynchronization.</summary>

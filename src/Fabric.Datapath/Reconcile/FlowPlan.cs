@@ -18,7 +18,7 @@ namespace Fabric.Datapath.Reconcile;
 /// </remarks>
 public sealed class FlowPlan(IEnumerable<IFlowSource> sources)
 {
-    /// <summary>The kind of the owners of the flows for routed prefixes.</summary>
+    /// <summary>The owner kind of the flows for routed prefixes (pod addresses outside a node's pod CIDRs).</summary>
     public const string PrefixesKind = "prefixes";
 
     internal const string NetworkKind = "network";
@@ -70,7 +70,7 @@ public sealed class FlowPlan(IEnumerable<IFlowSource> sources)
         return _plan;
     }
 
-    // Everything depends on the bridge's parameters.
+    // Discards the plan and its caches, because all flows depend on the bridge's parameters.
     private void Reset(BridgeEvent.BridgeConfigured bridge, NodeState state)
     {
         _lastReset = (bridge, HasMeters);

@@ -103,7 +103,8 @@ internal sealed class FlowProgrammer(
     /// Deletes unplanned groups, and reports foreign groups and ports. It must run after the flows are repaired: deleting a group also deletes the
     /// flows that refer to it, including a planned flow that another program redirected to it.
     /// </summary>
-    private async Task PruneAsync(BridgeEvent.BridgeConfigured bridge, Dump dump, PlannedGroups replaced, bool deleteGroups, CancellationToken cancellationToken)
+    private async Task PruneAsync(
+        BridgeEvent.BridgeConfigured bridge, Dump dump, PlannedGroups replaced, bool deleteGroups, CancellationToken cancellationToken)
     {
         foreach (var group in deleteGroups ? dump.UnplannedGroups.Except(replaced.Set.Select(g => g.Group.Id)) : [])
             await ovs.DeleteGroupAsync(group, cancellationToken);

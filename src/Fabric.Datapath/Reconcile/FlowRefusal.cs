@@ -4,7 +4,7 @@ using Fabric.Messages;
 
 namespace Fabric.Datapath.Reconcile;
 
-/// <summary>An object that does not work on this node, or only in part, because Open vSwitch refused its flows.</summary>
+/// <summary>An object, such as a pod or Service, that is broken or degraded on this node because Open vSwitch refused its flows.</summary>
 /// <param name="Kind">A kind of the Kubernetes API, or for other flows the kind of their owner, such as <c>tunnel</c>.</param>
 /// <param name="Namespace">Null if the kind has none.</param>
 /// <param name="Reason">Open vSwitch's error, and the flow.</param>

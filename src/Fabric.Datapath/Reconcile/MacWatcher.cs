@@ -29,7 +29,7 @@ public sealed class MacWatcher(IKernel kernel, IEntityHost host, TimeProvider ti
         }
         finally
         {
-            // Only reading closes the watch, so it is read after a failure too, and cancelled at once.
+            // The watch is disposed only when its enumeration ends. So enumerate it even after a failure, and then cancel at once.
             _ = ReadAsync(request, call, macs);
             if (!forwarding.IsCompletedSuccessfully)
                 Stop(call.Attachment);

@@ -82,7 +82,7 @@ public sealed class NodeProjection(INodeJournal journal, EventCatalog catalog, H
         }
     }
 
-    /// <summary>Tolerates a disk that has room for events but not for a snapshot. The only cost is that the next start replays more events.</summary>
+    /// <summary>Saves a snapshot, ignoring transient failures such as a nearly full disk. The next start then replays more events.</summary>
     private async Task TrySaveSnapshotAsync(CancellationToken cancellationToken)
     {
         _lastSnapshotAttempt = State.Ordering;
@@ -92,7 +92,7 @@ public sealed class NodeProjection(INodeJournal journal, EventCatalog catalog, H
         }
         catch (JournalException e) when (e.IsTransient)
         {
-            // Retried after another SnapshotEvery events.
+            // Retried after another snapshot interval.
         }
     }
 

@@ -11,7 +11,7 @@ internal sealed class PathMonitor(ISwitch ovs, ReconcileLog log, IReconcileObser
     private readonly Dictionary<NodeName, bool> _pathIsUp = [];
     private ImmutableSortedDictionary<NodeName, TunnelEvent.TunnelOpened>? _syncedTunnels;
 
-    /// <summary>Runs after everything that pods wait for, because Open vSwitch takes long to add a port for each of a thousand peers.</summary>
+    /// <summary>Adds and removes the peers' BFD ports. Runs after the work that pods wait for, because it is slow with a thousand peers.</summary>
     public async Task SyncSessionsAsync(BridgeEvent.BridgeConfigured bridge, NodeState state, bool isEnabled, bool force, CancellationToken cancellationToken)
     {
         if (isEnabled ? !force && ReferenceEquals(_syncedTunnels, state.Tunnels) : ovs.BfdSessions.IsEmpty)

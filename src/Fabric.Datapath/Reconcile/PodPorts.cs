@@ -111,7 +111,7 @@ internal sealed class PodPorts(ISwitch ovs, Func<NodeState> desired, TimeProvide
         }
     }
 
-    /// <summary>Open vSwitch visits all its ports for each transaction, so a burst of pods is attached sooner with a few large ones.</summary>
+    /// <summary>Waits briefly for other pods' links, to add their ports together: Open vSwitch visits all its ports for each transaction.</summary>
     private async Task WaitForOtherLinksAsync(CancellationToken cancellationToken)
     {
         var began = time.GetTimestamp();

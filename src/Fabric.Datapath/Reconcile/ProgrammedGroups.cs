@@ -69,7 +69,8 @@ internal sealed class ProgrammedGroups(FlowPlan plan, ConnectionCleanup connecti
     }
 
     private IEnumerable<(PersistenceId Owner, GroupDescription Group)> DesiredGroups(NodeState state, Func<PersistenceId, bool> includes) =>
-        UpdatesBetween(NodeState.Initial, state).Where(update => includes(update.Owner)).SelectMany(update => update.After, (update, group) => (update.Owner, group));
+        UpdatesBetween(NodeState.Initial, state).Where(update => includes(update.Owner))
+            .SelectMany(update => update.After, (update, group) => (update.Owner, group));
 
     private IEnumerable<GroupUpdate> UpdatesBetween(NodeState before, NodeState now) => plan.Sources.SelectMany(source => source.DiffGroups(before, now));
 }

@@ -11,7 +11,8 @@ namespace Fabric.Datapath.Reconcile;
 /// <param name="projection">Must be loaded already.</param>
 /// <param name="source">The feature's stream, which has no other writer.</param>
 /// <param name="withSequenceNr">Returns the event with its source stream and sequence number set.</param>
-public sealed class SliceWriter<TSlice, TEvent>(IEntityHost host, NodeProjection projection, PersistenceId source, Func<TEvent, PersistenceId, long, TEvent> withSequenceNr)
+public sealed class SliceWriter<TSlice, TEvent>(
+    IEntityHost host, NodeProjection projection, PersistenceId source, Func<TEvent, PersistenceId, long, TEvent> withSequenceNr)
     where TSlice : IStateSlice
     where TEvent : class, IObservedEvent
 {

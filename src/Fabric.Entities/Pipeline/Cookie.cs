@@ -2,11 +2,11 @@ namespace Fabric.Entities;
 
 /// <summary>
 /// A flow's cookie, which identifies its owner and purpose. Bits 60–63 are Fabric's mark (0xf), 56–59 the <see cref="FlowKind"/>, and 48–55 are
-/// reserved as 0. Bits 0–47 are the id of the cause set, the entities that caused the flow; 0 means no recorded cause.
+/// reserved as 0. Bits 0–47 are the id of the owner, the entity that caused the flow; 0 means no recorded owner.
 /// </summary>
 public readonly record struct Cookie
 {
-    /// <summary>The largest cause set id: 48 bits.</summary>
+    /// <summary>The largest owner id: 48 bits.</summary>
     public const ulong MaxCauseSet = (1UL << 48) - 1;
 
     private const ulong Mark = 0xfUL << 60;

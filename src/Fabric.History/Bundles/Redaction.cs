@@ -106,7 +106,8 @@ public sealed partial class Redaction(Pseudonyms pseudonyms) : IJournalRewriter
     }
 
     private static bool IsPerNode(PersistenceId stream) =>
-        stream.Kind is AgentLifecycle.PersistenceKind or NodeNetworks.PersistenceKind || InstalledFeatures.Of<FeatureEvents>().Any(f => f.StreamKind == stream.Kind);
+        stream.Kind is AgentLifecycle.PersistenceKind or NodeNetworks.PersistenceKind
+        || InstalledFeatures.Of<FeatureEvents>().Any(f => f.StreamKind == stream.Kind);
 
     private string RedactNode(string name) => MapName("node", name);
 
@@ -115,11 +116,13 @@ public sealed partial class Redaction(Pseudonyms pseudonyms) : IJournalRewriter
     private string RedactId(string id) => id.Length == 0 ? id : _replacements[id] = pseudonyms.Id(id);
 
     // CONTAINER/IFNAME
-    private string RedactAttachment(string text) => text.IndexOf('/') is > 0 and var end ? RedactId(text[..end]) + RedactIdentifier(text[end..]) : RedactId(text);
+    private string RedactAttachment(string text) =>
+        text.IndexOf('/') is > 0 and var end ? RedactId(text[..end]) + RedactIdentifier(text[end..]) : RedactId(text);
 
     private ObjectRef? RedactObject(ObjectRef? o) => o is null ? null : o with
     {
-        Kind = RedactIdentifier(o.Kind), Namespace = MapName("ns", o.Namespace), Name = MapName(o.Kind == "Node" ? "node" : "pod", o.Name), Uid = RedactId(o.Uid),
+        Kind = RedactIdentifier(o.Kind), Namespace = MapName("ns", o.Namespace), Name = MapName(o.Kind == "Node" ? "node" : "pod", o.Name),
+        Uid = RedactId(o.Uid),
     };
 
     /// <summary>A cookie holds its cause as a number derived from the entity's name, so it changes with the name.</summary>

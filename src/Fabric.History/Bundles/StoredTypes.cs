@@ -15,7 +15,8 @@ internal static class StoredTypes
     public static JsonTypeInfo? Find(string manifest) => s_byManifest.GetValueOrDefault(manifest);
 
     /// <summary>The type of a feature's property in the snapshot of a node's state.</summary>
-    public static JsonTypeInfo? FindSlice(string name) => InstalledFeatures.Of<IStateSlice>().FirstOrDefault(slice => slice.SnapshotProperty?.Name == name)?.SnapshotProperty?.Type;
+    public static JsonTypeInfo? FindSlice(string name) =>
+        InstalledFeatures.Of<IStateSlice>().FirstOrDefault(slice => slice.SnapshotProperty?.Name == name)?.SnapshotProperty?.Type;
 
     private static IEnumerable<(string Manifest, JsonTypeInfo Json)> Collect()
     {
@@ -25,7 +26,8 @@ internal static class StoredTypes
         [
             .. catalogs.SelectMany(catalog => catalog.Declarations, (_, e) => (e.Manifest, e.Json)),
             (NodeStateSnapshot.Manifest, NodeStateJson.Default.NodeState), FollowedStreams.Membership.SnapshotFormat,
-            new Port().SnapshotContract(), new AddressPool().SnapshotContract(), new Bridge().SnapshotContract(), new Tunnel().SnapshotContract(), new NodeNetworks().SnapshotContract(),
+            new Port().SnapshotContract(), new AddressPool().SnapshotContract(), new Bridge().SnapshotContract(), new Tunnel().SnapshotContract(),
+            new NodeNetworks().SnapshotContract(),
             new FlowRecorder().SnapshotContract(), new AgentLifecycle().SnapshotContract(), new ClusterObserver().SnapshotContract(),
             .. features.SelectMany(feature => feature.Snapshots),
         ];

@@ -66,6 +66,7 @@ public sealed class CauseFinder(NodeHistory history)
     }
 
     /// <summary>
+    /// Builds a flow's cause chain.
     /// An OpenFlow bundle can hold flows of many entities, but records only the first entity's event as its cause. For the other flows, the chain continues
     /// with their owner's event.
     /// </summary>

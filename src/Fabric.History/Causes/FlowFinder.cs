@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Text.Json.Serialization;
 using Fabric.Actors;
 using Fabric.Entities;
 using Fabric.Messages;
@@ -76,11 +77,12 @@ public sealed class FlowFinder(NodeHistory history)
 /// <param name="Owner">The entity that owns the flows; null if unknown.</param>
 /// <param name="Words">The owner's display name.</param>
 /// <param name="Chain">From the OpenFlow bundle that programmed the flows back to the request.</param>
-public sealed record FlowFinding(ImmutableArray<string> Flows, PersistenceId? Owner, string Words, CauseChain Chain);
+public sealed record FlowFinding(ImmutableArray<string> Flows, PersistenceId? Owner, [property: JsonPropertyName("words")] string Words, CauseChain Chain);
 
-/// <summary>The answer to a <see cref="FlowQuery"/>.</summary>
+/// <summary>The result of a <see cref="FlowQuery"/>.</summary>
 /// <param name="Findings">The flows that were on the bridge, by cause.</param>
 /// <param name="Others">How many further causes were omitted.</param>
 /// <param name="Remark">An explanation if no flow matched; otherwise null.</param>
 /// <param name="Drift">The newest event that reports such a flow as drift; null if there is none.</param>
-public sealed record FlowFindings(ImmutableArray<FlowFinding> Findings, int Others, string? Remark, CauseLink? Drift);
+public sealed record FlowFindings(ImmutableArray<FlowFinding> Findings,
+    [property: JsonPropertyName("others")] int Others, string? Remark, CauseLink? Drift);

@@ -36,7 +36,7 @@ public sealed class EventFilter(EventQuery query, EventCatalog catalog)
     public bool Matches(EventEnvelope e) =>
         (!FiltersByPod || MatchesSubject(e)) && Criterion.Matches(e) && !IsBefore(e, query.Since) && !IsAfter(e, query.Until);
 
-    /// <summary>Compares times by HLC, which never goes back; a stepped wall clock does.</summary>
+    /// <summary>Whether the event precedes the bound. Uses the hybrid logical clock (HLC), which unlike the wall clock never goes back.</summary>
     public static bool IsBefore(EventEnvelope e, EventBound? bound) =>
         bound is not null && (bound.Ordering is { } o ? e.Ordering < o : e.Hlc.Time < bound.Time);
 

@@ -13,7 +13,9 @@ public static class SwitchComparison
 {
     /// <param name="texts">The texts of the state's flows.</param>
     public static IEnumerable<Difference> Compare(NodeState state, ImmutableDictionary<long, string> texts, LiveSwitch live) =>
-        state.Bridge.Configured is { } bridge ? [.. CompareFlows(state, texts, live), .. CompareGroups(state, live), .. ComparePorts(state, bridge, live.Rows)] : [];
+        state.Bridge.Configured is { } bridge
+            ? [.. CompareFlows(state, texts, live), .. CompareGroups(state, live), .. ComparePorts(state, bridge, live.Rows)]
+            : [];
 
     /// <summary>Whether a flow is Fabric's but deliberately not journalled. Among Fabric's flows, only those from learn actions have timeouts.</summary>
     private static bool IsLearned(Flow flow) =>
@@ -53,7 +55,8 @@ public static class SwitchComparison
     private static IEnumerable<Difference> ComparePorts(NodeState state, BridgeEvent.BridgeConfigured bridge, OpenVSwitchView rows)
     {
         var actual = rows.PortsOf(bridge.Bridge).Where(p => p.Name != bridge.Bridge).ToDictionary(p => p.Name);
-        var expected = SystemPorts(bridge).Concat(state.Ports.Values.Where(p => p is { Stage: PortStage.Ready, OfPort: not null }).Select(ExpectedPodPort)).ToArray();
+        var expected = SystemPorts(bridge)
+            .Concat(state.Ports.Values.Where(p => p is { Stage: PortStage.Ready, OfPort: not null }).Select(ExpectedPodPort)).ToArray();
         foreach (var port in expected)
         {
             if (!actual.Remove(port.Name, out var row) || !rows.Interfaces.TryGetValue(port.Name, out var device))

@@ -33,7 +33,7 @@ public sealed class Verifier(string journal, string database, string runDirector
         return result;
     }
 
-    private async Task<(Verification Found, TimeSpan RecordingDelay)> CompareAsync(bool withCauses, CancellationToken cancellationToken)
+    private async Task<(Verification Result, TimeSpan RecordingDelay)> CompareAsync(bool withCauses, CancellationToken cancellationToken)
     {
         await using var history = await NodeHistory.OpenAsync(journal, cancellationToken);
         var past = await FeatureStates.LoadAllAsync(history, await history.StateAtAsync((EventBound?)null, cancellationToken), cancellationToken);

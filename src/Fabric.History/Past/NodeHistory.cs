@@ -69,7 +69,7 @@ public sealed partial class NodeHistory : IAsyncDisposable
     }
 
     /// <summary>The moment of an ordering or a time; the newest one if <paramref name="at"/> is null.</summary>
-    /// <remarks>A time means HLC time, which never goes back when the host's clock does.</remarks>
+    /// <remarks>A time means hybrid logical clock (HLC) time, which never goes back when the host's clock does.</remarks>
     /// <exception cref="HistoryException">The moment is outside the journal's range.</exception>
     public async Task<Moment> FindMomentAsync(EventBound? at, CancellationToken cancellationToken)
     {

@@ -8,7 +8,7 @@ namespace Fabric.History;
 /// <remarks>Their total number is quadratic in the number of nodes. Thread-safe.</remarks>
 public sealed class SharedDecoder
 {
-    /// <summary>A few tens of MB. When it is reached, the cache is emptied.</summary>
+    /// <summary>The cache is cleared at this many events, which take a few tens of MB.</summary>
     private const int MaxEvents = 50_000;
 
     private readonly ConcurrentDictionary<CacheKey, IEvent?> _decoded = [];

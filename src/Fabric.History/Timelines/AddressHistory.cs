@@ -51,7 +51,7 @@ public sealed class AddressHistory(NodeHistory history)
         return found;
     }
 
-    /// <summary>The release event gives no reason; the event that ended the attachment does.</summary>
+    /// <summary>Finds why an address was released, from the event that ended its attachment. The release event has no reason.</summary>
     private async Task<string> ReleaseReasonAsync(CauseChain chain, CancellationToken cancellationToken)
     {
         foreach (var link in chain.Links.Where(l => l.Entity.Kind == Port.PersistenceKind))
@@ -71,7 +71,8 @@ public sealed class AddressHistory(NodeHistory history)
 /// <param name="Why">Why the address was released; null if it was not.</param>
 /// <param name="EndedRest">Whether the address's quarantine was cut short because the pool was exhausted.</param>
 public sealed record AddressAllocationPeriod(PersistenceId Pool, AttachmentId Attachment, ObjectRef? Pod, DateTimeOffset? From, long? FromOrdering,
-    DateTimeOffset? To, long? ToOrdering, string? Why, bool EndedRest)
+    DateTimeOffset? To, long? ToOrdering, [property: JsonPropertyName("why")] string? Why,
+    [property: JsonPropertyName("endedRest")] bool EndedRest)
 {
     /// <summary>Set only if the response covers several nodes.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]

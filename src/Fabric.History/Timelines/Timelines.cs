@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Text.Json.Serialization;
 using Fabric.Actors;
 using Fabric.Entities;
 using Fabric.Messages;
@@ -164,7 +165,7 @@ public sealed class Timelines(NodeHistory history)
 /// <param name="Failure">Why it failed; null if it did not.</param>
 /// <param name="IsOver">False if the attempt was still in progress at the journal's end.</param>
 public sealed record TimelineAttempt(AttachmentId Attachment, ObjectRef? Pod, string Operation, CorrelationId Correlation, DateTimeOffset Began,
-    ImmutableArray<TimelineStage> Stages, string? Failure, bool IsOver)
+    ImmutableArray<TimelineStage> Stages, string? Failure, [property: JsonPropertyName("isOver")] bool IsOver)
 {
     /// <summary>From the request to the last stage.</summary>
     public double Milliseconds => Stages[^1].Milliseconds;
@@ -173,4 +174,4 @@ public sealed record TimelineAttempt(AttachmentId Attachment, ObjectRef? Pod, st
 /// <summary>A stage that an attempt reached.</summary>
 /// <param name="Milliseconds">Since the request.</param>
 /// <param name="Took">Milliseconds since the stage before.</param>
-public sealed record TimelineStage(string Name, double Milliseconds, double Took, long Ordering, string Text);
+public sealed record TimelineStage(string Name, double Milliseconds, [property: JsonPropertyName("took")] double Took, long Ordering, string Text);

@@ -128,7 +128,7 @@ public sealed class ExchangeSimulator(IPacketTracer tracer)
     /// <summary>
     /// Drops a connection's first packet at the first <c>ct</c> action if the conntrack table is full; null if it is not, or no flow uses conntrack.
     /// </summary>
-    private static (PacketTrace Trace, PacketOutcome End)? DropIfConntrackFull(PastNode node, PacketTrace trace)
+    private static (PacketTrace Trace, PacketOutcome Outcome)? DropIfConntrackFull(PastNode node, PacketTrace trace)
     {
         var before = trace.Steps.TakeWhile(s => !UsesConntrack(s)).Count();
         if (node.Conntrack is not { IsFull: true, Fault: { } fault } || before == trace.Steps.Length)
@@ -181,7 +181,7 @@ public sealed class ExchangeSimulator(IPacketTracer tracer)
 
     private static IpAddress LocalVtep(PastNode node, IpAddress other) => node.Bridge!.Vteps.First(v => v.IsV6 == other.IsV6);
 
-    /// <summary>A directly routed packet has no tunnel id, and belongs to the default network.</summary>
+    /// <summary>The packet's VNI. A directly routed packet has no tunnel id, and belongs to the default network.</summary>
     private static Vni VniOf(Packet packet, PastNode node) => packet[OxmField.TunId] is var key && key != 0 ? new Vni((uint)key) : node.Bridge!.Vni;
 
     /// <summary>The conntrack mark after the flows that the packet matched.</summary>

@@ -56,7 +56,8 @@ public interface ITraceStep : IContribution
 
     /// <summary>A one-sentence note on the outcome, from the feature's history; null if there is none.</summary>
     /// <param name="at">The time that the trace describes.</param>
-    Task<string?> GetNoteAsync(Exchange exchange, IReadOnlyDictionary<NodeName, NodeHistory> histories, DateTimeOffset at, CancellationToken cancellationToken) =>
+    Task<string?> GetNoteAsync(
+        Exchange exchange, IReadOnlyDictionary<NodeName, NodeHistory> histories, DateTimeOffset at, CancellationToken cancellationToken) =>
         Task.FromResult<string?>(null);
 
     /// <summary>The causes of an event in the feature's own journal; null for any other event.</summary>

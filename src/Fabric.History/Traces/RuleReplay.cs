@@ -46,7 +46,8 @@ public static class RuleReplay
         var (simulator, latest) = (new ExchangeSimulator(new RecordedTracer()), new Exchange[packets.Length]);
         var results = new Dictionary<PacketQuery, List<RuleResult>>();
         foreach (var (index, packet) in packets.Index())
-            results[packet] = [new RuleResult(latest[index] = await simulator.SimulateAsync(Verdicts.NodesOf(timelines), packet, cancellationToken), null)];
+            results[packet] =
+                [new RuleResult(latest[index] = await simulator.SimulateAsync(Verdicts.NodesOf(timelines), packet, cancellationToken), null)];
         while (Verdicts.Earliest(timelines) is { } timeline)
         {
             var (e, before) = (timeline.Next!, timeline.Node);

@@ -95,9 +95,9 @@ public sealed class TraceReport(IReadOnlyDictionary<NodeName, NodeHistory> histo
 /// <param name="Packet">Null if no packet could be traced; <paramref name="Verdict"/> gives the reason.</param>
 /// <param name="Answer">Null if the packet did not arrive.</param>
 /// <param name="Cause">The cause chain of the flow that dropped the packet or its reply; null if no recorded flow did.</param>
-public sealed record TraceResult(string Question, [property: JsonPropertyName("judge")] string Evaluator,
+public sealed record TraceResult([property: JsonPropertyName("question")] string Question, [property: JsonPropertyName("judge")] string Evaluator,
     ImmutableArray<TracedNode> Nodes, bool HasArrived, bool IsAnswered,
-    string Verdict, TracedPath? Packet, TracedPath? Answer, CauseChain? Cause) : ExtensibleResult
+    string Verdict, TracedPath? Packet, [property: JsonPropertyName("answer")] TracedPath? Answer, CauseChain? Cause) : ExtensibleResult
 {
     /// <summary>Describes the target Service; the traced packet goes to one of its endpoints. Null if the flows selected none.</summary>
     public string? Service { get; init; }
@@ -117,7 +117,7 @@ public sealed record TracedNode(NodeName Node, long Ordering, DateTimeOffset Tim
 
 /// <summary>The path of the packet or of its reply.</summary>
 /// <param name="End">A description of the outcome.</param>
-public sealed record TracedPath(ImmutableArray<TracedHop> Hops, string End);
+public sealed record TracedPath(ImmutableArray<TracedHop> Hops, [property: JsonPropertyName("end")] string End);
 
 /// <summary>The path through one node's bridge.</summary>
 /// <param name="Out">The output port; null if the packet did not leave the bridge.</param>

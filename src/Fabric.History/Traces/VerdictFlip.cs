@@ -11,7 +11,7 @@ namespace Fabric.History;
 public sealed record VerdictFlip(NodeHistory History, PastNode Node, RecordedEvent Event, Exchange Before, Exchange After,
     ImmutableArray<PastNode> NodesBefore, ImmutableArray<PastNode> NodesAfter, bool WasTransient)
 {
-    /// <summary>Whether packets were answered from then on; for a brief fault, whether they were answered during it.</summary>
+    /// <summary>Whether packets were answered from then on; for a transient fault, whether they were answered during it.</summary>
     public bool IsRecovery => After.IsAnswered;
 
     /// <summary>Returns the event's cause chain.</summary>

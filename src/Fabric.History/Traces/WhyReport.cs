@@ -38,7 +38,8 @@ public static class WhyReport
 /// <param name="Now">The verdict at the end.</param>
 /// <param name="HasPacket">False if the source or target is on none of these nodes at the end.</param>
 /// <param name="Events">The number of events replayed.</param>
-public sealed record WhyResult(string Question, DateTimeOffset Since, string Before, bool WasAnswered, string Now, bool IsAnswered, bool HasPacket,
+public sealed record WhyResult([property: JsonPropertyName("question")] string Question, DateTimeOffset Since, string Before,
+    bool WasAnswered, string Now, bool IsAnswered, [property: JsonPropertyName("hasPacket")] bool HasPacket,
     long Events, ImmutableArray<WhyFlip> Flips, ImmutableArray<HistoryGap> Gaps) : ExtensibleResult
 {
     /// <summary>Notes from features on the final verdict, one sentence each.</summary>
@@ -65,5 +66,6 @@ public sealed record WhyResult(string Question, DateTimeOffset Since, string Bef
 /// <param name="Cause">The cause chain, starting with this event.</param>
 /// <param name="Remedy">A suggested fix; null if none is needed or known.</param>
 /// <param name="Confirmed">Whether Open vSwitch gave the same verdicts for the flows before and after the event; null if not checked.</param>
-public sealed record WhyFlip(DateTimeOffset Time, NodeName Node, long Ordering, bool IsForBetter, bool WasBrief, bool IsDecisive,
+public sealed record WhyFlip(DateTimeOffset Time, NodeName Node, long Ordering,
+    [property: JsonPropertyName("isForBetter")] bool IsForBetter, [property: JsonPropertyName("wasBrief")] bool WasBrief, bool IsDecisive,
     string Verdict, CauseChain Cause, string? Remedy, bool? Confirmed);

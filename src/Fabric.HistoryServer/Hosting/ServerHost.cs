@@ -56,7 +56,8 @@ internal static class ServerHost
         (kestrel.Limits.MaxRequestHeaderCount, kestrel.Limits.MaxRequestHeadersTotalSize) = (5000, 512 << 10);
         var services = kestrel.ApplicationServices;
         var (archive, metrics) = (services.GetRequiredService<ArchiveApi>(), services.GetRequiredService<ServerMetrics>());
-        kestrel.Listen(options.Address, Serve(context => archive.HandleAsync(context), () => ArchiveTls.CreateServerOptions(options.TlsFolder, ArchiveTls.AgentName)));
+        kestrel.Listen(options.Address,
+            Serve(context => archive.HandleAsync(context), () => ArchiveTls.CreateServerOptions(options.TlsFolder, ArchiveTls.AgentName)));
         kestrel.Listen(options.MetricsAddress, Serve(context => ServeMonitoringAsync(context, metrics), null));
         if (options.Users is null)
             return;

@@ -45,7 +45,7 @@ internal static class NodeEventSamples
         {
             Pools = [], RequestedAddresses = [], Virtual = UserBridgePort.PlaceholderNetwork, HostInterface = new InterfaceName("pf0vf3"),
             UserBridge = new UserBridgePort("", "br1", IsUserspace: false, "access", 100, [], null, "", null, "", 3000,
-                Function: new VirtualFunction("0000:03:00.5", "enp3s0v3", MacAddress.Parse("0a:58:0a:f4:03:08"), 1500)),
+                    Function: new VirtualFunction("0000:03:00.5", "enp3s0v3", MacAddress.Parse("0a:58:0a:f4:03:08"), 1500)),
         },
         ["attachment-requested-1.runtime"] = Requested() with
         {
@@ -203,8 +203,9 @@ internal static class NodeEventSamples
         [AddressPrefix.Parse("192.0.2.50/24")], [new PodRoute(Cidr.Parse("0.0.0.0/0"), IpAddress.Parse("192.0.2.1"))],
         new DelegatedIpamResult([IpAddress.Parse("192.0.2.1")], CniDns.Empty)));
 
-    private static PortEvent.UserBridgePortChanged Placed() => new(new UserBridgePort("", "br1", IsUserspace: false, "access", 100, [], null, "", null, "", 3000,
-        [new PortMirrorRole("mirror-1", true, false, false), new PortMirrorRole("mirror-2", false, false, true)]));
+    private static PortEvent.UserBridgePortChanged Placed() => new(
+        new UserBridgePort("", "br1", IsUserspace: false, "access", 100, [], null, "", null, "", 3000,
+            [new PortMirrorRole("mirror-1", true, false, false), new PortMirrorRole("mirror-2", false, false, true)]));
 
     private static PortEvent.ChainsChanged Chained() =>
         new(new ServiceChainConfig([new PodRoute(Cidr.Parse("10.8.0.0/24"), IpAddress.Parse("10.9.0.70"))], Forwards: true));

@@ -21,7 +21,7 @@ public sealed class MeshFollowerTests
     private static readonly PersistenceId s_mesh = VtepMesh.Id(VtepMesh.DefaultNetwork);
 
     [Fact]
-    public void A_change_of_the_mesh_is_told_to_whom_it_concerns() => Run(async (host, mesh, time) =>
+    public void A_mesh_change_is_sent_only_to_the_affected_tunnels() => Run(async (host, mesh, time) =>
     {
         await SyncAsync(mesh, Enumerable.Range(1, Peers));
         await Until(() => host.Open.Count == Peers, time);
@@ -38,7 +38,7 @@ public sealed class MeshFollowerTests
     });
 
     [Fact]
-    public void Only_a_tunnel_that_has_not_done_it_is_told_again() => Run(async (host, mesh, time) =>
+    public void A_command_is_resent_only_to_a_tunnel_that_has_not_applied_it() => Run(async (host, mesh, time) =>
     {
         host.Deaf = Tunnel.Id(new NodeName("node-7"));
         await SyncAsync(mesh, Enumerable.Range(1, Peers));

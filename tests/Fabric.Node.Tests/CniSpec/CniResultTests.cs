@@ -38,7 +38,7 @@ public sealed class CniResultTests
     private static string Written(CniResult result, string version) => Encoding.UTF8.GetString(CniResultWriter.Write(result, version));
 
     [Fact]
-    public void A_result_after_another_one_adds_to_it_and_its_addresses_name_their_own_interface()
+    public void A_chained_result_extends_the_previous_one_with_correct_interface_indexes()
     {
         var previous = new CniResult(
             [new CniInterface("veth1", "", ""), new CniInterface("eth0", "02:00:00:00:00:09", "/run/netns/x")],
@@ -101,14 +101,14 @@ public sealed class CniResultTests
         Written(Full, version));
 
     [Fact]
-    public void In_1_0_0_addresses_speak_for_themselves() => Assert.Equal(
+    public void In_1_0_0_addresses_have_no_version_field() => Assert.Equal(
         """{"cniVersion":"1.0.0" """.TrimEnd() + OldInterfaces
         + ""","ips":[{"interface":1,"address":"10.244.1.5/24","gateway":"10.244.1.1"},{"interface":1,"address":"fd00::5/64"}]"""
         + OldRoutes + Dns,
         Written(Full, "1.0.0"));
 
     [Fact]
-    public void In_1_1_0_interfaces_and_routes_tell_more() => Assert.Equal(
+    public void In_1_1_0_interfaces_and_routes_have_more_fields() => Assert.Equal(
         """{"cniVersion":"1.1.0","interfaces":[{"name":"fab0a1b","mac":"02:00:00:00:00:01","mtu":1450},"""
         + """{"name":"eth0","mac":"02:00:00:00:00:02","mtu":1450,"sandbox":"/run/netns/x","socketPath":"/run/sock","pciID":"0000:00:1f.6"}]"""
         + ""","ips":[{"interface":1,"address":"10.244.1.5/24","gateway":"10.244.1.1"},{"interface":1,"address":"fd00::5/64"}]"""
@@ -121,11 +121,11 @@ public sealed class CniResultTests
         "{\"cniVersion\":\"1.1.0\",\"dns\":{}}\n", Written(new CniResult([], [], [], CniDns.Empty), "1.1.0"));
 
     [Fact]
-    public void A_version_that_is_not_spoken_is_not_written() =>
+    public void An_unsupported_version_is_not_written() =>
         Assert.Throws<ArgumentOutOfRangeException>(() => CniResultWriter.Write(Full, "0.0.9"));
 
     [Fact]
-    public void What_is_written_reads_back_as_far_as_the_version_can_tell()
+    public void A_round_trip_keeps_the_fields_that_the_version_supports()
     {
         Prop.ForAll(Results().ToArbitrary(), result =>
         {
@@ -182,7 +182,7 @@ public sealed class CniResultTests
     [InlineData("""{"dns":[]}""", "dns = [] must be an object")]
     [InlineData("""{"dns":{"search":"x"}}""", "dns.search = \"x\" must be a list")]
     [InlineData("""{"dns":{"domain":"\ud800"}}""", "not JSON: ")]
-    public void A_wrong_result_is_refused_by_name(string json, string fault)
+    public void The_error_for_an_invalid_result_names_the_field(string json, string fault)
     {
         Assert.Null(CniResultReader.Read(Encoding.UTF8.GetBytes(json), out var found));
         Assert.StartsWith(fault, found, StringComparison.Ordinal);

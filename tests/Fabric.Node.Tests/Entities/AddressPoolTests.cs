@@ -13,7 +13,7 @@ public sealed class AddressPoolTests
     private readonly EntitySpec<AddressPool.State> _pool = new(new AddressPool());
 
     [Fact]
-    public void A_pool_without_a_block_gives_nothing() => Assert.Equal("pool-closed", _pool.Refusal(Allocate("a")));
+    public void A_pool_without_a_block_allocates_nothing() => Assert.Equal("pool-closed", _pool.Refusal(Allocate("a")));
 
     [Fact]
     public void The_block_is_opened_once_and_may_be_replaced()
@@ -25,7 +25,7 @@ public sealed class AddressPoolTests
     }
 
     [Fact]
-    public void A_pool_is_closed_once_and_only_when_nobody_holds_anything_and_then_gives_nothing()
+    public void A_pool_closes_once_and_only_when_empty_and_then_allocates_nothing()
     {
         Open();
         Give("a");
@@ -84,7 +84,7 @@ public sealed class AddressPoolTests
     }
 
     [Fact]
-    public void A_released_address_rests_for_sixty_seconds()
+    public void A_released_address_is_quarantined_for_sixty_seconds()
     {
         Open();
         Give("a", "b", "c", "d");
@@ -99,7 +99,7 @@ public sealed class AddressPoolTests
     }
 
     [Fact]
-    public void An_exhausted_pool_takes_what_has_rested_longest()
+    public void An_exhausted_pool_allocates_the_oldest_quarantined_address()
     {
         Open();
         Give("a", "b", "c", "d");
@@ -113,7 +113,7 @@ public sealed class AddressPoolTests
     }
 
     [Fact]
-    public void What_rests_outside_the_block_is_not_given()
+    public void A_quarantined_address_outside_the_block_is_not_allocated()
     {
         Open();
         Give("a", "b");
@@ -129,7 +129,7 @@ public sealed class AddressPoolTests
     }
 
     [Fact]
-    public void A_rest_outside_the_block_hides_none_inside()
+    public void A_quarantined_address_outside_the_block_does_not_hide_one_inside()
     {
         _pool.Given(new PoolEvent.PoolOpened(Cidr.Parse("10.244.4.0/29"), 3));
         Give("old");
@@ -155,7 +155,7 @@ public sealed class AddressPoolTests
     }
 
     [Fact]
-    public void A_requested_address_is_given_and_may_end_its_rest()
+    public void A_requested_address_is_allocated_even_if_quarantined()
     {
         Open();
         Assert.Equal("10.244.3.5", _pool.Reply<Reply.Allocated>(Allocate("a", "10.244.3.5")).Address.Address.ToString());
@@ -175,7 +175,7 @@ public sealed class AddressPoolTests
     }
 
     [Fact]
-    public void A_clock_that_goes_backwards_ends_no_rest()
+    public void Setting_the_clock_back_does_not_end_a_quarantine()
     {
         Open();
         Give("a");
@@ -185,7 +185,7 @@ public sealed class AddressPoolTests
     }
 
     [Fact]
-    public void Rests_that_are_over_are_forgotten()
+    public void Expired_quarantine_entries_are_removed()
     {
         _pool.Given(new PoolEvent.PoolOpened(Cidr.Parse("2001:db8::/64"), 3));
         for (var i = 0; i < 500; i++)
@@ -198,7 +198,7 @@ public sealed class AddressPoolTests
     }
 
     [Fact]
-    public void Random_commands_keep_every_promise() => Prop.ForAll(
+    public void Random_commands_preserve_all_invariants() => Prop.ForAll(
         ArbMap.Default.ArbFor<(byte Holder, byte Action, byte Wait)[]>(), steps =>
         {
             var pool = new EntitySpec<AddressPool.State>(new AddressPool()).Given(new PoolEvent.PoolOpened(s_block, 3));

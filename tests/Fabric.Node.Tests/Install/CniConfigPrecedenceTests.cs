@@ -26,7 +26,7 @@ public sealed class CniConfigPrecedenceTests : IDisposable
     [InlineData("05-bare.conf", "[1]", "containerd then uses none")]
     [InlineData("00-multus.conf", """{"type":"multus","delegates":[{"type":"calico"}]}""", "calls multus")]
     [InlineData("00-multus.conf", """{"type":"multus-shim","clusterNetwork":"/host/etc/cni/net.d/99-other.conf"}""", "calls multus-shim")]
-    public void One_that_comes_first_and_does_not_lead_to_Fabric_is_named(string name, string content, string said)
+    public void An_earlier_config_that_does_not_call_Fabric_is_reported(string name, string content, string said)
     {
         Write("99-other.conf", """{"name":"other","type":"bridge"}""");
         Write(name, content);
@@ -49,14 +49,14 @@ public sealed class CniConfigPrecedenceTests : IDisposable
     // An object of the API, which Multus alone can look up.
     [InlineData("00-multus.conf", """{"type":"multus","clusterNetwork":"default-network"}""")]
     [InlineData("00-multus.conf", """{"type":"multus-shim","socketDir":"/run/multus"}""")]
-    public void One_that_comes_later_is_none_or_leads_to_Fabric_is_no_fault(string name, string content)
+    public void A_file_that_sorts_later_is_not_a_config_or_calls_Fabric_is_accepted(string name, string content)
     {
         Write(name, content);
         Assert.Null(Fault());
     }
 
     [Fact]
-    public void A_network_that_CRI_O_is_told_to_use_counts_instead_of_the_order()
+    public void The_default_network_of_CRI_O_overrides_the_file_order()
     {
         Write("05-calico.conflist", """{"name":"k8s","plugins":[{"type":"calico"}]}""");
         Assert.Null(Fault("pods"));

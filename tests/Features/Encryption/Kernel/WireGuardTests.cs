@@ -34,7 +34,8 @@ public sealed class WireGuardTests : WireGuardContract
         var (live, random) = (bench.SessionOf(key, sends: true), new Random(1));
         PeerSession[] sessions =
         [
-            live, .. Enumerable.Range(1, 999).Select(i => live with { PeerKey = NewKey(), Vteps = [IpAddress.Parse("198.18.8.0").Plus((uint)i)], HasKeepalive = false }),
+            live, .. Enumerable.Range(1, 999)
+                .Select(i => live with { PeerKey = NewKey(), Vteps = [IpAddress.Parse("198.18.8.0").Plus((uint)i)], HasKeepalive = false }),
         ];
         await bench.ApplyAsync([key], isStrict: true, sessions);
         await bench.AcceptAtPeerAsync(live);
