@@ -15,7 +15,7 @@ public sealed class EventCatalogTests
 
     [Theory]
     [MemberData(nameof(Examples))]
-    public void The_stored_example_still_decodes_and_encodes_to_the_same(string example)
+    public void The_stored_fixture_round_trips_unchanged(string example)
     {
         var stored = File.ReadAllBytes(EventFixtures.OfCluster[example]);
         var manifest = string.Join('/', example.Split('.').Take(2));

@@ -64,7 +64,7 @@ internal sealed class OvsCleanup : IAsyncDisposable
             }
             catch (OperationCanceledException e) when (!cancellationToken.IsCancellationRequested)
             {
-                throw new IOException($"bridge {bridge.Name}: its devices are left until ovs-vswitchd runs", e);
+                throw new IOException($"removing bridge {bridge.Name} timed out; its devices remain until ovs-vswitchd runs", e);
             }
         }
         foreach (var port in _database.View.Ports.Values.Where(p => p.ExternalIds.ContainsKey(ExternalIds.Node)))

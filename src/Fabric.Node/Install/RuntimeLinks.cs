@@ -25,7 +25,7 @@ public sealed class RuntimeLinks(string stateDir)
     /// <summary>The link to the configuration directory.</summary>
     public string ConfLink => Path.Combine(Folder, "conf");
 
-    /// <summary>The file that stores the mapping of <see cref="HostPaths"/>.</summary>
+    /// <summary>The file in which <see cref="HostPaths"/> records the host paths of the mounted directories.</summary>
     public string HostPathsFile => Path.Combine(Folder, "places");
 
     /// <summary>The file that stores <see cref="ReadDefaultNetwork"/>.</summary>
@@ -58,7 +58,7 @@ public sealed class RuntimeLinks(string stateDir)
     public void Write(RuntimeDirectories runtime, HostFileSystem host, string mounts, Action<string> report)
     {
         report($"{runtime.Source}: plugins in {runtime.BinDir}, their configuration in {runtime.ConfDir}");
-        (string OnHost, string Here)[] directories = [.. new[] { runtime.BinDir, runtime.ConfDir }.Select(d => (d, host.Resolve(d)
+        (string OnHost, string InContainer)[] directories = [.. new[] { runtime.BinDir, runtime.ConfDir }.Select(d => (d, host.Resolve(d)
             ?? throw new IOException($"{d} does not exist; is the runtime running, and are the CNI plugins installed (containernetworking-plugins)?")))];
         Directory.CreateDirectory(PluginCopiesDir);
         EnsureSymlink(BinLink, runtime.BinDir);

@@ -20,7 +20,8 @@ public sealed class SysctlBackup(string stateDir, string bootId)
         var recorded = Read();
         var before = recorded.TryGetValue(change.Name, out var earlier) ? earlier.Before : change.Before;
         AtomicFile.Write(RecordPath, JsonSerializer.SerializeToUtf8Bytes(
-            new SysctlRecords(bootId, recorded.SetItem(change.Name, new SysctlRecord(before, change.After))), SysctlJson.Default.SysctlRecords), AtomicFile.Private);
+            new SysctlRecords(bootId, recorded.SetItem(change.Name, new SysctlRecord(before, change.After))),
+            SysctlJson.Default.SysctlRecords), AtomicFile.Private);
     }
 
     /// <summary>Restores each sysctl that still has the value that the agent set.</summary>

@@ -60,8 +60,8 @@ internal static class UninstallCommand
             };
             if (!parsed.GetValue(stay))
             {
-                return await TryAsync(Uninstaller(Console.WriteLine), parsed.GetValue(force), m => Console.Error.WriteLine($"fabric-node: {m}"), cancellationToken)
-                    ? 0 : 1;
+                return await TryAsync(Uninstaller(Console.WriteLine), parsed.GetValue(force),
+                    m => Console.Error.WriteLine($"fabric-node: {m}"), cancellationToken) ? 0 : 1;
             }
             await using var probe = IPEndPoint.TryParse(parsed.GetValue(health)!, out var address) ? new UninstallationProbe(address) : null;
             return await RetryThenWaitAsync(Uninstaller, parsed.GetValue(force), probe, time, cancellationToken);

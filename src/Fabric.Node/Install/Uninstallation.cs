@@ -21,7 +21,7 @@ public sealed class Uninstallation(
     string stateDir, ImmutableArray<string> sockets, string ovsDb, Sysctl sysctl, IEnumerable<HostCleanup> features, TimeProvider time,
     Action<string> report)
 {
-    /// <summary>A file that every state directory has, and no other directory.</summary>
+    /// <summary>The file that identifies a directory as an agent's state directory.</summary>
     private const string MarkerFile = "node-uid";
 
     private const int MaxNames = 20;

@@ -33,7 +33,7 @@ internal static class FieldText
         }
     }
 
-    /// <summary>A value whose form is the same in a match and in set_field.</summary>
+    /// <summary>Appends an address, port or flag value. These have the same form in a match and in set_field.</summary>
     internal static void AppendSpecial(StringBuilder s, OxmField field, Bits128 value, Bits128 mask)
     {
         var exact = mask == field.FullMask;

@@ -101,7 +101,7 @@ public enum FlowFlags
     /// <summary>None.</summary>
     None = 0,
 
-    /// <summary>A message when the flow expires or is deleted.</summary>
+    /// <summary>Send a flow-removed message when the flow expires or is deleted.</summary>
     SendFlowRemoved = 1,
 
     /// <summary>Refuse the flow when one of equal priority overlaps it.</summary>

@@ -80,7 +80,7 @@ internal sealed class OpenFlowChannel(
 
     public uint ReserveXids(int count) => Interlocked.Add(ref _nextXid, (uint)count) - (uint)count + 1;
 
-    /// <summary>Registers a request before any part of it is sent, so that its answers find it.</summary>
+    /// <summary>Registers a request before any part of it is sent, so that an early reply can be matched to it.</summary>
     private void Register(PendingRequest request)
     {
         lock (_gate)
@@ -251,7 +251,7 @@ internal sealed class OpenFlowChannel(
                 HandleError(xid, body);
                 break;
             default:
-                // Messages that no request caused (packet-in, flow removed, port status) have no owner.
+                // Messages that no request caused (packet-in, flow removed, port status) match no pending request.
                 if (FindRequest(xid) is not { } request) onUnsolicited(type, body);
                 else if (request.OnMessage(type, xid, body)) Unregister(request);
                 break;
@@ -312,7 +312,7 @@ internal sealed class OpenFlowChannel(
         var silence = time.GetElapsedTime(received);
         if (silence < options.EchoInterval / 2) return;
 
-        // Only an unanswered echo counts against the switch: when this process itself was stopped for a while, the
+        // Disconnect only after an unanswered echo, not after mere silence: when this process itself was stopped for a while, the
         // timer runs before the receive loop has read what arrived meanwhile.
         if (_echoSent <= received)
         {

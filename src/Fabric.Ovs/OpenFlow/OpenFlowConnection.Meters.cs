@@ -5,7 +5,7 @@ public sealed partial class OpenFlowConnection
 {
     private const string MeterExists = "OFPMMFC_METER_EXISTS";
 
-    /// <summary>How many meters the datapath can have; 0 if it has none, as Linux before 4.15.</summary>
+    /// <summary>The datapath's maximum number of meters; 0 if it does not support meters, as on Linux before 4.15.</summary>
     public async Task<uint> CountPossibleMetersAsync(CancellationToken cancellationToken = default)
     {
         uint maxMeters = 0;

@@ -22,7 +22,7 @@ public sealed partial class OpenFlowConnection
         return ConfigureAsync("receive packets", cancellationToken);
     }
 
-    /// <summary>From now on the connection gets the packets of a <see cref="ControllerAction"/> with this id, and no others. It has its own queue.</summary>
+    /// <summary>Makes this connection receive only the packets of a <see cref="ControllerAction"/> with this id, through a separate queue.</summary>
     public Task SetControllerIdAsync(ushort id, CancellationToken cancellationToken = default) =>
         WithBarrierAsync("set the controller id", (w, xid) => MessageWriter.SetControllerId(w, id, xid), cancellationToken);
 

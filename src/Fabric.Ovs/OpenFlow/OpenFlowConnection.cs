@@ -7,7 +7,7 @@ namespace Fabric.Ovs.OpenFlow;
 /// same time; requests are sent in the order of the calls.
 /// </summary>
 /// <remarks>
-/// One loop receives and gives each answer to its request by xid; it keeps reading while others write, so a switch
+/// One receive loop matches each reply to its request by xid. It keeps reading while requests are being written, so a switch
 /// that answers before it has read everything never blocks. Nothing here resumes on the caller's synchronization
 /// context.
 /// </remarks>
@@ -71,7 +71,7 @@ public sealed partial class OpenFlowConnection : IAsyncDisposable
 /// <summary>The timeouts of an <see cref="OpenFlowConnection"/>.</summary>
 public sealed record OpenFlowConnectionOptions
 {
-    /// <summary>Deadline of connecting, and of each request that is not cancelled before.</summary>
+    /// <summary>The timeout for connecting, and for each request.</summary>
     public TimeSpan RequestTimeout { get; init; } = TimeSpan.FromSeconds(10);
 
     /// <summary>

@@ -1,7 +1,7 @@
 namespace Fabric.Ovs.OpenFlow;
 
 /// <summary>
-/// A request in flight: its range of xids, and the handling of its answers. Only the receive loop calls <see cref="OnMessage"/> and
+/// A request in flight: its range of xids, and the handling of its replies. Only the receive loop calls <see cref="OnMessage"/> and
 /// <see cref="OnError"/>; any thread may call <see cref="Fail"/>.
 /// </summary>
 internal abstract class PendingRequest(uint firstXid, int count)

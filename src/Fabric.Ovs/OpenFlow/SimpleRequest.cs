@@ -6,7 +6,7 @@ namespace Fabric.Ovs.OpenFlow;
 /// <param name="firstXid">Xid of the first message.</param>
 /// <param name="count">Number of messages.</param>
 /// <param name="operation">The operation's name, for errors.</param>
-/// <param name="changeAt">Returns the change that the message at a position has, or null.</param>
+/// <param name="changeAt">Returns the flow or group change in the message at an index, or null. It is named in errors.</param>
 /// <param name="read">Reads a reply; returns whether it was the last part.</param>
 internal sealed class SimpleRequest(
     uint firstXid, int count, string operation, Func<int, BridgeChange?>? changeAt, SimpleRequest.ReplyHandler? read)

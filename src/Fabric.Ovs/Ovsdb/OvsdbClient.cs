@@ -25,7 +25,7 @@ public sealed class OvsdbClient : IAsyncDisposable
     /// <summary>The name of the database, such as <c>Open_vSwitch</c>.</summary>
     public string Database { get; }
 
-    /// <summary>The schema that the server of the current or last connection gave.</summary>
+    /// <summary>The schema that was read on the most recent connection.</summary>
     public OvsdbSchema Schema => _connection.Schema;
 
     /// <summary>True while requests can be sent.</summary>
@@ -120,7 +120,7 @@ public sealed class OvsdbClient : IAsyncDisposable
         await CallAsync("echo", _ => { }, cancellation).ConfigureAwait(false);
 
     /// <summary>
-    /// Any other method, such as <c>list_dbs</c> or <c>lock</c>; <paramref name="writeParameters"/> writes the elements
+    /// Calls any other RPC method, such as <c>list_dbs</c> or <c>lock</c>; <paramref name="writeParameters"/> writes the elements
     /// of <c>params</c>. Throws <see cref="OvsdbException"/>.
     /// </summary>
     public async Task<JsonElement> CallAsync(

@@ -2,7 +2,7 @@ using System.Text.Json;
 
 namespace Fabric.Ovs.Ovsdb;
 
-/// <summary>The inputs of an <see cref="OvsdbConnection"/>.</summary>
+/// <summary>The messages for the event loop of an <see cref="OvsdbConnection"/>.</summary>
 internal abstract record OvsdbInput
 {
     internal sealed record Request(

@@ -7,7 +7,7 @@ namespace Fabric.Ovs.Ovsdb;
 /// A live copy of some tables. It survives reconnects: it then fetches the missed changes, or all rows, and subscribers see only real differences.
 /// </summary>
 /// <remarks>
-/// All members may be used from any thread. Only the owner loop of the client changes a monitor; readers take the
+/// All members may be used from any thread. Only the client's event loop changes a monitor; readers take the
 /// current immutable snapshot. What a transaction of this client changed is in the snapshot when the transaction
 /// completes: ovsdb-server sends the update before the reply, and the loop handles them in that order.
 /// </remarks>
@@ -52,7 +52,7 @@ public sealed class OvsdbMonitor : IAsyncDisposable
         new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     /// <summary>
-    /// Events from now on, beginning with <see cref="OvsdbMonitorEvent.Initial"/>. At most
+    /// Subscribes to events, beginning with <see cref="OvsdbMonitorEvent.Initial"/>. At most
     /// <paramref name="capacity"/> wait to be read (at least 2); a slower reader gets
     /// <see cref="OvsdbMonitorEvent.Lagged"/>.
     /// </summary>

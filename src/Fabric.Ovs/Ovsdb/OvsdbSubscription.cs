@@ -36,7 +36,7 @@ public sealed class OvsdbSubscription : IDisposable
         _events.Writer.TryComplete();
     }
 
-    /// <summary>Never blocks. The caller holds the monitor's lock and has published the snapshot before.</summary>
+    /// <summary>Queues an event without blocking. The caller holds the monitor's lock and has published the snapshot before.</summary>
     /// <remarks>
     /// <see cref="OvsdbMonitorEvent.Lagged"/> takes the queue's last free slot. Further events are dropped until it has been read, because the
     /// subscriber then reads the newer snapshot. That snapshot may already include the next event.

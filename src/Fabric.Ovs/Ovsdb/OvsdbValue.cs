@@ -36,19 +36,19 @@ public sealed class OvsdbValue : IEquatable<OvsdbValue>
     /// <summary>The one element, or null when there is none or there are several, or this is a map.</summary>
     public OvsdbAtom? Single => !IsMap && Count == 1 ? Keys[0] : default(OvsdbAtom?);
 
-    /// <summary>The one text, or null when the set does not hold exactly one text.</summary>
+    /// <summary>The value as a string; null unless the set holds exactly one string.</summary>
     public string? Text => Single is { Kind: OvsdbAtomKind.String } atom ? atom.AsString() : null;
 
-    /// <summary>The one integer, or null when the set does not hold exactly one integer.</summary>
+    /// <summary>The value as an integer; null unless the set holds exactly one integer.</summary>
     public long? Number => Single is { Kind: OvsdbAtomKind.Integer } atom ? atom.AsInteger() : null;
 
-    /// <summary>The one boolean, or null when the set does not hold exactly one boolean.</summary>
+    /// <summary>The value as a boolean; null unless the set holds exactly one boolean.</summary>
     public bool? Truth => Single is { Kind: OvsdbAtomKind.Boolean } atom ? atom.AsBoolean() : null;
 
-    /// <summary>The one uuid, or null when the set does not hold exactly one uuid.</summary>
+    /// <summary>The value as a uuid; null unless the set holds exactly one uuid.</summary>
     public Guid? Uuid => Single is { Kind: OvsdbAtomKind.Uuid } atom ? atom.AsUuid() : null;
 
-    /// <summary>The value that is this one atom.</summary>
+    /// <summary>Creates a value from a single atom.</summary>
     public static OvsdbValue Of(OvsdbAtom atom) => new([atom], default);
 
     /// <summary>A set; equal atoms count once.</summary>

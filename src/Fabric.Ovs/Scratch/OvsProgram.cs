@@ -19,7 +19,7 @@ internal static class OvsProgram
             $"Open vSwitch is not installed here: found none of {string.Join(", ", all)}") { IsNotInstalled = true };
     }
 
-    /// <summary>Runs a program to its end. A daemon with <c>--detach</c> returns when it serves its sockets.</summary>
+    /// <summary>Runs a program until it exits. A daemon with <c>--detach</c> returns once it listens on its sockets.</summary>
     internal static async Task RunAsync(string folder, string program, string[] arguments, CancellationToken cancellation)
     {
         var start = new ProcessStartInfo(Find(Folders.Select(directory => Path.Combine(directory, program))), arguments)

@@ -120,10 +120,12 @@ public sealed class ScratchSwitch : IAsyncDisposable
             .ConfigureAwait(false);
         Flow[] allFlows = [.. flows];
         GroupDescription[] defined = [.. groups];
-        var missing = allFlows.SelectMany(flow => flow.Actions).OfType<GroupAction>().Select(action => action.Id).Distinct().Except(defined.Select(group => group.Id));
+        var missing = allFlows.SelectMany(flow => flow.Actions).OfType<GroupAction>().Select(action => action.Id).Distinct()
+            .Except(defined.Select(group => group.Id));
         BridgeChange[] changes =
         [
-            .. missing.Select(id => GroupMod.Set(new GroupDescription(id, GroupType.Select, []))), .. defined.Select(GroupMod.Set), .. allFlows.Select(FlowMod.Add),
+            .. missing.Select(id => GroupMod.Set(new GroupDescription(id, GroupType.Select, []))),
+            .. defined.Select(GroupMod.Set), .. allFlows.Select(FlowMod.Add),
         ];
         await using (connection.ConfigureAwait(false))
             await connection.ApplyBundleAsync(changes, cancellation).ConfigureAwait(false);

@@ -15,7 +15,7 @@ internal sealed partial class OfprotoTraceReader(Packet packet, FlowTables flows
     private readonly Queue<Packet> _recirculated = new();
 
     // The flows and group buckets that enclose the current line.
-    private readonly Stack<(int Indent, Step Step, Packet? Restore)> _scopes = new();
+    private readonly Stack<(int Indent, Step Step, Packet? SavedPacket)> _scopes = new();
     private readonly Queue<string> _repeatedLines = new();
     private (DropReason Reason, Step Step)? _dropped;
     private Packet _packet = packet;
@@ -104,7 +104,7 @@ internal sealed partial class OfprotoTraceReader(Packet packet, FlowTables flows
         while (_scopes.TryPeek(out var inner) && inner.Indent >= indent)
         {
             _scopes.Pop();
-            if (inner.Restore is { } packet) _packet = packet;
+            if (inner.SavedPacket is { } packet) _packet = packet;
             else inner.Step.After = _packet;
         }
     }
@@ -124,7 +124,7 @@ internal sealed partial class OfprotoTraceReader(Packet packet, FlowTables flows
         else if (text == "drop" && scope.Step.Actions.Count > 0) return;
         else if (text == "drop") _dropped = (DropReason.ByFlow, scope.Step);
         else if (!FlowParser.TryParse(text, text => ActionParser.Read(text, flow.Match), out var actions, out _)) scope.Step.Notes.Add(text);
-        else ApplyAction(actions[0], scope.Step, isFlowAction: scope.Restore is null);
+        else ApplyAction(actions[0], scope.Step, isFlowAction: scope.SavedPacket is null);
     }
 
     private void ApplyAction(FlowAction action, Step step, bool isFlowAction)

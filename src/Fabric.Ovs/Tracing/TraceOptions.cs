@@ -10,7 +10,7 @@ public sealed record TraceOptions
     public static TraceOptions Default { get; } = new();
 
     /// <summary>
-    /// The connection tracker's answers to each <c>ct(table=…)</c> in order, like <c>--ct-next</c> of ofproto/trace. After the last answer,
+    /// The simulated conntrack results for each <c>ct(table=…)</c> in order, like <c>--ct-next</c> of ofproto/trace. After the last one,
     /// connections are new.
     /// </summary>
     public ImmutableArray<ConnectionState> Connections { get; init; } = [];

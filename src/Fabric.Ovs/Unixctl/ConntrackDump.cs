@@ -13,7 +13,7 @@ public readonly record struct TrackedConnection(int Zone, byte Protocol, IPAddre
 /// <summary>An entry of a datapath's conntrack table, with the fields that distinguish connections between the same addresses.</summary>
 /// <param name="SourcePort">For ICMP, the echo identifier.</param>
 /// <param name="Responder">The source of the replies. It differs from the connection's target after DNAT.</param>
-/// <param name="State">Of TCP and SCTP, as Open vSwitch prints it; otherwise empty.</param>
+/// <param name="State">The TCP or SCTP state, as Open vSwitch prints it; otherwise empty.</param>
 public readonly record struct TrackedEntry(
     TrackedConnection Connection, ushort SourcePort, IPAddress Responder, ushort ResponderPort, uint Mark, string State)
 {
@@ -43,10 +43,10 @@ public enum TcpHandshake
 /// <summary>Reads the connections that a datapath tracks (<c>dpctl/dump-conntrack</c>, ovs-dpctl(8)); the kernel's and the userspace one alike.</summary>
 public static class ConntrackDump
 {
-    /// <summary>A longer listing of the userspace datapath would block ovs-vswitchd's main thread for over a second.</summary>
+    /// <summary>The most entries to dump from the userspace datapath. More would block ovs-vswitchd's main thread for over a second.</summary>
     public const int MaxUserspaceEntries = 250_000;
 
-    /// <param name="datapathType">As in the column of a bridge: <c>system</c> or <c>netdev</c>.</param>
+    /// <param name="datapathType">The bridge's <c>datapath_type</c>: <c>system</c> or <c>netdev</c>.</param>
     /// <param name="zone">Null: all zones. The kernel's datapath has the host's own connections too, in zone 0.</param>
     /// <returns>Streams the connections. Skips unanswered TCP attempts, and unrecognized lines, which a newer Open vSwitch may print.</returns>
     /// <exception cref="UnixctlException">The daemon does not run, or has no such datapath.</exception>
@@ -54,7 +54,9 @@ public static class ConntrackDump
         UnixctlClient vswitchd, string datapathType, int? zone, [EnumeratorCancellation] CancellationToken cancellation)
     {
         ArgumentNullException.ThrowIfNull(vswitchd);
-        string[] arguments = zone is null ? [DatapathOf(datapathType)] : [DatapathOf(datapathType), string.Create(CultureInfo.InvariantCulture, $"zone={zone}")];
+        string[] arguments = zone is null
+            ? [DatapathOf(datapathType)]
+            : [DatapathOf(datapathType), string.Create(CultureInfo.InvariantCulture, $"zone={zone}")];
         await foreach (var line in vswitchd.ReadLinesAsync("dpctl/dump-conntrack", arguments, cancellation).ConfigureAwait(false))
         {
             if (Parse(line) is { } connection) yield return connection;
@@ -128,7 +130,7 @@ public static class ConntrackDump
         };
     }
 
-    /// <summary>A detailed listing has a state for each direction.</summary>
+    /// <summary>Parses the protocol state. A detailed dump has one for each direction.</summary>
     private static ReadOnlySpan<char> ParseState(ReadOnlySpan<char> details) => Extract(details, "state_orig=", ",") switch
     {
         "" => Extract(details, "state=", ","),
@@ -147,7 +149,7 @@ public static class ConntrackDump
         return Extract(details, "flags_orig=", ",").Contains("WINDOW_SCALE", StringComparison.Ordinal) ? TcpHandshake.Reset : TcpHandshake.Unknown;
     }
 
-    /// <summary>0 if it is not printed.</summary>
+    /// <summary>Parses the number after a name; 0 if the name is missing.</summary>
     private static uint Number(ReadOnlySpan<char> text, string name) =>
         uint.TryParse(Extract(text, name, ","), NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number : 0;
 

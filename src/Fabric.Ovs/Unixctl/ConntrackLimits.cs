@@ -12,7 +12,7 @@ public readonly record struct ConntrackLimit(int? Zone, long Tracked, long Most)
 /// <summary>Reads the limits of a datapath's connection tracker (<c>dpctl/ct-get-maxconns</c>, <c>dpctl/ct-get-limits</c>, ovs-dpctl(8)).</summary>
 public static class ConntrackLimits
 {
-    /// <param name="datapathType">As in the column of a bridge: <c>system</c> or <c>netdev</c>.</param>
+    /// <param name="datapathType">The bridge's <c>datapath_type</c>: <c>system</c> or <c>netdev</c>.</param>
     /// <param name="zones">The zones whose limits are read.</param>
     /// <returns>The limits that are set. The kernel datapath reports no global limit, because it uses the host's net.netfilter.nf_conntrack_max.</returns>
     /// <exception cref="UnixctlException">The daemon does not run.</exception>

@@ -128,7 +128,8 @@ public sealed class UnixctlClient(string socketPath)
             error = exception;
         }
 
-        throw new UnixctlException(operation, $"the daemon at {SocketPath} gave no complete answer: {error?.Message ?? "it closed the connection"}", isTransient: true, error);
+        throw new UnixctlException(
+            operation, $"the daemon at {SocketPath} gave no complete answer: {error?.Message ?? "it closed the connection"}", isTransient: true, error);
     }
 }
 

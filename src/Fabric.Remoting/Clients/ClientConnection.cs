@@ -28,7 +28,7 @@ internal sealed class ClientConnection(ActorSystem system, string node, ClientOb
         }
     }
 
-    /// <summary>Returns when no member responds any more, because the list of members may have changed.</summary>
+    /// <summary>Connects, and pings the cluster. Returns after a failed ping, so that the caller can choose from the current members.</summary>
     /// <param name="contact">The initial contact. Its receptionist returns the two members that the client then uses (cluster.conf).</param>
     /// <returns>Whether a member has responded at all.</returns>
     private async Task<bool> StayConnectedAsync(Address contact, CancellationToken cancellationToken)

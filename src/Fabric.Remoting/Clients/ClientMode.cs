@@ -9,7 +9,7 @@ namespace Fabric.Remoting;
 /// </summary>
 internal sealed class ClientMode(ClusterContext context)
 {
-    private FrozenDictionary<string, (long Number, long Since)> _renewals = FrozenDictionary<string, (long, long)>.Empty;
+    private FrozenDictionary<string, (long Count, long SeenAt)> _renewals = FrozenDictionary<string, (long, long)>.Empty;
 
     /// <summary>Returns when the agent has taken a slot, or its actor system has terminated.</summary>
     public async Task RunAsync(CancellationToken cancellationToken)
@@ -59,8 +59,8 @@ internal sealed class ClientMode(ClusterContext context)
     {
         var (leases, time) = (await context.Store.ReadLeasesAsync(RemotingJson.Prefix, cancellationToken), context.Time);
         _renewals = leases.ToFrozenDictionary(l => l.Name,
-            l => _renewals.TryGetValue(l.Name, out var last) && last.Number == l.Renewal ? last : (l.Renewal, time.GetTimestamp()), StringComparer.Ordinal);
+            l => _renewals.TryGetValue(l.Name, out var last) && last.Count == l.Renewal ? last : (l.Renewal, time.GetTimestamp()), StringComparer.Ordinal);
         return ClusterSnapshot.Of([.. leases.Select(l => new ObservedLease(l,
-            time.GetElapsedTime(_renewals[l.Name].Since) >= l.Duration ? LeaseLiveness.Expired : LeaseLiveness.Live))]);
+            time.GetElapsedTime(_renewals[l.Name].SeenAt) >= l.Duration ? LeaseLiveness.Expired : LeaseLiveness.Live))]);
     }
 }

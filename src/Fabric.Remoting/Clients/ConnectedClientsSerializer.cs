@@ -8,6 +8,7 @@ namespace Fabric.Remoting;
 /// <summary>Serializes <see cref="ConnectedClients"/> as one node name per line.</summary>
 internal sealed class ConnectedClientsSerializer(ExtendedActorSystem system) : SerializerWithStringManifest(system)
 {
+    // Part of the wire format, so it does not follow the type's name.
     private const string ReportManifest = "here";
 
     public override int Identifier => 9443;

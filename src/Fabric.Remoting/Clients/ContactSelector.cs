@@ -39,14 +39,14 @@ public sealed class ContactSelector(string node)
         }
     }
 
-    /// <summary>The member has served a request.</summary>
+    /// <summary>Resets the failure count after the member has served a request.</summary>
     public void RecordSuccess()
     {
         lock (_gate)
             _failures = 0;
     }
 
-    /// <summary>The member has answered that it can't serve a request.</summary>
+    /// <summary>Moves to the next preferred member, because this one has refused a request.</summary>
     public void RecordRefusal(Address member)
     {
         lock (_gate)

@@ -8,7 +8,7 @@ namespace Fabric.Remoting;
 /// <param name="EndPoint">The address that other agents connect to. With port 0 the kernel picks a port, which is kept until the agent stops.</param>
 public sealed record AgentClusterOptions(string Node, IPEndPoint EndPoint)
 {
-    /// <summary>The highest format level that this release can read.</summary>
+    /// <summary>The highest format level (version of the stored data) that this release can read.</summary>
     public int Format { get; init; } = FormatLevel.Newest;
 
     /// <summary>The maximum number of members, which bounds gossip traffic. Further agents become cluster clients.</summary>

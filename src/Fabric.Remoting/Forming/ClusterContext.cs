@@ -65,7 +65,7 @@ internal sealed class ClusterContext(
         system.ActorOf(Props.Create(() => new ClientsActor(clients, time)), ClientsActor.Name);
     }
 
-    /// <param name="slot">Null for a client.</param>
+    /// <param name="slot">The number of the agent's membership lease; null for a cluster client.</param>
     /// <exception cref="InvalidOperationException">The system does not start.</exception>
     public async Task<ClusterSystem> StartSystemAsync(int? slot, CancellationToken cancellationToken)
     {

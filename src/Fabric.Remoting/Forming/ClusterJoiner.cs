@@ -39,7 +39,8 @@ internal sealed class ClusterJoiner(ClusterContext context, AkkaCluster cluster,
             case ClusterFormation.Step.Join join when _join is not null && _join.Epoch != join.Epoch:
             case ClusterFormation.Step.FoundCluster when _join is not null:
                 return $"cluster {_join.Epoch} ended before this agent was up in it";
-            case ClusterFormation.Step.Join join when _foundedEpoch == 0 && (_join is null ? gate.MayJoin(snapshot) : !join.SeedNodes.SequenceEqual(_join.SeedNodes)):
+            case ClusterFormation.Step.Join join
+                when _foundedEpoch == 0 && (_join is null ? gate.MayJoin(snapshot) : !join.SeedNodes.SequenceEqual(_join.SeedNodes)):
                 gate.Open();
                 (_join, _joinedAt) = (join, context.Time.GetTimestamp());
                 cluster.JoinSeedNodes(join.SeedNodes.Select(Address.Parse));
@@ -52,7 +53,8 @@ internal sealed class ClusterJoiner(ClusterContext context, AkkaCluster cluster,
         }
         if (Epoch > 0 || _join is null || ReachesMember() || context.Time.GetElapsedTime(_joinedAt) <= JoinTimeout)
             return null;
-        context.Observations.Suspects.Add(snapshot.Slots.Where(s => s.Record?.Address is { } seed && _join.SeedNodes.Contains(seed)).Select(s => s.Record!.Node));
+        context.Observations.Suspects.Add(
+            snapshot.Slots.Where(s => s.Record?.Address is { } seed && _join.SeedNodes.Contains(seed)).Select(s => s.Record!.Node));
         return $"no seed node of cluster {_join.Epoch} has answered: this agent tries again";
     }
 

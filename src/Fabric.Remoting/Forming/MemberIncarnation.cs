@@ -27,10 +27,10 @@ internal sealed class MemberIncarnation(ClusterContext context, ClusterSystem sy
                 var snapshot = ClusterSnapshot.Of(watcher.Observer.Snapshot());
                 var before = status.Members;
                 status = status.WithSnapshot(snapshot, context.Slots, context.Observations.Members);
-                // An update restarts the search for a reachable member.
+                // Update the contacts only on a change, because an update restarts the search for a reachable member.
                 if (joiner.Epoch == 0 && !before.SequenceEqual(status.Members))
                     context.Contacts.Update(status.Members);
-                // While the store refuses writes, all leases look expired.
+                // Decide nothing while the store refuses writes, because all leases look expired then.
                 if (slot.Fault is null && await StepAsync(snapshot, cancellationToken) is { } end)
                     return end;
             }
@@ -38,7 +38,7 @@ internal sealed class MemberIncarnation(ClusterContext context, ClusterSystem sy
                 return new IncarnationEnd("another agent has taken this agent's member slot") { NeedsOtherSlot = true };
             if (watcher.Observer.HasSynced)
                 context.StoreFault = slot.Fault;
-            // After the write, so that the store shows the agent as up when its status does.
+            // Publish after the write, so that the store shows the agent as up when its status does.
             context.Publish(status with { Epoch = joiner.Epoch, IsPartitioned = joiner.Partition is not null });
             await watcher.WaitAsync(changeCount, joiner.IsJoining ? JoinPollInterval : NextDeadline(), cancellationToken);
         }

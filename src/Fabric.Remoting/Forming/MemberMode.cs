@@ -9,10 +9,10 @@ internal sealed class MemberMode(ClusterContext context)
     private readonly LeaseWatcher _watcher = new(context.Store, RemotingJson.Prefix, context.Time,
         reason => context.StoreFault = $"leases can't be watched: {reason}");
 
-    /// <summary>Returns if all slots are taken.</summary>
+    /// <summary>Acquires a slot and runs as a member. Returns if all slots are taken.</summary>
     public async Task RunAsync(CancellationToken cancellationToken)
     {
-        // Leaving needs the watch too, so the caller's token does not end it.
+        // A graceful leave still needs the lease watch, so the caller's token does not stop the watch.
         using var stopping = new CancellationTokenSource();
         var watching = _watcher.RunAsync(stopping.Token);
         try

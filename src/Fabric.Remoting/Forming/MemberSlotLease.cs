@@ -54,7 +54,8 @@ internal sealed class MemberSlotLease(IClusterStore store, int number, long vers
         return outcome is not LeaseAcquireResult.LeaseLost;
     }
 
-    /// <summary>Whether the lease was deleted, or restored from a backup with an earlier agent of this node. A leaving agent yields to its successor.</summary>
+    /// <summary>Whether this agent may take the lease back: it was deleted, or restored from a backup that names an earlier agent of this node.</summary>
+    /// <remarks>A leaving agent, whose record has no address, never does, because its successor may hold the lease.</remarks>
     private bool IsLostByStore(Lease? current) =>
         Record.Address is not null && (current is null || RemotingJson.TryDecode(current.Value, RemotingJson.Default.SlotRecord)?.Node == Record.Node);
 

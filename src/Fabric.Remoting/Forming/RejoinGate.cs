@@ -29,7 +29,7 @@ internal sealed class RejoinGate(ClusterContext context, ActorSystem system, int
         [.. snapshot.Slots.Where(s => s is { IsAlive: true, Record: { } r } && suspects.Contains(r.Node) && (r.Epoch > 0 || s.Number < slot))
             .Select(s => s.Record!)];
 
-    /// <summary>Starts the probes that are due. Call it again after each change.</summary>
+    /// <summary>Returns whether the agent may join now, and starts the probes that are due. Call it again after each change.</summary>
     public bool MayJoin(ClusterSnapshot snapshot)
     {
         var blockers = Blockers(snapshot, slot, context.Observations.Suspects);
@@ -69,10 +69,10 @@ internal sealed class RejoinGate(ClusterContext context, ActorSystem system, int
         _opened.Dispose();
     }
 
-    /// <summary>The reply comes over a connection that the peer opens, so a probe tests both directions.</summary>
+    /// <summary>Clears a suspected peer if it replies. The reply comes over a connection that the peer opens, so both directions are tested.</summary>
     private async Task ProbeAsync(SlotRecord peer)
     {
-        // Akka answers at once, with an empty identity, for an address that it has gated.
+        // Pace failed probes: for a gated address, Akka replies at once with an empty identity.
         var interval = NoThrow.Delay(ProbeTimeout, context.Time, _opened.Token);
         if (await IdentifyAsync(peer) is null)
             await interval;

@@ -5,6 +5,8 @@ namespace Fabric.Remoting;
 
 /// <summary>One agent of the cluster, as Akka on another agent sees it.</summary>
 /// <param name="Address">The address for requests to the agent (<see cref="RemoteRequest"/>).</param>
+/// <param name="Slot">The number of the agent's membership lease.</param>
+/// <param name="IsControl">Whether the agent counts in the split brain resolver's majority, and may run the singletons.</param>
 /// <param name="Status">Akka's member status: joining, weaklyup, up, leaving, exiting or down. Or <see cref="Waiting"/>.</param>
 /// <param name="UnreachableFrom">The nodes whose heartbeats the agent does not answer, sorted by name.</param>
 /// <param name="Since">When the status or reachability last changed, by the observing agent's clock.</param>
@@ -17,7 +19,7 @@ public sealed record AgentObservation(
     /// <summary>A majority of the nine members that monitor each member in a large cluster.</summary>
     private const int MonitorMajority = 5;
 
-    /// <summary>The format level that the agent's release can read (<see cref="Messages.FormatLevel"/>).</summary>
+    /// <summary>The highest version of the stored data that the agent's release can read (<see cref="Messages.FormatLevel"/>).</summary>
     public int Format { get; init; }
 
     public bool IsReachable => UnreachableFrom.IsEmpty;

@@ -15,7 +15,7 @@ internal static class MemberRoles
     private const string Slot = "seat=";
     private const string Format = "format=";
 
-    /// <param name="slot">The number of the agent's membership lease (a seat on the wire); null for a cluster client.</param>
+    /// <param name="slot">The number of the agent's membership lease (the role <c>seat=</c>); null for a cluster client.</param>
     /// <param name="format">The highest <see cref="FormatLevel"/> that the agent can read.</param>
     public static ImmutableArray<string> Of(string node, int? slot, bool isControl, int format) =>
     [

@@ -13,6 +13,7 @@ internal sealed class RemoteMessageSerializer(ExtendedActorSystem system) : Seri
 
     public override int Identifier => 9442;
 
+    // The manifests are part of the wire format, so they do not follow the types' names.
     public override string Manifest(object o) => o switch
     {
         RemoteMessage.Request => "ask",

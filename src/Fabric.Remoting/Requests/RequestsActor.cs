@@ -6,6 +6,7 @@ namespace Fabric.Remoting;
 /// <summary>Accepts requests from other agents. A child actor serves each one for as long as the requester keeps reading.</summary>
 internal sealed class RequestsActor : ReceiveActor
 {
+    /// <summary>Agents of all releases select the actor by this name.</summary>
     public const string Name = "answers";
 
     /// <summary>The status of an aborted response, so that the requester does not mistake it for a complete one.</summary>

@@ -37,7 +37,7 @@ internal sealed class TlsAssociation(Address local, Address remote, Stream strea
         return false;
     }
 
-    [Obsolete("Akka's own name for closing; it still calls it")]
+    [Obsolete("Obsolete in Akka, which still calls it; use Close")]
     public override void Disassociate() => Close();
 
     /// <summary>Flushes the send queue, then closes the connection.</summary>

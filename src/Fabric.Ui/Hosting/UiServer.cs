@@ -96,7 +96,8 @@ internal static class UiServer
         builder.Services.AddRouting();
         builder.Services.AddRazorComponents().AddInteractiveServerComponents();
         // ASP.NET creates a key at its start, by default in the user's home folder. No key is needed after this process.
-        builder.Services.Configure<KeyManagementOptions>(keys => (keys.XmlRepository, keys.XmlEncryptor) = (new InMemoryKeyRepository(), new NullXmlEncryptor()));
+        builder.Services.Configure<KeyManagementOptions>(keys =>
+            (keys.XmlRepository, keys.XmlEncryptor) = (new InMemoryKeyRepository(), new NullXmlEncryptor()));
         builder.Services.AddSingleton(cluster.Journals).AddSingleton(cluster).AddSingleton<Timeline.TimelineReader>()
             .AddSingleton<Timeline.DenialMarks>().AddSingleton<Traffic.TrafficSource>()
             .AddSingleton<ConnectionReader>().AddSingleton<MapReader>().AddScoped<ViewState>();

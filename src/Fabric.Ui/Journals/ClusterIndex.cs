@@ -4,7 +4,7 @@ using Fabric.Messages;
 
 namespace Fabric.Ui.Journals;
 
-/// <summary>The history indexes of all nodes, shared by all browser sessions.</summary>
+/// <summary>The indexes of all nodes' journals (event logs), shared by all browser sessions.</summary>
 /// <remarks>Thread-safe.</remarks>
 internal sealed class ClusterIndex(JournalSource journals)
 {

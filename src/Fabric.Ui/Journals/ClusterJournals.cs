@@ -29,7 +29,8 @@ internal sealed class ClusterJournals(UiRequest request) : IJournalProvider
         var nodes = status.Remoting is null ? [status.Node] : await history.ListNodesAsync();
         var (byNode, missing) = (opened.ToLookup(journal => journal.Node), new ConcurrentDictionary<NodeName, string>());
         var uids = history.Members.Members.Where(member => !member.IsFormer).ToLookup(member => member.Node, member => member.NodeUid);
-        var journals = await NodeQuery.ForEachAsync(nodes, async node => NodeJournal.AssignTimeRanges(await ReadAsync(node, [.. byNode[node]])), cancellationToken);
+        var journals = await NodeQuery.ForEachAsync(
+            nodes, async node => NodeJournal.AssignTimeRanges(await ReadAsync(node, [.. byNode[node]])), cancellationToken);
         foreach (var (node, reason) in history.MissingNodes)
             missing.TryAdd(node, reason);
         return new CurrentJournals([.. journals.SelectMany(perNode => perNode).OrderBy(journal => journal.Node)], missing.ToImmutableSortedDictionary());

@@ -26,7 +26,7 @@ internal sealed class JournalSource : IAsyncDisposable
     private const int PauseFactor = 20;
 
     private readonly IJournalProvider _provider;
-    private readonly Queue<(NodeJournal Journal, long Since)> _replaced = [];
+    private readonly Queue<(NodeJournal Journal, long ReplacedAt)> _replaced = [];
     private CurrentJournals _current = new([], ImmutableSortedDictionary<NodeName, string>.Empty);
 
     private JournalSource(IJournalProvider provider) => _provider = provider;
@@ -88,7 +88,7 @@ internal sealed class JournalSource : IAsyncDisposable
             }
             catch (Exception e) when (e is CommandException or HistoryException or Actors.JournalException or IOException)
             {
-                // Keep showing the old journals, which carry their own end time.
+                // Keep showing the old journals, and mark every node's latest events as missing.
                 _current = _current with { Missing = _current.Nodes.DistinctBy(n => n.Node).ToImmutableSortedDictionary(n => n.Node, _ => e.Message) };
             }
             if (hasChanged || !missing.Keys.SequenceEqual(Missing.Keys))
@@ -129,7 +129,7 @@ internal sealed class JournalSource : IAsyncDisposable
         _current = await _provider.RefreshAsync(old, cancellationToken);
         foreach (var journal in old.ExceptBy(_current.Nodes.Select(n => n.History), n => n.History))
             _replaced.Enqueue((journal, Stopwatch.GetTimestamp()));
-        while (_replaced.TryPeek(out var oldest) && Stopwatch.GetElapsedTime(oldest.Since) > CloseDelay)
+        while (_replaced.TryPeek(out var oldest) && Stopwatch.GetElapsedTime(oldest.ReplacedAt) > CloseDelay)
             await _replaced.Dequeue().Journal.DisposeAsync();
         return !old.SequenceEqual(_current.Nodes);
     }

@@ -3,7 +3,7 @@ using Fabric.Messages;
 
 namespace Fabric.Ui.Journals;
 
-/// <summary>One node's journal, readable up to its last event at the time it was opened.</summary>
+/// <summary>One node's journal (event log), readable up to its last event at the time it was opened.</summary>
 /// <param name="Folder">The temporary folder of a fetched copy, deleted on disposal; null if this object does not own the file.</param>
 internal sealed record NodeJournal(NodeName Node, NodeHistory History, string? Folder) : IAsyncDisposable
 {

@@ -11,7 +11,8 @@ internal static class CheckPods
 
     public static bool AreShown(ViewState state) => state[Parameter] == Shown;
 
-    public static bool AreInvolvedIn(TrafficRecord record) => CheckObjects.IsTestPod($"{record.Flow.Source}") || CheckObjects.IsTestPod($"{record.Flow.Target}");
+    public static bool AreInvolvedIn(TrafficRecord record) =>
+        CheckObjects.IsTestPod($"{record.Flow.Source}") || CheckObjects.IsTestPod($"{record.Flow.Target}");
 
     public static ClusterMap RemoveFrom(ClusterMap map) =>
         !map.Pods.Any(pod => CheckObjects.IsTestPod(pod.Name)) && map.Connections?.Any(AreInvolvedIn) != true ? map : map with

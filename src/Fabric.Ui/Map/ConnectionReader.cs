@@ -19,7 +19,9 @@ internal sealed class ConnectionReader(TrafficSource traffic)
     /// <param name="at">Null for the newest records.</param>
     /// <returns>Null if no node keeps flow records.</returns>
     public async Task<ImmutableArray<MapConnection>?> HourBeforeAsync(DateTimeOffset? at, CancellationToken cancellationToken) =>
-        await traffic.ReadLastHourAsync(at, cancellationToken) is { RespondingNodes: > 0 } hour ? await Task.Run(() => Aggregate(hour.Records), cancellationToken) : null;
+        await traffic.ReadLastHourAsync(at, cancellationToken) is { RespondingNodes: > 0 } hour
+            ? await Task.Run(() => Aggregate(hour.Records), cancellationToken)
+            : null;
 
     private static ImmutableArray<MapConnection> Aggregate(ImmutableArray<TrafficRecord> records) =>
     [
@@ -28,8 +30,8 @@ internal sealed class ConnectionReader(TrafficSource traffic)
            where !flow.IsPolicyExempt
            let connection = new ConnectionTuple(flow.TranslatedSource ?? flow.Source.Address, flow.Target.Address, flow.Protocol, flow.Port)
            group record by (Source: NameOf(flow.Source), Target: NameOf(flow.Target), connection, flow.Network) into matches
-           select new MapConnection(matches.Key.Source, matches.Key.Target, matches.Key.connection, matches.Key.Network, matches.Min(r => r.First), matches.Max(r => r.Last),
-               null)
+           select new MapConnection(matches.Key.Source, matches.Key.Target, matches.Key.connection, matches.Key.Network,
+               matches.Min(r => r.First), matches.Max(r => r.Last), null)
            {
                Domains = [.. matches.SelectMany(r => r.Flow.Target.Domains).Distinct()],
                HasRecordedDenial = matches.Any(r => r.Flow.Verdict == TrafficVerdict.Denied),

@@ -34,7 +34,9 @@ public sealed class MapLayout
         if (ShowsAllPods)
             LayOutExpanded(groups);
         else
-            LayOutCollapsed(groups, groups.FirstOrDefault(g => g.Id == expanded || expanded is { Kind: Selection.Pod } && g.Pods.Any(p => p.Name == expanded.Name)));
+            LayOutCollapsed(groups, groups.FirstOrDefault(IsSelected));
+
+        bool IsSelected(MapGroup g) => g.Id == expanded || expanded is { Kind: Selection.Pod } && g.Pods.Any(p => p.Name == expanded.Name);
     }
 
     /// <param name="Chips">The pods drawn in the box; <c>default</c> if it is collapsed.</param>
@@ -46,6 +48,7 @@ public sealed class MapLayout
         public int HiddenCount => IsExpanded ? Group.Pods.Length - Chips.Length : 0;
     }
 
+    /// <summary>A pod's labeled rectangle inside a box.</summary>
     public sealed record Chip(MapPod Pod, int X, int Y, int Width);
 
     /// <summary>The points at which lines attach to a pod: the left and right edges of its box, at the pod's height.</summary>
@@ -68,12 +71,12 @@ public sealed class MapLayout
     private void LayOutExpanded(ImmutableArray<MapGroup> groups)
     {
         const int Columns = 3;
-        const int FindAnchors = (Width - Columns * BoxWidth) / (Columns - 1) - 20;
+        const int ColumnGap = (Width - Columns * BoxWidth) / (Columns - 1) - 20;
         foreach (var row in groups.Chunk(Columns))
         {
             var height = HeaderHeight + Math.Max(1, row.Max(g => g.Pods.Length)) * RowHeight + 6;
             foreach (var (i, group) in row.Index())
-                AddExpandedBox(group, i * (BoxWidth + FindAnchors), Height, BoxWidth, height, 1);
+                AddExpandedBox(group, i * (BoxWidth + ColumnGap), Height, BoxWidth, height, 1);
             Height += height + 3 * Gap;
         }
     }

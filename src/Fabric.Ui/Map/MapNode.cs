@@ -19,7 +19,11 @@ public sealed record MapNode(NodeName Node, string? State, bool HasJournal, Immu
     public int DirectPeers { get; init; }
 
     /// <summary>Its paths to other nodes: <c>2 direct, 1 tunnel</c>.</summary>
-    public string PathSummary => string.Join(", ", new[] { DirectPeers > 0 ? $"{DirectPeers} direct" : null, Tunnels > DirectPeers ? MapGroup.FormatCount(Tunnels - DirectPeers, "tunnel") : null }.OfType<string>());
+    public string PathSummary => string.Join(", ", new[]
+    {
+        DirectPeers > 0 ? $"{DirectPeers} direct" : null,
+        Tunnels > DirectPeers ? MapGroup.FormatCount(Tunnels - DirectPeers, "tunnel") : null,
+    }.OfType<string>());
 
     /// <summary>A short description of the node's problem; null if it is healthy.</summary>
     public string? Problem

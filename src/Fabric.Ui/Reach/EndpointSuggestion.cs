@@ -63,7 +63,8 @@ public sealed record EndpointSuggestion(string Name, bool IsPod, string Details)
             {
                 return services.Frontends.GroupBy(f => $"{f.Namespace}/{f.Name}")
                     .Select(s =>
-                        new EndpointSuggestion(s.Key, false, $"Service, {string.Join(", ", s.SelectMany(f => f.Addresses).Select(a => a.Address).Distinct())}"));
+                        new EndpointSuggestion(s.Key, false,
+                            $"Service, {string.Join(", ", s.SelectMany(f => f.Addresses).Select(a => a.Address).Distinct())}"));
             }
         }
         return [];

@@ -43,7 +43,8 @@ internal sealed record ReachQuery(string From, string To, string? Protocol, usho
     /// <exception cref="CommandException">The parameters don't describe a valid packet.</exception>
     public PacketQuery ToPacketQuery() => PacketDescription.Parse(From, To, Protocol, Protocol == Ping ? null : Port, names: ("From", "To"));
 
-    private static bool NeedsDiagnosis(string endpoint) => EndpointName.Parse(endpoint, "") is not { Kind: EndpointKind.Any or EndpointKind.Address, Port: null };
+    private static bool NeedsDiagnosis(string endpoint) =>
+        EndpointName.Parse(endpoint, "") is not { Kind: EndpointKind.Any or EndpointKind.Address, Port: null };
 
     private static ushort? PortOf(string? text) =>
         ushort.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var port) && port > 0 ? port : null;

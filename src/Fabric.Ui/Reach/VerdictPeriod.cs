@@ -28,5 +28,6 @@ public sealed record VerdictPeriod(DateTimeOffset From, DateTimeOffset To, bool 
     }
 
     /// <summary>The period that contains a moment.</summary>
-    public static VerdictPeriod Containing(ImmutableArray<VerdictPeriod> history, DateTimeOffset moment) => history.LastOrDefault(s => s.From <= moment) ?? history[0];
+    public static VerdictPeriod Containing(ImmutableArray<VerdictPeriod> history, DateTimeOffset moment) =>
+        history.LastOrDefault(s => s.From <= moment) ?? history[0];
 }

@@ -13,7 +13,8 @@ internal static class NewestJournal
     /// <summary>Tries the nodes with the newest events, because their agents were running.</summary>
     /// <returns>Null if the query fails on all of these journals.</returns>
     public static async Task<T?> QueryAsync<T>(
-        ImmutableArray<(NodeIndex Node, PastState? State)> nodes, DateTimeOffset? at, Func<HistoricalResults, Task<T>> query, CancellationToken cancellationToken)
+        ImmutableArray<(NodeIndex Node, PastState? State)> nodes, DateTimeOffset? at, Func<HistoricalResults, Task<T>> query,
+        CancellationToken cancellationToken)
         where T : class
     {
         foreach (var (node, _) in nodes.Where(n => n.State is not null).OrderByDescending(n => n.State!.State.Hlc).Take(MaxNodesTried))

@@ -34,10 +34,11 @@ internal sealed record ServiceList(NodeName? SourceNode, ImmutableArray<ServiceL
             .SelectMany(port => port.Addresses.Select(a => (a.Address, port.Request!.Pod))).ToLookup(p => p.Address, p => p.Pod);
         return new ServiceList(services.Node,
         [
-            .. services.Frontends.GroupBy(f => $"{f.Namespace}/{f.Name}").OrderBy(service => service.Key, StringComparer.Ordinal).Select(service => new Row(service.Key,
-                [.. service.SelectMany(f => f.Addresses).Select(a => a.Address).Distinct()],
-                [.. service.Select(f => f.NodePort is { } nodePort ? $"{f.Port} (node port {nodePort})" : $"{f.Port}").Distinct()],
-                [.. service.SelectMany(f => f.Endpoints).Select(e => EndOf(e.Address)).DistinctBy(end => $"{end}")], Sum(traffic[service.Key]))),
+            .. services.Frontends.GroupBy(f => $"{f.Namespace}/{f.Name}")
+                .OrderBy(service => service.Key, StringComparer.Ordinal).Select(service => new Row(service.Key,
+                    [.. service.SelectMany(f => f.Addresses).Select(a => a.Address).Distinct()],
+                    [.. service.Select(f => f.NodePort is { } nodePort ? $"{f.Port} (node port {nodePort})" : $"{f.Port}").Distinct()],
+                    [.. service.SelectMany(f => f.Endpoints).Select(e => EndOf(e.Address)).DistinctBy(end => $"{end}")], Sum(traffic[service.Key]))),
         ]);
 
         TrafficEnd EndOf(IpAddress address) => pods[address].FirstOrDefault() is { } pod

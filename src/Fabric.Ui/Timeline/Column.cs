@@ -13,7 +13,8 @@ public sealed record Column(DateTimeOffset From, DateTimeOffset To, long Events,
     /// <param name="seconds">All seconds with events, oldest first.</param>
     /// <param name="targetCount">The approximate number of columns.</param>
     /// <param name="collapseIdle">Whether to collapse each idle period into one column.</param>
-    public static ImmutableArray<Column> Divide(ImmutableArray<EventsInSecond> seconds, DateTimeOffset from, DateTimeOffset to, int targetCount, bool collapseIdle)
+    public static ImmutableArray<Column> Divide(
+        ImmutableArray<EventsInSecond> seconds, DateTimeOffset from, DateTimeOffset to, int targetCount, bool collapseIdle)
     {
         var (first, end) = (from.ToUnixTimeSeconds(), Math.Max(to.ToUnixTimeSeconds(), from.ToUnixTimeSeconds() + 1));
         var periods = collapseIdle ? BusyPeriods(seconds, first, end, Math.Max(30, (end - first) / 60)) : [(first, end)];

@@ -19,7 +19,8 @@ internal sealed class DenialMarks(JournalSource journals, TrafficSource traffic)
         if (_lastReadTimestamp is { } read && (!journals.IsLive || Stopwatch.GetElapsedTime(read) < TrafficSource.RefreshInterval / 2))
             return _marks;
         var since = journals.Nodes.Min(n => n.History.Extent.FirstTime!.Value);
-        var denials = (await traffic.ReadAsync(new TrafficQuery(since, null, TrafficFilter.All) { Limit = 0, IncludeDenials = true }, cancellationToken)).Denials;
+        var denials = (await traffic.ReadAsync(
+            new TrafficQuery(since, null, TrafficFilter.All) { Limit = 0, IncludeDenials = true }, cancellationToken)).Denials;
         ImmutableArray<Mark> marks =
         [
             .. from denial in denials

@@ -19,7 +19,8 @@ public enum MarkKind
 }
 
 /// <summary>A notable event, shown as a marker on the timeline.</summary>
-/// <param name="Time">The HLC time, like all times on the timeline.</param>
+/// <param name="Time">The hybrid logical clock's time, like all times on the timeline.</param>
+/// <param name="Ordering">The event's position in the node's journal; 0 for a denial.</param>
 /// <param name="Text">The event's own description.</param>
 public sealed record Mark(DateTimeOffset Time, MarkKind Kind, NodeName Node, long Ordering, string Text)
 {

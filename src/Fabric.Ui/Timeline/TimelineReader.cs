@@ -10,7 +10,7 @@ namespace Fabric.Ui.Timeline;
 internal sealed class TimelineReader(ClusterIndex cluster, DenialMarks denials)
 {
     private readonly SemaphoreSlim _lock = new(1);
-    private readonly Dictionary<(NodeName, string), (long Through, ImmutableArray<Mark> Marks)> _marks = [];
+    private readonly Dictionary<(NodeName, string), (long LastOrdering, ImmutableArray<Mark> Marks)> _marks = [];
     private TimelineData _data = new([], []);
     private ImmutableArray<NodeIndex> _loadedNodes = [];
     private ImmutableArray<Mark> _denied = [];
@@ -40,7 +40,8 @@ internal sealed class TimelineReader(ClusterIndex cluster, DenialMarks denials)
                 return _data;
             await Task.WhenAll(nodes.Except(_loadedNodes)
                 .Select(n => cluster.ThrottleAsync(() => FindMarksAsync(n.Journal, cancellationToken), cancellationToken)));
-            var marks = nodes.SelectMany(n => _marks.GetValueOrDefault(n.Journal.Key, (Through: 0, Marks: [])).Marks.Where(m => n.Journal.Covers(m.Time)));
+            var marks = nodes.SelectMany(n => _marks.GetValueOrDefault(n.Journal.Key, (LastOrdering: 0, Marks: [])).Marks
+                .Where(m => n.Journal.Covers(m.Time)));
             _data = new TimelineData(CountPerSecond(nodes, denied), [.. marks.Concat(denied).OrderBy(m => m.Time).ThenBy(m => m.Node)]);
             (_loadedNodes, _denied) = (nodes, denied);
             return _data;
@@ -53,12 +54,12 @@ internal sealed class TimelineReader(ClusterIndex cluster, DenialMarks denials)
 
     private async Task FindMarksAsync(NodeJournal journal, CancellationToken cancellationToken)
     {
-        (long Through, ImmutableArray<Mark> Marks) cached;
+        (long LastOrdering, ImmutableArray<Mark> Marks) cached;
         lock (_marks)
             cached = _marks.GetValueOrDefault(journal.Key, (0, []));
         try
         {
-            var found = await MarkReader.ReadAsync(journal, cached.Through, cancellationToken);
+            var found = await MarkReader.ReadAsync(journal, cached.LastOrdering, cancellationToken);
             lock (_marks)
                 _marks[journal.Key] = (journal.History.Extent.LastOrdering, [.. cached.Marks, .. found]);
         }

@@ -15,7 +15,7 @@ internal sealed class TimelineWindow
         ("10m", "10 minutes", TimeSpan.FromMinutes(10)),
     ];
 
-    /// <summary>Without a minimum, a very short journal would be drawn as one wide bar.</summary>
+    /// <summary>The shortest range shown. Without it, a very short journal would be drawn as one wide bar.</summary>
     private static readonly TimeSpan s_minLength = TimeSpan.FromMinutes(1);
 
     private TimeSpan? _length;

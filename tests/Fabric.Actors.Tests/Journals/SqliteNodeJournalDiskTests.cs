@@ -22,7 +22,7 @@ public sealed class SqliteNodeJournalDiskTests : IDisposable
     }
 
     [SkippableFact]
-    public async Task A_full_disk_makes_appends_unknown_until_there_is_room_again()
+    public async Task Appends_have_an_unknown_outcome_while_the_disk_is_full()
     {
         Mount();
         await using var journal = SqliteNodeJournal.Open(Path.Combine(Disk, "journal.db"));

@@ -100,7 +100,7 @@ public sealed class NodeLeaseTests
     });
 
     [Fact]
-    public void An_incarnation_that_others_may_have_seen_is_not_taken_again() => SimulatedLoop.Run(async time =>
+    public void An_incarnation_number_that_others_may_have_seen_is_not_reused() => SimulatedLoop.Run(async time =>
     {
         var store = new UnsureStore(_store)
         {

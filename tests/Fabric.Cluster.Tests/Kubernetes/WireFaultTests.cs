@@ -23,7 +23,7 @@ public sealed class WireFaultTests
     }
 
     [Fact]
-    public async Task A_write_whose_answer_breaks_off_may_have_been_carried_out()
+    public async Task A_write_with_a_truncated_response_may_have_been_applied()
     {
         using var server = new ScriptedServer("HTTP/1.1 201 Created\r\nContent-Length: 500\r\n\r\n" + Node);
         using var api = server.Open();
@@ -58,7 +58,7 @@ public sealed class WireFaultTests
     [InlineData("AlreadyExists", ApiFault.AlreadyExists)]
     [InlineData("Conflict", ApiFault.Conflict)]
     [InlineData("", ApiFault.Conflict)]
-    public async Task Only_the_reason_says_that_an_object_exists(string reason, ApiFault fault)
+    public async Task AlreadyExists_is_recognized_only_by_the_status_reason(string reason, ApiFault fault)
     {
         using var server = new ScriptedServer(Answer("409 Conflict", $$"""{"kind":"Status","code":409,"reason":"{{reason}}"}"""));
         using var api = server.Open();

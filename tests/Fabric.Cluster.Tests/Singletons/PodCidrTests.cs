@@ -31,7 +31,7 @@ public sealed class PodCidrTests
     }
 
     [Fact]
-    public void A_reported_block_that_the_stream_lacks_goes_only_to_its_node()
+    public void A_reported_but_unrecorded_block_is_assigned_only_to_its_node()
     {
         Configure(V4);
         var reported = ImmutableSortedDictionary<Cidr, NodeName>.Empty
@@ -153,7 +153,7 @@ public sealed class PodCidrTests
     }
 
     [Fact]
-    public void Only_the_source_that_was_chosen_gives_blocks()
+    public void Only_the_configured_source_assigns_blocks()
     {
         Do(new PodCidr.Command.Configure(PodCidr.SourceKubernetes, [V4]));
         Assert.Equal("source-fixed", Assert.IsType<Decision.Rejected>(Entity.Decide(
@@ -195,7 +195,7 @@ public sealed class PodCidrTests
     }
 
     [Fact]
-    public void A_uid_at_two_names_gets_one_block()
+    public void Two_node_names_with_the_same_uid_get_one_block()
     {
         Configure(V4);
         Do(new PodCidr.Command.Assign([new NodeRef(new NodeName("a"), "same"), new NodeRef(new NodeName("b"), "same")], Rested));

@@ -105,7 +105,8 @@ public sealed class ExchangeTests : IAsyncLifetime
         foreach (var node in nodes)
         {
             await using var history = await NodeHistory.OpenAsync(node.Path, default);
-            past.Add(await PastNode.ReadAsync(history, await history.FindMomentAsync(null, default), new FlowTexts(history), default) with { Conntrack = tracker });
+            past.Add(await PastNode.ReadAsync(history, await history.FindMomentAsync(null, default), new FlowTexts(history), default)
+                with { Conntrack = tracker });
         }
         var question = new PacketQuery(from, to, protocol, protocol == PacketProtocol.Icmp ? null : (ushort)80, established);
         return await new ExchangeSimulator(new RecordedTracer()).SimulateAsync([.. past], question, default);

@@ -34,7 +34,7 @@ public sealed class DelegatedIpamTests
     [InlineData("STATUS", "1.0.0", false)]
     [InlineData("GC", "1.1.0", true)]
     [InlineData("STATUS", "1.1.0", true)]
-    public void A_call_is_forwarded_as_it_came_where_its_version_knows_the_command(string command, string version, bool runs)
+    public void A_call_is_forwarded_unchanged_if_its_CNI_version_has_the_command(string command, string version, bool runs)
     {
         var request = Request(command, version);
         var exec = DelegatedIpam.ForwardFrame(request, 5);
@@ -57,7 +57,7 @@ public sealed class DelegatedIpamTests
         Assert.Equal([new CniEnvOverride("CNI_COMMAND", "DEL")], DelegatedIpam.UndoFrame(Request("ADD"), 2)!.Environment);
 
     [Fact]
-    public void An_add_gives_addresses_and_other_commands_nothing()
+    public void Only_ADD_returns_addresses()
     {
         var leased = DelegatedIpam.Interpret(Request("ADD"), Ended(0, """{"ips":[{"address":"10.0.0.2/24"}]}"""));
         Assert.Equal("10.0.0.2/24", Assert.IsType<IpamOutcome.Leased>(leased).Result.Ips.Single().Address.ToString());
@@ -81,7 +81,7 @@ public sealed class DelegatedIpamTests
     [InlineData(CniExecOutcome.NotStarted, 8, "", "can't be started", "can't be started", "")]
     [InlineData(CniExecOutcome.TimedOut, 0, "", "", "it did not end in time and was killed", "")]
     [InlineData(CniExecOutcome.OutputTooLong, 0, "", "", "it printed more than 768 KiB and was killed", "")]
-    public void Any_other_end_is_error_107(CniExecOutcome outcome, int status, string stdout, string stderr, string cause, string log)
+    public void Any_other_plugin_failure_is_error_107(CniExecOutcome outcome, int status, string stdout, string stderr, string cause, string log)
     {
         var error = Error(Ended(status, stdout, stderr, outcome));
         Assert.Equal(

@@ -29,7 +29,7 @@ public sealed class AdminServerTests
     }
 
     [Fact]
-    public async Task Status_tells_the_node_in_one_answer()
+    public async Task Status_summarizes_the_node_in_one_response()
     {
         await using var admin = await RunningAdmin.StartAsync();
         admin.Node.Readiness = new Readiness(50, "the pool is empty");
@@ -48,7 +48,7 @@ public sealed class AdminServerTests
     }
 
     [Fact]
-    public async Task Ports_and_addresses_know_since_when_they_are_what_they_are()
+    public async Task Ports_and_addresses_report_when_their_state_last_changed()
     {
         await using var admin = await RunningAdmin.StartAsync();
         using var client = AdminClient.Connect(admin.SocketPath);
@@ -67,7 +67,7 @@ public sealed class AdminServerTests
     }
 
     [Fact]
-    public async Task Flows_members_and_mesh_are_told()
+    public async Task Flows_members_and_mesh_are_served()
     {
         await using var admin = await RunningAdmin.StartAsync();
         using var client = AdminClient.Connect(admin.SocketPath);
@@ -113,7 +113,7 @@ public sealed class AdminServerTests
     }
 
     [Fact]
-    public async Task The_mesh_of_a_virtual_network_is_told_by_the_nodes_that_are_in_it()
+    public async Task The_mesh_of_a_virtual_network_is_reported_by_its_nodes()
     {
         await using var admin = await RunningAdmin.StartAsync(new MemoryJournal());
         using var client = AdminClient.Connect(admin.SocketPath);
@@ -135,7 +135,7 @@ public sealed class AdminServerTests
     }
 
     [Fact]
-    public async Task Another_agent_is_told_which_node_answers_for_an_address_if_it_does_not_know()
+    public async Task Another_agent_gets_the_announcing_node_of_an_address_unless_it_is_up_to_date()
     {
         await using var admin = await RunningAdmin.StartAsync(new MemoryJournal());
         using var client = AdminClient.Connect(admin.SocketPath);
@@ -181,7 +181,7 @@ public sealed class AdminServerTests
     [InlineData("/v1/networks/create?network=blue&subnet=10.9.0.0/24,fd09::/64&gateway=fd09::f&exclude=10.9.0.9,10.9.0.64/28&vni=77&blockPrefixLength=27",
         "create blue, VNI 77, 10.9.0.0/24 (gateway 10.9.0.1, blocks of /27, without 10.9.0.9/32, 10.9.0.64/28); fd09::/64 (gateway fd09::f, blocks of /120)")]
     [InlineData("/v1/networks/delete?network=blue", "delete blue")]
-    public async Task An_operation_is_asked_for_by_post_and_answers_what_was_done(string path, string operation)
+    public async Task An_operation_is_requested_by_POST_and_returns_its_result(string path, string operation)
     {
         await using var admin = await RunningAdmin.StartAsync(new MemoryJournal());
         using var client = AdminClient.Connect(admin.SocketPath);
@@ -230,7 +230,7 @@ public sealed class AdminServerTests
     [InlineData("unknown-network", HttpStatusCode.NotFound)]
     [InlineData("node-up", HttpStatusCode.Conflict)]
     [InlineData(null, HttpStatusCode.ServiceUnavailable)]
-    public async Task What_came_of_an_operation_is_told_apart(string? refusal, HttpStatusCode status)
+    public async Task The_outcomes_of_an_operation_are_distinguishable(string? refusal, HttpStatusCode status)
     {
         await using var admin = await RunningAdmin.StartAsync(new MemoryJournal());
         using var client = AdminClient.Connect(admin.SocketPath);
@@ -277,7 +277,7 @@ public sealed class AdminServerTests
     [InlineData("until=2026-05-04T03:02:01Z", 1)]
     [InlineData("since=1s", 0)]
     [InlineData("pod=default/nobody", 0)]
-    public async Task Events_are_found_by_what_is_known_of_them(string query, int count)
+    public async Task Events_can_be_filtered_by_their_attributes(string query, int count)
     {
         await using var admin = await RunningAdmin.StartAsync();
         using var client = AdminClient.Connect(admin.SocketPath);
@@ -291,7 +291,7 @@ public sealed class AdminServerTests
     }
 
     [Fact]
-    public async Task What_became_of_a_node_is_what_was_copied_of_it_and_the_tunnel_to_it()
+    public async Task A_nodes_history_has_its_copied_cluster_events_and_its_tunnel_events()
     {
         await using var admin = await RunningAdmin.StartAsync();
         using var client = AdminClient.Connect(admin.SocketPath);
@@ -310,7 +310,7 @@ public sealed class AdminServerTests
     }
 
     [Fact]
-    public async Task Following_goes_on_where_the_past_ends()
+    public async Task Following_continues_after_the_last_stored_event()
     {
         await using var admin = await RunningAdmin.StartAsync();
         using var client = AdminClient.Connect(admin.SocketPath);
@@ -343,7 +343,7 @@ public sealed class AdminServerTests
     }
 
     [Fact]
-    public async Task A_view_that_throws_is_an_answer_and_not_the_agents_end()
+    public async Task A_view_that_throws_returns_an_error_and_does_not_stop_the_agent()
     {
         var journal = new MemoryJournal();
         var loop = new EventLoop("fab-t loop", _ => { });

@@ -45,7 +45,7 @@ public sealed class ConflistEditTests : IDisposable
     [InlineData("\"mac\": true,", "", "capabilities was")]
     [InlineData("\"fabric-cni\"", "\"ptp\"", "the plugins were [ptp] and are [fabric-cni, ptp]")]
     [InlineData("\"pods\",", "\"pods\",,", "it is not a network configuration list")]
-    public async Task An_edit_that_is_undone_is_named_once_and_kept_in_a_copy(string from, string to, string named)
+    public async Task A_reverted_edit_is_reported_once_and_backed_up(string from, string to, string named)
     {
         await StepAsync();
         var edited = File.ReadAllText(ListPath).Replace(from, to, StringComparison.Ordinal);
@@ -58,7 +58,7 @@ public sealed class ConflistEditTests : IDisposable
     }
 
     [Fact]
-    public async Task A_changed_option_is_no_edit()
+    public async Task A_changed_option_does_not_count_as_a_manual_edit()
     {
         await StepAsync();
         await StepAsync("/run/moved.sock");

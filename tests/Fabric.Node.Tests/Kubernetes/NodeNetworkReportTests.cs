@@ -48,7 +48,7 @@ public sealed class NodeNetworkReportTests
     }
 
     [Fact]
-    public void A_condition_keeps_its_time_until_it_changes_and_nothing_new_is_not_said_again()
+    public void An_unchanged_condition_keeps_its_time_and_is_not_reported_again()
     {
         var first = Report(Facts());
         var later = Facts() with { At = Start.AddMinutes(5) };
@@ -75,14 +75,14 @@ public sealed class NodeNetworkReportTests
     }
 
     [Fact]
-    public void A_command_in_a_condition_runs_where_kubectl_does()
+    public void A_condition_suggests_commands_in_their_kubectl_form()
     {
         var status = Report(Facts() with { Readiness = new Readiness(50, "this node is drained; fabric node undrain node-a lets it accept pods again") });
         Assert.Equal("this node is drained; kubectl fabric --node node-a node undrain node-a lets it accept pods again", status.Conditions[0].Message);
     }
 
     [Fact]
-    public void It_has_the_conditions_of_features()
+    public void The_report_includes_the_conditions_of_features()
     {
         ObjectCondition Last(AgentStatus facts) => Report(facts).Conditions[^1];
         Assert.Equal("ClusterStore", Last(Facts()).Type);
@@ -92,7 +92,7 @@ public sealed class NodeNetworkReportTests
     }
 
     [Fact]
-    public void It_says_that_the_connection_tracker_fills_up_while_it_does()
+    public void The_report_warns_while_the_conntrack_table_is_nearly_full()
     {
         ObjectCondition Last(long tracked) =>
             Report(Facts() with { Conntrack = new ConntrackLoad("system", [new ConntrackLimit(null, tracked, 100)]) }).Conditions[^1];
@@ -102,7 +102,7 @@ public sealed class NodeNetworkReportTests
     }
 
     [Fact]
-    public void It_says_whether_the_agents_reach_each_other()
+    public void The_report_shows_whether_the_agents_reach_each_other()
     {
         (string, string?, string?)? Agents(RemotingStatus? remoting) =>
             Report(Facts() with { Remoting = remoting }).Conditions.FirstOrDefault(c => c.Type == "AgentsReachable") is { } c ? (c.Status, c.Reason, c.Message) : null;

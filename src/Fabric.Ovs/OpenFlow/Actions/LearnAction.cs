@@ -45,7 +45,7 @@ public sealed record LearnAction : FlowAction
     /// <summary>Whether the switch sends a flow-removed message for the learned flow.</summary>
     public bool SendsFlowRemoved { get; init; }
 
-    /// <summary>Whether learned flows are deleted with the last flow that has such an action (<c>delete_learned</c>).</summary>
+    /// <summary><c>delete_learned</c>: whether the learned flows are deleted with their "teacher", the last flow that has this action.</summary>
     public bool GoesWithTeacher { get; init; }
 
     /// <inheritdoc/>

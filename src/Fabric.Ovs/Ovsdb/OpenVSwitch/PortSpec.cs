@@ -18,7 +18,7 @@ public sealed record PortSpec(string Name)
     /// <summary>MTU in bytes that ovs-vswitchd shall set; not for tunnels.</summary>
     public int? MtuRequest { get; init; }
 
-    /// <summary>Nothing is forwarded between the protected ports of a bridge by its action NORMAL.</summary>
+    /// <summary><c>protected</c>: the NORMAL action does not forward between two protected ports.</summary>
     public bool IsProtected { get; init; }
 
     /// <summary><c>options</c> of the Interface.</summary>

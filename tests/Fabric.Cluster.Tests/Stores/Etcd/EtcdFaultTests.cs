@@ -41,7 +41,7 @@ public sealed class EtcdFaultTests : IAsyncLifetime
     }
 
     [SkippableFact]
-    public async Task An_append_whose_answer_is_lost_is_unknown_and_settled_by_the_head()
+    public async Task An_append_with_a_lost_response_is_resolved_by_reading_the_stream_head()
     {
         await AppendAsync(_store, 0);
         _proxy.DropReplyTo(Txn);
@@ -101,7 +101,7 @@ public sealed class EtcdFaultTests : IAsyncLifetime
     [InlineData(15, "etcdserver: corrupt cluster", false)]
     [InlineData(7, "etcdserver: permission denied", false)]
     [InlineData(3, "etcdserver: request is too large", false)]
-    public async Task The_next_member_is_asked_if_an_error_concerns_only_one(int code, string message, bool isOfMember)
+    public async Task A_member_specific_error_fails_over_to_the_next_member(int code, string message, bool isOfMember)
     {
         await using var next = await LabProxy.StartAsync(SharedEtcd.Etcd.Endpoints[0]);
         await using var store = EtcdClusterStore.Open(
@@ -135,7 +135,7 @@ public sealed class EtcdFaultTests : IAsyncLifetime
     }
 
     [SkippableFact]
-    public async Task A_watch_recovers_when_etcd_was_compacted_while_it_was_away()
+    public async Task A_watch_recovers_from_a_compaction_while_disconnected()
     {
         await AppendAsync(_other, 0);
         await using var watch = _store.WatchAsync(A, 1, _patience.Token).GetAsyncEnumerator();
@@ -154,7 +154,7 @@ public sealed class EtcdFaultTests : IAsyncLifetime
     }
 
     [SkippableFact]
-    public async Task A_watch_says_that_there_is_a_gap_when_events_were_pruned_while_it_was_away()
+    public async Task A_watch_reports_a_gap_if_events_were_pruned_while_disconnected()
     {
         await AppendAsync(_other, 0);
         await using var watch = _store.WatchAsync(A, 1, _patience.Token).GetAsyncEnumerator();

@@ -33,7 +33,7 @@ public sealed class KubernetesStoreFaultTests
     }
 
     [Fact]
-    public async Task Many_small_events_in_one_large_commit_are_all_there_or_none()
+    public async Task A_large_commit_of_many_small_events_is_atomic()
     {
         await using var store = _cluster.Open();
         Assert.IsType<AppendOutcome.Appended>(await store.AppendAsync(_appends.Next(A, 0), default));
@@ -129,7 +129,7 @@ public sealed class KubernetesStoreFaultTests
     }
 
     [Fact]
-    public async Task A_segment_of_a_writer_that_is_about_to_refer_to_it_is_left_alone()
+    public async Task A_segment_of_a_write_in_progress_is_not_deleted()
     {
         var (slow, reached, go) = (_cluster.Connect(), new TaskCompletionSource(), new TaskCompletionSource());
         await using var first = _cluster.Open();
@@ -188,7 +188,7 @@ public sealed class KubernetesStoreFaultTests
     }
 
     [Fact]
-    public async Task Missing_kinds_are_named_with_what_to_apply()
+    public async Task Missing_CRDs_are_reported_with_the_manifest_to_apply()
     {
         var cluster = new StandInCluster(hasKinds: false);
         await using var store = cluster.Open();
@@ -201,7 +201,7 @@ public sealed class KubernetesStoreFaultTests
     }
 
     [Fact]
-    public async Task A_missing_role_is_named_with_what_to_apply()
+    public async Task A_missing_role_is_reported_with_the_manifest_to_apply()
     {
         var api = _cluster.Connect();
         api.Before = (r, _) => Task.FromException(new KubernetesException(r.ToString(), ApiFault.Forbidden, "forbidden", true));

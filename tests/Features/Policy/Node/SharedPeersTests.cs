@@ -122,7 +122,8 @@ public sealed class SharedPeersTests
         guest.Peers.Follow([Web]);
         member.Peers.Follow([Db]);
         await guest.UntilAsync(Web, "10.244.9.1/32");
-        guest.Peers.SetLocalPod(new PodInfo("default", "web-9", ImmutableSortedDictionary<string, string>.Empty.Add("app", "web"), [IpAddress.Parse("10.244.3.3")], []));
+        guest.Peers.SetLocalPod(
+            new PodInfo("default", "web-9", ImmutableSortedDictionary<string, string>.Empty.Add("app", "web"), [IpAddress.Parse("10.244.3.3")], []));
         await guest.UntilAsync(Web, "10.244.3.3/32", "10.244.9.1/32");
         Assert.False(member.Peers.IsWatching);
     });
@@ -137,7 +138,8 @@ public sealed class SharedPeersTests
         await api.PutAsync("web-1", "web", "10.244.9.1");
         member.Peers.Follow([Web]);
         await member.UntilAsync(Web, "10.244.3.3/32", "10.244.9.1/32");
-        member.Peers.SetLocalPod(new PodInfo("default", "job", ImmutableSortedDictionary<string, string>.Empty.Add("app", "job"), [IpAddress.Parse("10.244.3.3")], [])
+        member.Peers.SetLocalPod(new PodInfo(
+            "default", "job", ImmutableSortedDictionary<string, string>.Empty.Add("app", "job"), [IpAddress.Parse("10.244.3.3")], [])
         {
             Precedence = new AddressPrecedence(IsAttached: true, false, default),
         });
