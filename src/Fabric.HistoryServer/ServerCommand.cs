@@ -30,21 +30,26 @@ internal sealed class ServerCommand
     private readonly Option<string> _size = StringOption("--size", "SIZE", "The size above which the oldest hours are deleted early", "16GiB");
     private readonly Option<string> _tls = StringOption("--tls-dir", "DIR", "The folder with ca.crt, tls.crt and tls.key", "/etc/fabric-history-server");
     private readonly Option<string> _address = StringOption("--address", "[IP]:PORT", "Where the agents connect", $":{ArchiveRoutes.DefaultPort}");
-    private readonly Option<string> _metrics = StringOption("--metrics-address", "[IP]:PORT", "Serves /metrics and /healthz", $":{ArchiveRoutes.DefaultPort + 1}");
+    private readonly Option<string> _metrics =
+        StringOption("--metrics-address", "[IP]:PORT", "Serves /metrics and /healthz", $":{ArchiveRoutes.DefaultPort + 1}");
     private readonly Option<string> _kubernetes = StringOption("--kubernetes", "off|in-cluster|KUBECONFIG", "The cluster whose RBAC authorizes queries", "off");
     private readonly Option<string> _api = StringOption("--api-address", "[IP]:PORT", "Where the API server sends users' requests", $":{HistoryApi.Port}");
     private readonly Option<string> _agent = StringOption("--agent", "IP", "The node whose agent gets users' queries first", "127.0.0.1");
-    private readonly Option<string> _agentPort = StringOption("--agent-port", "PORT", "The port of the agents' --history-query-address", $"{HistoryApi.AgentPort}");
+    private readonly Option<string> _agentPort =
+        StringOption("--agent-port", "PORT", "The port of the agents' --history-query-address", $"{HistoryApi.AgentPort}");
     private readonly Option<string> _range = StringOption("--question-range", "TIME", "The longest time range of a namespace-scoped query", "7d");
-    private readonly Option<string> _rate = StringOption("--questions-per-minute", "N", "The rate limit for each user's namespace-scoped queries", "60");
-    private readonly Option<string> _parallel = StringOption("--parallel-questions", "N", "The maximum number of concurrent namespace-scoped queries", "8");
+    private readonly Option<string> _rate =
+        StringOption("--questions-per-minute", "N", "The rate limit for each user's namespace-scoped queries", "60");
+    private readonly Option<string> _parallel =
+        StringOption("--parallel-questions", "N", "The maximum number of concurrent namespace-scoped queries", "8");
 
     public async Task<int> RunAsync(string[] args)
     {
         var reindex = new Command("reindex", "Rebuilds the index of pods and addresses from the segments. The server may run meanwhile.");
         var root = new RootCommand(Description)
         {
-            _storage, _endpoint, _region, _retention, _size, _tls, _address, _metrics, _kubernetes, _api, _agent, _agentPort, _range, _rate, _parallel, reindex,
+            _storage, _endpoint, _region, _retention, _size, _tls, _address, _metrics,
+            _kubernetes, _api, _agent, _agentPort, _range, _rate, _parallel, reindex,
         };
         _storage.Recursive = _endpoint.Recursive = _region.Recursive = true;
         root.SetAction(ServeAsync);

@@ -13,7 +13,7 @@ internal sealed class CachedList<T>(IKubernetesReader api, ResourceKind<T> kind,
     /// <summary>The resource version to wait for, kept across failed attempts. With a newer version each time, the cache might never catch up.</summary>
     private string? _version;
 
-    /// <summary>Determined only once, because it makes etcd count all keys of the kind.</summary>
+    /// <summary>Whether the kind exceeds the threshold. It is cached, because the check makes etcd count all keys of the kind.</summary>
     private bool _hasManyObjects;
 
     /// <returns>Null if an ordinary list is cheap, or the cache stays behind.</returns>

@@ -32,7 +32,7 @@ public sealed class Informer<T, TCached>(IKubernetesApi api, ResourceKind<T> kin
 
     private static readonly Backoff TransientFaultBackoff = new(MinRetryDelay, TimeSpan.FromSeconds(10));
 
-    /// <summary>API servers send a bookmark about every minute.</summary>
+    /// <summary>How long a confirmed version is offered as a snapshot. API servers confirm it with a bookmark about every minute.</summary>
     private static readonly TimeSpan MaxSnapshotAge = TimeSpan.FromMinutes(3);
 
     private readonly CachedList<T> _cachedList = new(api, kind, query, time);

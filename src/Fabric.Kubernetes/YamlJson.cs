@@ -20,7 +20,8 @@ public static class YamlJson
     }
 
     /// <summary>An error with the node's line.</summary>
-    public static FormatException ErrorAt(YamlNode node, string message) => new(string.Create(CultureInfo.InvariantCulture, $"line {node.Start.Line}: {message}"));
+    public static FormatException ErrorAt(YamlNode node, string message) =>
+        new(string.Create(CultureInfo.InvariantCulture, $"line {node.Start.Line}: {message}"));
 
     internal static bool IsNull(YamlNode node) => node is YamlScalarNode { Style: ScalarStyle.Plain, Value: null or "" or "~" or "null" or "Null" or "NULL" };
 
@@ -37,7 +38,8 @@ public static class YamlJson
             }
             foreach (var source in (value as YamlSequenceNode)?.Children ?? [value])
             {
-                foreach (var (name, merged) in Fields(source as YamlMappingNode ?? throw ErrorAt(key, "<< must be followed by a mapping or a list of mappings")))
+                foreach (var (name, merged) in Fields(
+                    source as YamlMappingNode ?? throw ErrorAt(key, "<< must be followed by a mapping or a list of mappings")))
                     fields.TryAdd(name, merged);
             }
         }

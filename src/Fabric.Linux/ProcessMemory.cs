@@ -5,7 +5,7 @@ namespace Fabric.Linux;
 /// <summary>This process's resident memory.</summary>
 public static class ProcessMemory
 {
-    /// <summary>Returns the freed memory that malloc(3) keeps to the kernel. Takes some milliseconds.</summary>
+    /// <summary>Releases malloc(3)'s free heap memory to the kernel. Takes some milliseconds.</summary>
     /// <param name="time">Not used; part of the released signature.</param>
     public static Task ReleaseAsync(TimeProvider time, CancellationToken cancellationToken) => Task.Run(TrimHeap, cancellationToken);
 

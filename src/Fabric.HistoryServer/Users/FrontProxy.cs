@@ -54,7 +54,8 @@ internal sealed class FrontProxy
             ClientCertificateRequired = true,
             CertificateChainPolicy = trust,
             RemoteCertificateValidationCallback = (_, certificate, _, errors) =>
-                errors == SslPolicyErrors.None && certificate is X509Certificate2 client && (_allowedNames.Length == 0 || _allowedNames.Contains(CommonNameOf(client))),
+                errors == SslPolicyErrors.None && certificate is X509Certificate2 client
+                && (_allowedNames.Length == 0 || _allowedNames.Contains(CommonNameOf(client))),
         };
     }
 

@@ -48,7 +48,8 @@ internal sealed class UserApi(ApiRegistration registration, UserAuthorizer autho
                     return agents.ForwardAsync(context, [node, .. route], hidesErrors: false, token);
                 });
             default:
-                return ArchiveApi.WriteErrorAsync(context, new ArchiveException(HttpStatusCode.NotFound, "the history server has no such route: use kubectl fabric"));
+                return ArchiveApi.WriteErrorAsync(context,
+                    new ArchiveException(HttpStatusCode.NotFound, "the history server has no such route: use kubectl fabric"));
         }
     }
 

@@ -11,7 +11,7 @@ internal sealed class UserAuthorizer(IKubernetesApi api, TimeProvider time) : ID
 {
     private const int MaxCached = 10_000;
 
-    /// <summary>A revoked role ends a running request within twice this time. The API server itself refuses new ones.</summary>
+    /// <summary>How long an approval is cached. A revoked role ends a running request within twice this time; the API server refuses new ones.</summary>
     private static readonly TimeSpan s_approvalLifetime = TimeSpan.FromSeconds(15);
 
     /// <summary>The expiry time of each cached approval.</summary>

@@ -10,7 +10,7 @@ internal sealed class UserQuotas(QueryLimits limits) : IDisposable
     /// <summary>Enough to pipe <c>policy suggest</c> into <c>policy test</c> while a live <c>observe</c> runs.</summary>
     private const int MaxQueriesPerUser = 3;
 
-    /// <summary>One command sends 16 requests at a time, and a few to each of up to 5,000 nodes.</summary>
+    /// <summary>Limits for requests that are proxied to agents. One command sends 16 requests at a time, and a few to each of up to 5,000 nodes.</summary>
     private const int ReadsPerUser = 16, QueuedReads = 200, ReadsPerMinute = 30_000;
 
     private readonly Quota[] _queryQuotas =

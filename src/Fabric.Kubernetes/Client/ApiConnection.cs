@@ -33,7 +33,7 @@ internal sealed class ApiConnection : IDisposable
     private Task _renewal = Task.CompletedTask;
     private long? _renewedAt;
 
-    // The number of answers that needed etcd, and the server that gave the last one.
+    // The number of successful responses that needed etcd, and the server that sent the last one.
     private volatile int _consistentResponses;
     private IPEndPoint? _healthyServer;
 
@@ -76,7 +76,8 @@ internal sealed class ApiConnection : IDisposable
             catch (KubernetesException e)
             {
                 var needsCredentials = e.Fault == ApiFault.Unauthorized;
-                var mayRenew = needsCredentials || e.Fault == ApiFault.Unreachable || responsesBefore == _consistentResponses && SuggestsEtcdOutage(call, e.Fault);
+                var mayRenew = needsCredentials || e.Fault == ApiFault.Unreachable
+                    || responsesBefore == _consistentResponses && SuggestsEtcdOutage(call, e.Fault);
                 if (mayRenew && !isRetry && await RenewAsync(access, needsCredentials, cancellationToken) && e.HadNoEffect)
                     continue;
                 var failure = mayRenew && _reloadError is { } reloadError ? new(call.Name, e.Fault, e.Reason + reloadError, e.HadNoEffect, e.RetryAfter, e) : e;
@@ -94,7 +95,7 @@ internal sealed class ApiConnection : IDisposable
 
     public void Dispose() => _access.Dispose();
 
-    // A webhook fails a write with 500, and a cache that lags fails a read with 504. Another server would do the same.
+    // Excludes a write's 500 (a failing webhook) and a cached read's 504 (a lagging cache), because another server would fail in the same way.
     private static bool SuggestsEtcdOutage(ApiCall call, ApiFault fault) =>
         !call.IsCached && (fault is ApiFault.Timeout or ApiFault.Unavailable || fault == ApiFault.Internal && call.Method == HttpMethod.Get);
 

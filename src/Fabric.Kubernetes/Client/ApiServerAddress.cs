@@ -26,7 +26,8 @@ public sealed record ApiServerAddress(string Host, string Port)
     {
         var (configuredHost, configuredPort) = (ReadKey("host")?.Trim('[', ']'), ReadKey("port"));
         if (configuredHost is not null && Uri.CheckHostName(configuredHost) == UriHostNameType.Unknown)
-            throw new FormatException($"host '{configuredHost}' in the ConfigMap fabric-api-server must be an IP address or a DNS name, without scheme and port");
+            throw new FormatException(
+                $"host '{configuredHost}' in the ConfigMap fabric-api-server must be an IP address or a DNS name, without scheme and port");
         if (configuredPort is not null && !(ushort.TryParse(configuredPort, out var number) && number > 0))
             throw new FormatException($"port '{configuredPort}' in the ConfigMap fabric-api-server must be a number from 1 to 65535");
         var (host, port) = (configuredHost ?? environment("KUBERNETES_SERVICE_HOST"), configuredPort ?? environment("KUBERNETES_SERVICE_PORT"));

@@ -15,7 +15,7 @@ namespace Fabric.Kubernetes;
 /// </remarks>
 public sealed class KubernetesApi : IKubernetesApi, IDisposable, IAsyncDisposable
 {
-    /// <summary>Each request ends within this time, except watches. Each retry of a page has its own.</summary>
+    /// <summary>The timeout of every request except watches. It starts again for each retry of a page.</summary>
     public static TimeSpan RequestTimeout { get; } = TimeSpan.FromSeconds(10);
 
     // The range of watch timeouts in seconds, as in the API server's default. Each watch picks a random one, so that they don't all reconnect at once.
@@ -176,7 +176,7 @@ public sealed class KubernetesApi : IKubernetesApi, IDisposable, IAsyncDisposabl
             lastVersion = e.Version ?? lastVersion;
             yield return e;
         }
-        // A watch that ended on schedule was not interrupted.
+        // A watch that ended on schedule saw no outage, so the next one can resume without checking for a restore of etcd.
         if (Math.Abs(_time.GetElapsedTime(startedAt).TotalSeconds - seconds) < 2)
             _continuity.Confirm(kind, lastVersion);
     }

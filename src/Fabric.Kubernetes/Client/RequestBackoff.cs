@@ -18,7 +18,7 @@ internal sealed class RequestBackoff(TimeProvider time, Func<double> jitter)
     /// <summary>How soon a caller should retry a request that was suppressed. That costs the server nothing.</summary>
     private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1);
 
-    /// <summary>With jitter, the maximum is half of a lease's default duration: after an outage, nodes renew before the leader gives up on them.</summary>
+    /// <summary>The delays between probes. With jitter they are at most half a lease's default duration, so nodes renew in time after an outage.</summary>
     private static readonly Backoff Delays = new(TimeSpan.FromSeconds(0.25), TimeSpan.FromSeconds(2.5));
 
     private readonly Lock _gate = new();

@@ -5,13 +5,13 @@ namespace Fabric.Kubernetes;
 public sealed class SharedApiConnections
 {
     private readonly Lock _gate = new();
-    private readonly List<(KubernetesApi Client, KubernetesTarget Place, ApiConnection Connection)> _users = [];
+    private readonly List<(KubernetesApi Client, KubernetesTarget Target, ApiConnection Connection)> _users = [];
 
     internal ApiConnection Acquire(KubernetesApi client, KubernetesTarget target, TimeProvider time, Func<double> jitter)
     {
         lock (_gate)
         {
-            var connection = _users.Find(user => (user.Place.Kubeconfig, user.Place.Context) == (target.Kubeconfig, target.Context)).Connection
+            var connection = _users.Find(user => (user.Target.Kubeconfig, user.Target.Context) == (target.Kubeconfig, target.Context)).Connection
                 ?? new ApiConnection(target, time, jitter);
             _users.Add((client, target, connection));
             return connection;

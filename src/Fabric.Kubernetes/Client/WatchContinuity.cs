@@ -43,7 +43,8 @@ internal sealed class WatchContinuity(IKubernetesReader api)
         }
     }
 
-    private static long? ParseVersion(string version) => long.TryParse(version, NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number : null;
+    private static long? ParseVersion(string version) =>
+        long.TryParse(version, NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number : null;
 
     private string? TakeConfirmed(ResourceKind kind)
     {

@@ -2,7 +2,7 @@ using System.Text.Json;
 
 namespace Fabric.Kubernetes;
 
-/// <summary>One line of a watch's answer: <c>{"type":"ADDED","object":{…}}</c>.</summary>
+/// <summary>One line of a watch response: <c>{"type":"ADDED","object":{…}}</c>.</summary>
 internal sealed record WatchLine(string Type, JsonElement Object)
 {
     /// <exception cref="KubernetesException">The line is an ERROR, or its type is not known.</exception>

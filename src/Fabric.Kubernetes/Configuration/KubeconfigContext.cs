@@ -28,7 +28,8 @@ internal sealed class KubeconfigContext
         _user = context.Text("user") is { } user ? Entry("user", user) : new KubeconfigSection([], "");
 
         KubeconfigSection Entry(string kind, string entryName) =>
-            root.FindEntry($"{kind}s", entryName)?.Section(kind) ?? throw new FormatException($"it has no {kind} '{entryName}'; see kubectl config get-{kind}s");
+            root.FindEntry($"{kind}s", entryName)?.Section(kind)
+            ?? throw new FormatException($"it has no {kind} '{entryName}'; see kubectl config get-{kind}s");
     }
 
     /// <summary>The files that it refers to, except the token's, which <see cref="TokenFile"/> reloads.</summary>

@@ -22,7 +22,7 @@ public sealed class ClusterCidrDetector(IKubernetesReader api)
     /// <summary>The options that take <see cref="Auto"/>.</summary>
     public static ImmutableArray<string> Options { get; } = [ClusterCidr, ServiceCidr, PodCidrSource];
 
-    /// <summary>What to set an option to that could not be detected.</summary>
+    /// <summary>Describes the value to use for an option that could not be detected.</summary>
     public static string HintFor(string option) => option switch
     {
         ClusterCidr => "kube-controller-manager's --cluster-cidr, or to an unused CIDR if that assigns no pod CIDRs",
@@ -74,7 +74,7 @@ public sealed class ClusterCidrDetector(IKubernetesReader api)
         add(ServiceCidr, k3s[ServiceCidr] ?? (isV6 ? "fd00:43::/112" : "10.43.0.0/16"), k3s.Source);
     }
 
-    /// <summary>Hosted control planes such as Kamaji's have kubeadm's configuration, but no pods in the cluster.</summary>
+    /// <summary>Reads kubeadm's ConfigMap. Hosted control planes such as Kamaji's have it, but no pods in the cluster.</summary>
     private async Task ReadKubeadmAsync(AddCandidate add, CancellationToken cancellationToken)
     {
         if (await ComponentConfiguration.ReadAsync(api, "kubeadm-config", "ClusterConfiguration", cancellationToken) is not { } kubeadm)
@@ -99,7 +99,7 @@ public sealed class ClusterCidrDetector(IKubernetesReader api)
             add(PodCidrSource, "kubernetes", $"spec.podCIDRs of Node {allocated.Metadata.Name}");
     }
 
-    /// <summary>ServiceCIDR objects may overlap, and the agent's option may not.</summary>
+    /// <summary>Reads the ServiceCIDR objects, and drops nested ranges, because the agent's option allows no overlaps.</summary>
     private async Task<Cidr[]> ServiceCidrsAsync(CancellationToken cancellationToken)
     {
         Cidr[] all =
@@ -110,7 +110,7 @@ public sealed class ClusterCidrDetector(IKubernetesReader api)
         return [.. all.Where(cidr => !all.Any(wider => wider != cidr && wider.Contains(cidr))).Order()];
     }
 
-    /// <summary>kubeadm, kind and RKE2 label their static pods with <c>component</c>, Talos and kOps with <c>k8s-app</c>.</summary>
+    /// <summary>Reads the flags of a static pod. kubeadm, kind and RKE2 label it with <c>component</c>, Talos and kOps with <c>k8s-app</c>.</summary>
     private async Task<ComponentFlags?> FindComponentAsync(string name, CancellationToken cancellationToken)
     {
         foreach (var label in (string[])["component", "k8s-app"])

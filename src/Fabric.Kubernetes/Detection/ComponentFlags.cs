@@ -8,7 +8,7 @@ internal sealed class ComponentFlags(string source, IReadOnlyList<string> argume
 {
     public string Source { get; } = source;
 
-    /// <summary>Some distributions wrap the command in <c>sh -c</c>, so arguments are split at white space.</summary>
+    /// <summary>Reads a pod's flags. Some distributions wrap the command in <c>sh -c</c>, so arguments are split at white space.</summary>
     public static ComponentFlags Of(ControlPlanePod pod) => new($"Pod {ObjectKey.Of(pod)}",
     [
         .. (pod.Spec?.Containers ?? []).SelectMany(c => (c.Command ?? []).Concat(c.Args ?? []))

@@ -5,7 +5,7 @@ using System.Text.Json.Serialization;
 namespace Fabric.Kubernetes;
 
 /// <summary>
-/// MicroTimeConverter (apimachinery, meta/v1): RFC 3339 with exactly six digits of a second's fraction; the API server refuses others.
+/// MicroTime (apimachinery, meta/v1): RFC 3339 with exactly six digits of a second's fraction; the API server refuses others.
 /// </summary>
 internal sealed class MicroTimeConverter : JsonConverter<DateTimeOffset>
 {

@@ -20,11 +20,11 @@ public sealed class HostConnections : IDisposable
 
     private HostConnections(NetlinkSocket socket) => _socket = socket;
 
-    /// <summary>Works in the namespace of this process.</summary>
+    /// <summary>Opens the table of this process's network namespace.</summary>
     /// <exception cref="SystemCallException">The kernel refuses the socket.</exception>
     public static HostConnections Open() => new(NetlinkSocket.Open(NetlinkSocket.NetfilterFamily));
 
-    /// <summary>Works inside a namespace.</summary>
+    /// <summary>Opens the table of another network namespace.</summary>
     /// <inheritdoc cref="Open"/>
     public static HostConnections OpenIn(NetworkNamespace target) => target.Run(Open);
 

@@ -15,7 +15,7 @@ internal sealed class NodeEgressRules : INodeRules
 
     private const string IsMarked = "meta mark & 0xfffff000 == 0xfab10000";
 
-    private static readonly (AddressFamily Family, string Word, char Suffix)[] s_families =
+    private static readonly (AddressFamily Family, string Keyword, char Suffix)[] s_families =
         [(AddressFamily.InterNetwork, "ip", '4'), (AddressFamily.InterNetworkV6, "ip6", '6')];
 
     /// <summary>Writes the maps and chains for packets with an egress source MAC.</summary>

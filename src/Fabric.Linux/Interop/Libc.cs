@@ -127,7 +127,7 @@ internal static unsafe partial class Libc
     [LibraryImport("libc", EntryPoint = "execv", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
     public static partial int Execute(string path, string?[] arguments);
 
-    /// <summary>Only glibc has it.</summary>
+    /// <summary>Returns free heap memory to the kernel. Only glibc has this function.</summary>
     [LibraryImport("libc", EntryPoint = "malloc_trim")]
     public static partial int TrimHeap(nuint keep);
 }

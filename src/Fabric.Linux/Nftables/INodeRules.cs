@@ -5,11 +5,11 @@ namespace Fabric.Linux.Nftables;
 /// <summary>A section of the node's nftables table. It is pure and deterministic, like <see cref="NodeRuleset"/>.</summary>
 public interface INodeRules
 {
-    /// <summary>Writes the part's own sets, maps and chains, as nft text inside the table.</summary>
+    /// <summary>Writes the section's own sets, maps and chains, as nft text inside the table.</summary>
     /// <exception cref="ArgumentException">A value can't be expressed in nft syntax.</exception>
     void WriteChains(StringBuilder text, NodeRulesetSpec spec);
 
-    /// <summary>The part's rules in a chain that every node has. They come before the rules that accept or masquerade pods' packets.</summary>
+    /// <summary>The section's rules in a chain that every node has. They come before the rules that accept or masquerade pods' packets.</summary>
     IEnumerable<string> RulesOf(NodeChain chain, NodeRulesetSpec spec) => [];
 }
 

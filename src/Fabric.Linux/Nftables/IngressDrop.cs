@@ -30,13 +30,13 @@ public sealed class IngressDrop : IDisposable
         _table = table;
     }
 
-    /// <summary>Works in the namespace of this process.</summary>
+    /// <summary>Opens a netfilter socket in this process's network namespace.</summary>
     /// <param name="table">The netdev-family table that holds the chains; made when needed.</param>
     /// <exception cref="SystemCallException">The kernel refuses the socket.</exception>
     public static IngressDrop Open(string table = "fabric") =>
         new(NetlinkSocket.Open(NetlinkSocket.NetfilterFamily), table);
 
-    /// <summary>Works inside a namespace.</summary>
+    /// <summary>Opens a netfilter socket in another network namespace.</summary>
     /// <inheritdoc cref="Open"/>
     public static IngressDrop OpenIn(NetworkNamespace target, string table = "fabric") =>
         target.Run(() => Open(table));

@@ -8,10 +8,10 @@ internal sealed class NodeDatapathRules : INodeRules
 {
     private const char Open = '{', Close = '}';
 
-    /// <summary>The conntrack label of UDP connections that came from the gateway device and were translated. Other software counts from bit 0.</summary>
+    /// <summary>The conntrack label bit of DNATed UDP connections from the gateway device. It is high, because other software starts at bit 0.</summary>
     private const int FromGateway = 126;
 
-    private static readonly (string Word, char Suffix)[] s_families = [("ip", '4'), ("ip6", '6')];
+    private static readonly (string Keyword, char Suffix)[] s_families = [("ip", '4'), ("ip6", '6')];
 
     public void WriteChains(StringBuilder text, NodeRulesetSpec spec)
     {
@@ -20,7 +20,7 @@ internal sealed class NodeDatapathRules : INodeRules
         var gateway = $"\"{spec.GatewayDevice}\"";
         // Each inner connection has its own outer source port, so tracked tunnel packets would take two more entries for it.
         string[] untracked =
-            [.. s_families.Select(f => $"{f.Word} saddr @vteps{f.Suffix} {f.Word} daddr @vteps{f.Suffix} {NodeRuleset.TunnelMatch(spec)} notrack")];
+            [.. s_families.Select(f => $"{f.Keyword} saddr @vteps{f.Suffix} {f.Keyword} daddr @vteps{f.Suffix} {NodeRuleset.TunnelMatch(spec)} notrack")];
         WriteChain(text, "overlay_prerouting", "prerouting priority raw", untracked.Select(rule => $"iifname != {gateway} {rule}"));
         WriteChain(text, "overlay_output", "output priority raw", untracked);
         WriteChain(text, "replies_prerouting", "prerouting priority filter",
@@ -28,9 +28,9 @@ internal sealed class NodeDatapathRules : INodeRules
         WriteChain(text, "replies_postrouting", "postrouting priority srcnat + 10",
         [
             $"oifname {gateway} meta l4proto udp ct direction reply ct label {FromGateway} meta mark set 0x{datapath.ReplyMark:x}",
-            // The reply would be untracked, and so reach the tunnel as a packet from a peer.
+            // Drop SNATed packets with the overlay's source port: the reply would be untracked, and enter the tunnel as if a peer had sent it.
             .. spec.OverlayUdpPort is { } port
-                ? s_families.Select(f => $"ct status snat {f.Word} daddr @vteps{f.Suffix} udp sport {port} drop comment \"pods forge no overlay packets\"")
+                ? s_families.Select(f => $"ct status snat {f.Keyword} daddr @vteps{f.Suffix} udp sport {port} drop comment \"pods forge no overlay packets\"")
                 : [],
         ]);
     }

@@ -77,7 +77,7 @@ public static class NodeRuleset
     private static readonly (AddressFamily Family, char Suffix)[] Families =
         [(AddressFamily.InterNetwork, '4'), (AddressFamily.InterNetworkV6, '6')];
 
-    /// <summary>The parts' rules in a chain, each on a new line.</summary>
+    /// <summary>The rules that all sections of the table add to a chain, each on a new line.</summary>
     private static string RulesOf(NodeChain chain, NodeRulesetSpec spec) =>
         string.Concat(spec.Parts.SelectMany(part => part.RulesOf(chain, spec)).Select(rule => $"\n        {rule}"));
 

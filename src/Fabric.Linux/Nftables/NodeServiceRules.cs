@@ -13,7 +13,7 @@ internal sealed class NodeServiceRules : INodeRules
     /// <summary>The name prefix of the maps and the chain for <see cref="NodeServices.OwnMappings"/>.</summary>
     private const string HostPrefix = "own_";
 
-    private static readonly (AddressFamily Family, string Word, char Suffix, string NeverPorts)[] s_families =
+    private static readonly (AddressFamily Family, string Keyword, char Suffix, string ExcludedAddresses)[] s_families =
         [(AddressFamily.InterNetwork, "ip", '4', "127.0.0.0/8"), (AddressFamily.InterNetworkV6, "ip6", '6', "{ ::1, fe80::/10 }")];
 
     /// <summary>The maps and chains. Only the maps grow, with the Services' ports.</summary>
@@ -65,7 +65,8 @@ internal sealed class NodeServiceRules : INodeRules
                 continue;
             var networkMatch = networks.Length == 0 ? "" : $" {keyword} daddr {Open} {string.Join(", ", networks)} {Close}";
             text.Append(CultureInfo.InvariantCulture,
-                $"        fib daddr type local {keyword} daddr != {excluded}{networkMatch} dnat {keyword} to meta l4proto . th dport map @{prefix}service_ports{suffix}\n");
+                $"        fib daddr type local {keyword} daddr != {excluded}{networkMatch} "
+                + $"dnat {keyword} to meta l4proto . th dport map @{prefix}service_ports{suffix}\n");
         }
         text.Append("    }\n");
     }

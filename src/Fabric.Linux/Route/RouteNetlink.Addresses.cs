@@ -81,7 +81,8 @@ public sealed partial class RouteNetlink
 
     /// <summary>Adds a routing rule; EEXIST when the same one exists.</summary>
     public void AddRule(MarkRule rule) => Request(
-        RuleMessage.New, NetlinkBatch.Create | NetlinkBatch.Exclusive, $"add {Describe(rule)}", writer => RuleMessage.Write(writer, FamilyCode(rule.Family), rule));
+        RuleMessage.New, NetlinkBatch.Create | NetlinkBatch.Exclusive, $"add {Describe(rule)}",
+        writer => RuleMessage.Write(writer, FamilyCode(rule.Family), rule));
 
     /// <summary>Deletes a routing rule.</summary>
     /// <returns>False when there was none.</returns>

@@ -12,7 +12,8 @@ public sealed partial class RouteNetlink
     /// <summary>Returns the devices whose rate limit is missing or differs.</summary>
     public IReadOnlyList<int> FindOtherRates(IReadOnlyDictionary<int, TokenBucket> wanted)
     {
-        var actual = _socket.List("list queueing disciplines", TokenBucketMessage.Get, TokenBucketMessage.WriteList, static body => TokenBucketMessage.Parse(body))
+        var actual = _socket
+            .List("list queueing disciplines", TokenBucketMessage.Get, TokenBucketMessage.WriteList, static body => TokenBucketMessage.Parse(body))
             .ToDictionary(d => d.LinkIndex);
         return [.. wanted.Where(w => !actual.TryGetValue(w.Key, out var found) || !found.Matches(w.Value)).Select(w => w.Key)];
     }

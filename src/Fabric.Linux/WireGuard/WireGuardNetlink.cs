@@ -37,7 +37,7 @@ public sealed class WireGuardNetlink : IDisposable
     public WireGuardDevice Read(int linkIndex) => WireGuardMessage.Join(_socket.List($"read WireGuard device {linkIndex}", Family,
         writer => WireGuardMessage.WriteHeader(writer, WireGuardMessage.GetDevice, linkIndex), WireGuardMessage.Parse));
 
-    /// <summary>The kernel derives the public key. Sessions with another key end.</summary>
+    /// <summary>Sets the private key, from which the kernel derives the public one. Sessions that use the previous key end.</summary>
     public void SetPrivateKey(int linkIndex, ReadOnlySpan<byte> key)
     {
         var batch = new NetlinkBatch();
@@ -45,7 +45,7 @@ public sealed class WireGuardNetlink : IDisposable
         _socket.Execute(batch);
     }
 
-    /// <summary>A device that is down binds the port only when it comes up.</summary>
+    /// <summary>Sets the UDP port. A device that is down binds the port only when it comes up.</summary>
     public void SetListenPort(int linkIndex, int port)
     {
         var batch = new NetlinkBatch();

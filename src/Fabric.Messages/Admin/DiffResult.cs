@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Text.Json.Serialization;
 
 namespace Fabric.Messages;
 
@@ -8,7 +9,9 @@ namespace Fabric.Messages;
 /// <param name="PodsBetween">Attachments that were both created and deleted between the two moments.</param>
 /// <param name="MembersBetween">Members that changed between the moments and then changed back.</param>
 public sealed record DiffResult(
-    NodeName Node, AsOfInfo From, AsOfInfo To, ImmutableArray<ChangeGroup> Groups, int PodsBetween, ImmutableArray<NodeName> MembersBetween);
+    NodeName Node, AsOfInfo From, AsOfInfo To, ImmutableArray<ChangeGroup> Groups,
+    [property: JsonPropertyName("podsBetween")] int PodsBetween,
+    [property: JsonPropertyName("membersBetween")] ImmutableArray<NodeName> MembersBetween);
 
 /// <summary>The changes that have one cause.</summary>
 /// <param name="Cause">The root cause of the changes; null if the journal has none.</param>

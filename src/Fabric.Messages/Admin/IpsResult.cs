@@ -26,4 +26,5 @@ public sealed record PoolEntry(
 /// <param name="State"><c>used</c>, or <c>resting</c> for a quarantined address.</param>
 /// <param name="Holder">The owner; null for a quarantined address.</param>
 /// <param name="Since">When the address was allocated or released; null when the journal does not reach back that far.</param>
-public sealed record AddressEntry(IpAddress Address, string State, AttachmentId? Holder, PodRef? Pod, DateTimeOffset? Since);
+public sealed record AddressEntry(
+    IpAddress Address, string State, [property: JsonPropertyName("holder")] AttachmentId? Holder, PodRef? Pod, DateTimeOffset? Since);

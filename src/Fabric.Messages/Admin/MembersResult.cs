@@ -6,7 +6,7 @@ namespace Fabric.Messages;
 /// <summary><c>/v1/members</c>: the cluster's nodes as this node knows them.</summary>
 /// <param name="Node">The node that answers.</param>
 /// <param name="Cluster">
-/// The connection to the cluster store, which shows how current the answer is. Null without a cluster store, and for historical queries.
+/// The connection to the cluster store, which shows how current the result is. Null without a cluster store, and for historical queries.
 /// </param>
 public sealed record MembersResult(
     DateTimeOffset At, NodeName Node, ClusterStoreInfo? Cluster, ImmutableArray<MemberEntry> Members, AsOfInfo? AsOf = null)
@@ -14,7 +14,7 @@ public sealed record MembersResult(
 
 /// <summary>One node of the cluster.</summary>
 /// <param name="State">joining, up, unreachable, leaving, down or removed.</param>
-/// <param name="Since">When it entered that state, by the singleton's clock.</param>
+/// <param name="Since">When it entered that state, by the leader's clock.</param>
 /// <param name="IsSingleton">Whether the node hosts the cluster singletons.</param>
 /// <param name="IsDrained">Whether it takes no new pods.</param>
 /// <param name="IsFormer">Whether this uid was removed from the cluster. <c>PodCidrs</c> then lists the blocks that are still reserved for it.</param>
@@ -43,4 +43,5 @@ public sealed record MemberEntry(
 /// <param name="IsControl">Whether it is a control member. These decide which side survives a network partition.</param>
 /// <param name="UnreachableFrom">The nodes whose heartbeats it does not answer.</param>
 /// <param name="Since">When this last changed, by the answering node's clock.</param>
-public sealed record AgentEntry(string Status, int Seat, bool IsControl, ImmutableArray<string> UnreachableFrom, DateTimeOffset Since);
+public sealed record AgentEntry(
+    string Status, [property: JsonPropertyName("seat")] int Seat, bool IsControl, ImmutableArray<string> UnreachableFrom, DateTimeOffset Since);

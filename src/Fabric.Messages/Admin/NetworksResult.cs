@@ -5,7 +5,7 @@ namespace Fabric.Messages;
 
 /// <summary><c>/v1/networks</c>: the cluster's virtual networks as this node knows them, the default network excepted.</summary>
 /// <param name="Node">The node that answers.</param>
-/// <param name="Cluster">The connection to the cluster store, which shows how current the answer is. Null without a cluster store.</param>
+/// <param name="Cluster">The connection to the cluster store, which shows how current the result is. Null without a cluster store.</param>
 public sealed record NetworksResult(DateTimeOffset At, NodeName Node, ClusterStoreInfo? Cluster, ImmutableArray<NetworkEntry> Networks);
 
 /// <summary>A virtual network.</summary>

@@ -36,7 +36,7 @@ public sealed record StatusResult(
     int Peers,
     int FlowsProgrammed,
     long ReconciledOrdering,
-    long FoldedOrdering,
+    [property: JsonPropertyName("foldedOrdering")] long FoldedOrdering,
     int MailboxDepth,
     int EntitiesInMemory,
     ClusterStoreInfo? Cluster,
@@ -62,7 +62,8 @@ public sealed record UpgradeInfo(int Format, bool IsFinal, ImmutableArray<string
 /// <param name="Seat">The agent's member slot; null if it is not a member.</param>
 /// <param name="Members">The number of members, as seen by this agent.</param>
 /// <param name="Unreachable">The nodes whose agents do not answer.</param>
-public sealed record RemotingInfo(string Address, bool IsMember, int? Seat, int Members, ImmutableArray<string> Unreachable);
+public sealed record RemotingInfo(
+    string Address, bool IsMember, [property: JsonPropertyName("seat")] int? Seat, int Members, ImmutableArray<string> Unreachable);
 
 /// <summary>Whether the node can serve a CNI ADD.</summary>
 /// <param name="Code">0 ready; 50 not ready; 51 not ready and existing pods are affected (CNI SPEC 1.1, STATUS).</param>
@@ -80,7 +81,7 @@ public sealed record BridgeInfo(
 /// <summary>The agent's session with Open vSwitch.</summary>
 /// <param name="Version">Null while it is not known.</param>
 /// <param name="InStep">Whether ports and flows have been reconciled since the session began.</param>
-public sealed record OvsSessionInfo(bool Connected, string? Version, bool InStep);
+public sealed record OvsSessionInfo(bool Connected, string? Version, [property: JsonPropertyName("inStep")] bool InStep);
 
 /// <summary>The node's journal.</summary>
 /// <param name="DroppedThrough">The retention horizon: events up to this ordering may have been dropped. 0 if the journal is complete.</param>

@@ -1,6 +1,6 @@
 namespace Fabric.Messages;
 
-/// <summary>Base of the streams that receive an answer of the admin API. They can't be read, and have no position.</summary>
+/// <summary>Base of the streams that receive a response of the admin API. They can't be read, and have no position.</summary>
 public abstract class WriteOnlyStream : Stream
 {
     public sealed override bool CanRead => false;

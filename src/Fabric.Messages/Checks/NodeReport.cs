@@ -43,7 +43,7 @@ public sealed record DryRunReport(
     string From, string To, int Flows, ImmutableArray<string> Removed, ImmutableArray<string> Added, int Connections, ImmutableArray<VerdictChange> Verdicts);
 
 /// <param name="IsCut">Whether the upgrade would block a connection that works now.</param>
-public sealed record VerdictChange(string Connection, string Before, string After, bool IsCut);
+public sealed record VerdictChange(string Connection, string Before, string After, [property: JsonPropertyName("isCut")] bool IsCut);
 
 [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase)]
 [JsonSerializable(typeof(NodeReport))]

@@ -83,7 +83,7 @@ public abstract record VirtualNetworkEvent : IEvent
     /// </param>
     public sealed record ClaimReleased(
         NetworkName Network, IpAddress Address, NodeName Node, [property: Redact(Sensitive.Uid)] string NodeUid, AttachmentId Attachment, string Reason,
-        DateTimeOffset? RestsSince = null)
+        [property: JsonPropertyName("restsSince")] DateTimeOffset? RestsSince = null)
         : VirtualNetworkEvent
     {
         public override NetworkName Network { get; init; } = Network;

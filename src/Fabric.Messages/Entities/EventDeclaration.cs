@@ -13,7 +13,7 @@ public sealed record EventDeclaration(string Manifest, JsonTypeInfo Json, int Le
     /// <summary>The backward-compatible format for older releases; null if the event has always had this manifest.</summary>
     public LegacyFormat? Legacy { get; init; }
 
-    /// <summary>Whether it changes only flows, or the pools of addresses and port numbers. Views of a whole cluster don't read such events.</summary>
+    /// <summary>Whether the event is a node-local detail, such as a flow change or an address allocation. Cluster-wide views skip such events.</summary>
     public bool IsDetail { get; init; }
 
     public static string NameOf(string manifest) => manifest[..manifest.IndexOf('/')];

@@ -61,11 +61,11 @@ public enum RejectionCode
     VnisExhausted,
     ZonesExhausted,
 
-    // Keys of nodes.
+    // The nodes' encryption keys.
     KeyInUse,
 }
 
-/// <summary>The codes' names in journals and answers. A released name never changes.</summary>
+/// <summary>The codes' names in journals and API responses. A released name never changes.</summary>
 public static class RejectionCodes
 {
     private static readonly Dictionary<string, RejectionCode> s_byText =

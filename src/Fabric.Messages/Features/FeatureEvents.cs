@@ -14,7 +14,7 @@ public abstract class FeatureEvents : IContribution
     /// <summary>The catalog of the feature's separate journal; null if it has none.</summary>
     public virtual EventCatalog? SeparateCatalog => null;
 
-    /// <summary>The manifests and JSON formats of the feature's snapshots, other than its slice of the node's state.</summary>
+    /// <summary>The manifests and JSON formats of the feature's snapshots, other than its part of the node's state.</summary>
     public virtual IEnumerable<(string Manifest, JsonTypeInfo Json)> Snapshots => [];
 
     /// <summary>The prefix of the feature's stream name in the node's journal.</summary>

@@ -26,7 +26,7 @@ public abstract record BridgeEvent : IEvent
         [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
         public ImmutableArray<IpAddress>? NodeAddresses { get; init; }
 
-        /// <summary>Those of <see cref="ClusterCidrs"/> that are divided into routed prefixes, and not into pod CIDRs; null if there are none.</summary>
+        /// <summary>The <see cref="ClusterCidrs"/> that hold individually routed IP pool blocks instead of pod CIDRs; null if there are none.</summary>
         [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
         public ImmutableArray<Cidr>? RoutedCidrs { get; init; }
 
@@ -84,7 +84,7 @@ public abstract record BridgeEvent : IEvent
     }
 
     /// <param name="EndedRest">Whether the port number was still quarantined after its last release.</param>
-    public sealed record OfPortTaken(AttachmentId Attachment, OfPort OfPort, bool EndedRest) : BridgeEvent
+    public sealed record OfPortTaken(AttachmentId Attachment, OfPort OfPort, [property: JsonPropertyName("endedRest")] bool EndedRest) : BridgeEvent
     {
         public override string Describe() => $"ofport {OfPort} assigned to {Attachment}";
     }

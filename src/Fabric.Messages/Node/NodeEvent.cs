@@ -26,7 +26,7 @@ public abstract record NodeEvent : IEvent
     }
 
     /// <summary>The wall clock jumped by more than a second against the monotonic one.</summary>
-    public sealed record ClockStepped(TimeSpan By) : NodeEvent
+    public sealed record ClockStepped([property: JsonPropertyName("by")] TimeSpan By) : NodeEvent
     {
         public override string Describe() => $"the clock stepped by {By.TotalSeconds:+0.0;-0.0} s";
     }
@@ -93,7 +93,7 @@ public abstract record NodeEvent : IEvent
     }
 
     /// <summary>The journal was damaged and a new one was begun; the old file is kept beside it.</summary>
-    public sealed record JournalReplaced(string Finding, string KeptAs) : NodeEvent
+    public sealed record JournalReplaced(string Finding, [property: JsonPropertyName("keptAs")] string KeptAs) : NodeEvent
     {
         public override string Describe() => $"journal replaced: {Finding}{(KeptAs.Length > 0 ? $"; the old one is kept as {KeptAs}" : "")}";
     }

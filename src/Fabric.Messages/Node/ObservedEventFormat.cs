@@ -12,7 +12,7 @@ public static class ObservedEventFormat
 {
     internal const string Manifest = "cluster-event-observed/1";
 
-    /// <summary>Declares a feature's event together with this form.</summary>
+    /// <summary>Declares a feature's event, with this format as its legacy format.</summary>
     public static EventCatalog.Builder AddObserved<T>(this EventCatalog.Builder events, string manifest, JsonTypeInfo<T> json, int level)
         where T : FeatureEvent => events.Add(manifest, json, level, CreateLegacyFormat<T>(manifest,
             e => JsonSerializer.SerializeToElement(e with { Source = default, SequenceNr = 0 }, json),

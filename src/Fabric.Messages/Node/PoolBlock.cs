@@ -4,7 +4,7 @@ namespace Fabric.Messages;
 
 /// <summary>Addresses that a node may assign to its pods.</summary>
 /// <param name="Subnet">The subnet that the block belongs to; null for a pod CIDR, which is its own subnet.</param>
-/// <param name="Claim">NAMESPACE/NAME of the claim for which the node has this single address; null for an ordinary block.</param>
+/// <param name="Claim">NAMESPACE/NAME of the IP claim that reserves this single address; null for an ordinary block.</param>
 public sealed record PoolBlock(Cidr Cidr, NetworkSubnet? Subnet,
     [property: Redact(Sensitive.PodKey), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Claim = null)
 {

@@ -40,7 +40,8 @@ public abstract record PoolEvent : IEvent
     }
 
     /// <param name="EndedRest">Whether the address was still quarantined.</param>
-    public sealed record AddressAllocated(AttachmentId Attachment, IpAddress Address, bool EndedRest) : PoolEvent
+    public sealed record AddressAllocated(AttachmentId Attachment, IpAddress Address, [property: JsonPropertyName("endedRest")] bool EndedRest)
+        : PoolEvent
     {
         public override string Describe() =>
             $"address {Address} allocated to {Attachment}{(EndedRest ? " soon after its release, because no other address was free" : "")}";

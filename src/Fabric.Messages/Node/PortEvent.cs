@@ -46,7 +46,7 @@ public abstract record PortEvent : IEvent
         [property: Redact(Sensitive.Identifier)] string BootId,
         [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] VirtualAttachment? Virtual = null,
         [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] DelegatedIpamResult? Delegated = null,
-        [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] InterfaceName? MadeWith = null,
+        [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull), JsonPropertyName("madeWith")] InterfaceName? MadeWith = null,
         [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] UserBridgePort? UserBridge = null,
         [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] RuntimeConfig? RuntimeConfig = null,
         [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] ServiceChainConfig? Chains = null) : PortEvent, IInterningEvent
@@ -84,7 +84,7 @@ public abstract record PortEvent : IEvent
         public override string Describe() => $"ofport {OfPort} assigned";
     }
 
-    /// <summary>The port forwards, and its flows are in place. The event has what the kernel and Open vSwitch answered.</summary>
+    /// <summary>The port forwards, and its flows are in place. The event records the values that the kernel and Open vSwitch reported.</summary>
     /// <param name="LinkMadeAt">When the pod's interface was complete, with addresses and routes; null if it already existed.</param>
     /// <param name="ForwardingAt">When Open vSwitch had opened the port and confirmed its flows; null if they already existed.</param>
     /// <param name="RoutesLeftOut">
@@ -95,7 +95,8 @@ public abstract record PortEvent : IEvent
         OfPort OfPort, [property: Redact(Sensitive.Identifier)] string InterfaceUuid,
         [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] DateTimeOffset? LinkMadeAt = null,
         [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] DateTimeOffset? ForwardingAt = null,
-        [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] ImmutableArray<PodRoute>? RoutesLeftOut = null,
+        [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull), JsonPropertyName("routesLeftOut")]
+        ImmutableArray<PodRoute>? RoutesLeftOut = null,
         [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] int? UserOfPort = null) : PortEvent
     {
         public override string Describe() => $"ready: ofport {UserOfPort ?? OfPort.Value}, MAC {Mac}, host ifindex {HostIfIndex}"
@@ -144,14 +145,14 @@ public abstract record PortEvent : IEvent
     /// <summary>
     /// Records the port's settings on a user-managed bridge, after its mirrors changed or the node's state lost the settings.
     /// </summary>
-    public sealed record UserBridgePortChanged(UserBridgePort Place) : AttachmentChanged
+    public sealed record UserBridgePortChanged([property: JsonPropertyName("place")] UserBridgePort Place) : AttachmentChanged
     {
         public override string Describe() =>
             $"the port is on bridge {Place.Bridge}, {(Place.Mirrors is { Length: > 0 } m ? $"in mirrors {string.Join(", ", m)}" : "in no mirror")}";
     }
 
     /// <summary>The configuration that service chains require of the interface has changed.</summary>
-    public sealed record ChainsChanged(ServiceChainConfig Use) : AttachmentChanged
+    public sealed record ChainsChanged([property: JsonPropertyName("use")] ServiceChainConfig Use) : AttachmentChanged
     {
         public override string Describe() => Use.ToString();
     }
@@ -194,7 +195,7 @@ public abstract record PortEvent : IEvent
 
     /// <summary>The attachment's address or ofport was released.</summary>
     /// <param name="Holder">The address pool or bridge that had allocated it.</param>
-    public sealed record AllocationReleased(PersistenceId Holder) : PortEvent
+    public sealed record AllocationReleased([property: JsonPropertyName("holder")] PersistenceId Holder) : PortEvent
     {
         public override string Describe() => $"{(Holder.Kind == "bridge" ? "ofport" : "address")} released to {Holder}";
     }

@@ -20,6 +20,7 @@ internal sealed record StoredAttachmentReady(int Attempt, int HostIfIndex, MacAd
     public DateTimeOffset? ForwardingAt { get; init; }
 
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    [JsonPropertyName("routesLeftOut")]
     public ImmutableArray<PodRoute>? RoutesLeftOut { get; init; }
 
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]

@@ -27,7 +27,7 @@ public sealed record UserBridgePort(
     [property: Redact(Sensitive.Identifier)] string InterfaceType,
     string? LogicalPort,
     [property: Redact(Sensitive.Uid)] string PodUid,
-    int UpWithinMs,
+    [property: JsonPropertyName("upWithinMs")] int UpWithinMs,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] ImmutableArray<PortMirrorRole>? Mirrors = null,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] VirtualFunction? Function = null)
 {

@@ -53,8 +53,8 @@ public sealed partial class Agent(NodeOptions options, string version, ILoggerFa
         var damage = await RunWithJournalAsync(journal, replaced);
         if (damage is null)
             return;
-        // Start a new journal and run again; forwarding continues meanwhile. SQLite can open a file whose events are damaged, and a file can be damaged while
-        // it is open.
+        // Start a new journal and run again; forwarding continues meanwhile. Damage can surface this late, because opening a file does not check its events,
+        // and an open file can still be damaged.
         (journal, replaced) = JournalFile.Replace(directory.JournalPath, damage, time, _log);
         if (await RunWithJournalAsync(journal, replaced) is { } secondDamage)
             throw new AgentException(secondDamage.Message, secondDamage);
@@ -171,7 +171,8 @@ public sealed partial class Agent(NodeOptions options, string version, ILoggerFa
 
     /// <summary>Creates new services for each run, because they depend on the node's address and MTU.</summary>
     private IServiceCollection CreateServices(
-        NodeOptions effective, EventLoop loop, StateDirectory directory, IKubernetesApi? api, SqliteNodeJournal journal, NodeProjection projection, NodeParameters node)
+        NodeOptions effective, EventLoop loop, StateDirectory directory, IKubernetesApi? api, SqliteNodeJournal journal,
+        NodeProjection projection, NodeParameters node)
     {
         var services = new ServiceCollection().AddSingleton(effective).AddSingleton(time).AddSingleton(loggers).AddSingleton(loop).AddSingleton(node)
             .AddSingleton(directory).AddSingleton(journal).AddSingleton(projection)

@@ -80,7 +80,7 @@ public sealed class AgentReadiness(
                 return NotAvailable($"pool {pool} is not open yet");
             if (membership.AssignedCidrs?.Contains(cidr) is false)
                 return NotAvailable($"pool {pool} still has {cidr}, which is no longer this node's");
-            // With other pod ranges configured, a full pod CIDR is no fault: an unready node would refuse those ranges' pods too.
+            // With additional IP pools, a full pod CIDR is not a fault: an unready node would also refuse the pods that use those pools.
             if (state.Bridge.Configured!.RoutedCidrs is null && poolState.CountFree() == 0)
                 return NotAvailable($"all addresses of {cidr} are allocated") with { IsPoolExhausted = true };
         }

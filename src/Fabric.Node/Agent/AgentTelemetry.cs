@@ -84,7 +84,8 @@ public sealed partial class AgentTelemetry(ILoggerFactory loggers, JournalHealth
     }
 
     public void ClockAhead(PersistenceId id, TimeSpan offset) =>
-        _entityLog.LogWarning("an event of {Stream} is {Seconds:0.0} s ahead of this node's clock; check the nodes' time synchronization", id, offset.TotalSeconds);
+        _entityLog.LogWarning("an event of {Stream} is {Seconds:0.0} s ahead of this node's clock; check the nodes' time synchronization",
+            id, offset.TotalSeconds);
 
     public void SwitchLost(string reason) => _switchLog.LogWarning("the connection to Open vSwitch was lost; reconnecting: {Reason}", reason);
 

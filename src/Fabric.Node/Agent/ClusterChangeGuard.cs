@@ -14,7 +14,7 @@ internal static class ClusterChangeGuard
 {
     private static readonly TimeSpan ApiTimeout = TimeSpan.FromSeconds(5);
 
-    /// <summary>Address pools are named after the cluster, so a new name would assign the running pods' addresses again.</summary>
+    /// <summary>Rejects a changed cluster name. Pools are named after the cluster, so new ones would assign the running pods' addresses again.</summary>
     /// <exception cref="AgentException">Pods are attached under another cluster name.</exception>
     public static void ThrowIfRenamed(NodeParameters node, NodeState state)
     {
@@ -31,7 +31,7 @@ internal static class ClusterChangeGuard
         }
     }
 
-    /// <summary>In another Kubernetes cluster, ADD must wait until the store has confirmed the node's pod CIDRs, as after a boot.</summary>
+    /// <summary>Saves the Kubernetes cluster's identity. If it has changed, ADD waits until the store confirms the pod CIDRs, as after a boot.</summary>
     public static async Task CheckIdentityAsync(
         KubernetesApi api, StateDirectory directory, TimeProvider time, ILogger log, CancellationToken cancellationToken)
     {

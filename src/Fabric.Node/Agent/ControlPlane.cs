@@ -91,7 +91,8 @@ internal static class ControlPlane
                 Writer = node.Options.NodeName.Value, Incarnation = s.GetRequiredService<AgentIdentity>().Incarnation, SnapshotEvery = node.SnapshotEvery,
                 MaxFormatLevel = () => projection.Journal.Level,
             };
-            var host = new EntityHost(options, NodeEvents.Catalog, projection.Clock, s.GetRequiredService<TimeProvider>(), s.GetRequiredService<AgentTelemetry>());
+            var host = new EntityHost(
+                options, NodeEvents.Catalog, projection.Clock, s.GetRequiredService<TimeProvider>(), s.GetRequiredService<AgentTelemetry>());
             host.Register(new Port(), projection.Journal);
             host.Register(new AddressPool(), projection.Journal);
             host.Register(new Bridge(), projection.Journal);
@@ -132,7 +133,8 @@ internal static class ControlPlane
         {
             var options = s.GetRequiredService<NodeOptions>();
             return new GatewayReconciler(s.GetRequiredService<IKernel>(), s.GetRequiredService<NodeProjection>(), s.GetRequiredService<Reconciler>(),
-                options.NoMasqueradeCidrs, options.ServiceCidrs, [.. AgentFeature.All.Select(feature => feature.NewHostSetup(options)).OfType<HostSetupFactory>()],
+                options.NoMasqueradeCidrs, options.ServiceCidrs,
+                [.. AgentFeature.All.Select(feature => feature.NewHostSetup(options)).OfType<HostSetupFactory>()],
                 s.GetRequiredService<TimeProvider>(), s.GetLogger<GatewayReconciler>());
         })
         .AddSingleton<LocalBlocks>().AddSingleton<NetworkReconciler>()
@@ -153,7 +155,8 @@ internal static class ControlPlane
         .AddPart(s =>
         {
             var (access, readiness) = (s.GetRequiredService<ClusterAccess>(), s.GetRequiredService<AgentReadiness>());
-            return new ClusterLink(access, s.GetRequiredService<NodeParameters>(), s.Create<LocalNodeServices>(), s.GetRequiredService<AgentIdentity>().Incarnation,
+            return new ClusterLink(
+                access, s.GetRequiredService<NodeParameters>(), s.Create<LocalNodeServices>(), s.GetRequiredService<AgentIdentity>().Incarnation,
                 s.GetRequiredService<ClusterFeatures>(), s.GetService<IKubernetesLink>(), () =>
                 {
                     readiness.NeedsConfirmation = false;
@@ -165,7 +168,9 @@ internal static class ControlPlane
             };
         })
         .AddSingletonController((s, leaderTerm) => new VirtualNetworkController(leaderTerm,
-            s.GetServices<Func<INetworkObjects>>().ToList() is [_, ..] factories ? new CompositeNetworkObjects([.. factories.Select(create => create())]) : null));
+            s.GetServices<Func<INetworkObjects>>().ToList() is [_, ..] factories
+                ? new CompositeNetworkObjects([.. factories.Select(create => create())])
+                : null));
 
     private static ClusterAccess CreateClusterAccess(IServiceProvider s)
     {

@@ -12,7 +12,8 @@ namespace Fabric.Node.Agent;
 /// <summary>Records the agent's start and stop in the journal, compacts the journal, and probes it after a failed write.</summary>
 /// <remarks>Lives on the event loop.</remarks>
 internal sealed class JournalMaintenance(
-    NodeParameters node, AgentIdentity identity, NodeProjection projection, EntityHost host, JournalHealth health, TimeProvider time, ILogger<JournalMaintenance> log)
+    NodeParameters node, AgentIdentity identity, NodeProjection projection, EntityHost host, JournalHealth health, TimeProvider time,
+    ILogger<JournalMaintenance> log)
 {
     private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(1);
 
@@ -62,7 +63,8 @@ internal sealed class JournalMaintenance(
     public async Task<CompactionReport> CompactAsync(Retention retention, CancellationToken cancellationToken)
     {
         await projection.SaveSnapshotAsync(cancellationToken);
-        var report = await projection.Journal.CompactAsync(retention, projection.SnapshotOrdering, ReferencedTextIds.Of(projection.State), time.GetUtcNow(), cancellationToken);
+        var report = await projection.Journal.CompactAsync(
+            retention, projection.SnapshotOrdering, ReferencedTextIds.Of(projection.State), time.GetUtcNow(), cancellationToken);
         // An idle stream may lack a snapshot of its last event. Recovering its entity creates one when the actor passivates.
         if (report.BlockingStream is { } blockingStream && host.IsRegistered(blockingStream))
             host.Activate(blockingStream);

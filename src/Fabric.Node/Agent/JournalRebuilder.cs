@@ -15,7 +15,8 @@ namespace Fabric.Node.Agent;
 /// Running pods keep running. Their addresses, port numbers and ports are imported into the new journal before the reconciler's first pass, which would
 /// otherwise remove them as unknown. Lives on the event loop.
 /// </remarks>
-public sealed class JournalRebuilder(IEnumerable<PortRecordReader> readers, IKernel kernel, NodeProjection projection, IEntityHost host, NodeParameters node, TimeProvider time,
+public sealed class JournalRebuilder(
+    IEnumerable<PortRecordReader> readers, IKernel kernel, NodeProjection projection, IEntityHost host, NodeParameters node, TimeProvider time,
     ILogger<JournalRebuilder> log)
 {
     private static readonly TimeSpan AskTimeout = TimeSpan.FromSeconds(10);

@@ -16,10 +16,14 @@ namespace Fabric.Node.Agent;
 /// simulation runs the same class.
 /// </summary>
 /// <remarks>Created and used on one event loop.</remarks>
-/// <param name="isBootConfirmed">If null, the journal alone decides; it can't tell whether an earlier agent of this boot died before the confirmation.</param>
+/// <param name="isBootConfirmed">
+/// Whether the cluster store has confirmed the pod CIDRs since the boot. If null, any earlier start since the boot counts as confirmed, even one that
+/// crashed before the confirmation.
+/// </param>
 internal sealed class NodeCore(
-    NodeParameters node, NodeProjection projection, NodeReconcilers reconcilers, JournalMaintenance journal, JournalRebuilder rebuild, Recovery recovery, PodCidrReconciler podCidrs,
-    AgentReadiness readiness, IEnumerable<IAgentPart> parts, TimeProvider time, ILogger<NodeCore> log, BootConfirmed? isBootConfirmed = null)
+    NodeParameters node, NodeProjection projection, NodeReconcilers reconcilers, JournalMaintenance journal, JournalRebuilder rebuild,
+    Recovery recovery, PodCidrReconciler podCidrs, AgentReadiness readiness, IEnumerable<IAgentPart> parts, TimeProvider time, ILogger<NodeCore> log,
+    BootConfirmed? isBootConfirmed = null)
 {
     private static readonly TimeSpan OrphanCheckInterval = TimeSpan.FromSeconds(30);
 
@@ -36,7 +40,9 @@ internal sealed class NodeCore(
     {
         var projection = new NodeProjection(journal, NodeEvents.Catalog, new HlcClock(time, default), AgentFeature.AllCauses);
         await projection.LoadAsync(cancellationToken);
-        return projection.StopReason is { } stopReason ? throw new AgentException($"{stopReason}; install the version that wrote it, or a newer one") : projection;
+        return projection.StopReason is { } stopReason
+            ? throw new AgentException($"{stopReason}; install the version that wrote it, or a newer one")
+            : projection;
     }
 
     /// <summary>Lets each agent component load its state. Call it before <see cref="RunAsync"/>.</summary>

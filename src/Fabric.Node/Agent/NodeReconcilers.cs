@@ -33,5 +33,6 @@ internal sealed class NodeReconcilers : IDriver
     public Task[] StartAll(CancellationToken cancellationToken) => [.. _loops.Select(run => run(cancellationToken))];
 
     public void Start(DriverRequest request) =>
-        (_drivers.FirstOrDefault(driver => driver.CanHandle(request.Call)) ?? throw new InvariantBrokenException($"no driver for {request.Call}")).Start(request);
+        (_drivers.FirstOrDefault(driver => driver.CanHandle(request.Call)) ?? throw new InvariantBrokenException($"no driver for {request.Call}"))
+            .Start(request);
 }

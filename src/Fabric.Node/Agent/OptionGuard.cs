@@ -32,7 +32,7 @@ internal sealed class OptionGuard(NodeOptions desired, NodeProjection projection
     /// <summary>The cluster settings that show a previously refused option value to be correct. Set when <see cref="RunAsync"/> returns.</summary>
     public ObservedClusterSettings? Approval { get; private set; }
 
-    /// <param name="approval">The approval from the previous run in this process.</param>
+    /// <param name="approval">The cluster settings that made the previous run in this process restart, or null.</param>
     /// <returns>The options to run with.</returns>
     public async Task<NodeOptions> ReviewAsync(ObservedClusterSettings? approval, CancellationToken cancellationToken)
     {
@@ -59,8 +59,10 @@ internal sealed class OptionGuard(NodeOptions desired, NodeProjection projection
 
     private string[] Faults()
     {
-        // A new node has no previous overlay to keep.
-        var overlay = _cluster?.Overlay is { } clusterOverlay && !projection.State.Tunnels.IsEmpty ? OptionReview.OverlayFault(_review.Effective, clusterOverlay) : null;
+        // A new node has no previous overlay to fall back to, so it may run with one that differs from the cluster's.
+        var overlay = _cluster?.Overlay is { } clusterOverlay && !projection.State.Tunnels.IsEmpty
+            ? OptionReview.OverlayFault(_review.Effective, clusterOverlay)
+            : null;
         return
         [
             .. _review.Refusals.Select(refusal => $"{refusal}. The previous value stays in effect"),

@@ -39,7 +39,8 @@ internal static class CniConfigurationCheck
         if (host.Resolve(runtime.ConfDir) is { } directory && CniConfigPrecedence.FindFault(Path.Combine(directory, confName), runtime.Network) is { } reason)
             return CheckResult.Fail(Name, $"in {runtime.ConfDir}, {reason}", null);
         string[] otherFiles =
-            [.. host.ListFiles(runtime.ConfDir, "*").Where(f => CniConfigPrecedence.IsConfiguration(f) && string.CompareOrdinal(Path.GetFileName(f), confName) > 0)];
+            [.. host.ListFiles(runtime.ConfDir, "*")
+                .Where(f => CniConfigPrecedence.IsConfiguration(f) && string.CompareOrdinal(Path.GetFileName(f), confName) > 0)];
         return otherFiles.Length == 0 ? CheckResult.Pass(Name, $"no other plugin in {runtime.ConfDir}")
             : CheckResult.Warn(Name, $"another plugin has {string.Join(", ", otherFiles)}", $"remove it: pods get that network whenever {confName} is missing");
     }

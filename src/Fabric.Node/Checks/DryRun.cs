@@ -55,7 +55,8 @@ internal sealed class DryRun(NodeOptions options, string journal, string version
         var exchanges = new ExchangeSimulator(new RecordedTracer());
         foreach (var packet in packets)
         {
-            var (oldResult, newResult) = (await exchanges.SimulateAsync([before], packet, cancellationToken), await exchanges.SimulateAsync([after], packet, cancellationToken));
+            var oldResult = await exchanges.SimulateAsync([before], packet, cancellationToken);
+            var newResult = await exchanges.SimulateAsync([after], packet, cancellationToken);
             // A drop in another table is the same verdict.
             if (oldResult.IsAnswered != newResult.IsAnswered || oldResult.IsAnswered && oldResult.ToString() != newResult.ToString())
                 verdicts.Add(new VerdictChange(packet.ToString(), oldResult.ToString(), newResult.ToString(), oldResult.IsAnswered && !newResult.IsAnswered));

@@ -25,7 +25,8 @@ internal static class KernelChecks
         if (!DatapathTypes.IsKernel(options.DatapathType))
             return CheckResult.Pass(Name, $"Linux {release}; the userspace datapath needs no module");
         var featureModules = HostRequirements.Of(options).KernelModules;
-        string[] needed = ["openvswitch", options.Overlay switch { OverlayKind.Geneve => "geneve", OverlayKind.Gre => "ip_gre", _ => "vxlan" }, .. featureModules];
+        string[] needed =
+            ["openvswitch", options.Overlay switch { OverlayKind.Geneve => "geneve", OverlayKind.Gre => "ip_gre", _ => "vxlan" }, .. featureModules];
         // Each line of these files begins with a module's path (modules.dep(5)). The kernel loads them on demand.
         var installed = ((string[])["modules.dep", "modules.builtin"]).Select(file => host.Resolve($"/lib/modules/{release}/{file}")).OfType<string>()
             .SelectMany(File.ReadLines).Select(line => Path.GetFileName(line.Split(':')[0]).Split('.')[0]).ToHashSet();

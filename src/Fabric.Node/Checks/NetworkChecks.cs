@@ -34,7 +34,7 @@ internal sealed class NetworkChecks(NodeOptions options, IpAddress[] nodeAddress
         }
     }
 
-    /// <summary>Call it after <see cref="Run"/>. Linux has these settings only in the host's network namespace.</summary>
+    /// <summary>Reads the neighbor table limits, which exist only in the host's network namespace. Call it after <see cref="Run"/>.</summary>
     public ImmutableArray<NeighborTable> NeighborTables() =>
     [
         .. from subnet in ConnectedSubnets.FindContaining(Underlay?.Addresses ?? []).DistinctBy(subnet => subnet.IsV6)

@@ -16,7 +16,8 @@ internal static class OvsCheck
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
 
     /// <param name="installsOvs">Whether the chart will install Open vSwitch in pods.</param>
-    public static async Task<CheckResult> RunAsync(NodeOptions options, HostFileSystem host, bool installsOvs, TimeProvider time, CancellationToken cancellationToken)
+    public static async Task<CheckResult> RunAsync(
+        NodeOptions options, HostFileSystem host, bool installsOvs, TimeProvider time, CancellationToken cancellationToken)
     {
         var socket = options.OvsDb["unix:".Length..];
         var root = host.Resolve(socket) is { } found ? await ReadAsync(found, time, cancellationToken) : null;
@@ -31,7 +32,7 @@ internal static class OvsCheck
         // ovs-vswitchd fills this column in when it connects.
         if (root.DatapathTypes.IsEmpty)
             return CheckResult.Fail(Name, "ovsdb-server runs, but ovs-vswitchd has never connected to it", "start ovs-vswitchd");
-        return !Version.TryParse(root.Version?.Split('-')[0], out var version) ? CheckResult.Pass(Name, "runs; its database names no version")
+        return !Version.TryParse(root.Version?.Split('-')[0], out var version) ? CheckResult.Pass(Name, "running; OVSDB reports no version")
             : version < MinVersion
                 ? CheckResult.Fail(Name, $"Open vSwitch {version} is too old", $"install {MinVersion} or later, or remove it and set ovs.enabled=true")
             : CheckResult.Pass(Name, $"version {version}");

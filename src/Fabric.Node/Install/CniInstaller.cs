@@ -107,7 +107,8 @@ public sealed class CniInstaller(
     {
         var exists = File.Exists(list.Path);
         var mode = exists ? File.GetUnixFileMode(list.Path) : AtomicFile.Readable;
-        if (exists && (list.ReplacesDamaged || !list.RevertedEdits.IsEmpty) && File.ReadAllBytes(list.Path) is var edited && !files.IsRecorded(list.Path, edited))
+        if (exists && (list.ReplacesDamaged || !list.RevertedEdits.IsEmpty)
+            && File.ReadAllBytes(list.Path) is var edited && !files.IsRecorded(list.Path, edited))
         {
             var copy = list.Path + ".rejected";
             Install(copy, edited, mode);
@@ -125,7 +126,8 @@ public sealed class CniInstaller(
         var binary = File.ReadAllBytes(desired.Binary);
         foreach (var path in desired.Binaries)
             Install(path, binary, AtomicFile.Executable);
-        foreach (var plugin in Directory.Exists(desired.ThirdPartyPluginsDir) ? Directory.GetFiles(desired.ThirdPartyPluginsDir).Where(f => !Path.HasExtension(f)) : [])
+        var bundledFiles = Directory.Exists(desired.ThirdPartyPluginsDir) ? Directory.GetFiles(desired.ThirdPartyPluginsDir) : [];
+        foreach (var plugin in bundledFiles.Where(f => !Path.HasExtension(f)))
         {
             // Keep an existing plugin: another program or an earlier start has installed it.
             var path = Path.Combine(desired.BinDir!, Path.GetFileName(plugin));

@@ -29,17 +29,18 @@ public sealed class HostPaths
     public static HostPaths Read(string stateDir) => Read(new RuntimeLinks(stateDir), File.ReadAllText("/proc/self/mountinfo"));
 
     /// <summary>The file's path on the host; the given path if its directory is not in the mapping.</summary>
-    public string ToHostPath(string file) => LocationOf(Path.GetDirectoryName(file)!, _mounts) is { } location && _hostPaths.TryGetValue(location, out var directory)
+    public string ToHostPath(string file) => LocationOf(Path.GetDirectoryName(file)!, _mounts) is { } location
+        && _hostPaths.TryGetValue(location, out var directory)
         ? Path.Combine(directory, Path.GetFileName(file))
         : file;
 
     /// <summary>Records the directories' locations, for containers that mount only these directories.</summary>
     /// <param name="mounts">This process's <c>/proc/self/mountinfo</c>.</param>
     /// <param name="directories">Each directory's path on the host, and its path in this process.</param>
-    internal static void Record(RuntimeLinks links, string mounts, params IEnumerable<(string OnHost, string Here)> directories) =>
+    internal static void Record(RuntimeLinks links, string mounts, params IEnumerable<(string HostPath, string LocalPath)> directories) =>
         AtomicFile.WriteIfChanged(
             links.HostPathsFile,
-            System.Text.Encoding.UTF8.GetBytes(string.Concat(directories.Select(d => $"{LocationOf(d.Here, mounts)}\t{d.OnHost}\n"))),
+            System.Text.Encoding.UTF8.GetBytes(string.Concat(directories.Select(d => $"{LocationOf(d.LocalPath, mounts)}\t{d.HostPath}\n"))),
             AtomicFile.Readable);
 
     /// <summary>The location of a path, according to this process's <c>/proc/self/mountinfo</c>.</summary>

@@ -15,7 +15,8 @@ internal static class InstallationFeature
         return services.AddPart(s =>
         {
             var stateDir = s.GetRequiredService<StateDirectory>().Path;
-            return new CniInstaller(installation, new InstalledFiles(stateDir), s.GetRequiredService<NodeOptions>().CniSocket, s.GetRequiredService<Func<Readiness>>(),
+            return new CniInstaller(
+                installation, new InstalledFiles(stateDir), s.GetRequiredService<NodeOptions>().CniSocket, s.GetRequiredService<Func<Readiness>>(),
                 s.GetRequiredService<TimeProvider>(), s.GetLogger<CniInstaller>(), new RuntimeLinks(stateDir).HasIptables())
             {
                 Paths = HostPaths.Read(stateDir),

@@ -81,7 +81,7 @@ public sealed class InstalledFiles(string stateDir)
             if (!isThirdParty && AtomicFile.Delete(path))
             {
                 report($"{name} removed" + (thirdPartyPlugins is not { IsEmpty: false } ? ""
-                    : $", including these third-party plugins: {string.Join(", ", thirdPartyPlugins)}; a service mesh adds its plugin to the next network itself"));
+                    : $", including these third-party plugins: {string.Join(", ", thirdPartyPlugins)}; a service mesh reinstalls its own plugin"));
             }
             Write(Read().Remove(path));
         }

@@ -25,7 +25,7 @@ public sealed class FaultyJournalTests : NodeJournalContract
     }
 
     [Fact]
-    public async Task An_unknown_append_is_sometimes_there_and_sometimes_not()
+    public async Task An_append_with_an_unknown_outcome_may_or_may_not_be_stored()
     {
         var there = new HashSet<bool>();
         for (var number = 0; number < 200; number++)

@@ -75,7 +75,8 @@ internal sealed class NetworkWorld(SimulatedTime time, Func<NetworkWorld, INetwo
     public async Task DoAsync(VirtualNetworks.Command command) => Assert.IsType<AskResult.Replied>(await AskAsync(command));
 
     public async Task<TState> ReadAsync<TState>(ClusterStream<TState> stream)
-        where TState : class => (await new ClusterProjection<TState>(stream.Entity, stream.Id("test"), _store, ClusterEvents.Catalog, time).ReadAsync(default)).State;
+        where TState : class =>
+            (await new ClusterProjection<TState>(stream.Entity, stream.Id("test"), _store, ClusterEvents.Catalog, time).ReadAsync(default)).State;
 
     public Task<VirtualNetworks.State> StateAsync() => ReadAsync(VirtualNetworks.Stream);
 

@@ -47,7 +47,7 @@ public sealed class StreamReplicaTests
     [InlineData(true, 23, "a:0 b:1 y:2")]
     [InlineData(false, 25, "a:0 x:1 y:2")]
     [InlineData(true, 25, "a:0 x:1 y:2")]
-    public void Pruning_hides_no_loss_for_a_day(bool isRebuiltFromOlderReplica, int hours, string stored) => Run(async () =>
+    public void Pruning_does_not_mask_lost_events_within_a_day(bool isRebuiltFromOlderReplica, int hours, string stored) => Run(async () =>
     {
         _rules = PruneAll;
         await AssignAsync("a");

@@ -19,7 +19,7 @@ public sealed class ConfigurationDigestTests
     }
 
     [Fact]
-    public void The_digest_of_a_configuration_is_for_ever() =>
+    public void The_digest_of_a_configuration_is_stable_across_releases() =>
         // printf '{"configuration":{"ipam":{"a":1,"b":[1,2],"type":"x"},"mtu":1400,"name":"pods","type":"fabric-cni"},"ips":[]}' |
         // sha256sum
         Assert.Equal("70c973f90c49dfec9d17e5b2f5aff4568ec7c9299bd2fe7afe5f745d8b3a7864", Digest(Base));
@@ -33,7 +33,7 @@ public sealed class ConfigurationDigestTests
         "prevResult":{"cniVersion":"1.0.0"},"agentSocket":"/x","capabilities":{"mac":true},"args":{"cni":{"labels":[]}},
         "runtimeConfig":{"portMappings":[]},"cni.dev/attachments":[]}
         """, "")]
-    public void What_may_change_between_two_calls_does_not_count(string stdin, string args) => Assert.Equal(Digest(Base), Digest(stdin, args));
+    public void Fields_that_may_change_between_calls_do_not_affect_the_digest(string stdin, string args) => Assert.Equal(Digest(Base), Digest(stdin, args));
 
     [Theory]
     [InlineData("""{"cniVersion":"1.0.0","name":"pods","network":"blue","type":"fabric-cni","mtu":1400,"ipam":{}}""", "")]
@@ -43,10 +43,10 @@ public sealed class ConfigurationDigestTests
     [InlineData("""{"cniVersion":"1.0.0","name":"pods","type":"fabric-cni","mtu":1400,"ipam":{"type":"x","a":1,"b":[1,2]},"vlan":7}""", "")]
     [InlineData(Base, "MAC=02:00:00:00:00:01")]
     [InlineData(Base, "IP=10.0.0.9")]
-    public void What_an_attachment_depends_on_counts(string stdin, string args) => Assert.NotEqual(Digest(Base), Digest(stdin, args));
+    public void Fields_that_an_attachment_depends_on_change_the_digest(string stdin, string args) => Assert.NotEqual(Digest(Base), Digest(stdin, args));
 
     [Fact]
-    public void A_mac_counts_alike_wherever_it_stands() => Assert.Equal(
+    public void A_MAC_gives_the_same_digest_wherever_it_is_specified() => Assert.Equal(
         Digest(Base, "MAC=02:00:00:00:00:01"),
         Digest(Base[..^1] + ",\"runtimeConfig\":{\"mac\":\"02:00:00:00:00:01\"}}"));
 }

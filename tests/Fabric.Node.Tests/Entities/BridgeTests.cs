@@ -23,7 +23,7 @@ public sealed class BridgeTests
     }
 
     [Fact]
-    public void The_nodes_own_addresses_are_set_apart_from_the_rest_and_stay_with_it()
+    public void Node_addresses_are_set_separately_and_survive_reconfiguration()
     {
         Assert.Empty(_bridge.Events(new Command.SetNodeAddresses([IpAddress.Parse("192.0.2.9")])));
         _bridge.Given(Configured(1450));
@@ -46,7 +46,7 @@ public sealed class BridgeTests
     }
 
     [Fact]
-    public void A_repeated_take_or_free_changes_nothing()
+    public void A_repeated_allocation_or_release_changes_nothing()
     {
         Take("a");
         Assert.Empty(_bridge.Events(new Command.AllocateOfPort(Attachment("a"))));
@@ -55,7 +55,7 @@ public sealed class BridgeTests
     }
 
     [Fact]
-    public void After_the_last_number_comes_the_first_that_is_free_and_rested()
+    public void Allocation_wraps_around_to_the_first_free_port_number()
     {
         _bridge.Given(new BridgeEvent.OfPortTaken(Attachment("low"), new OfPort(64), false),
             new BridgeEvent.OfPortTaken(Attachment("high"), new OfPort(FirstBfdOfPort - 1), false));
@@ -63,7 +63,7 @@ public sealed class BridgeTests
     }
 
     [Fact]
-    public void A_number_of_the_paths_that_an_older_agent_gave_to_a_pod_stays_and_no_other_follows_it()
+    public void A_pod_keeps_a_BFD_range_port_number_from_an_older_agent_but_new_pods_get_none()
     {
         _bridge.Given(new BridgeEvent.OfPortTaken(Attachment("older"), new OfPort(OfPort.Max), false));
         Assert.Equal(OfPort.Max, Take("older"));
@@ -71,7 +71,7 @@ public sealed class BridgeTests
     }
 
     [Fact]
-    public void When_all_are_held_the_longest_rested_is_taken_then_none()
+    public void Exhausted_port_numbers_fail_until_the_longest_quarantined_one_can_be_reused()
     {
         for (var i = 0; i < Usable; i++)
             _bridge.Given(new BridgeEvent.OfPortTaken(Attachment($"p{i}"), new OfPort((ushort)(FirstPodOfPort + i)), false));

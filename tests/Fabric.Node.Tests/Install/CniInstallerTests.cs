@@ -24,7 +24,7 @@ public sealed class CniInstallerTests : IDisposable
     }
 
     [Fact]
-    public async Task The_binary_comes_at_once_and_the_configuration_when_ADD_can_be_served()
+    public async Task The_binary_is_installed_at_once_and_the_configuration_when_ADD_can_be_served()
     {
         var installer = Installer();
         Assert.Equal(TimeSpan.FromSeconds(1), await installer.ReconcileAsync(_readiness.IsReady));
@@ -42,7 +42,7 @@ public sealed class CniInstallerTests : IDisposable
     }
 
     [Fact]
-    public async Task A_configuration_that_is_there_stays_and_comes_back_also_while_ADD_cannot_be_served()
+    public async Task An_installed_configuration_is_kept_and_restored_even_while_ADD_cannot_be_served()
     {
         _readiness = Readiness.Ready;
         var installer = Installer();
@@ -54,7 +54,7 @@ public sealed class CniInstallerTests : IDisposable
     }
 
     [Fact]
-    public async Task A_newer_binary_takes_the_place_of_the_older_one_also_under_the_names_of_others()
+    public async Task A_newer_binary_replaces_the_older_one_and_its_aliases()
     {
         await Installer().ReconcileAsync(_readiness.IsReady);
         File.WriteAllText(At("fabric-cni"), "version 2");
@@ -64,7 +64,7 @@ public sealed class CniInstallerTests : IDisposable
     }
 
     [Fact]
-    public async Task A_directory_that_is_not_there_is_waited_for_and_the_fault_named()
+    public async Task A_missing_directory_is_reported_and_retried()
     {
         Directory.Delete(At("bin"));
         _readiness = Readiness.Ready;
@@ -122,7 +122,7 @@ public sealed class CniInstallerTests : IDisposable
     }
 
     [Fact]
-    public async Task A_note_whose_directory_is_not_there_is_kept_and_told()
+    public async Task A_file_record_whose_directory_is_missing_is_kept_and_reported()
     {
         await Installer().ReconcileAsync(isReady: false);
         Directory.Delete(At("bin"), recursive: true);
@@ -133,7 +133,7 @@ public sealed class CniInstallerTests : IDisposable
     }
 
     [Fact]
-    public void What_a_crash_left_half_done_is_removed_like_anything_else()
+    public void Uninstalling_removes_files_left_by_a_crash()
     {
         new InstalledFiles(At("state")).RecordPending(At("bin", "fabric-cni"), "version 1"u8);
         File.WriteAllText(At("bin", "fabric-cni.fabric-new"), "vers");
@@ -145,7 +145,7 @@ public sealed class CniInstallerTests : IDisposable
     [InlineData("0.3.1 0.4.0 1.0.0 1.1.0", "1.0.0", "0.3.1 0.4.0 1.0.0 1.1.0")]
     [InlineData("0.1.0 0.2.0 0.3.0 0.3.1 0.4.0", "0.4.0", "0.3.0 0.3.1 0.4.0")]
     [InlineData("1.1.0 1.2.0", "1.1.0", "1.1.0")]
-    public async Task The_list_has_the_versions_that_portmap_speaks_too(string spoken, string version, string versions)
+    public async Task The_conflist_has_only_versions_that_portmap_supports(string spoken, string version, string versions)
     {
         Plugin("portmap", $$"""echo '{"cniVersion":"1.0.0","supportedVersions":["{{spoken.Replace(" ", "\",\"")}}"]}'""");
         await Installer().ReconcileAsync(isReady: true);
@@ -159,7 +159,7 @@ public sealed class CniInstallerTests : IDisposable
     [InlineData("""echo '{"cniVersion":"0.2.0","supportedVersions":["0.1.0","0.2.0"]}'""", "it speaks CNI 0.1.0, 0.2.0, and Fabric 0.3.0")]
     [InlineData("""echo '{"code":4,"msg":"unknown CNI_COMMAND: VERSION"}'; exit 1""", "unknown CNI_COMMAND: VERSION")]
     [InlineData("exit 1", "does not answer VERSION: it says ''")]
-    public async Task A_portmap_that_fits_no_version_is_left_out_and_the_log_says_why(string script, string cause)
+    public async Task A_portmap_without_a_common_version_is_omitted_and_logged(string script, string cause)
     {
         Plugin("portmap", script);
         var warnings = new List<string>();
@@ -171,7 +171,7 @@ public sealed class CniInstallerTests : IDisposable
     }
 
     [Fact]
-    public async Task A_plugin_that_hangs_is_given_up_and_ended()
+    public async Task A_hanging_plugin_times_out_and_is_killed()
     {
         Plugin("portmap", $"echo $$ >{At("pid")}; exec sleep 1000");
         var patience = new FakeTimeProvider();
@@ -183,7 +183,7 @@ public sealed class CniInstallerTests : IDisposable
     }
 
     [Fact]
-    public async Task A_plugin_that_cannot_be_run_is_told_with_the_kernels_reason()
+    public async Task A_plugin_that_cannot_be_run_is_reported_with_the_kernels_error()
     {
         File.WriteAllText(At("bin", "portmap"), "no program");
         var versions = new PluginVersions(At("bin", "portmap"), TimeSpan.FromSeconds(10), TimeProvider.System);
@@ -191,7 +191,7 @@ public sealed class CniInstallerTests : IDisposable
     }
 
     [SkippableFact]
-    public async Task Debians_portmap_is_in_the_list_with_what_it_speaks()
+    public async Task Debians_portmap_is_listed_with_its_supported_versions()
     {
         const string Debians = "/usr/lib/cni/portmap";
         Skip.IfNot(File.Exists(Debians), $"{Debians} is not there (containernetworking-plugins)");
@@ -202,7 +202,7 @@ public sealed class CniInstallerTests : IDisposable
 
     /// <summary>As istio-cni writes it: the keys in their order, and its own plugin last (cni/pkg/install, insertCNIConfigMap).</summary>
     [Fact]
-    public async Task What_a_service_mesh_appends_stays_while_the_agent_runs_is_upgraded_and_changes_its_own_part()
+    public async Task A_service_mesh_entry_survives_reconciliation_upgrades_and_rewrites()
     {
         await Installer().ReconcileAsync(isReady: true);
         Append("istio-cni");
@@ -224,7 +224,7 @@ public sealed class CniInstallerTests : IDisposable
     }
 
     [Fact]
-    public async Task The_list_has_only_versions_that_the_others_plugins_speak_too()
+    public async Task The_conflist_has_only_versions_that_third_party_plugins_support()
     {
         await Installer().ReconcileAsync(isReady: true);
         Append("linkerd-cni");
@@ -235,7 +235,7 @@ public sealed class CniInstallerTests : IDisposable
     }
 
     [Fact]
-    public async Task A_plugin_of_others_that_speaks_no_common_version_stays_and_is_named()
+    public async Task A_third_party_plugin_without_a_common_version_is_kept_and_reported()
     {
         await Installer().ReconcileAsync(isReady: true);
         Append("old-cni");
@@ -267,7 +267,7 @@ public sealed class CniInstallerTests : IDisposable
     [InlineData("""{"cniVersion":"1.0.0","name":"pods","plugins":[{"type":"fab""")]
     [InlineData("""{"cniVersion":"1.0.0","name":"pods","plugins":[{"mtu":1400}]}""")]
     [InlineData("""{"name":"pods","name":"twice","plugins":[]}""")]
-    public async Task A_list_that_is_none_is_replaced_unless_somebody_is_just_writing_it(string half)
+    public async Task An_invalid_conflist_is_replaced_unless_it_is_still_being_written(string half)
     {
         await Installer().ReconcileAsync(isReady: true);
         var whole = File.ReadAllText(At("conf", "10-fabric.conflist"));
@@ -281,7 +281,7 @@ public sealed class CniInstallerTests : IDisposable
     }
 
     [Fact]
-    public async Task A_mode_that_somebody_has_given_the_list_stays()
+    public async Task A_custom_file_mode_of_the_conflist_is_preserved()
     {
         await Installer().ReconcileAsync(isReady: true);
         File.SetUnixFileMode(At("conf", "10-fabric.conflist"), AtomicFile.Private);
@@ -290,7 +290,7 @@ public sealed class CniInstallerTests : IDisposable
     }
 
     [Fact]
-    public async Task Uninstalling_takes_the_list_away_also_if_a_service_mesh_is_in_it()
+    public async Task Uninstalling_removes_the_conflist_even_with_a_service_mesh_entry()
     {
         await Installer().ReconcileAsync(isReady: true);
         Append("istio-cni");
@@ -301,7 +301,7 @@ public sealed class CniInstallerTests : IDisposable
     }
 
     [Fact]
-    public async Task Uninstalling_leaves_a_list_in_which_Fabric_is_no_more()
+    public async Task Uninstalling_keeps_a_conflist_without_Fabrics_plugin()
     {
         await Installer().ReconcileAsync(isReady: true);
         File.WriteAllText(At("conf", "10-fabric.conflist"), """{"cniVersion":"1.0.0","name":"other","plugins":[{"type":"bridge"}]}""");
@@ -311,7 +311,7 @@ public sealed class CniInstallerTests : IDisposable
     }
 
     [Fact]
-    public async Task Another_configuration_that_comes_first_is_told_once_also_if_it_comes_later_and_until_it_is_gone()
+    public async Task A_configuration_that_takes_precedence_is_logged_once_and_is_a_fault_until_removed()
     {
         var said = new List<string>();
         var installer = Installer(log: new ListLogger<CniInstaller>(said));

@@ -17,7 +17,7 @@ public sealed class NodeAddressesTests
     [InlineData("2001:db8::1 192.0.2.1 192.0.2.9", "192.0.2.1, 2001:db8::1")]
     [InlineData("198.51.100.1", "")]
     [InlineData("not-an-address 192.0.2.1", "192.0.2.1")]
-    public void One_of_each_family_that_is_the_machines_own(string internalIps, string expected) => SimulatedLoop.Run(async time =>
+    public void One_local_address_of_each_family_is_chosen(string internalIps, string expected) => SimulatedLoop.Run(async time =>
     {
         var api = new ObservedApi(time);
         await api.MakeNodeAsync("node-a");
@@ -59,7 +59,7 @@ public sealed class NodeAddressesTests
     });
 
     [Fact]
-    public void A_node_that_is_not_there_is_no_reason_to_wait() => SimulatedLoop.Run(async time =>
+    public void A_missing_Node_object_is_not_awaited() => SimulatedLoop.Run(async time =>
     {
         var said = new List<string>();
         Assert.Empty(await NodeAddresses.FindAsync(new ObservedApi(time).Api, new NodeName("node-a"), _ => true, hasFallback: false,

@@ -69,7 +69,7 @@ public sealed class NetworkIsolationTests
     }
 
     [Fact]
-    public void Nothing_of_a_network_without_a_gateway_goes_to_the_host() =>
+    public void A_network_without_a_gateway_sends_nothing_to_the_host() =>
         Assert.DoesNotContain(Flows, f => f.ToString().Contains("set_field:0x2->reg1", StringComparison.Ordinal)
             || f.ToString().Contains("load:0x2->NXM_NX_REG1", StringComparison.Ordinal));
 

@@ -57,7 +57,8 @@ public sealed class RecordedIncidentTests : IAsyncLifetime
         IEnumerable<Attempt> Read(long count, int seconds)
         {
             var bucket = new AttemptBucket(null, new OutcomeCount(count, _clock.Now, _clock.Now.AddSeconds(seconds)));
-            return Diagnosis.Attempt.Extract([new(_a.Name, new NodeAttempts(true, [new FlowAttempts(_flow, [bucket])], []))], new EvidenceQuery(_clock.Now, null));
+            return Diagnosis.Attempt.Extract(
+                [new(_a.Name, new NodeAttempts(true, [new FlowAttempts(_flow, [bucket])], []))], new EvidenceQuery(_clock.Now, null));
         }
     }
 

@@ -187,7 +187,8 @@ internal sealed class AddressWorld(SimulatedTime time) : IAddressAssignments, IH
                 Manifest = NodeEvents.Catalog.ManifestOf(e), Correlation = CorrelationId.None, Crc32C = 0, Payload = NodeEvents.Catalog.Encode(e), Event = e,
             };
             ImmutableArray<InternedText> texts = [.. e.Texts.Select(t => new InternedText(t.Id, t.Text))];
-            Assert.IsType<AppendOutcome.Appended>(await journal.AppendAsync(new Append(stream, 0, [envelope.WithChecksum()], Durability.Process, texts), default));
+            Assert.IsType<AppendOutcome.Appended>(
+                await journal.AppendAsync(new Append(stream, 0, [envelope.WithChecksum()], Durability.Process, texts), default));
         }
         var fold = new NodeProjection(journal, NodeEvents.Catalog, clock);
         await fold.LoadAsync(default);
