@@ -29,9 +29,11 @@ public sealed record PolicyState(
     public RecentSetChanges? RecentChanges { get; private init; }
 
     /// <summary>Whether the cluster's policies have been read. Until then, an unknown policy may select a pod that is not in <see cref="Pods"/>.</summary>
+    [JsonPropertyName("areRead")]
     public bool AreRead { get; init; }
 
     /// <summary>Whether the cluster had any policy when the policies were last read.</summary>
+    [JsonPropertyName("anyExist")]
     public bool AnyExist { get; init; }
 
     [JsonIgnore]

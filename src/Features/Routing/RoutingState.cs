@@ -20,7 +20,7 @@ public sealed record RoutingState(RoutingMode Mode, ImmutableSortedDictionary<Ci
 
     PersistenceId? IPeerPathSource.PathStream(NodeName node) => RoutingChanged.Stream(node);
 
-    /// <summary>A CIDR that has passed to another node does not inherit the path.</summary>
+    /// <summary>The probed path to a peer's pod CIDR; null if there is none, or if it was probed while another node had the CIDR.</summary>
     public PeerRoute? PathTo(NodeName peer, Cidr podCidr) => Paths.GetValueOrDefault(podCidr) is { } path && path.Peer == peer ? path : null;
 
     public bool IsDirect(NodeName peer, Cidr podCidr) => PathTo(peer, podCidr)?.Kind == PathKind.Direct;

@@ -3,7 +3,7 @@ using Fabric.Ovs.OpenFlow;
 
 namespace Fabric.Services;
 
-/// <summary>The groups of a frontend. If the bridge also serves external clients, the external traffic policy may need an additional group.</summary>
+/// <summary>The OpenFlow groups of a Service port. If the bridge serves external clients, the external traffic policy may need another group.</summary>
 public static class FrontendGroups
 {
     public static IEnumerable<GroupDescription> For(ServiceFrontend frontend, ServiceScope scope)

@@ -118,7 +118,7 @@ public static class ServiceGroups
             : ConnectionHashGroup(number, buckets) with { Selection = UdpPortHash(number, isPart: number != id, frontend.IsV6) };
     }
 
-    /// <summary>Open vSwitch's default hashes leave out UDP ports, so all sockets of a client would get the same endpoint.</summary>
+    /// <summary>A hash with the UDP port. Open vSwitch's default hashes omit it, so all sockets of a client would get the same endpoint.</summary>
     private static GroupSelection UdpPortHash(uint id, bool isPart, bool isV6) =>
         isPart ? GroupSelection.Hash(id, isV6 ? OxmField.Ipv6Src : OxmField.IpSrc, OxmField.UdpSrc) : GroupSelection.DatapathHash;
 

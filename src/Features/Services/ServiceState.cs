@@ -41,6 +41,7 @@ public sealed class ServiceState : IServiceProxyState
     public ServiceScope Scope { get; init; }
 
     /// <summary>Whether the cluster's Services have been read. Until then, an address that is not here may be a Service's.</summary>
+    [JsonPropertyName("areRead")]
     public bool AreRead { get; init; }
 
     /// <summary>The last assigned id. The next free id after it is assigned next, so that a released id is reused as late as possible.</summary>

@@ -37,7 +37,7 @@ public sealed class InformerTests
     }
 
     [Fact]
-    public async Task An_object_of_a_list_that_broke_off_is_reported_as_gone()
+    public async Task An_object_seen_only_in_an_interrupted_list_is_reported_as_deleted()
     {
         using var server = new ScriptedServer(
             Answer("200 OK", """{"metadata":{"resourceVersion":"5","continue":"n"},"items":[{"metadata":{"name":"a"}}]}"""),
@@ -120,7 +120,7 @@ public sealed class InformerTests
     [InlineData(1000, "504", "limit=1 resourceVersion=5 resourceVersion=5")]
     [InlineData(1000, "429", "limit=1 resourceVersion=5 resourceVersion=5")]
     [InlineData(1000, "504 504 504 504", "limit=1 resourceVersion=5 resourceVersion=5 resourceVersion=5 resourceVersion=5 limit=500")]
-    public async Task Many_objects_come_from_the_cache_unless_it_stays_behind_etcd(int remaining, string failures, string expectedQueries)
+    public async Task Large_lists_use_the_watch_cache_unless_it_lags_behind_etcd(int remaining, string failures, string expectedQueries)
     {
         const string Status = """{"kind":"Status","code":504,"reason":"Timeout","message":"Too large resource version: 5, current: 3"}""";
         using var server = new ScriptedServer(

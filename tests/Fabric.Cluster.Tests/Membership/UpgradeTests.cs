@@ -64,7 +64,8 @@ public sealed class UpgradeTests
         again = again with { Lease = again.Lease with { Uid = "another" } };
         Assert.Equal(["MemberUnreachable"], Observe(See("a", New), again));
         Assert.Empty(Observe(See("a", New), again));
-        Assert.Equal(("uid-b", ClusterUpgrade.OutdatedAgentMessage("0.9.1")), (_state.Members[new NodeName("b")].Uid, _state.Members[new NodeName("b")].Reason));
+        Assert.Equal(("uid-b", ClusterUpgrade.OutdatedAgentMessage("0.9.1")),
+            (_state.Members[new NodeName("b")].Uid, _state.Members[new NodeName("b")].Reason));
     }
 
     [Fact]
@@ -79,7 +80,7 @@ public sealed class UpgradeTests
     }
 
     [Fact]
-    public void The_time_counts_from_the_moment_at_which_the_last_member_runs_the_release()
+    public void The_finalization_delay_starts_when_the_last_member_is_upgraded()
     {
         Assert.Null(_state.ReadByAll);
         Observe(See("a", New), See("b", Last));

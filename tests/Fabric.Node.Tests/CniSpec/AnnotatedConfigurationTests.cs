@@ -37,7 +37,7 @@ public sealed class AnnotatedConfigurationTests
     }
 
     [Fact]
-    public void They_say_what_the_configuration_leaves_open()
+    public void Annotations_supply_the_settings_that_the_configuration_omits()
     {
         var plain = Plain();
         var configuration = Annotated(plain, "10.244.1.77, fd00:244:1::4d/64", "02:00:00:00:00:07", "blue");
@@ -54,7 +54,7 @@ public sealed class AnnotatedConfigurationTests
     [InlineData(""","args":{"cni":{"ips":["10.244.1.9"],"mac":"02:00:00:00:00:09"}},"network":"red" """, "")]
     [InlineData(""","network":"red" """, "IP=10.244.1.9;MAC=02:00:00:00:00:09")]
     [InlineData(""","network":"default" """, "IP=10.244.1.9;MAC=02:00:00:00:00:09")]
-    public void The_configuration_wins_where_both_speak_and_what_it_overrules_is_not_judged(string more, string args)
+    public void The_configuration_takes_precedence_and_overridden_annotations_are_not_validated(string more, string args)
     {
         var plain = Plain(more, args);
         Assert.Same(plain, Annotated(plain, "10.244.1.77", "02:00:00:00:00:07", "blue"));
@@ -74,7 +74,7 @@ public sealed class AnnotatedConfigurationTests
     [InlineData("10.244.1.77,10.244.1.78")]
     [InlineData("10.244.1.77,")]
     [InlineData("fd00::1,fd00::2")]
-    public void Addresses_are_one_of_each_family(string addresses) => Assert.Equal(
+    public void At_most_one_address_of_each_family_is_allowed(string addresses) => Assert.Equal(
         $"annotation fabric.cni.dev/addresses of pod demo/a-1 = \"{addresses}\" is invalid: "
             + "it must be an IP address, or one of each family with a comma between them",
         Refused(Plain(), addresses).Message);
@@ -83,15 +83,15 @@ public sealed class AnnotatedConfigurationTests
     [InlineData("01:00:00:00:00:01")]
     [InlineData("00:00:00:00:00:00")]
     [InlineData("x")]
-    public void A_mac_is_a_unicast_one(string mac) => Assert.StartsWith(
+    public void The_MAC_must_be_unicast(string mac) => Assert.StartsWith(
         $"annotation fabric.cni.dev/mac of pod demo/a-1 = \"{mac}\" is invalid: it must be a unicast MAC", Refused(Plain(), mac: mac).Message);
 
     [Fact]
-    public void A_network_is_a_name() =>
+    public void The_network_must_be_a_valid_name() =>
         Assert.Contains("annotation fabric.cni.dev/network of pod demo/a-1 = \"-\" is invalid", Refused(Plain(), network: "-").Message);
 
     [Fact]
-    public void Where_a_plugin_assigns_addresses_no_annotation_can_ask_for_them()
+    public void An_annotation_cannot_request_addresses_from_an_IPAM_plugin()
     {
         var plain = Plain(""","ipam":{"type":"host-local"}""");
         Assert.Contains("IPAM plugin host-local assigns the addresses", Refused(plain, "10.244.1.77").Message);
@@ -110,7 +110,7 @@ public sealed class AnnotatedConfigurationTests
     }
 
     [Fact]
-    public void Annotations_of_others_and_empty_ones_are_none()
+    public void Unrelated_and_empty_annotations_are_ignored()
     {
         Assert.Same(PodAnnotations.None, PodAnnotations.Of(null));
         Assert.Same(PodAnnotations.None, PodAnnotations.Of(new Dictionary<string, string> { ["a/b"] = "c", [PodAnnotations.MacKey] = " " }));

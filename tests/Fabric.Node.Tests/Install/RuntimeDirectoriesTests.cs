@@ -43,7 +43,7 @@ public sealed class RuntimeDirectoriesTests : IDisposable
     // A file without a version is of version 1.
     [InlineData("[plugins.cri.cni]\nbin_dir = \"/usr/libexec/cni\"", "/usr/libexec/cni", "/etc/cni/net.d")]
     [InlineData("", "/opt/cni/bin", "/etc/cni/net.d")]
-    public void Containerds_configuration_says_it_in_each_version(string toml, string bin, string conf)
+    public void The_directories_are_read_from_each_containerd_config_version(string toml, string bin, string conf)
     {
         Write(Containerd, toml);
         Write("/there/some", "");
@@ -55,7 +55,7 @@ public sealed class RuntimeDirectoriesTests : IDisposable
     [InlineData(3, "/opt/first", "/etc/second")]
     // containerd 1.x takes each imported section as a whole: with it the plugins' directory is the default again.
     [InlineData(2, "/opt/cni/bin", "/etc/second")]
-    public void What_an_imported_file_says_counts_after_the_main_one(int version, string bin, string conf)
+    public void An_imported_file_overrides_the_main_file(int version, string bin, string conf)
     {
         var section = version == 3 ? "io.containerd.cri.v1.runtime" : "io.containerd.grpc.v1.cri";
         Write(Containerd, $"version = {version}\nimports = ['conf.d/*.toml', '/none.toml']\nplugins.'{section}'.cni.bin_dir = '/opt/first'");
@@ -66,7 +66,7 @@ public sealed class RuntimeDirectoriesTests : IDisposable
     }
 
     [Fact]
-    public void Docker_s_containerd_that_serves_no_kubelet_is_passed_over()
+    public void Dockers_containerd_is_skipped_if_it_serves_no_kubelet()
     {
         Write(Containerd, "disabled_plugins = [\"cri\"]\n[plugins.cri.cni]\nbin_dir = \"/wrong\"");
         Assert.Equal(("/opt/cni/bin", "/etc/cni/net.d"), Found());
@@ -75,7 +75,7 @@ public sealed class RuntimeDirectoriesTests : IDisposable
     }
 
     [Fact]
-    public void A_container_of_CRI_O_goes_by_CRI_Os_configuration_also_beside_containerd()
+    public void A_CRI_O_container_uses_the_CRI_O_configuration_even_if_containerd_is_installed()
     {
         Write(Containerd, "[plugins.cri.cni]\nbin_dir = \"/opt/containerd\"");
         Write("/etc/crio/crio.conf", "[crio.network]\nnetwork_dir = \"/etc/cni/first/\"\nplugin_dirs = [\"/opt/first\"]");
@@ -86,7 +86,7 @@ public sealed class RuntimeDirectoriesTests : IDisposable
     }
 
     [Fact]
-    public void A_container_of_k3s_goes_by_the_configuration_that_k3s_has_made_wherever_its_data_is()
+    public void A_k3s_container_uses_the_generated_configuration_in_any_data_directory()
     {
         Write(Containerd, "[plugins.cri.cni]\nbin_dir = \"/opt/containerd\"");
         const string WithFlannel = "version = 3\n[plugins.'io.containerd.cri.v1.runtime'.cni]\nbin_dirs = [\"/var/lib/rancher/k3s/data/cni\"]\n"
@@ -100,7 +100,7 @@ public sealed class RuntimeDirectoriesTests : IDisposable
     }
 
     [Fact]
-    public void Symbolic_links_lead_where_they_do_on_the_host()
+    public void Symbolic_links_resolve_as_on_the_host()
     {
         Write("/nix/containerd/real.toml", "[plugins.cri.cni]\nbin_dir = \"/opt/linked\"");
         Write("/etc/some", "");
@@ -112,7 +112,7 @@ public sealed class RuntimeDirectoriesTests : IDisposable
     }
 
     [Fact]
-    public void A_file_that_is_no_TOML_is_named()
+    public void The_error_for_invalid_TOML_names_the_file()
     {
         Write(Containerd, "version = = 2");
         Assert.StartsWith($"{Containerd} is not valid TOML: ", Assert.Throws<IOException>(() => Found()).Message, StringComparison.Ordinal);
@@ -138,7 +138,7 @@ public sealed class RuntimeDirectoriesTests : IDisposable
     }
 
     [Fact]
-    public void What_CRI_O_is_told_to_use_is_noted_for_the_agent()
+    public void CRI_O_settings_are_recorded_for_the_agent()
     {
         Write("/opt/cni/bin/loopback", "");
         Write("/etc/cni/net.d/some", "");
@@ -153,7 +153,7 @@ public sealed class RuntimeDirectoriesTests : IDisposable
     }
 
     [Fact]
-    public void Links_that_are_right_already_are_left_alone_so_that_a_full_disk_stops_no_agent()
+    public void Correct_links_are_not_rewritten_so_that_the_agent_starts_on_a_full_disk()
     {
         Write("/opt/cni/bin/loopback", "");
         Write("/etc/cni/net.d/some", "");
@@ -169,7 +169,7 @@ public sealed class RuntimeDirectoriesTests : IDisposable
     }
 
     [Fact]
-    public void A_plugin_directory_that_is_not_there_is_refused_with_what_to_install()
+    public void The_error_for_a_missing_plugin_directory_says_what_to_install()
     {
         Write("/etc/cni/net.d/some", "");
         var found = new RuntimeDirectories("containerd", "/usr/lib/cni", "/etc/cni/net.d");
@@ -187,13 +187,14 @@ public sealed class RuntimeDirectoriesTests : IDisposable
     [InlineData("0:30 /@/usr/lib/cni", "/usr/lib/cni/fabric-cni", "0:30 /@ ")]
     // An operator has given the agent's container another directory.
     [InlineData("8:1 /srv/cni", "/opt/cni/bin/fabric-cni", "8:1 / ")]
-    public void The_agent_names_files_as_the_host_does(string mounted, string file, params string[] onHost)
+    public void The_agent_reports_files_by_their_host_paths(string mounted, string file, params string[] onHost)
     {
         Write("/usr/lib/cni/loopback", "");
         Write("/etc/cni/net.d/some", "");
         var links = new RuntimeLinks($"{_root}/state");
         var mounts = onHost.Select(m => m.Split(' ')).Select(m => $"7 1 {m[0]} {m[1]} {_root}{m[2]} rw - ext4 /dev/sda1 rw\n");
-        links.Write(new RuntimeDirectories("containerd", "/usr/lib/cni", "/etc/cni/net.d"), new HostFileSystem(_root.FullName), string.Concat(mounts), _ => { });
+        links.Write(
+            new RuntimeDirectories("containerd", "/usr/lib/cni", "/etc/cni/net.d"), new HostFileSystem(_root.FullName), string.Concat(mounts), _ => { });
         var paths = HostPaths.Read(links, $"1 0 0:9 / / rw - overlay overlay rw\n7 1 {mounted} /opt/cni/bin rw - ext4 /dev/sda1 rw\n");
         Assert.Equal(file, paths.ToHostPath("/opt/cni/bin/fabric-cni"));
     }

@@ -13,7 +13,7 @@ public sealed class ManifestOptionsTests
     [InlineData("fabric-etcd-store.yaml", "system", ServiceScope.Off)]
     [InlineData("fabric-kind.yaml", "netdev", ServiceScope.Off)]
     [InlineData("fabric-without-kube-proxy.yaml", "system", ServiceScope.All)]
-    public void The_agent_starts_with_it(string manifest, string datapath, ServiceScope services)
+    public void The_agent_accepts_the_configuration_of_each_manifest(string manifest, string datapath, ServiceScope services)
     {
         var folder = Directory.CreateTempSubdirectory("fab-t-options-");
         try

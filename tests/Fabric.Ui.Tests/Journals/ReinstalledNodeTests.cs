@@ -24,7 +24,8 @@ public sealed class ReinstalledNodeTests
         Assert.Equal(first.Name, Assert.Single(cluster.NodeNames));
         Assert.Equal(["shop/old", "shop/new", "shop/new"], await Task.WhenAll(PodAtAsync(between), PodAtAsync(clock.Now.AddMinutes(1)), PodAtAsync(null)));
 
-        async Task<string> PodAtAsync(DateTimeOffset? at) => $"{Assert.Single(await cluster.StatesAtAsync(at, default)).State!.State.Ports.Single().Value.Request!.Pod}";
+        async Task<string> PodAtAsync(DateTimeOffset? at) =>
+            $"{Assert.Single(await cluster.StatesAtAsync(at, default)).State!.State.Ports.Single().Value.Request!.Pod}";
     }
 
     private sealed class Installations(params string[] paths) : IJournalProvider

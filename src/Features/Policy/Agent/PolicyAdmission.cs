@@ -14,7 +14,8 @@ namespace Fabric.Policy.Agent;
 /// <param name="enqueueChange">Receives a change to this node's policies, with its reason.</param>
 /// <param name="report">Receives each closed pod, with a human-readable message.</param>
 internal sealed class PolicyAdmission(
-    IKubernetesApi api, LocalPolicyPods localPods, PolicyObjects objects, SliceWriter<PolicyState, PoliciesChanged> journal, Action<string, Action<NodePolicies>> enqueueChange,
+    IKubernetesApi api, LocalPolicyPods localPods, PolicyObjects objects, SliceWriter<PolicyState, PoliciesChanged> journal,
+    Action<string, Action<NodePolicies>> enqueueChange,
     Action<PodRef, string> report, TimeProvider time, ILogger<PolicyAdmission> log)
 {
     /// <summary>How long an ADD waits to learn which policies select its pod.</summary>
@@ -38,7 +39,7 @@ internal sealed class PolicyAdmission(
     public bool HasSynced { get; private set; }
 
     /// <summary>
-    /// An agent with the RBAC roles of a release without policy support behaves like that release, and reports this. An agent that has read the policies
+    /// Whether policies are not enforced because RBAC forbids reading them, as with an older release's roles. An agent that has read the policies
     /// once keeps enforcing them.
     /// </summary>
     public bool IsForbidden => !journal.State.AreRead && objects.AreForbidden;

@@ -8,7 +8,7 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace Fabric.Policy.Agent;
 
-/// <summary>An agent with policies turned off also needs this feature, to remove the rules that a previous agent enforced.</summary>
+/// <summary>Registers network policies in the agent. It is also needed with policies off, to remove the rules that a previous agent enforced.</summary>
 public sealed class PolicyAgentFeature : AgentFeature
 {
     public override IEnumerable<OptionSpec> Options => PolicyOptions.Specs;

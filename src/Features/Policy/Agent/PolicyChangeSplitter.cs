@@ -31,7 +31,7 @@ internal static class PolicyChangeSplitter
             part = add(part);
             size += bytes;
         }
-        // The policies count as read only after the last part.
+        // The policies count as synced only after the last part.
         yield return part with { AreRead = change.AreRead, AnyExist = change.AnyExist };
     }
 

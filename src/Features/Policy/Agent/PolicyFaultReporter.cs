@@ -69,13 +69,13 @@ internal sealed class PolicyFaultReporter(IKubernetesApi api, NodeName node, Fun
         return true;
     }
 
-    /// <summary>Also compares the errors, because a changed annotation does not increment the generation.</summary>
+    /// <summary>Whether this version was reported. The errors are compared too, because a changed annotation does not increment the generation.</summary>
     private bool IsReported(PolicyRef policy, PolicySummary current) => _reported.GetValueOrDefault(policy) is { } last
         && (last.Uid, last.Generation) == (current.Uid, current.Generation) && last.Definition.Problems.SequenceEqual(current.Definition.Problems);
 
     private Task WriteEventAsync(PolicyRef policy, PolicySummary summary, CancellationToken cancellationToken) => WarningEvents.WriteAsync(
-        api, node, new InvolvedObject(ApiVersionOf(policy.Kind), policy.Kind, policy.Name, policy.Namespace, summary.Uid), Reason, FormatProblems(summary.Definition),
-        time.GetUtcNow(), cancellationToken);
+        api, node, new InvolvedObject(ApiVersionOf(policy.Kind), policy.Kind, policy.Name, policy.Namespace, summary.Uid),
+        Reason, FormatProblems(summary.Definition), time.GetUtcNow(), cancellationToken);
 
     private async Task WriteConditionAsync(PolicyRef policy, PolicySummary summary, CancellationToken cancellationToken)
     {

@@ -64,10 +64,10 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
     /// <summary>Changes that are in the journal, and whose flows are not confirmed yet.</summary>
     private readonly Queue<(long Ordering, long Since)> _unconfirmed = [];
 
-    /// <summary>The state from which the policies last received the nodes.</summary>
+    /// <summary>The node state at the last update of the list of nodes.</summary>
     private NodeState _lastState = NodeState.Initial;
 
-    /// <summary>The step that is not journalled yet.</summary>
+    /// <summary>The applied changes that are not journalled yet.</summary>
     private ReceivedPolicies.Step? _pendingStep;
 
     private long _writtenCount;
@@ -76,8 +76,8 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
     /// <param name="projection">Must be loaded.</param>
     /// <param name="peerSource">The source of peers if this agent is not the leader. If null, the agent watches all pods itself.</param>
     /// <param name="jitter">Returns a new number from 0 to 1 on each call.</param>
-    internal PolicyFollower(IKubernetesApi api, KnownPods pods, NodeOptions options, NodeProjection projection, IEntityHost host, IPeerSource? peerSource, TimeProvider time,
-        ILoggerFactory loggers, Func<double> jitter)
+    internal PolicyFollower(IKubernetesApi api, KnownPods pods, NodeOptions options, NodeProjection projection, IEntityHost host,
+        IPeerSource? peerSource, TimeProvider time, ILoggerFactory loggers, Func<double> jitter)
     {
         (_knownPods, _projection, _time, _log) = (pods, projection, time, loggers.CreateLogger<PolicyFollower>());
         var node = options.NodeName;
@@ -183,8 +183,8 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
             await Task.Delay(RetryAfter, time, cancellationToken);
 
         static PoliciesChanged RemoveEverything(PolicyState state) =>
-            new("--network-policy is off", [], [.. state.Rules.Keys], [], [.. state.Sets.Keys], [], [.. state.Pods.Keys]) { AreRead = state.AreRead
-                ? false : null };
+            new("--network-policy is off", [], [.. state.Rules.Keys], [], [.. state.Sets.Keys], [], [.. state.Pods.Keys])
+                { AreRead = state.AreRead ? false : null };
     }
 
     /// <summary>Follows the cluster's policies until cancelled.</summary>
@@ -196,7 +196,8 @@ public sealed class PolicyFollower : IPolicyView, IAgentPart, IStatusSource
             await TaskGroup.RunAsync(token =>
                 [
                     _objects.RunAsync(_wake.Set, token), _peers.RunAsync(token), _faults.RunAsync(token), _serviceCidrCheck.RunAsync(token),
-                    _knownPods.CacheChanged.SubscribeAsync(_wake.Set, token), _admission.FetchUnknownPodsAsync(_knownPods, _wake.Set, token), ReconcileAsync(token),
+                    _knownPods.CacheChanged.SubscribeAsync(_wake.Set, token), _admission.FetchUnknownPodsAsync(_knownPods, _wake.Set, token),
+                    ReconcileAsync(token),
                 ], cancellationToken);
         }
         finally

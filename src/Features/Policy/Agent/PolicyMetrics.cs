@@ -25,7 +25,8 @@ internal sealed class PolicyMetrics(NodeReader reader, PolicyStatistics? statist
         metrics.Set("fabric_policy_sets", "Sets of addresses that these rules name.", policies.Sets.Count);
         metrics.Set("fabric_policy_peers", "Addresses in these sets.", policies.Sets.Values.Sum(s => s.Count));
         var followerStatus = await reader.OnLoopAsync(() => Task.FromResult(follower?.GetStatus()), cancellationToken);
-        metrics.Set("fabric_policy_watches_pods", "1 if this agent watches all pods of the cluster, for itself or for the others.", followerStatus?.WatchesPods == true);
+        metrics.Set("fabric_policy_watches_pods", "1 if this agent watches all pods of the cluster, for itself or for the others.",
+            followerStatus?.WatchesPods == true);
         metrics.Set("fabric_policy_faults", "Fields of the cluster's policies that are invalid or not supported.", followerStatus?.Faults.Length ?? 0);
         if (statistics is not null
             && await reader.OnLoopAsync(() => statistics.CountAsync(status.State, onlyDrops: true, cancellationToken), cancellationToken) is { } counts)

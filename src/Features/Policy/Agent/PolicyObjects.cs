@@ -53,8 +53,7 @@ internal sealed class PolicyObjects
         Informer<T, PolicySummary> CreateInformer<T>(ResourceKind<T> kind, Func<T, PolicyDefinition> read, Func<T, JsonElement?> specOf, bool mayBeAbsent)
             where T : class, IApiObject =>
                 new(api, kind, ObjectQuery.All, o => Notify(kind, o, specOf(o), new PolicySummary(read(o), o.Metadata.Uid ?? "", o.Metadata.Generation ?? 0)),
-                time,
-                log, jitter)
+                time, log, jitter)
             {
                 ListsFromCache = true,
                 IsOptional = mayBeAbsent,
@@ -105,7 +104,7 @@ internal sealed class PolicyObjects
             ], cancellationToken);
     }
 
-    /// <summary>Only MultiNetworkPolicies need network attachments.</summary>
+    /// <summary>Watches network attachments once there is a MultiNetworkPolicy, because no other kind needs them.</summary>
     private async Task FollowAttachmentsAsync(CancellationToken cancellationToken)
     {
         await _multiPolicies.Changed.UntilAsync(() => !_multiPolicies.Objects.IsEmpty, cancellationToken);

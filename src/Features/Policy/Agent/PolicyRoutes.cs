@@ -83,7 +83,7 @@ public sealed class PolicyRoutes(EventLoop loop, NodeReader reader, IPolicyDryRu
             await request.WriteAsync(line, PodIndexJson.Default.PodIndexLine);
     }
 
-    /// <summary>Removes the query, which would stay in memory as long as the response lasts. A leader serves 100,000 sets and more.</summary>
+    /// <summary>Parses the requested sets, then clears the query, which would stay in memory during the response. A leader serves over 100,000 sets.</summary>
     private static ImmutableSortedDictionary<string, string?> TakeSets(AdminRequest request)
     {
         var sets = ImmutableSortedDictionary.CreateBuilder<string, string?>(StringComparer.Ordinal);
@@ -117,7 +117,8 @@ public sealed class PolicyRoutes(EventLoop loop, NodeReader reader, IPolicyDryRu
         {
             var changed = await ReadPoliciesAsync(request.Context, ns, request.Aborted);
             if (changed.IsEmpty && deleted.IsEmpty)
-                throw new PolicyDryRunException("there is no policy to test: send NetworkPolicies, ClusterNetworkPolicies or MultiNetworkPolicies, or delete", "delete", "");
+                throw new PolicyDryRunException(
+                    "there is no policy to test: send NetworkPolicies, ClusterNetworkPolicies or MultiNetworkPolicies, or name one to delete", "delete", "");
             // A team (a namespace-scoped user) may see only its own namespace.
             var team = request.TimeOf("teamSince", DateTimeOffset.MaxValue) is { } since ? new DryRunTeam(ns, since) : null;
             await request.WriteAsync(await dryRun.TestAsync(changed, deleted, ns, team, request.Aborted), PolicyResultJson.Default.PolicyTestResult);

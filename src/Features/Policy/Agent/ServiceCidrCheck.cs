@@ -11,7 +11,8 @@ namespace Fabric.Policy.Agent;
 /// Connections to these addresses are evaluated after the host has chosen an endpoint. An isolated pod can't reach a Service outside that range, unless a
 /// rule allows the Service's own address.
 /// </remarks>
-internal sealed class ServiceCidrCheck(IKubernetesApi api, ImmutableArray<Cidr> configured, TimeProvider time, ILogger<ServiceCidrCheck> log, Func<double> jitter)
+internal sealed class ServiceCidrCheck(
+    IKubernetesApi api, ImmutableArray<Cidr> configured, TimeProvider time, ILogger<ServiceCidrCheck> log, Func<double> jitter)
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromHours(1);
 

@@ -47,7 +47,8 @@ internal sealed class PoliciesCommand
 
     private async Task<int> RunAsync(ParseResult parsed, CancellationToken cancellationToken)
     {
-        if (parsed.GetValue(_filter) is not { } name || _state.IsHistorical(parsed) || FetchedJournals.AreRequested(parsed) || _state.GetTeamScope(parsed) is not null)
+        if (parsed.GetValue(_filter) is not { } name || _state.IsHistorical(parsed) || FetchedJournals.AreRequested(parsed)
+            || _state.GetTeamScope(parsed) is not null)
             return await _state.RunAsync(parsed, cancellationToken);
         using var agent = _common.Connect(parsed);
         var (_, result) = await agent.GetAsync(PolicyPaths.Policies, PolicyResultJson.Default.PoliciesResult, cancellationToken);

@@ -94,7 +94,8 @@ internal sealed record PolicyFiles(ImmutableArray<JsonElement> Policies, Immutab
                         continue;
                     }
                     _policies.Add(o);
-                    Errors.AddRange(policy.Problems.Select(p => string.Create(CultureInfo.InvariantCulture, $"{source}, document {document} ({policy.Ref}): {p}")));
+                    Errors.AddRange(
+                        policy.Problems.Select(p => string.Create(CultureInfo.InvariantCulture, $"{source}, document {document} ({policy.Ref}): {p}")));
                 }
             }
             catch (FormatException e)
@@ -110,7 +111,8 @@ internal sealed record PolicyFiles(ImmutableArray<JsonElement> Policies, Immutab
             if (names.Count > 0 && _policies.Count == 0)
             {
                 throw new CommandException(ExitCode.Usage, $"there is no policy in {string.Join(", ", names)}"
-                    + (_skipped.Count == 0 ? "" : $", only {string.Join(", ", _skipped)}") + ": write a NetworkPolicy, ClusterNetworkPolicy or MultiNetworkPolicy");
+                    + (_skipped.Count == 0 ? "" : $", only {string.Join(", ", _skipped)}")
+                    + ": write a NetworkPolicy, ClusterNetworkPolicy or MultiNetworkPolicy");
             }
             return new PolicyFiles(_policies.ToImmutable(), _skipped.ToImmutable());
         }

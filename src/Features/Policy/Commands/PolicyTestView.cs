@@ -24,19 +24,22 @@ internal static class PolicyTestView
                 : $"{p.Policy}{(p.Deleted ? ", deleted," : "")} selects {Count(p.Pods, "pod")}\n");
         }
         output.Write($"{Count(result.Connections, "connection")} of these pods on {Count(result.Nodes.Length, "node")}"
-            + $"{(result.Since is { } since ? $" since {Humanize.Time(since, result.At)}" : "")}{(result.LeftOut > 0 ? $", without {result.LeftOut} older ones" : "")}\n");
+            + $"{(result.Since is { } since ? $" since {Humanize.Time(since, result.At)}" : "")}"
+            + $"{(result.LeftOut > 0 ? $", without {result.LeftOut} older ones" : "")}\n");
         if (!result.Cut.IsEmpty)
             WriteConnections($"✗ {result.Cut.Length} would be cut:", result.Cut, result.At, output);
         else if (result.Undecided is null)
             output.Write("✓ none would be cut\n");
         if (result.Undecided is { } undecided)
-            WriteConnections($"? {undecided.Length} can't be evaluated, because the records don't show which domain names were used:", undecided, result.At, output);
+            WriteConnections($"? {undecided.Length} can't be evaluated, because the records don't show which domain names were used:",
+                undecided, result.At, output);
         if (!result.Allowed.IsEmpty)
             WriteConnections($"+ {result.Allowed.Length} would be allowed again:", result.Allowed, result.At, output);
         foreach (var opened in result.Opened.GroupBy(o => o.Direction))
         {
             var pods = opened.Select(o => o.Pod).ToArray();
-            output.Write($"+ no NetworkPolicy would isolate {string.Join(", ", pods.Take(MaxPodsShown))}{(pods.Length > MaxPodsShown ? $" and {pods.Length - MaxPodsShown} more" : "")}"
+            output.Write($"+ no NetworkPolicy would isolate {string.Join(", ", pods.Take(MaxPodsShown))}"
+                + (pods.Length > MaxPodsShown ? $" and {pods.Length - MaxPodsShown} more" : "")
                 + $" for {EnumNames.Of(opened.Key)} any more: "
                 + (opened.Key == PolicyDirection.Ingress ? "all sources could reach them\n" : "they could reach all destinations\n"));
         }

@@ -58,8 +58,8 @@ internal static class PolicyView
             : new Table("POLICY", "RULE", "ACTION", "PEERS", "PORTS", "PODS HERE");
         foreach (var (r, ports, localPods) in RulesOf(result))
         {
-            table.Add(r.Policy.ToString(), r.Part, FormatAction(r), PolicyFormatter.Peers(r.Peers, r.Domain), ports, Abbreviate(localPods, verbose), Number(r.Packets),
-                r.Bytes is { } bytes ? Humanize.Bytes(bytes) : null);
+            table.Add(r.Policy.ToString(), r.Part, FormatAction(r), PolicyFormatter.Peers(r.Peers, r.Domain), ports,
+                Abbreviate(localPods, verbose), Number(r.Packets), r.Bytes is { } bytes ? Humanize.Bytes(bytes) : null);
         }
         table.Write(output);
     }
@@ -90,7 +90,7 @@ internal static class PolicyView
 
     private static string IsolationOf(SelectedPodEntry pod, bool isIsolated) => pod.Closed ? "CLOSED" : isIsolated ? "isolated" : "open";
 
-    /// <summary>Deny rules must stand out.</summary>
+    /// <summary>The rule's action, with DENY in capitals so that it stands out.</summary>
     private static string FormatAction(PolicyRuleEntry rule) => rule.Action == PolicyAction.Deny ? "DENY" : EnumNames.Of(rule.Action);
 
     private static string Abbreviate(IEnumerable<string> pods, bool all)

@@ -42,7 +42,8 @@ public sealed class LoadBalancerIndex
         return _byEndpoint[ServiceEvaluator.TargetOf(connection)].Select(service => ServiceEvaluator.ConnectionTo(connection.Source, service));
     }
 
-    private static LoadBalancerPort WithEndpoints(LoadBalancerPort port, ImmutableSortedSet<PolicyPeer> endpoints) => ReferenceEquals(port.Endpoints, endpoints) ? port
+    private static LoadBalancerPort WithEndpoints(LoadBalancerPort port, ImmutableSortedSet<PolicyPeer> endpoints) =>
+        ReferenceEquals(port.Endpoints, endpoints) ? port
         : new LoadBalancerPort(port.Service, endpoints, [.. port.Endpoints.Concat(port.FormerEndpoints).Except(endpoints).Take(MaxFormerEndpoints)]);
 }
 

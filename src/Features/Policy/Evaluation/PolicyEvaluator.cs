@@ -48,7 +48,9 @@ public sealed class PolicyEvaluator(PolicyState state)
         if (FirstMatch(rules, PolicyTier.Admin, connection) is { Action: not PolicyAction.Pass } admin)
             return (OutcomeOf(admin), admin);
         if (direction == PolicyDirection.Ingress ? pod.IsIngressIsolated : pod.IsEgressIsolated)
-            return FirstMatch(rules, PolicyTier.NetworkPolicy, connection) is { } accepting ? (PolicyOutcome.Accepted, accepting) : (PolicyOutcome.NoRule, null);
+            return FirstMatch(rules, PolicyTier.NetworkPolicy, connection) is { } accepting
+                ? (PolicyOutcome.Accepted, accepting)
+                : (PolicyOutcome.NoRule, null);
         return FirstMatch(rules, PolicyTier.Baseline, connection) is { Action: not PolicyAction.Pass } last
             ? (OutcomeOf(last), last)
             : (PolicyOutcome.NotSelected, null);
@@ -97,7 +99,8 @@ public sealed class PolicyEvaluator(PolicyState state)
 
     private PolicyRule? FirstMatch(ImmutableArray<(PolicyRule Rule, AppliedRule Applied)> rules, PolicyTier tier, ConnectionTuple connection) =>
         rules.FirstOrDefault(r => r.Rule.Tier == tier && (Matches(r.Rule, r.Applied, connection)
-            || OriginsFor(r.Rule, connection).Any(origin => Matches(r.Rule, r.Applied, origin) && IsReached(r.Rule, FirstByAddress(rules, origin))))).Rule;
+            || OriginsFor(r.Rule, connection)
+                .Any(origin => Matches(r.Rule, r.Applied, origin) && IsReached(r.Rule, FirstByAddress(rules, origin))))).Rule;
 
     private bool Matches(PolicyRule rule, AppliedRule applied, ConnectionTuple connection) =>
         MatchesPort(rule, applied, connection) && MatchesPeer(rule, connection, anyPort: false);

@@ -44,7 +44,7 @@ public static class PolicyRemedy
             : $"give pod {peer!.Namespace}/{peer.Name} a label that a rule can select it by";
     }
 
-    /// <summary>For a cluster-wide rule that denies a pod. An exception concerns all subjects of that policy, so its administrator must decide.</summary>
+    /// <summary>The remedy for a cluster-wide Deny rule. An exception affects all subjects of that policy, so its administrator must decide.</summary>
     /// <returns>Null for other denials, or if the peer has no stable label.</returns>
     public static string? ForDenyRule(PolicyVerdict verdict, PodInfo? peer) =>
         verdict is { Outcome: PolicyOutcome.Denied, Connection.Port: > 0 } && peer is not null && Workloads.SelectorOf(peer.Labels) is { } labels
@@ -61,7 +61,7 @@ public static class PolicyRemedy
             ? [$"podSelector: {MatchLabels(labels)}", $"policyTypes: [{verdict.Direction}]", $"{EnumNames.Of(verdict.Direction)}: [{rule}]"]
             : null;
 
-    /// <summary>For a target that the pod has resolved by these names.</summary>
+    /// <summary>The remedy for a target that the pod has resolved by these names.</summary>
     public static string? ForDomains(PolicyVerdict verdict, IEnumerable<string> domains)
     {
         var entries = string.Join(", ", domains.Where(DomainPattern.IsName)
@@ -71,13 +71,14 @@ public static class PolicyRemedy
             : For(verdict);
     }
 
-    /// <summary>For a LoadBalancer IP of this cluster, where a rule for the address would depend on the Service proxy.</summary>
+    /// <summary>The remedy for a LoadBalancer IP of this cluster, where a rule for the address would depend on the Service proxy.</summary>
     public static string ForLoadBalancer(PolicyVerdict verdict) =>
         $"add a separate rule with the selector and target port of the Service at {verdict.Connection.Target} "
         + $"port {verdict.Connection.Port} to {DescribePolicy(verdict)}";
 
     /// <summary>An entry of the annotation <see cref="PolicyReader.EgressDomains"/>.</summary>
-    public static string DomainEntry(string name, byte protocol, ushort port) => $"{name}:{port}{(protocol == PortRange.Tcp ? "" : $"/{PortRange.All(protocol)}")}";
+    public static string DomainEntry(string name, byte protocol, ushort port) =>
+        $"{name}:{port}{(protocol == PortRange.Tcp ? "" : $"/{PortRange.All(protocol)}")}";
 
     /// <returns>Null if the peer has no stable label.</returns>
     private static string? RuleFor(PolicyVerdict verdict, PodInfo? peer)
@@ -111,7 +112,7 @@ public static class PolicyRemedy
     private static IpAddress PeerOf(PolicyVerdict verdict) =>
         verdict.Direction == PolicyDirection.Ingress ? verdict.Connection.Source : verdict.Connection.Target;
 
-    /// <summary>Quoted, because YAML reads <c>on</c> and <c>1</c> as other types.</summary>
+    /// <summary>A label selector as YAML. Keys and values are quoted, because YAML reads <c>on</c> and <c>1</c> as other types.</summary>
     private static string MatchLabels(string labels) =>
         $"{{matchLabels: {{{string.Join(", ", Workloads.ParseSelector(labels).Select(label => $"\"{label.Key}\": \"{label.Value}\""))}}}}}";
 }

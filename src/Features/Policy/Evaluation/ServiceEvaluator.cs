@@ -24,7 +24,8 @@ public sealed class ServiceEvaluator(PolicyEvaluator evaluator, ImmutableArray<I
     {
         var actual = state.Sets.GetValueOrDefault(ServiceSets.ServiceCidrs, []);
         return actual.IsEmpty ? serviceCidrs
-            : serviceCidrs.SelectMany(configured => actual.Select(r => r.Block).Where(configured.Overlaps).Select(r => configured.Contains(r) ? r : configured)).Distinct();
+            : serviceCidrs.SelectMany(configured => actual.Select(r => r.Block).Where(configured.Overlaps).Select(r => configured.Contains(r) ? r : configured))
+                .Distinct();
     }
 
     /// <summary>The addresses and ports of the Services that must be evaluated before DNAT, if their endpoints are known.</summary>

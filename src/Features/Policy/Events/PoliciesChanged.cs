@@ -11,23 +11,26 @@ namespace Fabric.Policy;
 /// <param name="Pods">The new policies of these pods.</param>
 /// <param name="FreedPods">The keys of pods that no policy selects any more, or that are gone.</param>
 public sealed record PoliciesChanged(
-    [property: Redact(Sensitive.Description)] string Because,
+    [property: Redact(Sensitive.Description), JsonPropertyName("because")] string Because,
     ImmutableArray<PolicyRule> Rules,
     ImmutableArray<uint> RemovedRules,
     ImmutableArray<PeerSetChanged> Sets,
     [property: Redact(Sensitive.Selector)] ImmutableArray<string> RemovedSets,
     ImmutableArray<PodPolicies> Pods,
-    [property: Redact(Sensitive.PodKey)] ImmutableArray<string> FreedPods) : FeatureEvent, IInterningEvent, IPodEvent
+    [property: Redact(Sensitive.PodKey), JsonPropertyName("freedPods")] ImmutableArray<string> FreedPods)
+    : FeatureEvent, IInterningEvent, IPodEvent
 {
     /// <summary>
     /// True once all of the cluster's policies have been read, which means that a pod that appears in no event is not selected by any policy. False when
     /// the agent stops following policies, and null if unchanged.
     /// </summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    [JsonPropertyName("areRead")]
     public bool? AreRead { get; init; }
 
     /// <summary>Whether the cluster has any policy, regardless of the pods that it selects; null if unchanged.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    [JsonPropertyName("anyExist")]
     public bool? AnyExist { get; init; }
 
     /// <summary>The kind of these events' sources.</summary>

@@ -23,7 +23,7 @@ public sealed record PolicyRule(
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] NetworkName? Network,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] [property: Redact(Sensitive.Selector)] ImmutableArray<string>? Peers,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] ImmutableArray<PortRange>? Ports,
-    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)] bool HasPortsOfPods = false)
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault), JsonPropertyName("hasPortsOfPods")] bool HasPortsOfPods = false)
 {
     /// <summary>Whether to log the packets that the rule denies.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]

@@ -27,5 +27,7 @@ public static class ServiceSets
 
     /// <summary>Parses a name from <see cref="EndpointsOf"/>; null for any other set.</summary>
     public static PolicyPeer? ServiceOf(string set) =>
-        set.StartsWith(EndpointsPrefix, StringComparison.Ordinal) && PolicyPeer.TryParse(set.AsSpan(EndpointsPrefix.Length), null, out var service) ? service : null;
+        set.StartsWith(EndpointsPrefix, StringComparison.Ordinal) && PolicyPeer.TryParse(set.AsSpan(EndpointsPrefix.Length), null, out var service)
+            ? service
+            : null;
 }

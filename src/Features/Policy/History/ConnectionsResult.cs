@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Text.Json.Serialization;
 using Fabric.Messages;
 
 namespace Fabric.Policy;
@@ -14,7 +15,7 @@ public sealed record ConnectionsResult(
     NodeName Node,
     DateTimeOffset? Since,
     string? Fault,
-    int LeftOut,
+    [property: JsonPropertyName("leftOut")] int LeftOut,
     ImmutableArray<RecordedPod> Pods,
     ImmutableArray<RecordedConnection> Connections)
 {
@@ -39,6 +40,7 @@ public sealed record RecordedConnection(
 
     /// <summary>Those of <see cref="Domains"/> that the source queried, if there are several. The others are aliases.</summary>
     [Redact(Sensitive.Domain)]
+    [JsonPropertyName("questions")]
     public ImmutableArray<string>? Questions { get; init; }
 
     /// <summary>The LoadBalancer IP that <see cref="Domains"/> resolved to, if the target is one of its endpoints.</summary>

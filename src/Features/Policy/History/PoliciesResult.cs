@@ -88,7 +88,7 @@ public sealed record PolicyRuleEntry(
     NetworkName? Network,
     ImmutableArray<string>? Peers,
     ImmutableArray<PortRange>? Ports,
-    bool PortsOfPods,
+    [property: JsonPropertyName("portsOfPods")] bool PortsOfPods,
     long? Packets,
     long? Bytes)
 {

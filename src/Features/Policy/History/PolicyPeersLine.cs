@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Text.Json.Serialization;
 
 namespace Fabric.Policy;
 
@@ -8,4 +9,6 @@ namespace Fabric.Policy;
 /// </summary>
 /// <param name="Whole">Whether <paramref name="Added"/> is the whole set rather than a change.</param>
 /// <param name="Because">The object change that caused it, as a sentence; null for the initial members.</param>
-public sealed record PolicyPeersLine(string Set, bool Whole, ImmutableArray<PolicyPeer> Added, ImmutableArray<PolicyPeer> Removed, string? Because);
+public sealed record PolicyPeersLine(
+    string Set, [property: JsonPropertyName("whole")] bool Whole, ImmutableArray<PolicyPeer> Added, ImmutableArray<PolicyPeer> Removed,
+    [property: JsonPropertyName("because")] string? Because);

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Text.Json.Serialization;
 using Fabric.Entities;
 using Fabric.History;
 using Fabric.Messages;
@@ -38,7 +39,8 @@ internal sealed class PolicyTrace : ITraceStep
     public string? FindOverride(Exchange exchange)
     {
         var verdict = exchange.Fault is PacketOutcome.Dropped dropped ? dropped.PolicyVerdict
-            : exchange.Packet?.Outcome is PacketOutcome.Delivered delivered ? exchange.Ends?.EvaluatePolicies(delivered.Node.State, PolicyDirection.Ingress) : null;
+            : exchange.Packet?.Outcome is PacketOutcome.Delivered delivered
+                ? exchange.Ends?.EvaluatePolicies(delivered.Node.State, PolicyDirection.Ingress) : null;
         return verdict?.Rule is { Tier: PolicyTier.Admin } rule ? $"{rule.Policy}" : null;
     }
 }
@@ -68,7 +70,8 @@ public static class PolicyProperties
 /// <param name="Closest">The rules that nearly allow it, each with the difference.</param>
 /// <param name="Remedy">What to change.</param>
 public sealed record TracedPolicy(
-    NodeName Node, string Pod, PolicyDirection Direction, string Reason, PolicyRule? Rule, ImmutableArray<string> Closest, string? Remedy)
+    NodeName Node, string Pod, PolicyDirection Direction, string Reason, PolicyRule? Rule,
+    [property: JsonPropertyName("closest")] ImmutableArray<string> Closest, string? Remedy)
 {
     public static TracedPolicy Of(NodeName node, PolicyVerdict verdict) => new(
         node, verdict.Pod.Key, verdict.Direction, verdict.Reason, verdict.Rule, [.. verdict.NearMisses.Select(c => c.ToString())], verdict.Remedy);

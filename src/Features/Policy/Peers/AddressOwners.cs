@@ -110,5 +110,6 @@ internal sealed class AddressOwners
 
     /// <summary>Returns each address once: other software writes the annotations for secondary networks, and may repeat an address.</summary>
     private static IEnumerable<(string?, IpAddress)> AddressesOf(PodInfo? pod) => pod is null ? []
-        : pod.Addresses.Select(a => ((string?)null, a)).Concat(pod.Networks.SelectMany(network => network.Value.Select(a => ((string?)network.Key, a)))).Distinct();
+        : pod.Addresses.Select(a => ((string?)null, a))
+            .Concat(pod.Networks.SelectMany(network => network.Value.Select(a => ((string?)network.Key, a)))).Distinct();
 }

@@ -29,7 +29,7 @@ public sealed class PeerIndex
         Relabel(name, ns, NamespaceLabels.Of(name, labels));
     }
 
-    /// <summary>Its pods stay until they are removed.</summary>
+    /// <summary>Forgets a namespace's labels. Its pods stay until they are removed.</summary>
     public void RemoveNamespace(string name)
     {
         if (!_namespaces.TryGetValue(name, out var ns))

@@ -62,7 +62,7 @@ internal sealed class ScopeIndex<T>
         }
     }
 
-    /// <summary>Each item once.</summary>
+    /// <summary>The items whose scope contains the pod, without duplicates.</summary>
     public IEnumerable<T> Matching(string ns, ImmutableSortedDictionary<string, string> namespaceLabels, ImmutableSortedDictionary<string, string> podLabels)
     {
         var candidates = _byNamespaceLabel.Candidates(namespaceLabels).Concat(_byPodLabel.Candidates(podLabels));

@@ -44,7 +44,7 @@ internal sealed class SelectorIndex<T>
         }
     }
 
-    /// <summary>Each item once.</summary>
+    /// <summary>The items whose selectors may match these labels, without duplicates.</summary>
     public IEnumerable<T> Candidates(ImmutableSortedDictionary<string, string> labels)
     {
         foreach (var item in _unindexed)

@@ -22,7 +22,7 @@ internal sealed class ServiceIndex
     private readonly HashSet<Entry> _withEndpoints = [];
     private ImmutableArray<Cidr> _clusterCidrs = [];
 
-    /// <summary>All ports that have such endpoints.</summary>
+    /// <summary>All Service ports that have indexed endpoints.</summary>
     public IEnumerable<ServiceEndpoints> All => _withEndpoints.SelectMany(entry => entry.Joined);
 
     /// <summary>Sets the ranges of the pod network.</summary>

@@ -55,7 +55,8 @@ internal static class ClusterPolicyReader
     }
 
     /// <summary>A subject, or a peer of an ingress rule: <c>namespaces</c> or <c>pods</c>.</summary>
-    private static PodScope? ReadPods(ObjectField field) => field.HasOnly("namespaces", "pods") && HasExactlyOne(field, "namespaces", "pods") ? ReadScope(field) : null;
+    private static PodScope? ReadPods(ObjectField field) =>
+        field.HasOnly("namespaces", "pods") && HasExactlyOne(field, "namespaces", "pods") ? ReadScope(field) : null;
 
     private static PodScope? ReadScope(ObjectField field)
     {

@@ -30,7 +30,7 @@ public static class ServiceReader
     public static ImmutableArray<Cidr> Read(ServiceCidrObject range) =>
         [.. (range.Spec?.Cidrs ?? []).Select(t => Cidr.TryParse(t, CultureInfo.InvariantCulture, out var cidr) ? cidr : (Cidr?)null).OfType<Cidr>()];
 
-    /// <summary>External IPs are excluded: a Service's author chooses them freely, and could open any address with them.</summary>
+    /// <summary>The Service's LoadBalancer IPs. External IPs are excluded: its author chooses them freely, and could open any address with them.</summary>
     private static ImmutableArray<IpAddress> LoadBalancerIps(ServiceObject service) =>
         service.Metadata.Labels?.ContainsKey(ServiceObject.ProxyNameLabel) == true ? []
             : Addresses([.. (service.Status?.LoadBalancer?.Ingress ?? []).Where(i => i.IpMode != "Proxy").Select(i => i.Ip).OfType<string>().Distinct()]);

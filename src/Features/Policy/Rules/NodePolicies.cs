@@ -27,10 +27,10 @@ public sealed class NodePolicies
     /// <summary>The sets that the rules of this node's pods name, except IP blocks, which need no lookup. Also includes the required Service sets.</summary>
     public ImmutableSortedSet<PeerSelector> FollowedSelectors => _rules.Sets.FollowedSelectors;
 
-    /// <summary>The <see cref="FollowedSelectors"/> sets whose members have not arrived yet. They match no peer, unless the journal has members for them.</summary>
+    /// <summary>The followed sets whose members have not arrived yet. They match no peer, unless the journal has members for them.</summary>
     public ImmutableArray<PeerSelector> PendingSelectors => [.. _rules.Sets.PendingSelectors];
 
-    /// <summary>A new or changed policy.</summary>
+    /// <summary>Adds or replaces a policy.</summary>
     public void Set(PolicyDefinition policy)
     {
         if (!ReferenceEquals(_policies.GetValueOrDefault(policy.Ref)?.Definition, policy))
@@ -85,7 +85,7 @@ public sealed class NodePolicies
             Replace(pod, []);
     }
 
-    /// <summary>The pod's labels are not known, so both directions are closed until <see cref="SetPod"/>.</summary>
+    /// <summary>Blocks the ingress and egress traffic of a pod whose labels are not known, until <see cref="SetPod"/>.</summary>
     public void ClosePod(string ns, string name)
     {
         var entry = _pods.GetOrAdd(ns, name);
@@ -136,7 +136,7 @@ public sealed class NodePolicies
         return new PoliciesChanged(reason, rules, removedRules, sets, removedSets, pods, freedPods);
     }
 
-    /// <summary>The result uses the rule ids of the last <see cref="ChangeFrom"/>.</summary>
+    /// <summary>The policies in audit mode and their pods, with the rule ids of the last <see cref="ChangeFrom"/>.</summary>
     public AuditedPolicies Audited()
     {
         var pods = _pods.InScope(PodScope.All).SelectMany(pod => pod.Networks).Where(rules => rules.Audited.Any()).ToArray();
@@ -189,8 +189,10 @@ public sealed class NodePolicies
             {
                 var rules = networks.Find(n => n.Network == policyNetwork.Network);
                 if (rules is null)
-                    networks.Add(rules = new PodRules(entry.Namespace, entry.Name, policyNetwork.Network) { LogsDrops = _loggedNamespaces.Contains(entry.Namespace) });
-                rules.Add(policy.Definition, policyNetwork, pod, policy.Definition.IsAudited || policy.Definition.Ref.Namespace is { } ns && _auditedNamespaces.Contains(ns));
+                    networks.Add(
+                        rules = new PodRules(entry.Namespace, entry.Name, policyNetwork.Network) { LogsDrops = _loggedNamespaces.Contains(entry.Namespace) });
+                rules.Add(policy.Definition, policyNetwork, pod,
+                    policy.Definition.IsAudited || policy.Definition.Ref.Namespace is { } ns && _auditedNamespaces.Contains(ns));
             }
         }
         return networks.Where(n => !n.IsEmpty);

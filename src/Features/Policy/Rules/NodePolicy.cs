@@ -19,7 +19,7 @@ internal sealed class NodePolicy(PolicyDefinition definition, IReadOnlyDictionar
     /// <inheritdoc cref="IngressSlots"/>
     public int EgressSlots { get; } = SlotsOf(definition, PolicyDirection.Egress);
 
-    /// <summary>Compiled when the first pod needs them: most of a cluster's policies select no pod of this node.</summary>
+    /// <summary>The rules for each network, compiled on first use: most of a cluster's policies select no pod of this node.</summary>
     public ImmutableArray<PolicyNetwork> Networks
     {
         get

@@ -17,6 +17,7 @@ internal sealed class PodRules(string ns, string name, NetworkName? network)
 
     public NetworkName? Network => network;
 
+    /// <summary>Whether the pod's policies are not known yet, so that only its own node can reach it.</summary>
     public bool IsClosed { get; private set; }
 
     public bool LogsDrops { get; init; }

@@ -37,7 +37,7 @@ internal sealed class PolicyPods
     public void MarkDirty() => _syncedState = null;
 
     /// <param name="haveIdsChanged">Whether a rule's id has changed.</param>
-    public (ImmutableArray<PodPolicies> Changed, ImmutableArray<string> Freed) ChangeFrom(
+    public (ImmutableArray<PodPolicies> Changed, ImmutableArray<string> Removed) ChangeFrom(
         ImmutableSortedDictionary<string, PodPolicies> journalled, bool haveIdsChanged)
     {
         if (ReferenceEquals(_syncedState, journalled) && !haveIdsChanged)

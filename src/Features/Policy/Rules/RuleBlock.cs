@@ -19,7 +19,7 @@ internal sealed class RuleBlock : IEquatable<RuleBlock>
     public RuleBlock(IpBlock block, PolicyRule rule, ImmutableArray<string> attachments)
     {
         (_block, _hasNodes) = (block, attachments.IsEmpty);
-        // Otherwise a pod could bypass an exception or a Deny rule. A rule that only allows some addresses need not allow the gateways too.
+        // Egress rules cover the nodes' gateway addresses too, or a pod could bypass an exception or a Deny rule. A plain allow rule need not.
         _hasGateways = _hasNodes && rule.Direction == PolicyDirection.Egress && (rule.Tier != PolicyTier.NetworkPolicy || !block.Except.IsEmpty);
         Name = _hasGateways ? $"to {block}" : _hasNodes ? $"{block}" : $"{block} on {string.Join(',', attachments)}";
     }

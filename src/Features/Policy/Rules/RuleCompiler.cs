@@ -48,7 +48,8 @@ internal static class RuleCompiler
     {
         if (peers is null)
             return new NodeRule(content, index, [], [], portNames);
-        ImmutableArray<PeerSelector> sets = [.. peers.Selectors.Select(s => attachments.IsEmpty || !s.Attachments.IsEmpty ? s : s.WithAttachments(attachments)).Distinct()];
+        ImmutableArray<PeerSelector> sets =
+            [.. peers.Selectors.Select(s => attachments.IsEmpty || !s.Attachments.IsEmpty ? s : s.WithAttachments(attachments)).Distinct()];
         ImmutableArray<RuleBlock> blocks = [.. peers.Blocks.Select(b => new RuleBlock(b, content, attachments)).Distinct()];
         ImmutableArray<string> names = [.. sets.Select(s => s.ToString()).Concat(blocks.Select(b => b.Name)).Order(StringComparer.Ordinal)];
         return names.IsEmpty ? null : new NodeRule(content with { Peers = names }, index, sets, blocks, portNames);

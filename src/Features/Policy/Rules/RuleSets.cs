@@ -3,7 +3,7 @@ using Fabric.Messages;
 
 namespace Fabric.Policy;
 
-/// <summary>The sets that used rules name, and how they differ from the journal's.</summary>
+/// <summary>The address sets that this node's rules refer to, and how they differ from those in the journal.</summary>
 internal sealed class RuleSets
 {
     private readonly Dictionary<string, RuleSet> _sets = new(StringComparer.Ordinal);
@@ -58,7 +58,8 @@ internal sealed class RuleSets
             ComputeMembers(set);
     }
 
-    public IEnumerable<PeerSelector> PendingSelectors => _sets.Values.Where(set => set is { Members: null, RefCount: > 0 }).Select(set => set.Selector!).Order();
+    public IEnumerable<PeerSelector> PendingSelectors =>
+        _sets.Values.Where(set => set is { Members: null, RefCount: > 0 }).Select(set => set.Selector!).Order();
 
     /// <summary>The changes that bring the journal's sets up to date. Sets whose members have not arrived yet stay as they are.</summary>
     public (ImmutableArray<PeerSetChanged> Changed, ImmutableArray<string> Removed) ChangeFrom(

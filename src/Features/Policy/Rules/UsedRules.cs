@@ -88,11 +88,11 @@ internal sealed class UsedRules
         return ([.. changed.OrderBy(r => r.Id)], [.. removed.Order()]);
     }
 
-    /// <summary>Conntrack keeps a label after its rule is gone. So a label depends only on the name, and lies above all ids, which are reused.</summary>
+    /// <summary>A domain's conntrack label. Labels outlive their rules, so it depends only on the name, and lies above all ids, which are reused.</summary>
     private static uint LabelOf(string domain) => BinaryPrimitives.ReadUInt32BigEndian(SHA256.HashData(Encoding.UTF8.GetBytes(domain))) | ~MaxId;
 
     /// <summary>The used rules that are known to be in the journal's state, and the state's remaining rules.</summary>
-    private (HashSet<NodeRule> Present, Dictionary<RuleKey, PolicyRule> Others) Match(
+    private (HashSet<NodeRule> Present, Dictionary<RuleKey, PolicyRule> Unmatched) Match(
         ImmutableSortedDictionary<uint, PolicyRule> journalled, List<uint> removed)
     {
         var present = new HashSet<NodeRule>();

@@ -46,12 +46,14 @@ public static partial class Workloads
     public static string? SelectorOf(IReadOnlyDictionary<string, string> labels)
     {
         var stable = labels.Where(label => !IsPerRunLabel(label.Key, label.Value)).Select(label => label.Key).ToList();
-        var keys = s_identityLabels.FirstOrDefault(set => stable.Contains(set[0]))?.Where(stable.Contains) ?? stable.Where(key => !s_volatileLabels.Contains(key));
+        var keys = s_identityLabels.FirstOrDefault(set => stable.Contains(set[0]))?.Where(stable.Contains)
+            ?? stable.Where(key => !s_volatileLabels.Contains(key));
         return string.Join(',', keys.Order(StringComparer.Ordinal).Select(key => $"{key}={labels[key]}")) is { Length: > 0 } selector ? selector : null;
     }
 
     /// <summary>Parses the output of <see cref="SelectorOf"/> into labels.</summary>
-    public static ImmutableSortedDictionary<string, string> ParseSelector(string? selector) => (selector ?? "").Split(',', StringSplitOptions.RemoveEmptyEntries)
+    public static ImmutableSortedDictionary<string, string> ParseSelector(string? selector) =>
+        (selector ?? "").Split(',', StringSplitOptions.RemoveEmptyEntries)
         .Select(label => label.Split('=', 2)).DistinctBy(pair => pair[0])
             .ToImmutableSortedDictionary(pair => pair[0], pair => pair[^1], StringComparer.Ordinal);
 

@@ -16,7 +16,7 @@ namespace Fabric.Routing.Agent;
 /// A node accepts direct packets before it replies to probes, and until all peers have had time to stop sending them. So a change of the mode loses no
 /// packet. Each step is journalled, and a restarted agent continues with the next one. Lives on the event loop.
 /// </remarks>
-/// <param name="areAllAgentsUp">Only a running agent changes its node's paths.</param>
+/// <param name="areAllAgentsUp">Whether all agents are running. A node whose agent is down can't switch its paths back to the tunnel.</param>
 internal sealed class RoutingController(NodeParameters node, NodeProjection projection, IEntityHost host, Reconciler reconciler, GatewayReconciler gateway,
     PathProber prober, PodMtuReconciler pods, Func<bool> areAllAgentsUp, TimeProvider time, ILogger<RoutingController> log) : IAgentPart
 {

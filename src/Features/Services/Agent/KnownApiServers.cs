@@ -47,7 +47,7 @@ internal sealed class KnownApiServers(string nodeJournal, TimeProvider time)
     }
 }
 
-/// <summary>Without kube-proxy, the API server's ClusterIP works only while the bridge has its flows.</summary>
+/// <summary>Gives the API client the recorded endpoints. Without kube-proxy, the API server's ClusterIP works only while the bridge has its flows.</summary>
 internal sealed class ApiServerStartStep : IStartStep
 {
     public KubernetesTarget AdjustApiTarget(KubernetesTarget target, RawOptions raw, TimeProvider time) =>

@@ -40,7 +40,8 @@ internal sealed class ServiceFaultReporter(IKubernetesApi api, NodeName node, Fu
                 var serviceObject = await api.GetAsync(ServiceObject.Resource, ns, name, cancellationToken);
                 var kind = ServiceObject.Resource;
                 await WarningEvents.WriteAsync(
-                    api, node, new InvolvedObject(kind.ApiVersion, kind.Kind, name, ns, serviceObject.Metadata.Uid), Reason, text, time.GetUtcNow(), cancellationToken);
+                    api, node, new InvolvedObject(kind.ApiVersion, kind.Kind, name, ns, serviceObject.Metadata.Uid),
+                    Reason, text, time.GetUtcNow(), cancellationToken);
             }
             catch (KubernetesException e) when (e.Fault is ApiFault.NotFound or ApiFault.Invalid)
             {

@@ -57,10 +57,12 @@ internal sealed class ServiceFollower : IAgentPart, IStatusSource
     /// <param name="openJournal">Opens the journal.</param>
     /// <param name="isLeader">Whether this node is the leader, which reports on behalf of all agents.</param>
     /// <param name="jitter">Returns a new random number from 0 to 1 on each call.</param>
-    public ServiceFollower(IKubernetesApi api, OwnNode ownNode, NodeOptions options, NodeProjection projection, Func<CancellationToken, Task<ServiceJournal>> openJournal,
+    public ServiceFollower(IKubernetesApi api, OwnNode ownNode, NodeOptions options, NodeProjection projection,
+        Func<CancellationToken, Task<ServiceJournal>> openJournal,
         Func<bool> isLeader, TimeProvider time, ILoggerFactory loggers, Func<double> jitter)
     {
-        (_api, _ownNode, _options, _projection, _openJournal, _time, _log, _jitter) = (api, ownNode, options, projection, openJournal, time, loggers.CreateLogger<ServiceFollower>(), jitter);
+        (_api, _ownNode, _options, _projection, _openJournal, _time, _log, _jitter) =
+            (api, ownNode, options, projection, openJournal, time, loggers.CreateLogger<ServiceFollower>(), jitter);
         _faults = new ServiceFaultReporter(api, options.NodeName, () => _services.Problems, isLeader, time, loggers.CreateLogger<ServiceFaultReporter>());
         _kubeProxy = new KubeProxyRules(KubeProxyRules.FindCleanupCommands, time, loggers.CreateLogger<KubeProxyRules>());
     }
@@ -98,7 +100,7 @@ internal sealed class ServiceFollower : IAgentPart, IStatusSource
 
     private static string? ZoneOf(NodeObject? node) => node?.Metadata.Labels?.GetValueOrDefault("topology.kubernetes.io/zone");
 
-    /// <summary>Rereads the EndpointSlices if the node moves to another zone, which is rare.</summary>
+    /// <summary>Watches Services and EndpointSlices, and relists them if the node moves to another zone, which is rare.</summary>
     private async Task FollowAsync(CancellationToken cancellationToken)
     {
         await _ownNode.Changed.UntilAsync(() => _ownNode.Current is not null, ZoneTimeout, _time, cancellationToken);

@@ -33,7 +33,8 @@ public sealed record ServiceOptions(ImmutableArray<Cidr> NodePortCidrs, bool Has
     internal static NodeOptions Read(NodeOptions options, OptionValues values)
     {
         var scope = Enum.Parse<ServiceScope>(values.OneOf("services", "off", "pods", "all"), ignoreCase: true);
-        var serviceOptions = new ServiceOptions(values.Cidrs("nodeport-addresses", required: false), values.IsOn("localhost-nodeports"), ReadConntrackMin(values),
+        var serviceOptions = new ServiceOptions(
+            values.Cidrs("nodeport-addresses", required: false), values.IsOn("localhost-nodeports"), ReadConntrackMin(values),
             values.Raw.Text("service-health-address") is null ? OptionValues.AllAddresses(HealthPort) : values.ListenAddress("service-health-address"));
         return options.With(serviceOptions) with { Services = scope };
     }

@@ -15,9 +15,11 @@ public sealed class ServiceRoutes(NodeReader reader, TimeProvider time, Func<Ser
     public IEnumerable<AdminRoute> Routes =>
     [
         new(ServicesFeature.Path, ServicesAsync, "at"),
-        new(AdminPaths.Events,
-            EventsAsync) { When = request => JournalRoutes.EventQueryOf(request, time.GetUtcNow()).IsForJournalOf(ServiceHistory.Instance.Events),
-            ChecksParameters = true },
+        new(AdminPaths.Events, EventsAsync)
+        {
+            When = request => JournalRoutes.EventQueryOf(request, time.GetUtcNow()).IsForJournalOf(ServiceHistory.Instance.Events),
+            ChecksParameters = true,
+        },
     ];
 
     private async Task ServicesAsync(AdminRequest request)

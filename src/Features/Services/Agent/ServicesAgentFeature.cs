@@ -8,7 +8,7 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace Fabric.Services.Agent;
 
-/// <summary>Also needed by an agent that leaves Services to kube-proxy, to clean up after an earlier agent that served them.</summary>
+/// <summary>Registers the Service proxy in the agent. It is also needed with the proxy off, to clean up after an earlier agent that ran it.</summary>
 public sealed class ServicesAgentFeature : AgentFeature
 {
     public override IEnumerable<OptionSpec> Options => ServiceOptions.Specs;
@@ -36,7 +36,8 @@ public sealed class ServicesAgentFeature : AgentFeature
     public override IFlowSource NewFlowSource(NodeOptions options) => new ServiceFlowSource(options.Proxy.NodePortCidrs);
 
     public override HostSetupFactory NewHostSetup(NodeOptions options) =>
-        ServiceHostSetup.CreateFeature(options.ServiceCidrs, options.Proxy.NodePortCidrs, options.Proxy.HasLocalhostNodePorts, options.Proxy.MinConntrackEntries);
+        ServiceHostSetup.CreateFeature(
+            options.ServiceCidrs, options.Proxy.NodePortCidrs, options.Proxy.HasLocalhostNodePorts, options.Proxy.MinConntrackEntries);
 
     public override void AddServices(IServiceCollection services, NodeOptions options)
     {

@@ -10,7 +10,7 @@ namespace Fabric.Services;
 /// <param name="Removed">The ids of frontends that are gone.</param>
 /// <param name="Endpoints">For the other frontends, which endpoints changed.</param>
 public sealed record ServicesChanged(
-    [property: Redact(Sensitive.Description)] string Because,
+    [property: Redact(Sensitive.Description), JsonPropertyName("because")] string Because,
     ImmutableArray<ServiceFrontend> Frontends,
     ImmutableArray<uint> Removed,
     ImmutableArray<EndpointsChanged> Endpoints) : IEvent
@@ -21,6 +21,7 @@ public sealed record ServicesChanged(
 
     /// <summary>True once all the cluster's Services have been read and recorded; false when the agent stops watching them; null if unchanged.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    [JsonPropertyName("areRead")]
     public bool? AreRead { get; init; }
 
     [JsonIgnore]

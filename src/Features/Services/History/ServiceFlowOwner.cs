@@ -4,7 +4,7 @@ using Fabric.Messages;
 
 namespace Fabric.Services;
 
-/// <summary>The Service flows are derived from a stream that is in another journal and is named after the node.</summary>
+/// <summary>Links Service flows to the events that caused them, which are in the node's separate Services journal.</summary>
 internal sealed class ServiceFlowOwner : IFlowOwner
 {
     public FlowKind Kind => ServicesFeature.FlowKind;
@@ -17,5 +17,6 @@ internal sealed class ServiceFlowOwner : IFlowOwner
         Task.FromResult<IEnumerable<PersistenceId>>([owner]);
 
     public async Task<IEnumerable<PersistenceId>> UnrecordedOwnersAsync(NodeHistory history, CancellationToken cancellationToken) =>
-        (await history.ListStreamsAsync($"{AgentLifecycle.PersistenceKind}/", cancellationToken)).Select(node => new PersistenceId(ServiceEvents.Kind, node.Key));
+        (await history.ListStreamsAsync($"{AgentLifecycle.PersistenceKind}/", cancellationToken))
+            .Select(node => new PersistenceId(ServiceEvents.Kind, node.Key));
 }

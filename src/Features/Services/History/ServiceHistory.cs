@@ -36,7 +36,8 @@ public sealed class ServiceHistory : FeatureJournal
     public static async Task<ServiceState> StateAtAsync(NodeHistory node, Moment moment, CancellationToken cancellationToken)
     {
         await using var services = await Instance.OpenSiblingAsync(node.Path, cancellationToken);
-        return (services is null ? null : await Instance.StateAtAsync(services, QueryTime(node, moment.Time), cancellationToken))?.State as ServiceState ?? ServiceState.Empty;
+        return (services is null ? null : await Instance.StateAtAsync(services, QueryTime(node, moment.Time), cancellationToken))?.State as ServiceState
+            ?? ServiceState.Empty;
     }
 
     /// <summary>The state at a time.</summary>

@@ -28,7 +28,8 @@ public sealed record TracedService(ServiceFrontend Frontend, IpAddress Address, 
             return FindOnNode(client, query, isExternal: false);
         // No journal records which node receives packets for another load balancer's address, so the first node that would serve them is assumed.
         return announced.Findings.IsEmpty && query is { Source.Address: { } source, Target.Address: not null } && PacketLocator.IsExternal(nodes, source)
-            ? nodes.Where(node => node.State.Services.Scope == ServiceScope.All).Select(node => FindOnNode(node, query, isExternal: true)).OfType<TracedService>()
+            ? nodes.Where(node => node.State.Services.Scope == ServiceScope.All)
+                .Select(node => FindOnNode(node, query, isExternal: true)).OfType<TracedService>()
                 .OrderBy(service => service.Endpoints.IsEmpty).FirstOrDefault()
             : null;
     }
@@ -49,7 +50,8 @@ public sealed record TracedService(ServiceFrontend Frontend, IpAddress Address, 
                 && !ranges.Any(range => range.Contains(client))
                 ? $"dropped on {node.Name}: {client} is in none of the Service's loadBalancerSourceRanges"
                 : !endpoints.IsEmpty ? null
-                : frontend.DropsWithoutEndpoints(policy) ? $"dropped on {node.Name}: the Service's traffic policy is Local, and its endpoints are on other nodes"
+                : frontend.DropsWithoutEndpoints(policy)
+                    ? $"dropped on {node.Name}: the Service's traffic policy is Local, and its endpoints are on other nodes"
                 : "the connection is refused, because the Service has no endpoint",
         };
     }

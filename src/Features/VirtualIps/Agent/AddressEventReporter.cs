@@ -12,7 +12,8 @@ namespace Fabric.VirtualIps.Agent;
 /// <remarks>All agents have the same state, so only the leader reports it. Lives on the event loop.</remarks>
 /// <param name="readState">The owner and the announcing node of each address; null until they have been read.</param>
 /// <param name="isLeader">Whether this agent is the one that reports.</param>
-internal sealed class AddressEventReporter(IKubernetesApi api, NodeName node, Func<(ClusterAddresses.State? Addresses, AddressAssignments.State? Places)> readState,
+internal sealed class AddressEventReporter(IKubernetesApi api, NodeName node,
+    Func<(ClusterAddresses.State? Addresses, AddressAssignments.State? Assignments)> readState,
     Func<bool> isLeader, TimeProvider time, ILogger<AddressEventReporter> log) : IAgentPart
 {
     public const string AssignedReason = "FabricAddressPlaced";
@@ -27,7 +28,7 @@ internal sealed class AddressEventReporter(IKubernetesApi api, NodeName node, Fu
     /// <summary>Older changes were reported by an earlier leader, and their Events may have expired since.</summary>
     private static readonly TimeSpan MaxChangeAge = TimeSpan.FromMinutes(10);
 
-    /// <summary>A new Service needs a moment for its endpoints.</summary>
+    /// <summary>The delay before an unannounced address is reported. A new Service needs a moment for its endpoints.</summary>
     private static readonly TimeSpan UnannouncedGrace = TimeSpan.FromSeconds(5);
 
     // By owner uid: the time of the latest change that has been reported.
@@ -42,32 +43,32 @@ internal sealed class AddressEventReporter(IKubernetesApi api, NodeName node, Fu
         if (readState() is not ({ } addresses, { } assignments))
             return true;
         // Other kinds of owners report their nodes in their own way.
-        var services = addresses.Held.SelectMany(h => h.Value.Select(u => (u.Holder, Address: h.Key)))
-            .Where(h => h.Holder.Kind == ServiceObject.Resource.Kind).ToLookup(h => h.Holder, h => h.Address);
+        var services = addresses.Held.SelectMany(h => h.Value.Select(u => (Owner: u.Holder, Address: h.Key)))
+            .Where(h => h.Owner.Kind == ServiceObject.Resource.Kind).ToLookup(h => h.Owner, h => h.Address);
         foreach (var gone in _reported.Keys.Except(services.Select(s => s.Key.Uid), StringComparer.Ordinal).ToList())
             _reported.Remove(gone);
         foreach (var service in services)
         {
             var since = _reported.GetValueOrDefault(service.Key.Uid, time.GetUtcNow() - MaxChangeAge);
-            ImmutableArray<(IpAddress Address, AddressAssignments.Assignment Place)> changed =
+            ImmutableArray<(IpAddress Address, AddressAssignments.Assignment Assignment)> changed =
                 [.. service.Where(assignments.Places.ContainsKey).Select(a => (a, assignments.Places[a])).Where(p => p.Item2.Since > since)];
-            if (changed.IsEmpty || changed.Any(p => p.Place.Node is null && time.GetUtcNow() - p.Place.Since < UnannouncedGrace))
+            if (changed.IsEmpty || changed.Any(p => p.Assignment.Node is null && time.GetUtcNow() - p.Assignment.Since < UnannouncedGrace))
                 continue;
             if (!await TryReportAsync(service.Key, changed, cancellationToken))
                 return false;
-            _reported[service.Key.Uid] = changed.Max(p => p.Place.Since);
+            _reported[service.Key.Uid] = changed.Max(p => p.Assignment.Since);
             await Task.Delay(EventSpacing, time, cancellationToken);
         }
         return true;
     }
 
     private async Task<bool> TryReportAsync(
-        AddressOwner service, ImmutableArray<(IpAddress Address, AddressAssignments.Assignment Place)> changed, CancellationToken cancellationToken)
+        AddressOwner service, ImmutableArray<(IpAddress Address, AddressAssignments.Assignment Assignment)> changed, CancellationToken cancellationToken)
     {
-        var text = string.Join("; ", changed.GroupBy(c => (c.Place.Node, c.Place.Reason)).Select(group =>
+        var text = string.Join("; ", changed.GroupBy(c => (c.Assignment.Node, c.Assignment.Reason)).Select(group =>
             $"{(group.Key.Node is { } at ? $"node {at}" : "no node")} announces {string.Join(", ", group.Select(c => c.Address))}: {group.Key.Reason}"));
-        var (type, reason) = changed.Any(c => c.Place.Node is null) ? ("Warning", UnannouncedReason) : ("Normal", AssignedReason);
-        var changeId = changed.Max(c => c.Place.Since).ToUnixTimeMilliseconds().ToString(CultureInfo.InvariantCulture);
+        var (type, reason) = changed.Any(c => c.Assignment.Node is null) ? ("Warning", UnannouncedReason) : ("Normal", AssignedReason);
+        var changeId = changed.Max(c => c.Assignment.Since).ToUnixTimeMilliseconds().ToString(CultureInfo.InvariantCulture);
         try
         {
             await DeduplicatedEvent.WriteAsync(api, node,

@@ -18,7 +18,7 @@ internal sealed partial class AddressWatch
 
     private static readonly TimeSpan StoreTimeout = TimeSpan.FromSeconds(1);
 
-    private (ImmutableSortedSet<NodeName> Silent, long At)? _lastVerified;
+    private (ImmutableSortedSet<NodeName> Unresponsive, long At)? _lastVerified;
 
     private async Task<bool> IsCutOffAsync(ImmutableArray<NodeName> probers, List<NodeName> probed, CancellationToken cancellationToken)
     {
@@ -32,7 +32,7 @@ internal sealed partial class AddressWatch
             return false;
         }
         // A node that probes this one may be down, or the store unavailable, for a long time.
-        if (isStateFresh && _lastVerified is { } last && last.Silent.SetEquals(unresponsive) && time.GetElapsedTime(last.At) < VerifyInterval)
+        if (isStateFresh && _lastVerified is { } last && last.Unresponsive.SetEquals(unresponsive) && time.GetElapsedTime(last.At) < VerifyInterval)
             return false;
         if (!await VerifyOwnershipAsync([.. probed], cancellationToken) && (mayBeIsolated || _isCutOff))
             return true;

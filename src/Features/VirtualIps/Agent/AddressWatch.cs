@@ -16,7 +16,8 @@ namespace Fabric.VirtualIps.Agent;
 /// </remarks>
 /// <param name="isOvsConnected">Whether Open vSwitch is connected.</param>
 internal sealed partial class AddressWatch(
-    NodeName self, IAddressAssignments assignments, IHostProbe probe, Func<bool> isOvsConnected, NodeProjection projection, TimeProvider time, ILogger<AddressWatch> log)
+    NodeName self, IAddressAssignments assignments, IHostProbe probe, Func<bool> isOvsConnected, NodeProjection projection,
+    TimeProvider time, ILogger<AddressWatch> log)
 {
     private static readonly TimeSpan ProbeInterval = TimeSpan.FromMilliseconds(500);
 

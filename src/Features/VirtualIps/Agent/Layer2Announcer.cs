@@ -3,7 +3,7 @@ using Fabric.Messages;
 
 namespace Fabric.VirtualIps.Agent;
 
-/// <summary>The one node to which an address is assigned answers ARP and NDP for it.</summary>
+/// <summary>Announces virtual IPs on layer 2: only the node to which an address is assigned answers ARP and NDP for it.</summary>
 /// <remarks>The kernel drops addresses that are not renewed. So a restart of the agent moves nothing, and a dead agent can't keep them.</remarks>
 internal sealed class Layer2Announcer(IVirtualIpDriver kernel) : IVirtualIpAnnouncer
 {
@@ -13,5 +13,6 @@ internal sealed class Layer2Announcer(IVirtualIpDriver kernel) : IVirtualIpAnnou
 
     public Task AnnounceAsync(ImmutableArray<IpAddress> addresses, AddressAssignments.State? assignments, CancellationToken cancellationToken) =>
         assignments is null && !addresses.IsEmpty ? kernel.RenewAsync(AddressAssignments.AddressLifetime, cancellationToken)
-        : kernel.ConfigureAsync([.. addresses.Select(a => new VirtualIp(a, assignments!.Places[a].Binding))], AddressAssignments.AddressLifetime, cancellationToken);
+        : kernel.ConfigureAsync(
+            [.. addresses.Select(a => new VirtualIp(a, assignments!.Places[a].Binding))], AddressAssignments.AddressLifetime, cancellationToken);
 }

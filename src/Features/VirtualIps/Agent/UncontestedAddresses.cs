@@ -10,7 +10,7 @@ internal static class UncontestedAddresses
     {
         // A node that has failed, is joining or is drained can become eligible again at any time.
         var otherCandidates = state.Nodes.Union(state.Barred.Where(b => b.Value != AddressCandidates.ExcludeLabelReason).Select(b => b.Key)).Remove(node);
-        // An address's candidates change when endpoints move. If several nodes are silent, this one is probably the isolated one, and the list outdated.
+        // An address's candidates change when endpoints move. If several nodes are unreachable, this node is probably isolated, and its list stale.
         return otherCandidates.Count > 1 ? [] : state.AddressesOn(node).Where(address => !otherCandidates.Any(state.Places[address].IsCandidate));
     }
 }

@@ -33,6 +33,7 @@ public sealed class VirtualIpsAgentFeature : AgentFeature
     public override HostCleanup CleanupOf(RawOptions options) => new()
     {
         Tables = ["inet fabric-addresses"],
-        RemoveRoutes = host => [.. host.ListAddresses().Where(ManagedAddress.IsVirtualIp).Where(host.DeleteAddress).Select(gone => $"address {gone.Address} removed")],
+        RemoveRoutes = host =>
+            [.. host.ListAddresses().Where(ManagedAddress.IsVirtualIp).Where(host.DeleteAddress).Select(gone => $"address {gone.Address} removed")],
     };
 }

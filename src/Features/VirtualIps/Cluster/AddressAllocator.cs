@@ -18,7 +18,8 @@ internal static class AddressAllocator
             if (allocation.Sharing == request.Sharing && !mustRelease)
                 return Decision.AcceptAndReply(new Reply.IpAllocated(address));
             return !mustRelease && OtherAllocations(state, address, request.Holder.Uid).All(u => CanShare(u, request))
-                ? Decision.AcceptAndReply(new Reply.IpAllocated(address), new ClusterAddressEvent.VirtualIpAllocated(address, allocation.Pool, allocation.Holder, at, request.Sharing))
+                ? Decision.AcceptAndReply(new Reply.IpAllocated(address),
+                    new ClusterAddressEvent.VirtualIpAllocated(address, allocation.Pool, allocation.Holder, at, request.Sharing))
                 : Decision.AcceptAndReply(new Reply.IpAllocated(null), new ClusterAddressEvent.VirtualIpReleased(
                     address, allocation.Holder, $"{OtherOwnerNames(state, address, request.Holder.Uid)} has it too, and they can't share it any more", at));
         }
@@ -89,10 +90,12 @@ internal static class AddressAllocator
     private static bool MustRelease(State state, IpAddress address, Command.AllocateIp request)
     {
         var earlier = state.Held[address].TakeWhile(u => u.Holder.Uid != request.Holder.Uid);
-        return request.IsLocal && state.Held[address].Any(u => request.Incompatible.TryGetValue(u.Holder.Uid, out var isLocal) && (!isLocal || earlier.Contains(u)));
+        return request.IsLocal
+            && state.Held[address].Any(u => request.Incompatible.TryGetValue(u.Holder.Uid, out var isLocal) && (!isLocal || earlier.Contains(u)));
     }
 
-    private static bool CanShare(VirtualIpAllocation other, Command.AllocateIp request) => request.Sharing is { } sharing && other.Sharing?.CanShareWith(sharing) == true;
+    private static bool CanShare(VirtualIpAllocation other, Command.AllocateIp request) =>
+        request.Sharing is { } sharing && other.Sharing?.CanShareWith(sharing) == true;
 
     /// <summary>Whether the address is free, or its current owners can share it with this owner.</summary>
     private static bool IsAvailable(State state, IpAddress address, Command.AllocateIp request) => OtherAllocations(state, address, request.Holder.Uid)
@@ -111,7 +114,8 @@ internal static class AddressAllocator
             ? $"no address pool matches it ({(state.Pools.IsEmpty ? "there is none" : $"there are {string.Join(", ", state.Pools.Keys)}")})"
             : ranges.IsEmpty
             ? $"no matching address pool has {(request.IsV6 ? "IPv6" : "IPv4")} addresses ({DescribePools(state, request)})"
-            : string.Create(CultureInfo.InvariantCulture, $"all {state.Count(ranges).Used} {ranges[0].First.Family} addresses for it are in use ({DescribePools(state, request)})");
+            : string.Create(CultureInfo.InvariantCulture,
+                $"all {state.Count(ranges).Used} {ranges[0].First.Family} addresses for it are in use ({DescribePools(state, request)})");
     }
 
     private static string DescribePools(State state, Command.AllocateIp request) => string.Join(

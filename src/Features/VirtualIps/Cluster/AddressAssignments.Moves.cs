@@ -24,8 +24,8 @@ public sealed partial class AddressAssignments
     {
         var load = new NodeLoad(state.Nodes.Where(state.IsReady));
         var moves = new List<(AssignedAddress To, string Reason)>();
-        var unassigned = new List<(IpAddress Address, Assignment? Before, ImmutableArray<NodeName>? Among)>();
-        IEnumerable<(IpAddress Address, ImmutableArray<NodeName>? Among)> wanted =
+        var unassigned = new List<(IpAddress Address, Assignment? Before, ImmutableArray<NodeName>? Candidates)>();
+        IEnumerable<(IpAddress Address, ImmutableArray<NodeName>? Candidates)> wanted =
             sync is null ? state.Places.Select(p => (p.Key, p.Value.Among)) : sync.Candidates.Select(w => (w.Key, w.Value));
         foreach (var (address, candidates) in wanted)
         {
@@ -61,7 +61,8 @@ public sealed partial class AddressAssignments
 
     /// <summary>The size of an address's lists as JSON, where each name has two quotes and a comma.</summary>
     private static int ListBytes(AssignedAddress assigned) =>
-        (assigned.Among ?? []).Select(n => n.Value).Concat(assigned.Binding?.Interfaces ?? []).Concat(assigned.Binding?.Ports ?? []).Sum(name => name.Length + 3);
+        (assigned.Among ?? []).Select(n => n.Value).Concat(assigned.Binding?.Interfaces ?? []).Concat(assigned.Binding?.Ports ?? [])
+            .Sum(name => name.Length + 3);
 
     private static string DescribeMove(State state, Command.Sync? sync, Assignment? before, ImmutableArray<NodeName>? candidates, string? moveReason)
     {
@@ -71,7 +72,7 @@ public sealed partial class AddressAssignments
             return $"node {node} can't: {failure.Reason}";
         if (candidates?.Contains(node) == false && state.Nodes.Contains(node))
             return moveReason is null ? $"node {node} has no endpoint of its Service any more" : $"node {node} is no longer eligible: {moveReason}";
-        return $"node {node} is no longer eligible: {sync?.Nodes.GetValueOrDefault(node) ?? "it is no member"}";
+        return $"node {node} is no longer eligible: {sync?.Nodes.GetValueOrDefault(node) ?? "it is not a cluster member"}";
     }
 
     private static string DescribeUnassigned(State state, ImmutableArray<NodeName>? candidates)

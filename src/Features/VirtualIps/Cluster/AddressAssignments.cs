@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Diagnostics;
+using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 using Fabric.Actors;
 using Fabric.Cluster;
@@ -69,7 +70,8 @@ public sealed partial class AddressAssignments : IReplicatedEntity<AddressAssign
     /// <param name="Among">The candidate nodes; null for all eligible nodes.</param>
     /// <param name="Reason">Why the address is assigned to this node, or to none.</param>
     /// <param name="Since">When that began; a change of <paramref name="Among"/> alone does not count.</param>
-    public sealed record Assignment(NodeName? Node, ImmutableArray<NodeName>? Among, string Reason, DateTimeOffset Since, AddressBinding? Binding = null)
+    public sealed record Assignment(NodeName? Node, [property: JsonPropertyName("among")] ImmutableArray<NodeName>? Among,
+        string Reason, DateTimeOffset Since, AddressBinding? Binding = null)
     {
         public bool IsCandidate(NodeName node) => Among?.Contains(node) != false;
     }
@@ -80,8 +82,10 @@ public sealed partial class AddressAssignments : IReplicatedEntity<AddressAssign
     /// <param name="Barred">The ineligible members, each with the reason.</param>
     /// <param name="Failed">Those of <paramref name="Nodes"/> that have failed.</param>
     /// <param name="Places">The assignment of each address.</param>
-    public sealed record State(ImmutableSortedSet<NodeName> Nodes, ImmutableSortedDictionary<NodeName, string> Barred,
-        ImmutableSortedDictionary<NodeName, Failure> Failed, ImmutableSortedDictionary<IpAddress, Assignment> Places)
+    public sealed record State(ImmutableSortedSet<NodeName> Nodes,
+        [property: JsonPropertyName("barred")] ImmutableSortedDictionary<NodeName, string> Barred,
+        ImmutableSortedDictionary<NodeName, Failure> Failed,
+        [property: JsonPropertyName("places")] ImmutableSortedDictionary<IpAddress, Assignment> Places)
     {
         public bool IsReady(NodeName node) => Nodes.Contains(node) && !Failed.ContainsKey(node);
 

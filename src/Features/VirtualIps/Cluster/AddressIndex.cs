@@ -66,7 +66,8 @@ internal sealed record AddressIndex(
     private AddressIndex Remove(State state, IpAddress address) => state.Quarantined.TryGetValue(address, out var quarantine)
         ? this with
         {
-            Taken = Taken.Remove(address), Quarantined = Quarantined.Remove(address), ByFormerOwner = ByFormerOwner.Remove(WithoutUid(quarantine.Holder), address),
+            Taken = Taken.Remove(address), Quarantined = Quarantined.Remove(address),
+            ByFormerOwner = ByFormerOwner.Remove(WithoutUid(quarantine.Holder), address),
             ByAge = ByAge.Remove((quarantine.Since, address)),
         }
         : state.Held.GetValueOrDefault(address, []).Aggregate(this, (index, allocation) => index with

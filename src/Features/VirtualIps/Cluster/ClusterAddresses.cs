@@ -75,10 +75,11 @@ public sealed class ClusterAddresses : IReplicatedEntity<ClusterAddresses.State>
     }
 
     /// <summary>The allocation of an address to one owner.</summary>
-    public sealed record VirtualIpAllocation(string Pool, AddressOwner Holder, DateTimeOffset Since, AddressSharing? Sharing);
+    public sealed record VirtualIpAllocation(
+        string Pool, [property: JsonPropertyName("holder")] AddressOwner Holder, DateTimeOffset Since, AddressSharing? Sharing);
 
     /// <param name="Holder">The last owner, which gets the address back immediately if it is recreated.</param>
-    public sealed record AddressQuarantine(string Pool, AddressOwner Holder, DateTimeOffset Since);
+    public sealed record AddressQuarantine(string Pool, [property: JsonPropertyName("holder")] AddressOwner Holder, DateTimeOffset Since);
 
     /// <param name="Pools">The active pools, by name.</param>
     /// <param name="Held">The allocated addresses, each with one allocation per owner.</param>
@@ -92,6 +93,7 @@ public sealed class ClusterAddresses : IReplicatedEntity<ClusterAddresses.State>
         // The order is ordinal after reading a snapshot too: an order that depends on a culture would differ between nodes.
         public ImmutableSortedDictionary<string, ImmutableArray<AddressRange>> Pools { get; init; } = Pools.WithComparers(StringComparer.Ordinal);
 
+        [JsonPropertyName("held")]
         public ImmutableSortedDictionary<IpAddress, ImmutableArray<VirtualIpAllocation>> Held
         {
             get;
@@ -112,9 +114,8 @@ public sealed class ClusterAddresses : IReplicatedEntity<ClusterAddresses.State>
             init => _index = value;
         }
 
-        public (IpAddress Address, VirtualIpAllocation Use)? Find(string ownerUid, bool isV6) => Index.ByOwner.TryGetValue((ownerUid, isV6), out var address)
-            ? (address, Held[address].First(u => u.Holder.Uid == ownerUid))
-            : null;
+        public (IpAddress Address, VirtualIpAllocation Allocation)? Find(string ownerUid, bool isV6) =>
+            Index.ByOwner.TryGetValue((ownerUid, isV6), out var address) ? (address, Held[address].First(u => u.Holder.Uid == ownerUid)) : null;
 
         /// <summary>How many of a pool's addresses are allocated, quarantined and free.</summary>
         public (int Used, int Quarantined, long Free) Count(ImmutableArray<AddressRange> ranges)
@@ -146,7 +147,8 @@ public sealed class ClusterAddresses : IReplicatedEntity<ClusterAddresses.State>
             ? [new ClusterAddressEvent.AddressPoolRemoved(remove.Pool, remove.Reason)]
             : []),
         Command.AllocateIp allocate => AddressAllocator.Allocate(state, allocate, at),
-        Command.ReleaseIp release => Done(state.Held.TryGetValue(release.Address, out var allocations) && allocations.FirstOrDefault(u => u.Holder.Uid == release.Holder.Uid) is { } allocation
+        Command.ReleaseIp release => Done(state.Held.TryGetValue(release.Address, out var allocations)
+            && allocations.FirstOrDefault(u => u.Holder.Uid == release.Holder.Uid) is { } allocation
             ? [new ClusterAddressEvent.VirtualIpReleased(release.Address, allocation.Holder, release.Reason, at)]
             : []),
         Command.EndQuarantine end => Done(end.Expired.Where(r => state.Quarantined.GetValueOrDefault(r.Key) == r.Value).Select(r => r.Key).ToImmutableArray()
@@ -160,7 +162,8 @@ public sealed class ClusterAddresses : IReplicatedEntity<ClusterAddresses.State>
         ClusterAddressEvent.AddressPoolRemoved x => state with { Pools = state.Pools.Remove(x.Pool) },
         ClusterAddressEvent.VirtualIpAllocated x => AddressIndex.Reindex(state, state with
         {
-            Held = state.Held.SetItem(x.Address, [.. OtherAllocations(state, x.Address, x.Holder.Uid), new VirtualIpAllocation(x.Pool, x.Holder, x.At, x.Sharing)]),
+            Held = state.Held.SetItem(
+                x.Address, [.. OtherAllocations(state, x.Address, x.Holder.Uid), new VirtualIpAllocation(x.Pool, x.Holder, x.At, x.Sharing)]),
             Quarantined = state.Quarantined.Remove(x.Address),
         }, [x.Address]),
         ClusterAddressEvent.VirtualIpReleased x => AddressIndex.Reindex(state, ApplyRelease(state, x), [x.Address]),

@@ -13,5 +13,5 @@ public sealed record KnownAssignments(long SequenceNr, AddressAssignments.State?
 
     /// <exception cref="JsonException">The JSON is not a valid response.</exception>
     public static KnownAssignments Parse(ReadOnlySpan<byte> json) =>
-        JsonSerializer.Deserialize(json, VirtualIpStateJson.Default.KnownAssignments) ?? throw new JsonException("the answer is empty");
+        JsonSerializer.Deserialize(json, VirtualIpStateJson.Default.KnownAssignments) ?? throw new JsonException("the response is empty");
 }

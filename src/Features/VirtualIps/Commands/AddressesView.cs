@@ -21,7 +21,9 @@ internal static class AddressesView
         foreach (var e in result.Addresses)
         {
             var isUsed = e.State == "used";
-            string[] details = verbose ? [e.Pool, isUsed ? Humanize.Time(e.Since, result.At) : "", e.Place?.Among is { } candidates ? Humanize.List(candidates) : ""] : [];
+            string[] details = verbose
+                ? [e.Pool, isUsed ? Humanize.Time(e.Since, result.At) : "", e.Place?.Among is { } candidates ? Humanize.List(candidates) : ""]
+                : [];
             addresses.Add(isUsed
                 ? [e.Address.ToString(), e.Holder.ToString(), .. details, e.Place?.Node?.Value, Humanize.Time(e.Place?.Since, result.At),
                     e.Place?.Reason ?? "not known yet"]
@@ -32,7 +34,9 @@ internal static class AddressesView
             WriteNodes(result, output);
         else
             WriteUnavailableNodes(result, output);
-        output.Write(result.AsOf is null ? $"as seen by {result.Node}; store: {Humanize.StoreStatus(result.Cluster, result.At)}\n" : $"as seen by {result.Node}\n");
+        output.Write(result.AsOf is null
+            ? $"as seen by {result.Node}; store: {Humanize.StoreStatus(result.Cluster, result.At)}\n"
+            : $"as seen by {result.Node}\n");
     }
 
     private static void WriteNodes(AddressesResult result, TextWriter output)

@@ -12,7 +12,8 @@ internal sealed class VirtualIpCommands : ICommandSource, IKubectlCommand, INode
 
     public void AddTo(CommandTree tree)
     {
-        tree.Add(CommandGroup.State, AddressesCommand.Create(tree.Common), "fabric addresses", "fabric addresses --at 02:55", "fabric addresses -o json | jq '.addresses[] | select(.holder.namespace == \"shop\")'");
+        tree.Add(CommandGroup.State, AddressesCommand.Create(tree.Common), "fabric addresses", "fabric addresses --at 02:55",
+            "fabric addresses -o json | jq '.addresses[] | select(.holder.namespace == \"shop\")'");
         tree.Add(CommandGroup.Administration, new ConvertCommand(tree.Common, tree.Kubectl).Create(tree.SetExamples));
     }
 

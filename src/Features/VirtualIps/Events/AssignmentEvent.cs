@@ -23,7 +23,8 @@ public abstract record AssignmentEvent : IEvent
     /// <param name="Barred">The nodes that have become ineligible, or whose reason has changed.</param>
     /// <param name="Left">The nodes that are no longer members.</param>
     public sealed record AddressNodesChanged(
-        ImmutableArray<NodeName> Added, ImmutableArray<IneligibleNode> Barred, ImmutableArray<NodeName> Left) : AssignmentEvent
+        ImmutableArray<NodeName> Added, [property: JsonPropertyName("barred")] ImmutableArray<IneligibleNode> Barred,
+        ImmutableArray<NodeName> Left) : AssignmentEvent
     {
         public override string Describe() => string.Join("; ",
         [
@@ -68,7 +69,7 @@ public sealed record IneligibleNode(NodeName Node, string Reason);
 /// <param name="Among">The only nodes that may announce it, sorted by name; null: all.</param>
 public sealed record AssignedAddress(IpAddress Address,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] NodeName? Node = null,
-    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] ImmutableArray<NodeName>? Among = null,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull), JsonPropertyName("among")] ImmutableArray<NodeName>? Among = null,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] AddressBinding? Binding = null);
 
 /// <summary>How the announcing node configures an address.</summary>

@@ -5,7 +5,7 @@ using Fabric.Messages;
 
 namespace Fabric.VirtualIps;
 
-/// <summary>Which node announced which virtual IP, as a node knew it. Only a state that is read for a trace has it.</summary>
+/// <summary>Which node announced which virtual IP, as a node knew it. It is loaded only for traces.</summary>
 /// <param name="State">Null if it is not known.</param>
 public sealed record PastAssignments(AddressAssignments.State? State) : IStateSlice
 {

@@ -32,7 +32,8 @@ internal sealed class VirtualIpHistory : ITraceStep, IAddressSource, IStateLoade
             return null;
         foreach (var history in histories.Values)
         {
-            var found = await new VirtualIpCauses(history).ExplainAsync(target.Address, await history.FindMomentAsync(null, cancellationToken), cancellationToken);
+            var found = await new VirtualIpCauses(history)
+                .ExplainAsync(target.Address, await history.FindMomentAsync(null, cancellationToken), cancellationToken);
             if (!found.IsEmpty)
                 return found[0].Chain;
         }
@@ -43,7 +44,8 @@ internal sealed class VirtualIpHistory : ITraceStep, IAddressSource, IStateLoade
         exchange.VirtualIp is null ? null : "fabric addresses shows which nodes may announce it, and why others can't";
 
     public bool IsAffectedBy(IEvent e, PastNode before, PastNode after, Exchange last, PacketQuery query) => e is ClusterEventObserved
-        && query.Target.Address is { } target && before.Assignments?.Places.GetValueOrDefault(target) != after.Assignments?.Places.GetValueOrDefault(target);
+        && query.Target.Address is { } target
+        && before.Assignments?.Places.GetValueOrDefault(target) != after.Assignments?.Places.GetValueOrDefault(target);
 }
 
 public static class VirtualIpProperties

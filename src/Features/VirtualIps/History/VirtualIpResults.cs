@@ -10,7 +10,8 @@ public static class VirtualIpResults
     /// <param name="assignments">Null: not known.</param>
     /// <param name="cluster">Null for the past.</param>
     public static AddressesResult Addresses(
-        TimestampedState at, ClusterAddresses.State addresses, AddressAssignments.State? assignments, ClusterStoreInfo? cluster = null) => new(at.At, at.Node, cluster,
+        TimestampedState at, ClusterAddresses.State addresses, AddressAssignments.State? assignments,
+        ClusterStoreInfo? cluster = null) => new(at.At, at.Node, cluster,
         [
             .. addresses.Pools.Select(p => (p.Key, p.Value, Count: addresses.Count(p.Value)))
                 .Select(p => new ClusterPoolEntry(p.Key, p.Value, p.Count.Used, p.Count.Quarantined, p.Count.Free)),
@@ -43,11 +44,14 @@ public static class VirtualIpResults
     public static async Task<AddressesResult> AddressesAsync(this HistoricalResults results, CancellationToken cancellationToken)
     {
         var addresses = await PastStreams.ReadAsync(results.History.Journal, VirtualIpStreams.Addresses, results.Snapshot.State.Ordering, cancellationToken)
-            ?? throw new HistoryException($"the journal at {results.History.Path} has no record of the virtual IPs' owners at #{results.Snapshot.State.Ordering}: "
+            ?? throw new HistoryException(
+                $"the journal at {results.History.Path} has no record of the virtual IPs' owners at #{results.Snapshot.State.Ordering}: "
                 + "this node had not received it yet, or retention has dropped it; fabric events --kind observed shows what is left");
         var assignments =
             await PastStreams.ReadAsync(results.History.Journal, VirtualIpStreams.AddressAssignments, results.Snapshot.State.Ordering, cancellationToken);
-        var asOf = results.Snapshot.AsOf is { StoppedAt: null } complete ? complete with { StoppedAt = addresses.StopReason ?? assignments?.StopReason } : results.Snapshot.AsOf;
+        var asOf = results.Snapshot.AsOf is { StoppedAt: null } complete
+            ? complete with { StoppedAt = addresses.StopReason ?? assignments?.StopReason }
+            : results.Snapshot.AsOf;
         return Addresses(results.Snapshot with { AsOf = asOf }, addresses.State, assignments?.State);
     }
 }

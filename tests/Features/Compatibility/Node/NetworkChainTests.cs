@@ -61,8 +61,10 @@ public sealed class NetworkChainTests
         var plan = Plan(new Ovn4nfvRouting($"net=head,{Demo},net=tail", Left: [], Right: []));
 
         Assert.Equal("172.30.44.0/24>172.30.33.3, 172.30.22.0/24>172.30.33.3", Routes(plan, 0, "dync-net1"));
-        Assert.Equal("172.30.33.0/24>172.30.11.2, 172.30.44.0/24>172.30.11.2, 172.30.22.0/24>172.30.11.2", Text(plan.EntryRoutes(plan.Networks[0][0], isLeft: true)));
-        Assert.Equal("172.30.11.0/24>172.30.22.4, 172.30.33.0/24>172.30.22.4, 172.30.44.0/24>172.30.22.4", Text(plan.EntryRoutes(plan.Networks[^1][0], isLeft: false)));
+        Assert.Equal("172.30.33.0/24>172.30.11.2, 172.30.44.0/24>172.30.11.2, 172.30.22.0/24>172.30.11.2",
+            Text(plan.EntryRoutes(plan.Networks[0][0], isLeft: true)));
+        Assert.Equal("172.30.11.0/24>172.30.22.4, 172.30.33.0/24>172.30.22.4, 172.30.44.0/24>172.30.22.4",
+            Text(plan.EntryRoutes(plan.Networks[^1][0], isLeft: false)));
         Assert.Equal("172.30.22.0/24 172.30.33.0/24 172.30.44.0/24", string.Join(' ', plan.Transits().First().Transit.Sources));
     }
 

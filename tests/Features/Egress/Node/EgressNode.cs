@@ -86,7 +86,8 @@ internal sealed class EgressNode(SimulatedTime time) : IEntityHost, IEgressSourc
     public void Put(string name, int number, string pods, string? holder = "node-b")
     {
         _objects[name] = new EgressObject(new EgressPath(new EgressNumber((ushort)number), name,
-            [new EgressIpAssignment(IpAddress.Parse(string.Create(CultureInfo.InvariantCulture, $"192.0.2.{number}")), holder is null ? null : new NodeName(holder))]),
+            [new EgressIpAssignment(IpAddress.Parse(string.Create(CultureInfo.InvariantCulture, $"192.0.2.{number}")),
+                holder is null ? null : new NodeName(holder))]),
             PeerSelector.Parse(pods).Scope!, DateTimeOffset.UnixEpoch.AddSeconds(number));
         Changes.Raise();
     }

@@ -133,7 +133,8 @@ public sealed class TrafficFileTests : IDisposable
         var sent = Record(Direct with { Target = Unnamed(Db), Service = Service });
         var onItsNode = Record(Direct with { Port = 9 }) with { Node = Db.Node!.Value };
 
-        Assert.Equal([Direct with { Service = Service }, onItsNode.Flow], TrafficEndpointCorrector.Correct([pickedUpAtReply, sent, onItsNode]).Select(r => r.Flow));
+        Assert.Equal([Direct with { Service = Service }, onItsNode.Flow],
+            TrafficEndpointCorrector.Correct([pickedUpAtReply, sent, onItsNode]).Select(r => r.Flow));
     }
 
     private void Write(TrafficRecord[] records)

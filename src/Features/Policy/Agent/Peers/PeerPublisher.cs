@@ -20,7 +20,7 @@ internal sealed class PeerPublisher(
     private const int YieldThreshold = 100;
 
     private readonly Dictionary<string, ServedSet> _sets = new(StringComparer.Ordinal);
-    private readonly Dictionary<ServedSet, List<(ImmutableSortedSet<PolicyPeer>? Members, string? Because)>> _changes = [];
+    private readonly Dictionary<ServedSet, List<(ImmutableSortedSet<PolicyPeer>? Members, string? Reason)>> _changes = [];
     private readonly AsyncSignal _changed = new();
     private Task _lastYield = Task.CompletedTask;
 
@@ -123,7 +123,7 @@ internal sealed class PeerPublisher(
         onDemandChanged(unused.Select(set => set.Selector));
     }
 
-    private void Publish(ServedSet set, List<(ImmutableSortedSet<PolicyPeer>? Members, string? Because)> changes)
+    private void Publish(ServedSet set, List<(ImmutableSortedSet<PolicyPeer>? Members, string? Reason)> changes)
     {
         if (membersOf(set.Selector) is not { } members)
             return;
@@ -140,8 +140,8 @@ internal sealed class PeerPublisher(
         }
     }
 
-    private static string? CombineReasons(List<(ImmutableSortedSet<PolicyPeer>? Members, string? Because)> changes) =>
-        changes.Select(c => c.Because).OfType<string>().Distinct().ToArray() switch
+    private static string? CombineReasons(List<(ImmutableSortedSet<PolicyPeer>? Members, string? Reason)> changes) =>
+        changes.Select(c => c.Reason).OfType<string>().Distinct().ToArray() switch
         {
             [] => null,
             [var only] => only,

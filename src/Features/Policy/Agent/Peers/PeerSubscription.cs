@@ -86,7 +86,7 @@ internal sealed class PeerSubscription(
                         ? Task.Delay(wasAccepted ? backoff.Reset() : backoff.Next(), time, cancellationToken)
                         : _wake.WaitAsync(cancellationToken));
                 }
-                // Replacing a request that is not yet accepted could postpone every answer for as long as sets keep coming.
+                // Replacing a request that is not yet accepted could postpone every response for as long as sets keep coming.
                 else if (_main is null || _isOutdated && (_additional ?? _main).IsAccepted)
                 {
                     await Task.Delay(DebounceDelay, time, cancellationToken);

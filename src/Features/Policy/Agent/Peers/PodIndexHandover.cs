@@ -8,7 +8,7 @@ namespace Fabric.Policy.Agent;
 /// <param name="isSuccessor">Whether this agent is still the leader's standby. Otherwise it needs the pods at once.</param>
 internal sealed class PodIndexHandover(IPeerSource leader, Func<bool> isSuccessor, TimeProvider time, ILogger log)
 {
-    /// <summary>Enough for a leader that is listing the pods itself.</summary>
+    /// <summary>How long to retry. It is long enough for a leader that is still listing the pods itself.</summary>
     public static readonly TimeSpan Timeout = TimeSpan.FromMinutes(3);
 
     private static readonly TimeSpan RetryAfter = TimeSpan.FromSeconds(1);

@@ -54,7 +54,8 @@ internal sealed record PodIndexLine(string ResourceVersion, ImmutableArray<PodIn
         string Namespace, ImmutableSortedDictionary<string, string> Labels, ImmutableArray<NamedPort> Ports, ImmutableArray<Replica> Pods);
 
     internal sealed record Replica(string Name, ImmutableArray<IpAddress> Addresses, DateTimeOffset Since = default, string? Node = null,
-        bool IsHostNetwork = false, bool IsLeaving = false, ImmutableSortedDictionary<string, ImmutableArray<IpAddress>>? Networks = null)
+        bool IsHostNetwork = false, [property: JsonPropertyName("isLeaving")] bool IsLeaving = false,
+        ImmutableSortedDictionary<string, ImmutableArray<IpAddress>>? Networks = null)
     {
         public static Replica Of(WatchedPod pod) => new(pod.Info.Name, pod.Info.Addresses, pod.Info.Precedence.StartedAt, pod.Node, pod.Info.IsHostNetwork,
             pod.Info.Precedence.IsTerminating, pod.Info.Networks.IsEmpty ? null : pod.Info.Networks);

@@ -7,7 +7,7 @@ using Microsoft.AspNetCore.Http;
 
 namespace Fabric.Policy.Agent;
 
-/// <summary>Requests peers from other agents in the cluster.</summary>
+/// <summary>Requests peer sets (the addresses that policy selectors match) from other agents in the cluster.</summary>
 /// <param name="currentLeader">The last known leader node.</param>
 internal sealed class RemotePeers(AgentRemoting remoting, Func<NodeName?> currentLeader) : IPeerSource
 {

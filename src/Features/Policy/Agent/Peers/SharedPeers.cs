@@ -20,7 +20,7 @@ internal sealed class SharedPeers : IPeerSets
     /// <summary>From this many nodes on, listing all pods takes seconds. The leader's successor then copies them in advance, and watches them.</summary>
     public const int MinNodesForStandby = 500;
 
-    /// <summary>During a lease handover, the successor is briefly neither standby nor leader.</summary>
+    /// <summary>How long the pod watch continues after it is last needed. During a handover, the successor is briefly neither standby nor leader.</summary>
     private static readonly TimeSpan PodRetention = TimeSpan.FromMinutes(1);
 
     /// <summary>The average interval between two agents listing the pods if none receives updates.</summary>
@@ -65,7 +65,7 @@ internal sealed class SharedPeers : IPeerSets
     /// <summary>How long an agent of a small cluster waits to receive a set for the first time.</summary>
     public static TimeSpan FirstResponseTimeout { get; } = TimeSpan.FromSeconds(5);
 
-    /// <summary>The minimum time for which it trusts received members after the last contact.</summary>
+    /// <summary>The minimum time for which an agent trusts received members after the last contact.</summary>
     public static TimeSpan MinTrustPeriod { get; } = TimeSpan.FromMinutes(3);
 
     public Action<PeerSelector, string?>? Changed { get; set; }
@@ -160,7 +160,8 @@ internal sealed class SharedPeers : IPeerSets
         return true;
     }
 
-    /// <summary>Only cluster members relay, and they query only the leader. Two agents that relayed each other's data would trust it forever.</summary>
+    /// <summary>Whether this agent may serve peer sets.</summary>
+    /// <remarks>Only cluster members relay, and they query only the leader. Two agents that relayed each other's data would trust it forever.</remarks>
     private bool CanServe(bool leaderOnly) => _isLeader() || !leaderOnly && _remote is { IsMember: true } && (IsWatching || UnservedFor < RelayTimeout);
 
     private ImmutableSortedSet<PolicyPeer>? WatchedMembers(PeerSelector selector) => IsWatching ? _watched.Members(selector) : null;
@@ -195,7 +196,8 @@ internal sealed class SharedPeers : IPeerSets
             if ((IsStandby || isLeader && IsLargeCluster) && HasPolicies())
                 _podsNeededAt = _time.GetTimestamp();
             _watched.KeepsPods = _podsNeededAt is { } at && _time.GetElapsedTime(at) < PodRetention;
-            _watched.IsWatching = _watched.KeepsPods || _wanted.Count > 0 && (isLeader || _remote is null || !isServed && (wasWatching || ShouldFallBackToWatch()));
+            _watched.IsWatching = _watched.KeepsPods
+                || _wanted.Count > 0 && (isLeader || _remote is null || !isServed && (wasWatching || ShouldFallBackToWatch()));
             if (wasWatching && !IsWatching)
             {
                 foreach (var selector in _wanted.ToArray())

@@ -7,7 +7,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Fabric.Policy.Agent;
 
-/// <summary>Computes members from cluster-wide watches of pods, nodes and Services. Each watch runs as long as a followed selector needs it.</summary>
+/// <summary>Computes the addresses that policy selectors match, by watching all pods, nodes and Services. A watch runs only while it is needed.</summary>
 /// <remarks>With <see cref="IsWatching"/> off it knows this node's own pods only.</remarks>
 internal sealed partial class WatchedPeers(IKubernetesApi api, NodeName node, TimeProvider time, ILogger<WatchedPeers> log, Func<double> jitter) : IPeerSets
 {
@@ -51,11 +51,13 @@ internal sealed partial class WatchedPeers(IKubernetesApi api, NodeName node, Ti
     }
 
     public ImmutableSortedSet<PolicyPeer>? Members(PeerSelector selector) =>
-        (selector.Scope is not null ? _podsSynced : selector.NodeLabels is not null ? _nodesSynced : HasServiceData(selector)) ? _index.Members(selector) : null;
+        (selector.Scope is not null ? _podsSynced : selector.NodeLabels is not null ? _nodesSynced : HasServiceData(selector))
+            ? _index.Members(selector) : null;
 
     /// <summary>Corrects the members from another agent with this node's own pods: the node learns who owns an address before the API does.</summary>
     public ImmutableSortedSet<PolicyPeer> ApplyLocalPods(PeerSelector selector, ImmutableSortedSet<PolicyPeer> received) => selector.Scope is null ? received
-        : received.Except(_localPods.Values.Where(pod => pod.Precedence.IsAttached).SelectMany(pod => MembersOfPod(received, selector, pod))).Union(_index.Members(selector));
+        : received.Except(_localPods.Values.Where(pod => pod.Precedence.IsAttached).SelectMany(pod => MembersOfPod(received, selector, pod)))
+            .Union(_index.Members(selector));
 
     /// <summary>The members that have an address of the pod.</summary>
     public static IEnumerable<PolicyPeer> MembersOfPod(ImmutableSortedSet<PolicyPeer> members, PeerSelector selector, PodInfo pod)
@@ -119,8 +121,8 @@ internal sealed partial class WatchedPeers(IKubernetesApi api, NodeName node, Ti
 
     /// <summary>Watches as long as a selector needs it, then discards the objects, because they would become stale.</summary>
     private async Task WatchAsync<T, TKept>(
-        Predicate<PeerSelector> needs, Func<Informer<T, TKept>> newInformer, Action<bool> setSynced, Action<ObjectKey> forget, CancellationToken cancellationToken,
-        Func<bool>? isKept = null)
+        Predicate<PeerSelector> needs, Func<Informer<T, TKept>> newInformer, Action<bool> setSynced, Action<ObjectKey> forget,
+        CancellationToken cancellationToken, Func<bool>? isKept = null)
         where T : class, IApiObject
     {
         while (true)
@@ -128,7 +130,8 @@ internal sealed partial class WatchedPeers(IKubernetesApi api, NodeName node, Ti
             await UntilAsync(isNeeded: true, cancellationToken);
             using var watchCts = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
             var objects = newInformer();
-            await TaskGroup.RunAsync([objects.RunAsync(watchCts.Token), ReportSyncAsync(objects, watchCts.Token), UntilAsync(isNeeded: false, watchCts.Token)], watchCts);
+            await TaskGroup.RunAsync(
+                [objects.RunAsync(watchCts.Token), ReportSyncAsync(objects, watchCts.Token), UntilAsync(isNeeded: false, watchCts.Token)], watchCts);
             cancellationToken.ThrowIfCancellationRequested();
             setSynced(false);
             foreach (var key in objects.Objects.Keys)
@@ -203,7 +206,9 @@ internal sealed partial class WatchedPeers(IKubernetesApi api, NodeName node, Ti
     {
         var key = new ObjectKey(seen.Info.Namespace, seen.Info.Name);
         // Reuse the cached object if a relist returns an equal one.
-        var pod = _pods?.Objects.GetValueOrDefault(key) is { } cached && cached == seen ? cached : new WatchedPod(Intern(seen.Info, _previousPod), Intern(seen.Node));
+        var pod = _pods?.Objects.GetValueOrDefault(key) is { } cached && cached == seen
+            ? cached
+            : new WatchedPod(Intern(seen.Info, _previousPod), Intern(seen.Node));
         _previousPod = pod.Info;
         if (pod.Node == node.Value)
         {
@@ -218,8 +223,9 @@ internal sealed partial class WatchedPeers(IKubernetesApi api, NodeName node, Ti
     private WatchedPod? FindRemotePod(string ns, string name) =>
         _pods?.Objects.GetValueOrDefault(new ObjectKey(ns, name)) is { } pod && pod.Node != node.Value ? pod : null;
 
-    /// <summary>After a forced deletion, a pod's sandbox is still here while its successor of the same name runs on another node.</summary>
-    private static PodInfo Newer(PodInfo local, WatchedPod? other) => other is { Node: not null } && other.Info.Precedence.StartedAt >= local.Precedence.StartedAt ? other.Info : local;
+    /// <summary>The newer of two pods with the same name. After a forced deletion, the old sandbox is still here while the new pod runs elsewhere.</summary>
+    private static PodInfo Newer(PodInfo local, WatchedPod? other) =>
+        other is { Node: not null } && other.Info.Precedence.StartedAt >= local.Precedence.StartedAt ? other.Info : local;
 
     private string? Intern(string? nodeName) =>
         nodeName is null || _nodeNames.Add(nodeName) || !_nodeNames.TryGetValue(nodeName, out var cached) ? nodeName : cached;

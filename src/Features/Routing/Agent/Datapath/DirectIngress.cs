@@ -24,7 +24,7 @@ internal static class DirectIngress
             .Select(link => link.Name).Order(StringComparer.Ordinal);
     }
 
-    /// <summary>A packet passes only on an interface that routes to its source (strict reverse path forwarding, RFC 3704).</summary>
+    /// <summary>The table's nft script. A packet passes only on an interface that routes to its source (strict reverse path forwarding, RFC 3704).</summary>
     public static string Render(BridgeEvent.BridgeConfigured bridge, IEnumerable<string> devices)
     {
         var text = new StringBuilder($"table {Table}\ndelete table {Table}\ntable {Table} {{\n    chain direct {{\n");

@@ -68,7 +68,7 @@ public static class DirectRoutes
 
     private static List<MarkRule> ManagedRules(RouteNetlink host) => [.. host.ListRules().Where(rule => s_tables.Contains(rule.Table))];
 
-    /// <summary>The host can't know the endpoint that the bridge will choose for a Service, so these routes have the tunnel's MTU too.</summary>
+    /// <summary>The routes into the bridge. Those to Services have the tunnel's MTU too, because the host can't know which endpoint is chosen.</summary>
     private static IEnumerable<Route> BridgeRoutes(RoutingHostSetup setup, Cidr podCidr, int gateway)
     {
         var bridge = setup.Bridge!;

@@ -50,15 +50,16 @@ internal sealed class DirectRules(BridgeEvent.BridgeConfigured bridge, int? host
 
     private static char SuffixOf(Cidr cidr) => cidr.IsV6 ? '6' : '4';
 
-    /// <summary>Pods announce the MSS of their full MTU, and ICMP errors may not reach a client on the Internet.</summary>
+    /// <summary>Clamps the TCP MSS. Pods announce the MSS of their full MTU, and ICMP errors may not reach a client on the Internet.</summary>
     private IEnumerable<string> ClampMss(Cidr cidr, int mtu) => ((string[])["iifname", "oifname"]).Select(side =>
         $"{side} {Gateway} meta mark != 0x{RoutingLayout.DirectMark:x} meta nfproto ipv{SuffixOf(cidr)} tcp flags & syn == syn "
         + $"tcp option maxseg size set {mtu - (cidr.IsV6 ? 40 : 20) - TcpHeaderBytes}");
 
-    /// <summary>A probe keeps its source address, by which the flows recognize it.</summary>
+    /// <summary>Exempts path probes from masquerading, because the flows recognize them by their source address.</summary>
     private string ExemptProbes(Cidr cidr) =>
         $"oifname {Gateway} {FamilyOf(cidr)} saddr {GatewayEndpoint.GatewayOf(cidr)} {(cidr.IsV6 ? "icmpv6" : "icmp")} type echo-request accept";
 
     /// <summary>Masquerades pod traffic to nodes even with masquerading off: the node would reply through its bridge, which has not seen the request.</summary>
-    private string MasqueradeToNodes(Cidr cidr) => $"oifname != {Gateway} {FamilyOf(cidr)} saddr {cidr} {FamilyOf(cidr)} daddr @vteps{SuffixOf(cidr)} masquerade";
+    private string MasqueradeToNodes(Cidr cidr) =>
+        $"oifname != {Gateway} {FamilyOf(cidr)} saddr {cidr} {FamilyOf(cidr)} daddr @vteps{SuffixOf(cidr)} masquerade";
 }

@@ -81,8 +81,11 @@ internal sealed class RoutingPlan : IFlowSource
             from peer in tunnel.PodCidrs
             from localCidr in network.Gateway!.PodCidrs
             where localCidr.IsV6 == peer.IsV6 && routing.Mode != RoutingMode.Tunnel
-            select routing.IsDirect(tunnel.Peer, peer) ? DirectFlows.ToPeer(network, localCidr, peer, cause) : DirectFlows.ProbesTo(network, localCidr, peer, cause);
+            select routing.IsDirect(tunnel.Peer, peer)
+                ? DirectFlows.ToPeer(network, localCidr, peer, cause)
+                : DirectFlows.ProbesTo(network, localCidr, peer, cause);
         var fromPrefixes = direct.Where(path => path.CarriesPrefixes).Select(path => DirectFlows.ToNeighbor(path.PodCidr, cause));
-        plan[OwnerOf(tunnel.Peer)] = ToPlannedFlows([.. tunnel.PodCidrs.Select(cidr => DirectFlows.FromPeer(network, cidr, cause)), .. sending, .. fromPrefixes]);
+        plan[OwnerOf(tunnel.Peer)] =
+            ToPlannedFlows([.. tunnel.PodCidrs.Select(cidr => DirectFlows.FromPeer(network, cidr, cause)), .. sending, .. fromPrefixes]);
     }
 }

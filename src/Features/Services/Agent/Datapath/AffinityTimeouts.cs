@@ -22,7 +22,8 @@ internal sealed class AffinityTimeouts
         var present = learned.Select(f => f.Key).ToHashSet();
         ImmutableArray<Flow> toAdd =
         [
-            .. _cappedFlows.Where(f => !present.Contains(f.Key) && ExcessSeconds(f, services) > 0).Select(f => f with { IdleTimeout = (ushort)ExcessSeconds(f, services) }),
+            .. _cappedFlows.Where(f => !present.Contains(f.Key) && ExcessSeconds(f, services) > 0)
+                .Select(f => f with { IdleTimeout = (ushort)ExcessSeconds(f, services) }),
             .. learned.Where(f => IsOutdated(f, services)).Select(f => f with { IdleTimeout = TimeoutOf(f, services) }),
         ];
         _cappedFlows = [.. learned.Where(f => f.IdleTimeout == ushort.MaxValue && ExcessSeconds(f, services) > 0)];

@@ -82,13 +82,13 @@ public static class HostServiceFlows
             // is masqueraded. Also, the userspace datapath of Open vSwitch 3.1 corrupts an ICMPv6 error whose source NAT has to change.
             var error = host.CtState(CtStates.Rel | CtStates.Trk);
             var translate = ServiceLookupFlows.TranslateError(ServiceLayout.MasqueradeZone, ServiceLayout.SourceTable);
-            var (source, own) = (v6 ? OxmField.Ipv6Src : OxmField.IpSrc, GatewayEndpoint.GatewayOf(gateway.PodCidrs.First(block => block.IsV6 == v6)));
+            var (source, gatewayIp) = (v6 ? OxmField.Ipv6Src : OxmField.IpSrc, GatewayEndpoint.GatewayOf(gateway.PodCidrs.First(block => block.IsV6 == v6)));
             foreach (var block in network.ClusterCidrs.Where(block => block.IsV6 == v6))
             {
                 Add(table, ServicePriority.EndpointConntrack.ErrorToPeer, error.To(block),
-                    FlowAction.SetField(source, own.ToNet()), FlowAction.Load(ServiceLayout.Masqueraded, 1), translate);
+                    FlowAction.SetField(source, gatewayIp.ToNet()), FlowAction.Load(ServiceLayout.Masqueraded, 1), translate);
                 Add(table, ServicePriority.EndpointConntrack.NodeToPeer, host.Reg(RegisterLayout.FromNode, 1).To(block), [.. TrackTranslated]);
-                Add(table, ServicePriority.EndpointConntrack.OutsideToPeer, host.To(block), FlowAction.Load(ServiceLayout.Masqueraded, 1), SnatTo(own));
+                Add(table, ServicePriority.EndpointConntrack.OutsideToPeer, host.To(block), FlowAction.Load(ServiceLayout.Masqueraded, 1), SnatTo(gatewayIp));
             }
             Add(table, ServicePriority.EndpointConntrack.ErrorToHost, error, FlowAction.SetField(source, client.ToNet()), translate);
             Add(table, ServicePriority.EndpointConntrack.HostToHost, host, SnatTo(client));
@@ -125,6 +125,7 @@ public static class HostServiceFlows
                 Family(frontend.IsV6).NwProto(frontend.Protocol).TpDst(frontend.NodePort), [.. Enter(TrafficPolicy.Cluster)]);
         }
         var host = to.FromSource(PacketSource.Gateway);
+        // A portal is the internal address and port to which the host translates a frontend's connections.
         var portal = frontend.Portal();
         foreach (var flow in UnrestrictedFlows(host.To(portal.Address).TpDst(portal.Port), ServicePriority.Conntrack.Frontend))
             yield return flow;

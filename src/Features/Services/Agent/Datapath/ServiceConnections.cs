@@ -14,7 +14,8 @@ internal static class ServiceConnections
     public static IEnumerable<CtFlush> StaleAfter(FrontendChange change, ServiceScope scope) => change.Old is not { Protocol: PortRange.Udp } old ? [] :
         (from address in old.Addresses
         let policy = ServiceGroups.PolicyOf(old, address.Kind)
-        from removed in old.EndpointsFor(policy).Select(e => (e.Address, e.Port)).Except((change.New?.EndpointsFor(policy) ?? []).Select(e => (e.Address, e.Port)))
+        from removed in old.EndpointsFor(policy).Select(e => (e.Address, e.Port))
+            .Except((change.New?.EndpointsFor(policy) ?? []).Select(e => (e.Address, e.Port)))
         select new CtFlush
         {
             Zone = ServiceLayout.ServiceZone, Protocol = PortRange.Udp,

@@ -100,7 +100,7 @@ public static class ServiceFlows
         Goto(PipelineTable.Output),
     ];
 
-    /// <summary>Hairpin traffic is delivered to the pod regardless of policies. A pod's source port is changed after a clash.</summary>
+    /// <summary>The flows of one pod. They deliver its hairpin traffic regardless of policies, and change its source port after a clash.</summary>
     public static IEnumerable<Flow> ForPod(NetworkParameters network, PodEndpoint pod)
     {
         ArgumentNullException.ThrowIfNull(network);
@@ -110,15 +110,15 @@ public static class ServiceFlows
 
         IEnumerable<Flow> For(IpAddress address)
         {
-            var (own, hairpinSource) = (Match.Any.From(pod.Port).From(address), s_hairpinSources[address.IsV6 ? 1 : 0]);
+            var (fromPod, hairpinSource) = (Match.Any.From(pod.Port).From(address), s_hairpinSources[address.IsV6 ? 1 : 0]);
             return
             [
-                Flow(cookie, ServiceLayout.EndpointConntrackTable, ServicePriority.EndpointConntrack.Hairpin, own.To(address),
+                Flow(cookie, ServiceLayout.EndpointConntrackTable, ServicePriority.EndpointConntrack.Hairpin, fromPod.To(address),
                 [
                     FlowAction.SetField(address.IsV6 ? OxmField.Ipv6Src : OxmField.IpSrc, hairpinSource.ToNet()),
                     .. PodFlows.SetMacs(network, pod), FlowAction.ToInPort,
                 ]),
-                SourcePortFlows.RemapPort(own, address, cookie),
+                SourcePortFlows.RemapPort(fromPod, address, cookie),
                 .. network.IsUserspace && !address.IsV6 ? UserspaceFragmentFlows.ForHairpin(network, pod, address, hairpinSource, cookie) : [],
             ];
         }

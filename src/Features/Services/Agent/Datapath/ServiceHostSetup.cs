@@ -14,7 +14,8 @@ namespace Fabric.Services.Agent;
 /// <param name="NodePortCidrs">The node addresses on which node ports are open; empty: all.</param>
 /// <param name="MinConntrackEntries">The minimum conntrack table size if there are mappings; 0: its size and timeouts are left unchanged.</param>
 public sealed record ServiceHostSetup(
-    bool RejectsWithoutEndpoints, ImmutableArray<ServiceMapping>? Mappings, ImmutableArray<Cidr> ServiceCidrs, ImmutableArray<Cidr> NodePortCidrs, int MinConntrackEntries)
+    bool RejectsWithoutEndpoints, ImmutableArray<ServiceMapping>? Mappings, ImmutableArray<Cidr> ServiceCidrs,
+    ImmutableArray<Cidr> NodePortCidrs, int MinConntrackEntries)
     : IHostSetup
 {
     /// <summary>Whether the node reaches its node ports at 127.0.0.0/8 too.</summary>
@@ -22,11 +23,13 @@ public sealed record ServiceHostSetup(
 
     public IEnumerable<Cidr> GatewayRoutes => Mappings is null ? [] : [.. GatewayLayout.ServiceDestinations(ServiceCidrs)];
 
-    public static HostSetupFactory CreateFeature(ImmutableArray<Cidr> serviceCidrs, ImmutableArray<Cidr> nodePortCidrs, bool hasLocalhostPorts, int minConntrackEntries)
+    public static HostSetupFactory CreateFeature(
+        ImmutableArray<Cidr> serviceCidrs, ImmutableArray<Cidr> nodePortCidrs, bool hasLocalhostPorts, int minConntrackEntries)
     {
         var mappings = new HostMappings();
         return state => new ServiceHostSetup(
-            state.Services.Scope != ServiceScope.Off, mappings.Update(state.Bridge.Configured!, state.Services), serviceCidrs, nodePortCidrs, minConntrackEntries)
+            state.Services.Scope != ServiceScope.Off, mappings.Update(state.Bridge.Configured!, state.Services),
+            serviceCidrs, nodePortCidrs, minConntrackEntries)
         {
             HasLocalhostPorts = hasLocalhostPorts,
         };

@@ -17,7 +17,8 @@ internal static class ServiceUdpConntrack
     {
         var (current, connections) = (setup.Mappings, host.Connections);
         if (current is null && (before is not null || host.PreviousRoutes.Any(to => to == ServicePortal.Subnet(to.IsV6))))
-            connections.ForgetDatagrams((original, replySource) => IsClusterIp(original.Address) && replySource.Equals(original.Address) || IsPortal(replySource));
+            connections.ForgetDatagrams((original, replySource) =>
+                IsClusterIp(original.Address) && replySource.Equals(original.Address) || IsPortal(replySource));
         else if (current is { } mappings && (before is not { } last || !mappings.Where(IsUdp).SequenceEqual(last.Where(IsUdp))))
             FlushMismatched(mappings);
 
@@ -33,7 +34,8 @@ internal static class ServiceUdpConntrack
                 if (IsClusterIp(original.Address))
                     return !replySource.Equals(original.Address);
                 var hasNodePorts = IPAddress.IsLoopback(original.Address) ? setup.HasLocalhostPorts && !isV6 : hostAddresses.Contains(original.Address);
-                return targets.TryGetValue((original.Address, isV6, port), out var mapping) || hasNodePorts && targets.TryGetValue((null, isV6, port), out mapping)
+                return targets.TryGetValue((original.Address, isV6, port), out var mapping)
+                    || hasNodePorts && targets.TryGetValue((null, isV6, port), out mapping)
                     ? !replySource.Equals(mapping.Target.ToNet()) && !replySource.Equals(mapping.ForHostClients().Target.ToNet())
                     : IsPortal(replySource) && !IsPortal(original.Address);
             });

@@ -33,7 +33,8 @@ internal static class SourcePortFlows
     }
 
     /// <summary>Gives the connection of a client with this address another port.</summary>
-    public static Flow RemapPort(Match client, IpAddress address, Cookie cookie) => Flow(cookie, ServiceLayout.SourcePortTable, ServicePriority.SourcePort.Change,
+    public static Flow RemapPort(Match client, IpAddress address, Cookie cookie) => Flow(
+        cookie, ServiceLayout.SourcePortTable, ServicePriority.SourcePort.Change,
         client.Reg(ServiceLayout.PortChecked, 0),
         FlowAction.Load(ServiceLayout.PortChecked, 1),
         FlowAction.Ct(commit: true, zone: ServiceLayout.MasqueradeZone, table: (byte)ServiceLayout.SourcePortTable,

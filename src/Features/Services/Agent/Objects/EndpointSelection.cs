@@ -29,7 +29,8 @@ internal static class EndpointSelection
             }
         }
         var forCluster = RequiredTraits(found.Values);
-        var forLocal = EndpointTraits.IsLocal | (found.Values.Any(t => t.HasFlag(EndpointTraits.IsLocal | EndpointTraits.IsReady)) ? EndpointTraits.IsReady : 0);
+        var forLocal = EndpointTraits.IsLocal
+            | (found.Values.Any(t => t.HasFlag(EndpointTraits.IsLocal | EndpointTraits.IsReady)) ? EndpointTraits.IsReady : 0);
         var chosen = new List<ServiceEndpoint>(found.Count);
         foreach (var ((address, number), traits) in found)
         {

@@ -38,7 +38,8 @@ public sealed class EndpointSliceReader(string node, string? zone)
             else if (port.Port is not (> 0 and <= ushort.MaxValue and var number))
                 problems.Add(new ServiceProblem($"{field}.port", ServiceObjectReader.FormatNumber(port.Port), "write a port from 1 to 65535"));
             else if (found.Exists(p => (p.Name, p.Protocol) == (name, protocol)))
-                problems.Add(new ServiceProblem(field, ServiceObjectReader.Truncate(name), "an earlier port has the same name and protocol, and that one is served"));
+                problems.Add(new ServiceProblem(field, ServiceObjectReader.Truncate(name),
+                    "an earlier port has the same name and protocol, and that one is served"));
             else
                 found.Add(new PortDefinition(name, protocol, (ushort)number));
         }
@@ -53,7 +54,8 @@ public sealed class EndpointSliceReader(string node, string? zone)
             if (TraitsOf(endpoint) is not { } traits)
                 continue;
             var text = endpoint.Addresses is [var first, ..] ? first : "";
-            var problem = !IpAddress.TryParse(text, CultureInfo.InvariantCulture, out var address) || address.IsV6 != isV6 ? $"no {slice.AddressType} address"
+            var problem = !IpAddress.TryParse(text, CultureInfo.InvariantCulture, out var address) || address.IsV6 != isV6
+                ? $"not an {slice.AddressType} address"
                 : SpecialAddress.NameOf(address);
             if (problem is null)
                 found.Add(new EndpointDefinition(address, traits));

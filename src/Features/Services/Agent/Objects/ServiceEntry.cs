@@ -3,7 +3,7 @@ using Fabric.Messages;
 
 namespace Fabric.Services.Agent;
 
-/// <summary>The known state of one Service, and the ids of its frontends.</summary>
+/// <summary>The known state of one Service, and the ids of its frontends (one for each port and IP family).</summary>
 internal sealed class ServiceEntry(string ns, string name)
 {
     public string Namespace => ns;

@@ -69,7 +69,7 @@ public static class ServiceObjectReader
             foreach (var (index, text) in texts.Index().Where(t => t.Item.Length > 0))
             {
                 if (!IpAddress.TryParse(text, CultureInfo.InvariantCulture, out var address))
-                    problems.Add(new ServiceProblem($"{field}[{index}]", Truncate(text), "no IP address, so the Service is not served there"));
+                    problems.Add(new ServiceProblem($"{field}[{index}]", Truncate(text), "not an IP address, so the Service is not served there"));
                 else if (SpecialAddress.NameOf(address) is { } special)
                     problems.Add(new ServiceProblem($"{field}[{index}]", Truncate(text), $"{special}, so the Service is not served there"));
                 else if (kind == ServiceAddressKind.Cluster && found.Exists(a => a.Address.IsV6 == address.IsV6))
@@ -91,9 +91,11 @@ public static class ServiceObjectReader
             else if (port.Port is not (> 0 and <= ushort.MaxValue and var number))
                 problems.Add(new ServiceProblem($"{field}.port", FormatNumber(port.Port), "write a port from 1 to 65535"));
             else if (found.Exists(p => (p.Protocol, p.Port) == (protocol, number)))
-                problems.Add(new ServiceProblem($"{field}.port", FormatNumber(number), "an earlier port of the Service has the same number and protocol, and that one is served"));
+                problems.Add(new ServiceProblem($"{field}.port", FormatNumber(number),
+                    "an earlier port of the Service has the same number and protocol, and that one is served"));
             else if (found.Exists(p => (p.Name, p.Protocol) == (port.Name ?? "", protocol)))
-                problems.Add(new ServiceProblem($"{field}.name", Truncate(port.Name ?? ""), "an earlier port has the same name and protocol, and that one is served"));
+                problems.Add(new ServiceProblem($"{field}.name", Truncate(port.Name ?? ""),
+                    "an earlier port has the same name and protocol, and that one is served"));
             else
                 found.Add(new PortDefinition(port.Name ?? "", protocol, (ushort)number, ReadNodePort($"{field}.nodePort", port.NodePort ?? 0, protocol)));
         }
@@ -134,7 +136,8 @@ public static class ServiceObjectReader
                 && int.TryParse(parts[1], NumberStyles.None, CultureInfo.InvariantCulture, out var prefix) && prefix <= address.Width)
                 found.Add(new Cidr(address, prefix));
             else
-                problems.Add(new ServiceProblem($"spec.loadBalancerSourceRanges[{index}]", Truncate(text), "write ADDRESS/PREFIX; until then it admits no client"));
+                problems.Add(new ServiceProblem($"spec.loadBalancerSourceRanges[{index}]", Truncate(text),
+                    "write ADDRESS/PREFIX; until then it admits no client"));
         }
         return [.. found.Distinct().Order()];
     }

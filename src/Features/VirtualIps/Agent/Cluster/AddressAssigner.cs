@@ -48,7 +48,7 @@ internal sealed class AddressAssigner(LeaderTerm term, bool ignoresExcludeLabel)
             return new(allocated.ToImmutableSortedDictionary(h => h.Key, h => _assignments.State.Places.GetValueOrDefault(h.Key)?.Among), members);
         var candidates = new AddressCandidates(observed, _assignments.State, members, objects, term.Interfaces, ignoresExcludeLabel);
         var found = allocated.ToDictionary(h => h.Key, h => candidates.Find(h.Key, h.Value));
-        return new(found.ToImmutableSortedDictionary(f => f.Key, f => f.Value.Among), members)
+        return new(found.ToImmutableSortedDictionary(f => f.Key, f => f.Value.Candidates), members)
         {
             Details = found.ToImmutableDictionary(f => f.Key, f => f.Value.Details),
         };

@@ -30,9 +30,11 @@ internal sealed class AddressCandidates(AddressObservation observed, AddressAssi
         allocations.All(use => use.Holder.Kind == Fabric.Kubernetes.ServiceObject.Resource.Kind);
 
     /// <returns>The only nodes that may announce the address, or null for all.</returns>
-    public (ImmutableArray<NodeName>? Among, AddressAssignments.Details Details) Find(IpAddress address, ImmutableArray<ClusterAddresses.VirtualIpAllocation> allocations)
+    public (ImmutableArray<NodeName>? Candidates, AddressAssignments.Details Details) Find(
+        IpAddress address, ImmutableArray<ClusterAddresses.VirtualIpAllocation> allocations)
     {
-        var pool = observed.Pools.Where(p => p.Ref.Name == allocations[0].Pool).Concat(observed.Pools.Where(p => p.Ranges.Any(r => r.Contains(address)))).FirstOrDefault();
+        var pool = observed.Pools.Where(p => p.Ref.Name == allocations[0].Pool)
+            .Concat(observed.Pools.Where(p => p.Ranges.Any(r => r.Contains(address)))).FirstOrDefault();
         var claims = allocations.Select(u => _claims.GetValueOrDefault(u.Holder.Uid)).OfType<AddressClaim>().ToList();
         var eligible = EligibleFor(pool, interfaces.SubnetOf(address), IsLoadBalancerIp(allocations));
         var local = NodesWithEndpoints(claims, address.IsV6);
@@ -44,7 +46,8 @@ internal sealed class AddressCandidates(AddressObservation observed, AddressAssi
         return (candidates, new AddressAssignments.Details(BindingOf(pool, claims), moveReason, unassignedReason));
     }
 
-    /// <summary>Omits the ports while any agent runs an earlier release: as leader it would not update them, and new ports would stay closed.</summary>
+    /// <summary>The interfaces and open ports of an address.</summary>
+    /// <remarks>Omits the ports while any agent runs an earlier release: as leader it would not update them, and new ports would stay closed.</remarks>
     private AddressBinding? BindingOf(PoolObservation? pool, List<AddressClaim> claims)
     {
         var binding = new AddressBinding(pool is { Interfaces.IsEmpty: false } ? pool.Interfaces : null,
@@ -69,9 +72,10 @@ internal sealed class AddressCandidates(AddressObservation observed, AddressAssi
         var key = (pool?.Ref.Name, subnet, isForService);
         if (_eligible.TryGetValue(key, out var cached))
             return cached;
-        var ineligible = members.Keys.Select(n => (Node: n, Why: IneligibleReason(n, pool, subnet, isForService))).Where(n => n.Why is not null)
-            .ToImmutableSortedDictionary(n => n.Node, n => n.Why!);
-        return _eligible[key] = new Eligibility([.. members.Keys.Where(n => !ineligible.ContainsKey(n))], ineligible, ineligible.Keys.All(n => members[n] is not null));
+        var ineligible = members.Keys.Select(n => (Node: n, Reason: IneligibleReason(n, pool, subnet, isForService))).Where(n => n.Reason is not null)
+            .ToImmutableSortedDictionary(n => n.Node, n => n.Reason!);
+        return _eligible[key] = new Eligibility(
+            [.. members.Keys.Where(n => !ineligible.ContainsKey(n))], ineligible, ineligible.Keys.All(n => members[n] is not null));
     }
 
     private string? IneligibleReason(NodeName node, PoolObservation? pool, Cidr? subnet, bool isForService)
@@ -94,7 +98,7 @@ internal sealed class AddressCandidates(AddressObservation observed, AddressAssi
             : attached.Any(i => i.HasLink) ? null : $"its interface {attached[0].Name} has no link";
     }
 
-    /// <summary>Prefers the stored candidates, so that a node that joins changes no address.</summary>
+    /// <summary>Picks a limited number of candidates. It prefers the stored ones, so that a joining node changes no assignment.</summary>
     private ImmutableArray<NodeName> Sample(ImmutableSortedSet<NodeName> nodes, IpAddress address, AddressAssignments.Assignment? before)
     {
         if (nodes.Count <= MaxCandidates)

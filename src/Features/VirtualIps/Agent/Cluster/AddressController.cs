@@ -38,7 +38,7 @@ public sealed class AddressController(LeaderTerm term, IAddressObjects? source, 
         return retry;
     }
 
-    private async Task<(AddressStatuses? Answers, TimeSpan? Retry)> AllocateAsync(AddressObservation objects, CancellationToken cancellationToken)
+    private async Task<(AddressStatuses? Statuses, TimeSpan? Retry)> AllocateAsync(AddressObservation objects, CancellationToken cancellationToken)
     {
         if (await term.LoadAsync(_addresses, cancellationToken) is { } loadRetry)
             return (null, loadRetry);
@@ -145,9 +145,10 @@ public sealed class AddressController(LeaderTerm term, IAddressObjects? source, 
     private bool WouldChange(ClusterAddresses.Command command) =>
         s_addresses.Decide(_addresses.State, command, term.Time.GetUtcNow()) is not Decision.Accepted { Events.IsEmpty: true };
 
-    private ILookup<string, (IpAddress Address, ClusterAddresses.VirtualIpAllocation Use)> AllocationsByUid() => _addresses.State.Held
-        .SelectMany(h => h.Value.Select(use => (Address: h.Key, Use: use))).ToLookup(h => h.Use.Holder.Uid, StringComparer.Ordinal);
+    private ILookup<string, (IpAddress Address, ClusterAddresses.VirtualIpAllocation Allocation)> AllocationsByUid() => _addresses.State.Held
+        .SelectMany(h => h.Value.Select(use => (Address: h.Key, Allocation: use)))
+        .ToLookup(h => h.Allocation.Holder.Uid, StringComparer.Ordinal);
 
-    private ClaimVerdict Evaluate(AddressClaim claim, ILookup<string, (IpAddress Address, ClusterAddresses.VirtualIpAllocation Use)> allocations) =>
+    private ClaimVerdict Evaluate(AddressClaim claim, ILookup<string, (IpAddress Address, ClusterAddresses.VirtualIpAllocation Allocation)> allocations) =>
         new(claim, _addresses.State, allocations[claim.Ref.Uid].Select(h => h.Address));
 }

@@ -6,18 +6,19 @@ namespace Fabric.VirtualIps.Agent;
 internal static class AddressRequests
 {
     /// <returns>First the requests for an address that clients already use, then those for a specific address, then those for any.</returns>
-    public static ImmutableArray<(AddressClaim Claim, ClusterAddresses.Command.AllocateIp Give)> Build(
+    public static ImmutableArray<(AddressClaim Claim, ClusterAddresses.Command.AllocateIp Request)> Build(
         ImmutableArray<AddressClaim> claims, Func<AddressClaim, ClaimVerdict> evaluate)
     {
-        var published = claims.SelectMany(c => c.StatusAddresses.Select(a => (Address: a, c.Holder))).DistinctBy(p => p.Address)
-            .ToImmutableDictionary(p => p.Address, p => p.Holder);
+        var published = claims.SelectMany(c => c.StatusAddresses.Select(a => (Address: a, Owner: c.Holder))).DistinctBy(p => p.Address)
+            .ToImmutableDictionary(p => p.Address, p => p.Owner);
         var byKey = claims.Where(c => c.Sharing is not null).ToLookup(c => c.Sharing!.Key, StringComparer.Ordinal);
         var incompatible = new Dictionary<(string Key, bool IsLocal, string Backends), ImmutableDictionary<string, bool>>();
         return
         [
             .. from claim in claims
                from request in evaluate(claim).AllocationCommands()
-               orderby request.Preferred is not null && (request.Requested ?? request.Preferred) == request.Preferred ? 0 : request.Requested is not null ? 1 : 2
+               orderby request.Preferred is not null && (request.Requested ?? request.Preferred) == request.Preferred ? 0
+                   : request.Requested is not null ? 1 : 2
                select (claim, request with { Published = published, Incompatible = IncompatibleWith(claim) }),
         ];
 

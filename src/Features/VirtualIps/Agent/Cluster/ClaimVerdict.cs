@@ -12,7 +12,8 @@ internal sealed class ClaimVerdict(AddressClaim claim, ClusterAddresses.State st
 {
     private readonly ImmutableArray<IpAddress> _allocated = [.. allocated];
 
-    public bool HasOtherLoadBalancer => !claim.HasFabricClass && (claim.HasStatusHostname || claim.StatusAddresses.Any(a => !BelongsToClaim(a) && !IsInMatchingPool(a)));
+    public bool HasOtherLoadBalancer =>
+        !claim.HasFabricClass && (claim.HasStatusHostname || claim.StatusAddresses.Any(a => !BelongsToClaim(a) && !IsInMatchingPool(a)));
 
     /// <summary>Why an address of the Service must be released now, or null.</summary>
     /// <remarks>
@@ -37,7 +38,8 @@ internal sealed class ClaimVerdict(AddressClaim claim, ClusterAddresses.State st
         let published = FirstOfFamily(claim.StatusAddresses, isV6)
         where claim.Fault is null || claim.IsService && published is not null
         let pools = claim.RequestedPool is null || published is not null ? claim.Pools : [.. claim.Pools.Where(p => p == claim.RequestedPool)]
-        select new ClusterAddresses.Command.AllocateIp(claim.Holder, isV6, pools, FirstOfFamily(claim.RequestedAddresses, isV6), published, claim.Sharing) { IsLocal = claim.IsLocal };
+        select new ClusterAddresses.Command.AllocateIp(
+            claim.Holder, isV6, pools, FirstOfFamily(claim.RequestedAddresses, isV6), published, claim.Sharing) { IsLocal = claim.IsLocal };
 
     /// <param name="refusals">Why the Service got no address, or not the one that it asks for.</param>
     public AddressClaimStatus DesiredStatus(IReadOnlyCollection<string> refusals)
@@ -45,12 +47,14 @@ internal sealed class ClaimVerdict(AddressClaim claim, ClusterAddresses.State st
         if (HasOtherLoadBalancer)
             return new AddressClaimStatus(claim, _allocated, null, null);
         if (claim.Families.IsEmpty)
-            return new AddressClaimStatus(claim, _allocated, claim.StatusAddresses.Any(_allocated.Contains) ? [.. claim.StatusAddresses.Except(_allocated)] : null, null);
+            return new AddressClaimStatus(
+                claim, _allocated, claim.StatusAddresses.Any(_allocated.Contains) ? [.. claim.StatusAddresses.Except(_allocated)] : null, null);
         // If no pool exists, another load balancer may still serve the Service.
         var isUnclaimed = state.Pools.IsEmpty && _allocated.IsEmpty && !claim.HasFabricClass;
         var requested = claim.RequestedPool is { } pool ? $"; its annotation address-pool requests the pool {pool}" : "";
         var pendingReason = claim.Fault ?? (isUnclaimed || refusals.Count == 0 ? null : string.Join("; ", refusals.Distinct()) + requested);
-        return new AddressClaimStatus(claim, _allocated, isUnclaimed ? null : [.. claim.Families.SelectMany(isV6 => _allocated.Where(a => a.IsV6 == isV6))], pendingReason);
+        return new AddressClaimStatus(
+            claim, _allocated, isUnclaimed ? null : [.. claim.Families.SelectMany(isV6 => _allocated.Where(a => a.IsV6 == isV6))], pendingReason);
     }
 
     private static IpAddress? FirstOfFamily(ImmutableArray<IpAddress> addresses, bool isV6) =>

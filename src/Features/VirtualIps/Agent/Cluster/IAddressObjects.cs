@@ -101,8 +101,8 @@ public sealed record AddressStatuses(
         ImmutableSortedDictionary.Create<string, AddressClaimStatus>(StringComparer.Ordinal));
 
     /// <summary>The node of each address.</summary>
-    public ImmutableSortedDictionary<IpAddress, AddressAssignments.Assignment> Assignments { get; init; } = ImmutableSortedDictionary<IpAddress,
-        AddressAssignments.Assignment>.Empty;
+    public ImmutableSortedDictionary<IpAddress, AddressAssignments.Assignment> Assignments { get; init; } =
+        ImmutableSortedDictionary<IpAddress, AddressAssignments.Assignment>.Empty;
 }
 
 /// <summary>The status that an AddressPool object should have.</summary>

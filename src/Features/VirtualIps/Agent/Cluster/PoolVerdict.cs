@@ -37,7 +37,8 @@ internal sealed record PoolVerdict(PoolObservation Pool, string Reason, string? 
             if (usedRanges.FirstOrDefault(t => range.Overlaps(t.Range)) is { } other)
                 return new PoolVerdict(pool, Overlaps, $"{range} overlaps {other}: remove it from the pool");
             if (older.FirstOrDefault(o => o.Fault is null && o.Pool.Ranges.Any(range.Overlaps)) is { } overlapping)
-                return new PoolVerdict(pool, Overlaps, $"{range} overlaps the older address pool {overlapping.Pool.Ref.Name}: remove the overlap from one of them");
+                return new PoolVerdict(pool, Overlaps,
+                    $"{range} overlaps the older address pool {overlapping.Pool.Ref.Name}: remove the overlap from one of them");
         }
         return new PoolVerdict(pool, "", null);
     }

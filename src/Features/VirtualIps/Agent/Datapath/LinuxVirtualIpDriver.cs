@@ -47,7 +47,8 @@ public sealed class LinuxVirtualIpDriver : IVirtualIpDriver, IDisposable
     public Task RenewAsync(TimeSpan lifetime, CancellationToken cancellationToken) => ChangeAsync(timeLeft =>
     {
         var links = _host.ListLinks().ToDictionary(l => l.Index);
-        AddOrRenew(ListManaged().Where(a => links.ContainsKey(a.LinkIndex)).Select(a => KeyValuePair.Create(IpAddress.From(a.Address), links[a.LinkIndex])), timeLeft, []);
+        AddOrRenew(ListManaged().Where(a => links.ContainsKey(a.LinkIndex))
+            .Select(a => KeyValuePair.Create(IpAddress.From(a.Address), links[a.LinkIndex])), timeLeft, []);
     }, lifetime, cancellationToken);
 
     public Task<ImmutableArray<IpAddress>> ReadAsync(CancellationToken cancellationToken) => KernelCall.RunAsync("read virtual IPs",

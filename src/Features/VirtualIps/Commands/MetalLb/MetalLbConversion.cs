@@ -93,12 +93,12 @@ public sealed class MetalLbConversion(IReadOnlyCollection<JsonElement> input)
         return names;
     }
 
-    /// <summary>MetalLB prefers pools with a serviceAllocation, and of those the lowest number. Fabric prefers the highest.</summary>
+    /// <summary>Converts a priority. MetalLB prefers pools with a serviceAllocation, and of those the lowest number. Fabric prefers the highest.</summary>
     private int? PriorityOf(ServiceAllocation? allocation) => allocation is null ? null
         : allocation.Priority <= 0 ? 1
         : 1 + Objects["IPAddressPool"].Select(p => p.Spec?.ServiceAllocation?.Priority ?? 0).Where(other => other >= allocation.Priority).Distinct().Count();
 
-    /// <summary>MetalLB's lists match if any selector does. A single selector can express that only for values of the same label.</summary>
+    /// <summary>Merges a list of selectors, any of which may match, into one. That is possible only for values of the same label.</summary>
     public static ObjectSelector? MergeSelectors(ImmutableArray<ObjectSelector> selectors, string field)
     {
         if (selectors.IsEmpty || selectors.Any(s => s is null or { IsEmpty: true }))

@@ -24,7 +24,8 @@ internal static class MetalLbFields
         if (Child(o, "spec") is not { } spec || Child(o, "kind")?.ToString() is not { } kind)
             return [];
         var name = $"{kind} {(Child(o, "metadata") is { } metadata ? Child(metadata, "name") : null)}";
-        return s_supported.TryGetValue(kind, out var supported) ? FindUnsupported(spec, "", supported).Select(field => $"{name}: {field} is not converted, because Fabric has no such setting")
+        return s_supported.TryGetValue(kind, out var supported)
+            ? FindUnsupported(spec, "", supported).Select(field => $"{name}: {field} is not converted, because Fabric has no such setting")
             : $"{Child(o, "apiVersion")}".StartsWith("metallb.io/", StringComparison.Ordinal) ? [$"{name} is not converted, because Fabric has no such kind"] : [];
     }
 
@@ -32,7 +33,9 @@ internal static class MetalLbFields
         from field in parent.EnumerateObject()
         let name = path + field.Name
         where !supported.Contains(name) && field.Value.GetRawText() is not ("null" or "false" or "\"\"" or "[]" or "{}")
-        from unread in supported.Any(known => known.StartsWith($"{name}.", StringComparison.Ordinal)) ? FindUnsupported(field.Value, $"{name}.", supported) : [name]
+        from unread in supported.Any(known => known.StartsWith($"{name}.", StringComparison.Ordinal))
+            ? FindUnsupported(field.Value, $"{name}.", supported)
+            : [name]
         select unread;
 
     private static JsonElement? Child(JsonElement o, string name) =>

@@ -14,7 +14,7 @@ internal sealed class AddressObjectWriter(IKubernetesApi api, NodeName node, Tim
 {
     public const string PendingEventReason = "FabricAddressPending";
 
-    /// <summary>Another load balancer may serve a Service without a load balancer class, and needs a moment to do so.</summary>
+    /// <summary>The delay before a pending address is reported. Another load balancer may still serve a Service without a load balancer class.</summary>
     private static readonly TimeSpan PendingGrace = TimeSpan.FromSeconds(5);
 
     private static readonly TimeSpan MaxRetryAfter = TimeSpan.FromSeconds(30);

@@ -10,7 +10,7 @@ namespace Fabric.VirtualIps.Agent;
 public static class AddressPoolReader
 {
     /// <summary>Addresses that no client can send to from another network.</summary>
-    private static readonly ImmutableArray<(Cidr Cidr, string What)> s_special =
+    private static readonly ImmutableArray<(Cidr Cidr, string Kind)> s_special =
     [
         (Cidr.Parse("0.0.0.0/8"), "unspecified"), (Cidr.Parse("127.0.0.0/8"), "loopback"), (Cidr.Parse("169.254.0.0/16"), "link-local"),
         (Cidr.Parse("224.0.0.0/3"), "multicast or reserved"), (Cidr.Parse("::/8"), "loopback or reserved"), (Cidr.Parse("fe80::/10"), "link-local"),
@@ -57,7 +57,7 @@ public static class AddressPoolReader
         {
             var path = string.Create(CultureInfo.InvariantCulture, $"spec.addresses[{index}]");
             var range = ParseRange(path, text.Replace(" ", "", StringComparison.Ordinal));
-            if (s_special.FirstOrDefault(s => range.Overlaps(s.Cidr)) is { What: { } kind })
+            if (s_special.FirstOrDefault(s => range.Overlaps(s.Cidr)) is { Kind: { } kind })
                 throw new FormatException($"{path} '{text}' has {kind} addresses, which are not routable: remove them");
             if (ranges.FindIndex(range.Overlaps) is >= 0 and var earlier)
                 throw new FormatException($"{path} '{text}' overlaps '{texts[earlier]}': write each address once");

@@ -71,9 +71,11 @@ public sealed class KubernetesAddressObjects(IKubernetesApi api, IEnumerable<IAd
         return new(observed, [.. claims.SelectMany(c => c!.Value).Select(claim => manual.Aggregate(claim, RemoveUnrequestedPool))]);
     }
 
-    /// <summary>An address in the object's status counts as a request, so that it survives a takeover from another load balancer.</summary>
+    /// <summary>Removes a pool with <c>autoAssign: false</c> from a claim that requests neither the pool nor one of its addresses.</summary>
+    /// <remarks>An address in the object's status counts as a request, so that it survives a takeover from another load balancer.</remarks>
     private static AddressClaim RemoveUnrequestedPool(AddressClaim claim, PoolObservation pool) =>
-        claim.RequestedPool == pool.Ref.Name || claim.RequestedAddresses.Concat(claim.StatusAddresses).Any(address => pool.Ranges.Any(range => range.Contains(address)))
+        claim.RequestedPool == pool.Ref.Name
+        || claim.RequestedAddresses.Concat(claim.StatusAddresses).Any(address => pool.Ranges.Any(range => range.Contains(address)))
             ? claim
             : claim with { Pools = claim.Pools.Remove(pool.Ref.Name) };
 

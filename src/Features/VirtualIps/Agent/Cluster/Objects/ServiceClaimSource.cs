@@ -13,7 +13,9 @@ internal sealed class ServiceClaimSource(IKubernetesApi api, TimeProvider time, 
     private readonly EndpointNodes _endpoints = new(api, time, log);
 
     public IEnumerable<ClaimObject> Objects => Requests.Select(r => r.Claim).Select(claim => new ClaimObject(claim, ServiceObject.Resource.ApiVersion,
-        (status, _) => status.Addresses is { } desired && !desired.SequenceEqual(claim.StatusAddresses) ? AddressStatusPatch.Of(claim.Ref.ResourceVersion, desired) : null,
+        (status, _) => status.Addresses is { } desired && !desired.SequenceEqual(claim.StatusAddresses)
+            ? AddressStatusPatch.Of(claim.Ref.ResourceVersion, desired)
+            : null,
         (patch, token) => api.PatchAsync(ServiceObject.Resource, claim.Ref.Namespace, claim.Ref.Name, patch, "status", token)));
 
     private IEnumerable<Request> Requests => _services.Objects.Values.OfType<Request>();
