@@ -55,7 +55,8 @@ public sealed class CauseTests(CauseLab lab) : IClassFixture<CauseLab>
         using var pod = await lab.First.AddPodAsync();
         await WhenRecordedAsync(lab.First, $"ip,nw_src={pod.Address}");
         await using var history = await NodeHistory.OpenAsync(lab.First.JournalPath, None);
-        var run = Assert.Single(await new Timelines(history).ListAttemptsAsync(new AttachmentId(new ContainerId(pod.ContainerId), new InterfaceName("eth0")), None));
+        var run = Assert.Single(
+            await new Timelines(history).ListAttemptsAsync(new AttachmentId(new ContainerId(pod.ContainerId), new InterfaceName("eth0")), None));
 
         Assert.Null(run.Failure);
         Assert.Equal(["requested", "interface", "port", "ready"],

@@ -6,7 +6,7 @@ namespace Fabric.Actors;
 /// <remarks>A timer for each ask would triple the ask's allocations. Use it on the loop's thread only.</remarks>
 internal sealed class AskDeadlines : IDisposable
 {
-    private readonly PriorityQueue<(AskSenderRef Asker, string What), long> _queue = new();
+    private readonly PriorityQueue<(AskSenderRef Sender, string Target), long> _queue = new();
     private readonly TimeProvider _time;
     private readonly ITimer _timer;
     private readonly SynchronizationContext _loop;
@@ -22,7 +22,7 @@ internal sealed class AskDeadlines : IDisposable
     public void Add(AskSenderRef sender, TimeSpan deadline, string target)
     {
         // Most asks are answered long before their deadline, and must not stay in memory until then.
-        while (_queue.TryPeek(out var first, out _) && first.Asker.IsDone)
+        while (_queue.TryPeek(out var first, out _) && first.Sender.IsDone)
             _queue.Dequeue();
         var due = _time.GetTimestamp() + (long)(deadline.TotalSeconds * _time.TimestampFrequency);
         _queue.Enqueue((sender, target), due);
@@ -44,10 +44,10 @@ internal sealed class AskDeadlines : IDisposable
     {
         _armedFor = long.MaxValue;
         var now = _time.GetTimestamp();
-        while (_queue.TryPeek(out var entry, out var due) && (due <= now || entry.Asker.IsDone))
+        while (_queue.TryPeek(out var entry, out var due) && (due <= now || entry.Sender.IsDone))
         {
             _queue.Dequeue();
-            entry.Asker.Tell(new AskResult.Unavailable($"no answer from {entry.What} within its deadline"));
+            entry.Sender.Tell(new AskResult.Unavailable($"no answer from {entry.Target} within its deadline"));
         }
         if (_queue.TryPeek(out _, out var next))
             Arm(next);
@@ -58,6 +58,6 @@ internal sealed class AskDeadlines : IDisposable
     {
         _timer.Dispose();
         while (_queue.TryDequeue(out var entry, out _))
-            entry.Asker.Tell(new AskResult.Unavailable($"{entry.What} was stopped"));
+            entry.Sender.Tell(new AskResult.Unavailable($"{entry.Target} was stopped"));
     }
 }

@@ -7,6 +7,8 @@ using Fabric.Messages;
 namespace Fabric.Actors;
 
 /// <summary>The actor of one entity: it validates a command, persists and applies its events, replies, and runs their effects.</summary>
+/// <param name="slot">The entity's bookkeeping, which outlives this actor.</param>
+/// <param name="shared">Set if other agents write to the same stream; otherwise null.</param>
 /// <remarks>
 /// Akka.Persistence holds back further commands until the events of the current one are in the journal. It stops an actor that can't write or read
 /// its stream; <see cref="EntitySupervisor"/> then starts the next one, which recovers from the journal.
@@ -233,7 +235,8 @@ internal sealed partial class EntityActor<TState>(EntitySlot slot, IEntity<TStat
     {
         var gap = slot.Gap!;
         var now = _host.Time.GetUtcNow();
-        var gapEvent = new NewEvent(slot, ((IRecordEntity<TState>)entity).CreateGapEvent(_state, gap.From, now, gap.Reason), Request.Activation, _host.Options.MaxFormatLevel());
+        var gapEvent = new NewEvent(
+            slot, ((IRecordEntity<TState>)entity).CreateGapEvent(_state, gap.From, now, gap.Reason), Request.Activation, _host.Options.MaxFormatLevel());
         Persist(gapEvent, _ =>
         {
             if (gapEvent.SequenceNr == 0)

@@ -52,7 +52,7 @@ internal sealed class EntitySlot(PersistenceId id, EntityKind kind, EntityHost h
     /// <summary>The delay before a new actor is started to resume unfinished work. Null if only a command starts one.</summary>
     public TimeSpan? ResumesAfter { get; set; }
 
-    /// <summary>The gap of a record stream that can't be written or read at present; null if there is none.</summary>
+    /// <summary>The current period in which the entity runs without its journal; null if there is none.</summary>
     public RecordGap? Gap { get; set; }
 
     /// <summary>Requeues the previous actor's unhandled commands ahead of the newer ones.</summary>

@@ -24,7 +24,7 @@ internal static class AppendRules
                 throw new ArgumentException($"event {e.Stream}#{e.SequenceNr} of commit {e.CommitId} does not belong at "
                     + $"{append.Stream}#{expected} of commit {commit}", nameof(append));
             if (!e.IsIntact)
-                throw new ArgumentException($"event {e.Stream}#{e.SequenceNr} is not sealed: its checksum is wrong", nameof(append));
+                throw new ArgumentException($"event {e.Stream}#{e.SequenceNr} has a wrong checksum", nameof(append));
         }
     }
 

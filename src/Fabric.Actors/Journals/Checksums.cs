@@ -9,7 +9,7 @@ internal static class Checksums
 {
     private const int MaxStackBytes = 512;
 
-    /// <summary>Eight bytes, little-endian.</summary>
+    /// <summary>Appends a number as eight little-endian bytes.</summary>
     public static uint AppendNumber(uint crc, long value)
     {
         Span<byte> bytes = stackalloc byte[8];
@@ -17,7 +17,7 @@ internal static class Checksums
         return Crc32c.Append(crc, bytes);
     }
 
-    /// <summary>The UTF-8 length comes first, so that moving a character from one field to the next changes the sum.</summary>
+    /// <summary>Appends a string. Its UTF-8 length comes first, so that moving a character from one field to the next changes the sum.</summary>
     [SkipLocalsInit] // For a short text, zeroing the buffer would cost as much as the rest.
     public static uint AppendText(uint crc, ReadOnlySpan<char> value)
     {

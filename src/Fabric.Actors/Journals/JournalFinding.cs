@@ -1,3 +1,4 @@
+using System.Text.Json.Serialization;
 using Fabric.Messages;
 
 namespace Fabric.Actors;
@@ -8,4 +9,5 @@ namespace Fabric.Actors;
 /// <param name="Ordering">The journal position of the damaged event, or of the first of several.</param>
 /// <param name="StateBefore">The journal position of the last intact state snapshot before the damage; null if there is none.</param>
 public sealed record JournalFinding(
-    string Table, long? Row, long? Ordering, PersistenceId? Stream, long? SequenceNr, string What, long? StateBefore = null);
+    string Table, long? Row, long? Ordering, PersistenceId? Stream, long? SequenceNr,
+    [property: JsonPropertyName("what")] string What, long? StateBefore = null);

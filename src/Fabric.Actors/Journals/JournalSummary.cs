@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Text.Json.Serialization;
 using Fabric.Messages;
 
 namespace Fabric.Actors;
@@ -11,7 +12,7 @@ namespace Fabric.Actors;
 /// <param name="Uncovered">The oldest event that no snapshot of its stream covers: compaction keeps it, however old it is.</param>
 public sealed record JournalSummary(
     int Format,
-    JournalExtent Horizon,
+    [property: JsonPropertyName("horizon")] JournalExtent Horizon,
     long LogBytes,
     long FreeBytes,
     long Streams,

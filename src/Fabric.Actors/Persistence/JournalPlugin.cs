@@ -51,8 +51,8 @@ public sealed class JournalPlugin : ActorBase
     }
 
     /// <summary>
-    /// Returns once the events are written. If those of a record stream can't be written, it opens a gap and returns too, because no effect depends
-    /// on them.
+    /// Returns once the events are written. A record stream only logs facts, and no effect waits for it. If its write fails, this marks a gap
+    /// in its history and returns normally.
     /// </summary>
     /// <exception cref="WriteConflictException">Another writer came first.</exception>
     /// <exception cref="JournalException">It is unknown whether the events were written.</exception>
@@ -71,8 +71,7 @@ public sealed class JournalPlugin : ActorBase
             slot.Host.ReportDamage(slot.Id, e);
             if (!slot.Kind.IsRecord)
                 throw;
-            // A record stream logs facts after they happen, and a gap is a period in which it lost events. The gap begins when the earliest lost event
-            // began, which may be before this append.
+            // The gap begins when the earliest lost event began, which may be before this append.
             slot.Host.OpenGap(slot, events.Select(n => n.Event).OfType<IBackdatedEvent>().Select(p => p.Began).Append(began).Min(), e.Reason);
         }
     }

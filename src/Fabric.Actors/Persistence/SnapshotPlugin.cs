@@ -66,7 +66,7 @@ public sealed class SnapshotPlugin : ActorBase
         }
     }
 
-    /// <summary>A snapshot becomes due for all writers of a shared stream at about the same event, and one of them is enough.</summary>
+    /// <summary>Whether a shared stream already has a recent snapshot. One becomes due for all its writers at about the same event.</summary>
     private static async Task<bool> HasRecentAsync(Snapshot snapshot, EntitySlot slot) => slot.Kind.Shared is not null
         && await slot.Kind.Journal.ReadHeadAsync(snapshot.Stream, slot.Host.Stopping) is { SnapshotSequenceNr: > 0 and var stored }
         && snapshot.SequenceNr - stored < slot.Host.Options.SnapshotEvery / 2;

@@ -39,7 +39,8 @@ public static class JournalFile
         string path, JournalException damage, TimeProvider time, ILogger log)
     {
         var backupPath = MoveAside(path, time);
-        log.LogError("the journal is damaged, and a new one is built from Open vSwitch; the damaged one is kept as {Path}: {Reason}", backupPath, damage.Message);
+        log.LogError("the journal is damaged, and a new one is built from Open vSwitch; the damaged one is kept as {Path}: {Reason}",
+            backupPath, damage.Message);
         return (SqliteNodeJournal.Open(path), new NodeEvent.JournalReplaced(damage.Message, backupPath));
     }
 

@@ -167,7 +167,7 @@ public sealed class StateDirectory : IDisposable
         }
     }
 
-    /// <summary>A full disk has no space for a second file, so the number then overwrites the old one in place, in the same block.</summary>
+    /// <summary>Writes the incarnation atomically. A full disk has no space for a second file, so the old number is then overwritten in place.</summary>
     private static void WriteIncarnation(string path, long incarnation)
     {
         var text = incarnation.ToString(CultureInfo.InvariantCulture);

@@ -10,7 +10,7 @@ public sealed record ClusterFeatures(IEnumerable<StreamFollower> Followers, IEnu
 
 public static class ClusterFeatureRegistration
 {
-    /// <summary>Every node follows the stream. The feature reads its state from the service <see cref="StreamFollower{TState}"/>.</summary>
+    /// <summary>Registers a stream that every node follows. Its state is available from the service <see cref="StreamFollower{TState}"/>.</summary>
     public static IServiceCollection AddClusterStream<TState>(
         this IServiceCollection services, ClusterStream<TState> stream, FollowedStream<TState>? history = null,
         Func<NodeParameters, NodeState, TState?>? inUse = null)
@@ -19,7 +19,7 @@ public static class ClusterFeatureRegistration
             state => inUse?.Invoke(s.GetRequiredService<NodeParameters>(), state)))
         .AddSingleton<StreamFollower>(s => s.GetRequiredService<StreamFollower<TState>>());
 
-    /// <summary>The node that holds the singleton lease runs the controller. It is created each time a node becomes the leader.</summary>
+    /// <summary>Registers a controller that runs only on the leader. It is created each time a node becomes the leader.</summary>
     public static IServiceCollection AddSingletonController(
         this IServiceCollection services, Func<IServiceProvider, LeaderTerm, ISingletonController> create) =>
         services.AddSingleton<SingletonControllerFactory>(s => term => create(s, term));

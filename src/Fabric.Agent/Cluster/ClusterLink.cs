@@ -111,9 +111,11 @@ public sealed class ClusterLink(
         _store = store;
         var replicas = Replicas = new ClusterReplicas(store, access.Checkpoints, ReplicaSettings(), time, cancellationToken);
         var context = new FollowContext(
-            store, replicas, node.Streams.Catalog, local.Projection, new ClusterEventCopies(local.Host, local.Projection, loggers.CreateLogger<ClusterEventCopies>()),
+            store, replicas, node.Streams.Catalog, local.Projection,
+            new ClusterEventCopies(local.Host, local.Projection, loggers.CreateLogger<ClusterEventCopies>()),
             _contact, time, loggers.CreateLogger<StreamFollower>());
-        _participant = new ClusterParticipant(new GuardedClusterStore(replicas), node, local.Host, incarnation, access.RaiseIncarnation, local.PodCidrs.TryLeaveAsync,
+        _participant = new ClusterParticipant(
+            new GuardedClusterStore(replicas), node, local.Host, incarnation, access.RaiseIncarnation, local.PodCidrs.TryLeaveAsync,
             kubernetes, Placement, _contact, time, loggers)
         { ReachableAgents = ReachableAgents, Controllers = features.Controllers };
         if (_interfaces is { } interfaces)
@@ -148,7 +150,7 @@ public sealed class ClusterLink(
             ReadKubernetesClusterAsync = token => kubernetes?.ReadClusterUidAsync(token) ?? Task.FromResult<string?>(null),
         };
 
-    /// <summary>Without the store, the journal provides the last known finalized level.</summary>
+    /// <summary>The progress of the cluster's upgrade. Without the store, the journal provides the last known finalized format level.</summary>
     private UpgradeStatus Upgrade()
     {
         var (members, newest, finalizeAfter) = (_members?.State, node.Streams.Catalog.Level, node.Options.FinalizeAfter);
@@ -204,7 +206,8 @@ public sealed record ClusterAccess(Func<IClusterStore> OpenStore, Action<long> R
 
 /// <summary>The parts of this node that the cluster's streams act on.</summary>
 public sealed record LocalNodeServices(
-    EntityHost Host, NodeProjection Projection, StoreConnectivity Contact, MembershipStatus MembershipStatus, PodCidrReconciler PodCidrs, NetworkReconciler Networks);
+    EntityHost Host, NodeProjection Projection, StoreConnectivity Contact, MembershipStatus MembershipStatus, PodCidrReconciler PodCidrs,
+    NetworkReconciler Networks);
 
 /// <summary>The cluster as a node knows it at one moment.</summary>
 /// <param name="Store">The cluster store's address, without credentials.</param>

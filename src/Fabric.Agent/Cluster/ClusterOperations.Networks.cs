@@ -32,12 +32,16 @@ public sealed partial class ClusterOperations
             ? ToFailure(answer)
             : new OperationOutcome.Done($"network {network} is deleted");
 
+    /// <summary>Allocates this node's blocks, the parts of the network's subnets that it assigns to its pods.</summary>
+    /// <param name="needsMoreV6">Requests an extra block: true for IPv6, false for IPv4, null for none.</param>
+    /// <param name="mayBeReleasing">Whether an earlier request to release blocks may still be in flight.</param>
     /// <returns><see cref="VirtualNetworks.Reply.NodeBlocksAllocated"/>; rejected as <c>unknown-network</c> or <c>blocks-exhausted</c>.</returns>
     public Task<AskResult> AllocateBlocksAsync(
         NetworkName network, ImmutableArray<Cidr> inUse, bool? needsMoreV6, bool mayBeReleasing, CancellationToken cancellationToken) =>
-        AskNetworksAsync(new VirtualNetworks.Command.AllocateBlocks(network, Self, mayBeReleasing) { InUse = inUse, ExtraBlockIsV6 = needsMoreV6 }, cancellationToken);
+        AskNetworksAsync(
+            new VirtualNetworks.Command.AllocateBlocks(network, Self, mayBeReleasing) { InUse = inUse, ExtraBlockIsV6 = needsMoreV6 }, cancellationToken);
 
-    /// <summary>Returns this node's blocks. Call it only once a synced event in this node's journal records that they are no longer used here.</summary>
+    /// <summary>Releases this node's blocks. Call it only once a synced event in this node's journal records that they are no longer used here.</summary>
     public Task<AskResult> ReleaseBlocksAsync(NetworkName network, ImmutableArray<Cidr>? onlyBlocks, string reason, CancellationToken cancellationToken) =>
         AskNetworksAsync(new VirtualNetworks.Command.ReleaseNodeBlocks(network, Self, reason, onlyBlocks), cancellationToken);
 

@@ -15,7 +15,8 @@ namespace Fabric.Agent.Cluster;
 /// <param name="kubernetes">Null outside Kubernetes.</param>
 /// <param name="placement">The Akka cluster's choice of node for the singletons; null without remoting.</param>
 public sealed class ClusterParticipant(IClusterStore store, NodeParameters node, EntityHost host, long incarnation, Action<long> raiseIncarnation,
-    Func<Task<bool>> tryLeave, IKubernetesLink? kubernetes, SingletonPlacement? placement, StoreConnectivity contact, TimeProvider time, ILoggerFactory loggers)
+    Func<Task<bool>> tryLeave, IKubernetesLink? kubernetes, SingletonPlacement? placement, StoreConnectivity contact,
+    TimeProvider time, ILoggerFactory loggers)
 {
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
 

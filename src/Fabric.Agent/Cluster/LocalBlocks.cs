@@ -23,7 +23,7 @@ public sealed class LocalBlocks(NodeProjection projection, IEntityHost host, Tim
     private readonly HashSet<PersistenceId> _shrinking = [];
     private readonly Dictionary<(PersistenceId Pool, Cidr Block), (long Timestamp, DateTimeOffset? LastRelease)> _idleSince = [];
 
-    /// <summary>Earlier releases can't read a pool with several blocks.</summary>
+    /// <summary>Whether pools may get more blocks. That needs a finalized upgrade, because earlier releases can't read such a pool.</summary>
     public bool CanGrow => projection.Journal.Level >= PoolBlock.MinFormatLevel;
 
     public AddressPool.State StateOf(PersistenceId pool) => projection.State.Pools.GetValueOrDefault(pool) ?? s_empty;

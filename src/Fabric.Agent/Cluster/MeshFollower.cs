@@ -19,7 +19,7 @@ public sealed class MeshFollower(NodeParameters node, IEntityHost host, NodeProj
 
     private static readonly TimeSpan ResyncInterval = TimeSpan.FromSeconds(2);
 
-    /// <summary>Each change of the tunnels makes several reconcilers pass over all peers. So the larger the mesh, the longer changes are collected.</summary>
+    /// <summary>The pause after a change, per peer. Each change makes several reconcilers visit all peers, so a larger mesh batches for longer.</summary>
     private static readonly TimeSpan PausePerPeer = TimeSpan.FromMilliseconds(0.1);
 
     private static readonly TimeSpan AskTimeout = TimeSpan.FromSeconds(30);
@@ -41,7 +41,7 @@ public sealed class MeshFollower(NodeParameters node, IEntityHost host, NodeProj
     public override Task RunAsync(FollowContext context, CancellationToken cancellationToken) =>
         TaskGroup.RunAsync(groupToken => [base.RunAsync(context, groupToken), ReconcileTunnelsAsync(context.Time, groupToken)], cancellationToken);
 
-    /// <summary>Also reconciles periodically: a journal write may have failed, and the next mesh event may not come for a long time.</summary>
+    /// <summary>Reconciles on each mesh change, and periodically: a journal write may have failed, and the next change may be far off.</summary>
     private async Task ReconcileTunnelsAsync(TimeProvider time, CancellationToken cancellationToken)
     {
         while (true)
@@ -113,7 +113,7 @@ public sealed class MeshFollower(NodeParameters node, IEntityHost host, NodeProj
         ? MemberTunnels(projection.State.Tunnels)
         : projection.State.NetworkTunnels.Values.Where(t => t.Network == joined.Network).ToImmutableSortedDictionary(t => t.Peer, t => t);
 
-    /// <summary>Excludes peers that were never in the mesh. A peer that joins the mesh gets its tunnel from this follower.</summary>
+    /// <summary>The tunnels to mesh members. Tunnels with a key of their own lead to peers outside the mesh, and are not managed here.</summary>
     private static ImmutableSortedDictionary<NodeName, TunnelEvent.TunnelOpened> MemberTunnels(
         ImmutableSortedDictionary<NodeName, TunnelEvent.TunnelOpened> tunnels) =>
         tunnels.RemoveRange(tunnels.Where(t => t.Value.Key is not null).Select(t => t.Key));

@@ -14,7 +14,7 @@ namespace Fabric.Agent.Cluster;
 /// <remarks>Lives on the event loop.</remarks>
 public sealed class NetworkMeshes(NodeParameters node, IEntityHost host, NodeProjection projection, NetworksFollower networks, FollowContext context)
 {
-    private readonly Dictionary<PersistenceId, (MeshFollower Follower, CancellationTokenSource End, Task Run)> _running = [];
+    private readonly Dictionary<PersistenceId, (MeshFollower Follower, CancellationTokenSource Stop, Task Run)> _running = [];
     private readonly AsyncSignal _wake = new();
     private Exception? _failure;
     private object? _lastNetworks;
@@ -92,9 +92,9 @@ public sealed class NetworkMeshes(NodeParameters node, IEntityHost host, NodePro
     private async Task StopFollowerAsync(PersistenceId id)
     {
         _running.Remove(id, out var running);
-        running.End.Cancel();
+        running.Stop.Cancel();
         await running.Run;
-        running.End.Dispose();
+        running.Stop.Dispose();
     }
 
     private async Task GuardAsync(Task run, CancellationToken stop)

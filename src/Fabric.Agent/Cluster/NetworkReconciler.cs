@@ -16,12 +16,12 @@ namespace Fabric.Agent.Cluster;
 /// <remarks>
 /// Lives on the event loop. To join, it writes the cluster's stream, then the journal, then the pools. To leave, it closes the pools, then writes the journal,
 /// synced, then the cluster's stream. So after a crash at any point this node assigns no address from a block that another node could own. The next pass
-/// returns any blocks that the cluster still assigns to this node.
+/// releases any blocks that the cluster still assigns to this node.
 /// </remarks>
 public sealed class NetworkReconciler(
     NodeParameters node, NodeProjection projection, IEntityHost host, LocalBlocks blocks, TimeProvider time, ILogger<NetworkReconciler> log)
 {
-    /// <summary>Keeps the node in the mesh while a pod is replaced by the next one.</summary>
+    /// <summary>How long the node stays in a network after its last pod is gone, so that a replacement pod needs no new join.</summary>
     public static TimeSpan LeaveAfter => LocalBlocks.IdleTime;
 
     private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(2), AskTimeout = TimeSpan.FromSeconds(10);
@@ -29,7 +29,7 @@ public sealed class NetworkReconciler(
     private readonly Dictionary<NetworkName, long> _idleSince = [];
     private readonly Dictionary<NetworkName, int> _handleCounts = [];
 
-    /// <summary>The networks for which no request to return blocks is still in flight: the store has answered this node's latest request.</summary>
+    /// <summary>The networks for which no request to release blocks is still in flight: the store has answered this node's latest request.</summary>
     private readonly HashSet<NetworkName> _noReleaseInFlight = [];
 
     /// <summary>Serializes the work on each network. Otherwise a claim could be released just after an ADD has acquired it again.</summary>
@@ -55,7 +55,7 @@ public sealed class NetworkReconciler(
     /// </summary>
     /// <param name="pod">The pod behind the request, if it is known.</param>
     /// <returns>Either the handle, or the failure: Rejected if the cluster refuses, or Unavailable.</returns>
-    public async Task<(NetworkHandle? Use, AskResult? Failure)> AcquireAsync(NetworkName network, AttachmentId attachment,
+    public async Task<(NetworkHandle? Handle, AskResult? Failure)> AcquireAsync(NetworkName network, AttachmentId attachment,
         ImmutableArray<IpAddress> addresses, CorrelationId correlation, ObjectRef? pod, CancellationToken cancellationToken)
     {
         _handleCounts[network] = _handleCounts.GetValueOrDefault(network) + 1;
@@ -187,7 +187,8 @@ public sealed class NetworkReconciler(
     {
         var inUse = projection.State.Networks.GetValueOrDefault(network)?.Blocks ?? [];
         var answer =
-            await CallStoreAsync((c, t) => c.AllocateBlocksAsync(network, inUse, needsMoreV6, mayBeReleasing: !_noReleaseInFlight.Contains(network), t), cancellationToken);
+            await CallStoreAsync(
+                (c, t) => c.AllocateBlocksAsync(network, inUse, needsMoreV6, mayBeReleasing: !_noReleaseInFlight.Contains(network), t), cancellationToken);
         if (answer is not AskResult.Replied { Reply: VirtualNetworks.Reply.NodeBlocksAllocated taken })
             return answer;
         _noReleaseInFlight.Add(network);
@@ -204,7 +205,7 @@ public sealed class NetworkReconciler(
         await blocks.WhenAppliedAsync();
         if (!IsUsable(network))
             return new AskResult.Unavailable($"network {network} is being joined");
-        log.LogInformation("network {Network}: {Blocks}", network, string.Join(", ", taken.Blocks));
+        log.LogInformation("this node's address blocks in network {Network} are {Blocks}", network, string.Join(", ", taken.Blocks));
         return null;
     }
 
@@ -222,7 +223,7 @@ public sealed class NetworkReconciler(
         }
     }
 
-    /// <summary>Returns the added blocks that have become empty. If that is interrupted, the node adopts them again, and repeats it later.</summary>
+    /// <summary>Releases the added blocks that have become empty. If that is interrupted, the node adopts them again, and repeats it later.</summary>
     private async Task ShrinkAsync(NetworkEvent.NetworkJoined joined, CancellationToken cancellationToken)
     {
         ImmutableArray<Cidr> removed = [];

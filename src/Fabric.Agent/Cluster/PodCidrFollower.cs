@@ -11,7 +11,7 @@ namespace Fabric.Agent.Cluster;
 public sealed class PodCidrFollower(NodeParameters node, PodCidrReconciler reconciler, Action onConfirmed, ILogger<PodCidrFollower> log)
     : StreamFollower<PodCidr.State>(new PodCidr(), PodCidr.Id(node.Options.ClusterName), inUse: state => StateInUse.PodCidrs(node, state))
 {
-    private (ImmutableArray<Cidr> Own, ImmutableArray<Cidr> Cluster)? _applied;
+    private (ImmutableArray<Cidr> Node, ImmutableArray<Cidr> Cluster)? _applied;
 
     /// <summary>CIDRs in this node's options that the cluster does not have. The cluster's CIDRs take precedence, so this is only reported, once.</summary>
     public ImmutableArray<Cidr> UnusedCidrs { get; private set; } = [];
@@ -31,10 +31,10 @@ public sealed class PodCidrFollower(NodeParameters node, PodCidrReconciler recon
     {
         var nodeCidrs = state.CidrsOf(node.NodeUid);
         ImmutableArray<Cidr> cluster = [.. state.ClusterCidrs.Select(c => c.Cidr)];
-        var isFirst = _applied is null or { Own.IsEmpty: true };
-        if (_applied is not { } applied || !applied.Own.SequenceEqual(nodeCidrs) || !applied.Cluster.SequenceEqual(cluster))
+        var isFirst = _applied is null or { Node.IsEmpty: true };
+        if (_applied is not { } applied || !applied.Node.SequenceEqual(nodeCidrs) || !applied.Cluster.SequenceEqual(cluster))
         {
-            var cause = _applied is { } before && before.Own.SequenceEqual(nodeCidrs) ? CauseOf() : CauseOf(node.NodeUid);
+            var cause = _applied is { } before && before.Node.SequenceEqual(nodeCidrs) ? CauseOf() : CauseOf(node.NodeUid);
             _applied = (nodeCidrs, cluster);
             // A new cluster's CIDRs arrive one by one, and all of them before the first block is assigned.
             if (!nodeCidrs.IsEmpty || !UnusedCidrs.IsEmpty || cluster.Except(node.Options.ClusterCidrs).Any())

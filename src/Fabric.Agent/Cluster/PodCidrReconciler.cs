@@ -101,7 +101,7 @@ public sealed class PodCidrReconciler(
 
     /// <summary>Retries the steps of the last AdoptAsync that could not be journalled.</summary>
     /// <remarks>
-    /// Compare with the node's state to find what is missing. The adoption event goes to a record stream, which replies even if the write failed.
+    /// Compare with the node's state to find what is missing. The entity that records the adoption replies even if its write failed.
     /// </remarks>
     public async Task FinishAdoptionAsync()
     {

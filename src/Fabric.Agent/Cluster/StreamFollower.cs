@@ -8,7 +8,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Fabric.Agent.Cluster;
 
-/// <summary>Follows one cluster stream. It acts on the state once the stream has been read to its end.</summary>
+/// <summary>Follows one event stream of the cluster store, and copies its events into the node's journal. It acts on the state once caught up.</summary>
 /// <remarks>
 /// The follower stops at an event that this version does not know, keeps its last state, and reports that. Lives on the event loop.
 /// </remarks>
@@ -52,7 +52,7 @@ public class StreamFollower<TState>(
     public override async Task RunAsync(FollowContext context, CancellationToken cancellationToken)
     {
         _recorder = history is null ? null : new(history, context.Projection, context.Time, context.Log);
-        // Until the copied event has been read, only its sequence number is compared.
+        // The position of the last event copied into the node's journal. Its timestamp is unknown until that copy has been read.
         var journalled = new StreamPosition(context.Projection.State.Observed.GetValueOrDefault(Id), StreamPosition.UnknownHlc);
         var replica = new StreamReplica<TState>(entity, Id, context.Replicas, journalled, () => ReadInUseAsync(context.Projection, cancellationToken));
         await TaskGroup.RunAsync(

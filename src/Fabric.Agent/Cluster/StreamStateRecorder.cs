@@ -18,7 +18,7 @@ public sealed class StreamStateRecorder<TState>(FollowedStream<TState> stream, N
     private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(10);
 
     private (PersistenceId Source, long SequenceNr, TState State)? _followed;
-    private (long SequenceNr, long Copies, DateTimeOffset At)? _stored;
+    private (long SequenceNr, long CopiedEvents, DateTimeOffset At)? _stored;
 
     /// <summary>Takes each state from the follower, beginning with the one at the stream's end.</summary>
     public async Task OnStateAsync(PersistenceId source, long sequenceNr, TState state)
@@ -57,8 +57,8 @@ public sealed class StreamStateRecorder<TState>(FollowedStream<TState> stream, N
         {
             _stored ??= await ReadAsync(followed.Source, cancellationToken);
             var copies = (await projection.Journal.ReadHeadAsync(ClusterObserver.Id(followed.Source), cancellationToken)).LastSequenceNr;
-            if (!isDue && _stored is { } stored && followed.SequenceNr - stored.SequenceNr <= copies - stored.Copies
-                && await HasCopiesAsync(followed.Source, stored.Copies, copies, cancellationToken))
+            if (!isDue && _stored is { } stored && followed.SequenceNr - stored.SequenceNr <= copies - stored.CopiedEvents
+                && await HasCopiesAsync(followed.Source, stored.CopiedEvents, copies, cancellationToken))
                 return;
             // A snapshot needs an event to refer to. A new node whose disk does not answer yet has none.
             if (projection.Journal.LastOrdering is not (> 0 and var ordering))

@@ -113,6 +113,6 @@ internal sealed class UnderlayWatch(NodeOptions options, NodeParameters node, Ti
         }
         var podMtu = node.Mtu.TunnelMtu(mtu.Smallest.MtuBytes);
         return podMtu == node.MtuBytes ? (null, null)
-            : ($"{podMtu} bytes of a pod's packet fit through {mtu.Smallest.Name} instead of {node.MtuBytes}", null);
+            : ($"{mtu.Smallest.Name} now allows a pod MTU of {podMtu} instead of {node.MtuBytes}", null);
     }
 }

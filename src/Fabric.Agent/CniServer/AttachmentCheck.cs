@@ -9,7 +9,8 @@ namespace Fabric.Agent.CniServer;
 
 /// <summary>Answers CHECK for an attachment on Fabric's bridge. Lives on the event loop.</summary>
 internal sealed class AttachmentCheck(
-    IEntityHost host, NodeProjection projection, Reconciler reconciler, ISwitch ovs, IKernel kernel, LinkReconciler links, GatewayReconciler gateway, TimeProvider time)
+    IEntityHost host, NodeProjection projection, Reconciler reconciler, ISwitch ovs, IKernel kernel, LinkReconciler links, GatewayReconciler gateway,
+    TimeProvider time)
 {
     private static readonly TimeSpan PassTimeout = TimeSpan.FromSeconds(5);
 

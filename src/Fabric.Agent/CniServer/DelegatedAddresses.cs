@@ -19,7 +19,7 @@ internal sealed class DelegatedAddresses(IEntityHost host, NodeProjection projec
     private static readonly AddressPool s_poolRules = new();
 
     /// <summary>Calls the plugin until it offers free addresses, and releases the rejected offers.</summary>
-    public async Task<(PortEvent.AttachmentRequested? Wanted, CniError? Error)> LeaseAsync(
+    public async Task<(PortEvent.AttachmentRequested? Attachment, CniError? Error)> LeaseAsync(
         PortEvent.AttachmentRequested desired, CniRequest request, IpamInvoker ipam, PendingAdds.AddLock addLock, CancellationToken cancellationToken)
     {
         var offered = new HashSet<IpAddress>();
@@ -34,7 +34,7 @@ internal sealed class DelegatedAddresses(IEntityHost host, NodeProjection projec
                 return (WithLease(desired, addresses, routes, result), null);
             await ipam.UndoAsync(cancellationToken);
             if (!fault.IsTaken || !offered.Add(fault.Address) || offered.Count == MaxOffers)
-                return (null, CniErrors.AddressUnavailable(fault.Address, desired.Network, fault.Why, request.Correlation));
+                return (null, CniErrors.AddressUnavailable(fault.Address, desired.Network, fault.Reason, request.Correlation));
         }
     }
 
@@ -54,7 +54,7 @@ internal sealed class DelegatedAddresses(IEntityHost host, NodeProjection projec
     }
 
     /// <summary>Why one of the addresses can't be assigned to the attachment under the pools' rules; null if all can.</summary>
-    private (IpAddress Address, string Why, bool IsTaken)? FaultOf(ImmutableArray<AddressPrefix> addresses, PortEvent.AttachmentRequested desired)
+    private (IpAddress Address, string Reason, bool IsTaken)? FaultOf(ImmutableArray<AddressPrefix> addresses, PortEvent.AttachmentRequested desired)
     {
         foreach (var address in addresses.Select(a => a.Address))
         {

@@ -18,7 +18,7 @@ internal sealed class GarbageCollector(NodeProjection projection, Detacher detac
                 && p.Value.Stage is not (PortStage.Requested or PortStage.Plumbing) && !interfaces.IsAdding(PodInterfaces.PrimaryOf(p.Value.Request)))
             .Select(p => p.Key)
             .ToArray();
-        var asks = stale.Select(a => (Attachment: a, Answer: detacher.DetachAsync(request with { Attachment = a }, "CNI GC"))).ToArray();
+        var asks = stale.Select(a => (Attachment: a, Result: detacher.DetachAsync(request with { Attachment = a }, "CNI GC"))).ToArray();
         var failures = new List<string>();
         foreach (var (attachment, answer) in asks)
         {

@@ -10,7 +10,8 @@ public interface IPodAddressSource
     /// <summary>Called for each interface on Fabric's bridge, before its attachment is journalled.</summary>
     /// <param name="desired">The attachment as it would be without the feature.</param>
     /// <returns>Both null to leave the attachment unchanged.</returns>
-    ValueTask<(AddressGrant? Grant, CniError? Error)> GrantAsync(CniRequest request, PortEvent.AttachmentRequested desired, CancellationToken cancellationToken);
+    ValueTask<(AddressGrant? Grant, CniError? Error)> GrantAsync(
+        CniRequest request, PortEvent.AttachmentRequested desired, CancellationToken cancellationToken);
 
     /// <summary>Called when the ADD has succeeded or failed.</summary>
     void OnAddCompleted(AttachmentId attachment);

@@ -40,7 +40,8 @@ public sealed class IpamInvoker(ICniExecutor executor, CniRequest request)
 
     /// <summary>The addresses and routes that a port should have.</summary>
     /// <param name="needsDefaultRoute">Whether the gateway of each family gets the default route if the plugin returned none.</param>
-    public static (ImmutableArray<AddressPrefix> Addresses, ImmutableArray<PodRoute> Routes) ToAddressesAndRoutes(IpamResult result, bool needsDefaultRoute = false)
+    public static (ImmutableArray<AddressPrefix> Addresses, ImmutableArray<PodRoute> Routes) ToAddressesAndRoutes(
+        IpamResult result, bool needsDefaultRoute = false)
     {
         var routes = result.Routes.Select(r => new PodRoute(r.Destination, r.Gateway
             ?? result.Ips.Where(i => i.Address.Address.IsV6 == r.Destination.IsV6).Select(i => i.Gateway).FirstOrDefault())).ToList();

@@ -59,9 +59,9 @@ internal sealed class PodInterfaces(
 
         async Task<CniError?> AttachAllAsync(IEnumerable<SecondaryInterface> secondary)
         {
-            var requests = secondary.Select(f => (Further: f, Request: RequestOf(f, request))).ToArray();
+            var requests = secondary.Select(f => (Secondary: f, Request: RequestOf(f, request))).ToArray();
             var isNew = requests.Select(r => !projection.State.Ports.ContainsKey(r.Request.Attachment!.Value)).ToArray();
-            var errors = await Task.WhenAll(requests.Select(r => AttachAsync(r.Further, r.Request, sandbox, cancellationToken)));
+            var errors = await Task.WhenAll(requests.Select(r => AttachAsync(r.Secondary, r.Request, sandbox, cancellationToken)));
             created.AddRange(requests.Where((_, i) => errors[i] is null && isNew[i]).Select(r => r.Request));
             return Array.Find(errors, e => e is not null);
         }

@@ -61,7 +61,8 @@ public static class CniJson
     /// <summary>A syntax error with a 1-based position, as in editors. The library counts from 0, and adds advice that is meant for programmers.</summary>
     public static string SyntaxFault(JsonException e)
     {
-        var message = e.Message.Split(" LineNumber:")[0].Replace(" which is not supported in this mode. Change the reader options", "", StringComparison.Ordinal);
+        var message = e.Message.Split(" LineNumber:")[0]
+            .Replace(" which is not supported in this mode. Change the reader options", "", StringComparison.Ordinal);
         return e is { LineNumber: { } line, BytePositionInLine: { } column } ? $"line {line + 1}, column {column + 1}: {message}" : message;
     }
 

@@ -71,7 +71,7 @@ public class ConfigurationReader
         if (!NetworkName.TryParse(member.GetString(), null, out var network))
             throw CniJson.Invalid("network", member, "a virtual network's name, as fabric network list shows it");
         return Ipam(json) is { } ipam
-            ? throw new CniJsonException("ipam.type", $"\"{ipam.Type}\"", "absent with network: a virtual network assigns its addresses itself")
+            ? throw new CniJsonException("ipam.type", $"\"{ipam.Type}\"", "absent if network is set: a virtual network assigns its addresses itself")
             : network;
     }
 

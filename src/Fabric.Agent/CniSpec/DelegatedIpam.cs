@@ -6,10 +6,11 @@ namespace Fabric.Agent.CniSpec;
 
 /// <summary>Builds the frames for a delegated IPAM plugin and interprets its replies. Pure: the CNI server sends the frames.</summary>
 /// <remarks>
-/// ADD: run <see cref="ForwardFrame"/> before anything is created. If the attachment fails afterwards, run <see cref="UndoFrame"/> in the same call, and answer with the
-/// attachment's error, not the undo's. A plugin whose ADD failed is not undone, because the runtime's DEL follows (CNI SPEC 1.1, section 2). DEL: run the
-/// plugin after the flows are gone, even without a record of the attachment, because a lease may outlive the record. An agent that dies between ADD and its
-/// answer leaves the lease as it is: only a call from the runtime can run the plugin on the host.
+/// ADD: run <see cref="ForwardFrame"/> before anything is created. If the attachment fails afterwards, run <see cref="UndoFrame"/> in the same call,
+/// and answer with the attachment's error, not the undo's.
+/// A plugin whose ADD failed is not undone, because the runtime's DEL follows (CNI SPEC 1.1, section 2).
+/// DEL: run the plugin after the flows are gone, even without a record of the attachment, because a lease may outlive the record.
+/// An agent that dies between ADD and its answer leaves the lease as it is: only a call from the runtime can run the plugin on the host.
 /// </remarks>
 public static class DelegatedIpam
 {

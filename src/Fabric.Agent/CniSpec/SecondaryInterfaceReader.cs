@@ -20,7 +20,7 @@ internal sealed class SecondaryInterfaceReader(InterfaceAnnotations annotations,
 
     /// <param name="primaryName">The interface that the runtime attaches. No other interface may have its name.</param>
     /// <returns>The interfaces, or the error (7) that names annotation, element and field.</returns>
-    public static (RequestedInterfaces? Wanted, CniError? Error) Read(
+    public static (RequestedInterfaces? Interfaces, CniError? Error) Read(
         InterfaceAnnotations annotations, PodRef pod, InterfaceName primaryName, CorrelationId correlation)
     {
         try
@@ -36,7 +36,7 @@ internal sealed class SecondaryInterfaceReader(InterfaceAnnotations annotations,
     private RequestedInterfaces Read()
     {
         var elements = annotations.Text is { } text ? Elements(Parse(annotations.Key, text)) : [];
-        var names = elements.Select(e => InterfaceOf(e.Json, e.Place)).ToArray();
+        var names = elements.Select(e => InterfaceOf(e.Json, e.Location)).ToArray();
         SecondaryInterface? primary = null;
         var secondaries = ImmutableArray.CreateBuilder<SecondaryInterface>();
         var taken = names.OfType<InterfaceName>().ToHashSet();
@@ -47,7 +47,9 @@ internal sealed class SecondaryInterfaceReader(InterfaceAnnotations annotations,
             // ovn4nfv applies these settings to the pod's primary interface, which it can't name.
             if (network is null && (requestedName is null || requestedName == primaryName))
             {
-                primary = primary is null ? Interface(json, location, primaryName, null, false) : throw Invalid(location, json, "the only one for the pod's own interface");
+                primary = primary is null
+                    ? Interface(json, location, primaryName, null, false)
+                    : throw Invalid(location, json, "the only entry for the pod's primary interface");
                 continue;
             }
             if (requestedName == primaryName)
@@ -63,13 +65,14 @@ internal sealed class SecondaryInterfaceReader(InterfaceAnnotations annotations,
     }
 
     /// <summary>The list of interfaces: the whole annotation in ONAP's format, a member of it in later formats.</summary>
-    private ImmutableArray<(JsonElement Json, string Place)> Elements(JsonElement json)
+    private ImmutableArray<(JsonElement Json, string Location)> Elements(JsonElement json)
     {
         var path = "";
         if (annotations.Key == InterfaceAnnotations.NfnKey)
         {
             if (json.ValueKind != JsonValueKind.Object)
-                throw Invalid(AnnotationLabel(annotations.Key), json, "an object like {\"type\": \"ovn4nfv\", \"interface\": [{\"name\": \"NETWORK\", \"interface\": \"net0\"}]}");
+                throw Invalid(AnnotationLabel(annotations.Key), json,
+                    "an object like {\"type\": \"ovn4nfv\", \"interface\": [{\"name\": \"NETWORK\", \"interface\": \"net0\"}]}");
             if (Member(json, "type") is { } type && !(type.ValueKind == JsonValueKind.String && type.GetString() is "" or Type))
                 throw Invalid(LocationPrefix(annotations.Key) + "type", type, $"\"{Type}\"");
             if (Member(json, "interface") is not { } list)
@@ -77,7 +80,8 @@ internal sealed class SecondaryInterfaceReader(InterfaceAnnotations annotations,
             (json, path) = (list, "interface");
         }
         if (json.ValueKind != JsonValueKind.Array)
-            throw Invalid(path.Length == 0 ? AnnotationLabel(annotations.Key) : LocationPrefix(annotations.Key) + path, json, "a list like [{\"name\": \"NETWORK\", \"interface\": \"net0\"}]");
+            throw Invalid(path.Length == 0 ? AnnotationLabel(annotations.Key) : LocationPrefix(annotations.Key) + path, json,
+                "a list like [{\"name\": \"NETWORK\", \"interface\": \"net0\"}]");
         return [.. json.EnumerateArray().Select((element, i) =>
         {
             var location = string.Create(CultureInfo.InvariantCulture, $"{LocationPrefix(annotations.Key)}{path}[{i}]");
@@ -144,7 +148,8 @@ internal sealed class SecondaryInterfaceReader(InterfaceAnnotations annotations,
             return new RequestedInterfaces(primary, [], secondaries);
         var list = Parse(InterfaceAnnotations.RoutesKey, text);
         if (list.ValueKind != JsonValueKind.Array)
-            throw Invalid(AnnotationLabel(InterfaceAnnotations.RoutesKey), list, "a list like [{\"dst\": \"10.9.0.0/16\", \"gw\": \"10.8.0.1\", \"dev\": \"net0\"}]");
+            throw Invalid(AnnotationLabel(InterfaceAnnotations.RoutesKey), list,
+                "a list like [{\"dst\": \"10.9.0.0/16\", \"gw\": \"10.8.0.1\", \"dev\": \"net0\"}]");
         var primaryRoutes = ImmutableArray.CreateBuilder<RequestedRoute>();
         foreach (var (json, i) in list.EnumerateArray().Select((json, i) => (json, i)))
         {

@@ -64,7 +64,8 @@ public sealed class JournalRoutes(NodeReader reader, INodeJournal journal, Verif
             foreach (var leftover in Directory.GetFiles(Path.GetDirectoryName(bundle)!, $"{Path.GetFileName(bundle)}*"))
                 File.Delete(leftover);
             // Allow for the copy and its compressed form. A full disk would prevent pods from being attached.
-            var bytes = 3 * FeatureJournal.All.Select(feature => feature.SiblingPath(path)).Prepend(path).Select(SymbolicLinks.Resolve).Sum(f => f.Exists ? f.Length : 0);
+            var bytes = 3 * FeatureJournal.All.Select(feature => feature.SiblingPath(path)).Prepend(path)
+                .Select(SymbolicLinks.Resolve).Sum(f => f.Exists ? f.Length : 0);
             if (new DriveInfo(Path.GetDirectoryName(bundle)!).AvailableFreeSpace < bytes)
                 throw new AdminException(503, $"a copy of the journal needs {bytes >> 20} MiB of free space beside {path}: free some disk space");
             await using (var history = await NodeHistory.OpenAsync(path, cancellationToken))

@@ -110,9 +110,10 @@ public static class NodeResults
         return conditions.ToImmutable();
     }
 
-    private static NodeName[] PeersOfOtherFamily(NodeState state) => state.Bridge.Configured is { } bridge && TunnelPortSpec.EndpointsOf(bridge) is var endpoints
-        ? [.. state.Tunnels.Values.Where(t => !t.Vteps.Any(vtep => endpoints.Any(o => o.IsV6 == vtep.IsV6))).Select(t => t.Peer)]
-        : [];
+    private static NodeName[] PeersOfOtherFamily(NodeState state) =>
+        state.Bridge.Configured is { } bridge && TunnelPortSpec.EndpointsOf(bridge) is var endpoints
+            ? [.. state.Tunnels.Values.Where(t => !t.Vteps.Any(vtep => endpoints.Any(o => o.IsV6 == vtep.IsV6))).Select(t => t.Peer)]
+            : [];
 
     private static AgentEntry? Agent(NodeName node, RemotingStatus? remoting) =>
         remoting?.WaitingToRejoin.Concat(remoting.Members).FirstOrDefault(m => m.Node == node.Value) is { } agent

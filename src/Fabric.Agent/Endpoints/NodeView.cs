@@ -11,7 +11,8 @@ namespace Fabric.Agent.Endpoints;
 /// <param name="readiness">Whether ADD can be served.</param>
 /// <param name="sources">The features' status sources.</param>
 /// <param name="remoting">Null if remoting is off.</param>
-internal sealed class NodeView(AgentIdentity identity, NodeProjection projection, Reconciler reconciler, GatewayReconciler gateway, ISwitch ovs, EntityHost host,
+internal sealed class NodeView(
+    AgentIdentity identity, NodeProjection projection, Reconciler reconciler, GatewayReconciler gateway, ISwitch ovs, EntityHost host,
     Func<Readiness> readiness, UnderlayWatch underlay, ClusterLink cluster, IEnumerable<IStatusSource> sources, TimeProvider time,
         AgentRemoting? remoting = null)
     : INodeView
@@ -24,7 +25,8 @@ internal sealed class NodeView(AgentIdentity identity, NodeProjection projection
 
     /// <summary>Reads the status without flows and actors, of which there are thousands.</summary>
     public AgentStatus ReadSummary() => _sources.Aggregate(
-        new AgentStatus(time.GetUtcNow(), identity, readiness(), projection.State, ovs.IsConnected, reconciler.IsInSync, ovs.Version, reconciler.ReconciledOrdering,
+        new AgentStatus(
+            time.GetUtcNow(), identity, readiness(), projection.State, ovs.IsConnected, reconciler.IsInSync, ovs.Version, reconciler.ReconciledOrdering,
             [], ovs.BfdSessions, [], host.Restarts, cluster.Read())
         {
             UnderlayFault = underlay.Fault,

@@ -21,7 +21,8 @@ public sealed class StateMetrics : IMetricSource
             PortResults.Ips(status.CurrentState, ImmutableDictionary<AttachmentId, PortTimes>.Empty).Pools.SelectMany(p =>
                 new (string[], double)[] { ([p.Pool.Key, "used"], p.Used), ([p.Pool.Key, "free"], p.Free), ([p.Pool.Key, "resting"], p.Quarantined) }));
         metrics.Set("fabric_flows_programmed", "Flows that Open vSwitch has confirmed.", status.ProgrammedFlows.Length);
-        metrics.Set("fabric_reconcile_lag_events", "Journal events that are not applied to ports and flows yet.", Math.Max(0, state.Ordering - status.ReconciledOrdering));
+        metrics.Set("fabric_reconcile_lag_events", "Journal events that are not applied to ports and flows yet.",
+            Math.Max(0, state.Ordering - status.ReconciledOrdering));
         metrics.Set("fabric_switch_connected", "1 while the session with Open vSwitch is up.", status.SwitchConnected);
         metrics.Set("fabric_mailbox_depth_max", "The deepest mailbox of all entities.", status.MailboxDepth);
         metrics.Set("fabric_actors", "The entities' actors: alive, or stopped and taking no commands.", "state",

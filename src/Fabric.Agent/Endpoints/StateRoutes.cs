@@ -77,7 +77,8 @@ public sealed class StateRoutes(NodeReader reader, INodeJournal journal) : IAdmi
     private async Task IpsAsync(AdminRequest request)
     {
         var status = await reader.ReadAsync(request.Aborted);
-        await request.WriteAsync(PortResults.Ips(status.CurrentState, await _times.ReadPortTimesAsync(status.State, request.Aborted)), AdminJson.Default.IpsResult);
+        await request.WriteAsync(
+            PortResults.Ips(status.CurrentState, await _times.ReadPortTimesAsync(status.State, request.Aborted)), AdminJson.Default.IpsResult);
     }
 
     private async Task FlowsAsync(AdminRequest request)

@@ -12,7 +12,7 @@ public sealed record HostRequirements
     /// <summary>Modules of the kernel datapath. A module that is built in is found by the generic netlink family of its name.</summary>
     public ImmutableArray<string> KernelModules { get; init; } = [];
 
-    /// <summary>The ports are null while the feature is off.</summary>
+    /// <summary>The UDP ports that must be open between nodes. The ports are null while the feature is off.</summary>
     public ImmutableArray<(UdpPortSet Set, int[]? Ports)> UdpPorts { get; init; } = [];
 
     /// <summary>The prefixes of other programs' devices that may have routes into the pod CIDRs.</summary>

@@ -52,7 +52,7 @@ public sealed class InterfaceStatusWriter(IKubernetesApi api, IKnownPods pods, F
         return true;
     }
 
-    private IEnumerable<(PodSummary Pod, JsonObject Notes)> PendingPatches()
+    private IEnumerable<(PodSummary Pod, JsonObject Annotations)> PendingPatches()
     {
         var ports = state().Ports;
         foreach (var secondaries in ports.Values.Where(p => p is { Stage: PortStage.Ready, Request.MadeWith: not null })

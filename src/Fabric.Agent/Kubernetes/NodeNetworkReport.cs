@@ -86,7 +86,7 @@ public static class NodeNetworkReport
         };
     }
 
-    /// <summary>Named after the Node conditions for memory and disk pressure.</summary>
+    /// <summary>Reports a full or nearly full conntrack table. It is named after the Node conditions for memory and disk pressure.</summary>
     private static ObjectCondition[] ConntrackCondition(AgentStatus agent, NodeNetworkStatus? previous) => agent.Conntrack is { Fault: { } fault } load
         ? [Condition("ConnectionPressure", "True", load.IsFull ? "TrackerFull" : "TrackerNearlyFull", fault, agent.At, previous)] : [];
 

@@ -55,7 +55,7 @@ public sealed class NodeNetworkReporter(
         }
     }
 
-    /// <summary>The leader marks stopped agents too, but there is no leader when all agents stop.</summary>
+    /// <summary>Marks this agent as stopped. The leader does that too, but there is no leader when all agents stop.</summary>
     private async Task ReportStopAsync(NodeNetworkStatus last)
     {
         var now = time.GetUtcNow();

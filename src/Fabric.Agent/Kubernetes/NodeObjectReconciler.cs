@@ -21,7 +21,7 @@ public sealed class NodeObjectReconciler(
 
     private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1);
 
-    /// <summary>A restart of Open vSwitch takes less time than this.</summary>
+    /// <summary>How long an outage lasts before it is reported. A restart of Open vSwitch takes less time.</summary>
     private static readonly TimeSpan OutageGrace = TimeSpan.FromSeconds(15);
 
     private readonly Backoff _backoff = new(TimeSpan.FromSeconds(30));
@@ -61,7 +61,7 @@ public sealed class NodeObjectReconciler(
         }
     }
 
-    private List<(ApiPatch Patch, string? Subresource, string What)> ChangesFor(NodeObject current, string? cause, bool isOverdue)
+    private List<(ApiPatch Patch, string? Subresource, string Description)> ChangesFor(NodeObject current, string? cause, bool isOverdue)
     {
         var (changes, nodeReadiness) = (new List<(ApiPatch, string?, string)>(), readiness());
         var condition = current.Status?.Conditions?.FirstOrDefault(c => c.Type == Condition);
@@ -69,7 +69,8 @@ public sealed class NodeObjectReconciler(
         if (isOverdue && condition?.Status != "True" && (condition?.Reason == Up || nodeReadiness.Code == (int)CniErrorCode.NotAvailableAndImpaired))
             changes.Add((new ApiPatch.StrategicMergePatch(ConditionPatch("True", Down, cause!)), "status", $"{Condition} is True: {cause}"));
         if (nodeReadiness.IsReady ? condition?.Status != "False" : cause is null && condition?.Reason == Down)
-            changes.Add((new ApiPatch.StrategicMergePatch(ConditionPatch("False", Up, "Fabric attaches pods on this node")), "status", $"{Condition} is False"));
+            changes.Add((new ApiPatch.StrategicMergePatch(ConditionPatch("False", Up, "Fabric attaches pods on this node")), "status",
+                $"{Condition} is False"));
         // Remove one taint at a time: the next pass sees the new indexes of the others.
         if (nodeReadiness.IsReady && startupTaint is not null && current.Spec?.Taints is { } taints
             && taints.Select((t, i) => (Taint: t, Index: i)).FirstOrDefault(t => t.Taint.Key == startupTaint) is { Taint: { } taint } match)
@@ -78,7 +79,7 @@ public sealed class NodeObjectReconciler(
     }
 
     private async Task<bool> TryPatchAsync(
-        List<(ApiPatch Patch, string? Subresource, string What)> changes, CancellationToken cancellationToken)
+        List<(ApiPatch Patch, string? Subresource, string Description)> changes, CancellationToken cancellationToken)
     {
         try
         {

@@ -74,7 +74,7 @@ internal sealed class PodEventSeries(PodRef pod, string reason, DateTimeOffset f
         new InvolvedObject("v1", "Pod", pod.Name, pod.Namespace, pod.Uid.Length == 0 ? null : pod.Uid),
         reason, Message, "Warning", new EventSource(Component, node.Value), FirstAt, LastAt, Count, $"fabric.cni.dev/{Component}", node.Value);
 
-    /// <summary>The form that other components use: the object's name, a dot, hexadecimal digits.</summary>
+    /// <summary>The Event's name, in the form that other components use: the object's name, a dot, hexadecimal digits.</summary>
     private static string NameOf(PodRef pod, string reason)
     {
         var hash = SHA256.HashData(Encoding.UTF8.GetBytes($"{pod.Uid}/{pod}/{reason}"));

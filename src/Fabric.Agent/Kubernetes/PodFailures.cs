@@ -5,8 +5,8 @@ namespace Fabric.Agent.Kubernetes;
 /// <summary>Decides which failed CNI calls get a Kubernetes Event, and forgets resolved failures.</summary>
 /// <remarks>
 /// <para>
-/// A failed ADD gets an Event at once. "Try again later" (11) gets an Event only if no ADD of the pod has succeeded for <see cref="AttachGracePeriod"/>: the agent and
-/// Open vSwitch take seconds to start, and the runtime retries automatically.
+/// A failed ADD gets an Event at once. "Try again later" (11) gets an Event only if no ADD of the pod has succeeded for <see cref="AttachGracePeriod"/>:
+/// the agent and Open vSwitch take seconds to start, and the runtime retries automatically.
 /// </para>
 /// <para>A failed DEL gets an Event if the runtime has been repeating it for <see cref="DetachGracePeriod"/>.</para>
 /// </remarks>

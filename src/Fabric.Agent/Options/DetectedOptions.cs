@@ -23,7 +23,8 @@ public sealed class DetectedOptions(RawOptions raw, Action<string> report)
         string? fault = null;
         using var deadline = new CancellationTokenSource(Timeout, time);
         // Without remembered values the agent can't start, so it waits as long as the client does.
-        using var linked = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, AutoOptionsOf(raw).All(detected.ContainsKey) ? deadline.Token : default);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(
+            cancellationToken, AutoOptionsOf(raw).All(detected.ContainsKey) ? deadline.Token : default);
         try
         {
             foreach (var (name, option) in await new ClusterCidrDetector(api).DetectAsync(linked.Token))

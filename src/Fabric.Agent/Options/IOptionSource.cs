@@ -5,7 +5,7 @@ namespace Fabric.Agent.Options;
 /// <summary>Contributes options of the agent.</summary>
 public interface IOptionSource : IContribution
 {
-    /// <summary>Scripts depend on the options' names and defaults.</summary>
+    /// <summary>The feature's options. Scripts depend on their names and defaults.</summary>
     IEnumerable<OptionSpec> Options { get; }
 
     /// <summary>Adds the feature's options with <see cref="NodeOptions.With{T}"/>, and reports invalid values.</summary>

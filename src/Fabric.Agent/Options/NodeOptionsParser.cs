@@ -84,14 +84,14 @@ public sealed class NodeOptionsParser(RawOptions raw, ICollection<string> errors
 
     private void CheckCombinations(NodeOptions options)
     {
-        var all = options.ClusterCidrs.Select(c => (c, "cluster-cidr"))
-            .Concat(options.ServiceCidrs.Select(c => (c, "service-cidr"))).ToArray();
+        var all = options.ClusterCidrs.Select(c => (Cidr: c, Option: "cluster-cidr"))
+            .Concat(options.ServiceCidrs.Select(c => (Cidr: c, Option: "service-cidr"))).ToArray();
         for (var i = 0; i < all.Length; i++)
         {
             for (var j = i + 1; j < all.Length; j++)
             {
-                if (all[i].c.Overlaps(all[j].c))
-                    errors.Add($"--{all[i].Item2} {all[i].c} and --{all[j].Item2} {all[j].c} overlap; pods and services need different addresses");
+                if (all[i].Cidr.Overlaps(all[j].Cidr))
+                    errors.Add($"--{all[i].Option} {all[i].Cidr} and --{all[j].Option} {all[j].Cidr} overlap; pods and services need different addresses");
             }
         }
         foreach (var address in options.UnderlayAddresses.Where(a => options.ClusterCidrs.Any(c => c.Contains(a))))

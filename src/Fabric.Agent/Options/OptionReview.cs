@@ -66,7 +66,7 @@ public sealed record OptionReview(NodeOptions Effective, ImmutableArray<string> 
     private OptionReview ReviewServiceCidrs(BridgeEvent.BridgeConfigured bridge, NodeState state, ImmutableArray<Cidr>? ranges)
     {
         var (before, desired) = (bridge.ServiceCidrs ?? [], Effective.ServiceCidrs);
-        // A range that the previous value lacked too is no reason to stop a rollout.
+        // Check only the Service ranges that the previous value covered. One that it lacked too is no reason to stop a rollout.
         var served = from range in ranges ?? before from old in before where old.Overlaps(range) select old.Contains(range) ? range : old;
         var lost = string.Join(',', served.Where(range => !desired.Any(c => c.Contains(range))));
         IpAddress[] nodes = [.. state.Tunnels.Values.SelectMany(t => t.Vteps).Concat(bridge.Vteps)

@@ -88,7 +88,7 @@ public sealed class OptionValues(RawOptions raw, ICollection<string> errors)
         return text;
     }
 
-    /// <summary>A unix socket's path holds at most 107 bytes (unix(7), sun_path).</summary>
+    /// <summary>Reads the path of a unix socket, which has at most 107 bytes (unix(7), sun_path).</summary>
     public string SocketPath(string name)
     {
         var text = AbsolutePath(name);
@@ -97,10 +97,10 @@ public sealed class OptionValues(RawOptions raw, ICollection<string> errors)
         return text;
     }
 
-    /// <summary>Kestrel also accepts IPv4 on IPv6's wildcard address. A kernel without IPv6 can't open that.</summary>
+    /// <summary>The wildcard endpoint: IPv6's, on which Kestrel also accepts IPv4, or IPv4's if the kernel has no IPv6.</summary>
     public static IPEndPoint AllAddresses(int port) => new(Socket.OSSupportsIPv6 ? IPAddress.IPv6Any : IPAddress.Any, port);
 
-    /// <summary>As in Kubernetes' own components, <c>:PORT</c> means all addresses of both families.</summary>
+    /// <summary>Reads an address to listen on. As in Kubernetes' own components, <c>:PORT</c> means all addresses of both families.</summary>
     public IPEndPoint? ListenAddress(string name) =>
         raw.Text(name) is [':', .. var digits] && ushort.TryParse(digits, NumberStyles.None, CultureInfo.InvariantCulture, out var port) && port > 0
             ? AllAddresses(port) : EndPoint(name);

@@ -8,7 +8,7 @@ public interface IEncapsulation
 {
     bool IsOn { get; }
 
-    /// <summary>For messages.</summary>
+    /// <summary>The encapsulation's name, for messages.</summary>
     string Name { get; }
 
     /// <summary>The largest overlay packet that fits a path after this encapsulation.</summary>

@@ -254,7 +254,7 @@ public sealed class AgentRemoting(NodeOptions options, IPEndPoint address, Singl
         }
     }
 
-    /// <summary>After a partition, one agent may be up in a cluster of its own, which the others can't join.</summary>
+    /// <summary>Whether this agent reaches the others. Being up is not enough: after a partition, it may be alone in a cluster they can't join.</summary>
     private static bool HasContact(AgentCluster cluster) => cluster.IsReachable && (cluster.ReachableNodes?.Count != 1 || cluster.Status.NonMembers.IsEmpty);
 
     private ImmutableArray<string> UnreachableIn(AgentCluster cluster) =>
@@ -281,7 +281,7 @@ public sealed class AgentRemoting(NodeOptions options, IPEndPoint address, Singl
         changes.Raise();
     }
 
-    /// <summary>Akka's own log also reports peers that restart, with stack traces, so it is only useful for debugging Akka.</summary>
+    /// <summary>Forwards Akka's log at debug level, because it reports even a peer's restart with a stack trace.</summary>
     private void Log(LogEvent e)
     {
         log.LogDebug("remoting: {AkkaLevel} {Event}", e.LogLevel(), e.Message);

@@ -25,7 +25,8 @@ internal sealed class AgentChecks(Kubectl kubectl, KubectlReader api)
     public bool IsReady(string node) => _ready.Contains(node);
 
     /// <summary>The remoting address of a node's agent; null if remoting is off or the agent has not reported it.</summary>
-    public IPEndPoint? AddressOf(string node) => IPEndPoint.TryParse(_statuses.GetValueOrDefault(node)?.Remoting?.Address ?? "", out var address) ? address : null;
+    public IPEndPoint? AddressOf(string node) =>
+        IPEndPoint.TryParse(_statuses.GetValueOrDefault(node)?.Remoting?.Address ?? "", out var address) ? address : null;
 
     /// <param name="checksOptions">Whether to check the running agents' options. An upgrade may be about to correct them.</param>
     public async Task<List<CheckResult>> RunAsync(IReadOnlyCollection<ClusterNode> allNodes, bool checksOptions, CancellationToken cancellationToken)

@@ -69,7 +69,9 @@ internal sealed class CheckCommand(CommonOptions common, Kubectl kubectl)
         var nodeNames = common.GetNodeNames(parsed, _nodes);
         var all = await ClusterNode.ListAsync(api, nodeNames, cancellationToken);
         var nodes = nodeNames.Length > 0 || parsed.GetValue(common.AllNodes) ? all : Sample(all);
-        ProgressLine.WriteMessage($"Checking {(nodes.Length < all.Length ? $"{nodes.Length} of " : "")}{all.Length} {(all.Length == 1 ? "node" : "nodes")} with {installation.Image}");
+        ProgressLine.WriteMessage(
+            $"Checking {(nodes.Length < all.Length ? $"{nodes.Length} of " : "")}{all.Length} {(all.Length == 1 ? "node" : "nodes")} "
+            + $"with {installation.Image}");
         var agents = new AgentChecks(kubectl, api);
         (installation, var results) = await new ClusterChecks(kubectl, api).RunAsync(installation, nodes, cancellationToken);
         var sizing = new SizingChecks(nodeNames.Length == 0 ? all : await ClusterNode.ListAsync(api, [], cancellationToken));
@@ -113,7 +115,7 @@ internal sealed class CheckCommand(CommonOptions common, Kubectl kubectl)
         };
     }
 
-    /// <summary>Nodes of one pool have similar names, so evenly spaced ones cover most pools.</summary>
+    /// <summary>Picks evenly spaced nodes. Nodes of one node pool have similar names, so this covers most pools.</summary>
     private static ImmutableArray<ClusterNode> Sample(ImmutableArray<ClusterNode> nodes) =>
         nodes.Length <= GroupSize ? nodes : [.. Enumerable.Range(0, GroupSize).Select(i => nodes[i * nodes.Length / GroupSize])];
 

@@ -46,7 +46,7 @@ internal sealed class ControlPathChecks(CheckRun run)
 
     private async Task<IEnumerable<CheckResult>> SendAsync(ControlHost from, ApiServerAddress? server, ControlHost? next)
     {
-        var probes = new List<(string Check, Probe Probe, Func<string?, CheckResult> Result)>();
+        var probes = new List<(string Check, Probe Probe, Func<string?, CheckResult> ToResult)>();
         if (server is not null && ushort.TryParse(server.Port, CultureInfo.InvariantCulture, out var port))
         {
             var remedy = run.Installation.ApiServer is null
@@ -60,6 +60,6 @@ internal sealed class ControlPathChecks(CheckRun run)
             return [];
         await using var session = new ProbeSession(run.Kubectl, from.Pod, run.ProbeToken);
         return probes.Zip(await session.SendAsync(probes.Select(sent => sent.Probe), run.Interrupted), (sent, result) =>
-            (result.IsConnectOnly ? sent.Result(result.Error) : CheckResult.Skip(sent.Check, "this check needs a newer image")) with { Node = from.Node });
+            (result.IsConnectOnly ? sent.ToResult(result.Error) : CheckResult.Skip(sent.Check, "this check needs a newer image")) with { Node = from.Node });
     }
 }

@@ -13,7 +13,8 @@ internal sealed class NodeChecks(CheckRun run, AgentChecks agents, SizingChecks 
         var pods = await objects.StartAsync([], [.. nodes.Select(node => ("host", PodSpecs.HostNetwork(run.Installation, node.Name)))], run.PodTimeout);
         var reports = await Task.WhenAll(nodes.Select((node, i) => InspectAsync(node, pods[i], nodes)));
         List<CheckResult> results =
-            [.. nodes.SelectMany((node, i) => reports[i].Results.Concat(sizing.CheckNeighborTables(reports[i])).Select(result => result with { Node = node.Name }))];
+            [.. nodes.SelectMany((node, i) => reports[i].Results.Concat(sizing.CheckNeighborTables(reports[i]))
+                .Select(result => result with { Node = node.Name }))];
         results.AddRange(await new ControlPathChecks(run).RunAsync(
             [.. nodes.Zip(pods, (node, pod) => new ControlHost(node.Name, pod, agents.AddressOf(node.Name))).Where(host => host.Pod.Fault is null)]));
         // The ports are already in use by an agent, or by the plugin that is being migrated from.

@@ -25,7 +25,8 @@ internal sealed class PodChecks(CheckRun run)
             ],
             [.. nodes.SelectMany(node => ((string[])["open", "isolated"]).Select(role => (role, PodSpecs.Restricted(run.Installation, node.Name))))],
                 run.PodTimeout);
-        var pairs = nodes.Zip(pods.Chunk(2), (node, batch) => (Node: node, Open: batch[0], Isolated: batch[1], Fault: batch[0].Fault ?? batch[1].Fault)).ToList();
+        var pairs =
+            nodes.Zip(pods.Chunk(2), (node, batch) => (Node: node, Open: batch[0], Isolated: batch[1], Fault: batch[0].Fault ?? batch[1].Fault)).ToList();
         var results = pairs.ConvertAll(pair => pair.Fault is null
             ? new CheckResult(Pods, pair.Node.Name, CheckStatus.Passed, "start under Pod Security restricted")
             : new CheckResult(Pods, pair.Node.Name, CheckStatus.Failed, $"a test pod does not run: {pair.Fault}", pair.Node.DescribeCommand));
@@ -46,7 +47,8 @@ internal sealed class PodChecks(CheckRun run)
                 batch.Zip(await sessions[batch.Key].SendAsync(batch.Select(probe => probe.Probe), run.Interrupted))));
             // Fetch the journals after probing, so that they include the policy and endpoints that applied to the probes.
             await using var traces = await PodTraces.FetchAsync(run, [.. running.Select(pair => pair.Node)]);
-            var diagnosis = new PodDiagnosis(run.Installation.Options, [.. sent.SelectMany(batch => batch)]) { DnsServers = await ReadyEndpointsAsync(await dns) };
+            var diagnosis = new PodDiagnosis(run.Installation.Options, [.. sent.SelectMany(batch => batch)])
+                { DnsServers = await ReadyEndpointsAsync(await dns) };
             return [.. results, .. await diagnosis.ExplainAsync(traces.TraceAsync), .. plan.Skipped, .. traces.Results];
         }
         finally
@@ -55,7 +57,7 @@ internal sealed class PodChecks(CheckRun run)
         }
     }
 
-    /// <summary>CoreDNS keeps kube-dns's label in every distribution.</summary>
+    /// <summary>Finds the name of the cluster's DNS Service. CoreDNS keeps kube-dns's label in every distribution.</summary>
     private async Task<string?> DnsServiceAsync() =>
         (await _api.ListAsync(ServiceObject.Resource, new ObjectQuery("kube-system", "k8s-app=kube-dns"), 0, null, null, run.Interrupted))
             .Items.FirstOrDefault()?.Metadata.Name;
@@ -63,8 +65,8 @@ internal sealed class PodChecks(CheckRun run)
     /// <returns>Each endpoint's node name, or its address if it has none.</returns>
     private async Task<string[]> ReadyEndpointsAsync(string? service) => service is null ? [] :
     [
-        .. (await _api.ListAsync(EndpointSliceObject.Resource, new ObjectQuery("kube-system", $"{EndpointSliceObject.ServiceNameLabel}={service}"), 0, null, null,
-                run.Interrupted)).Items.SelectMany(slice => slice.Endpoints ?? []).Where(endpoint => endpoint.Conditions?.Ready != false)
+        .. (await _api.ListAsync(EndpointSliceObject.Resource, new ObjectQuery("kube-system", $"{EndpointSliceObject.ServiceNameLabel}={service}"),
+                0, null, null, run.Interrupted)).Items.SelectMany(slice => slice.Endpoints ?? []).Where(endpoint => endpoint.Conditions?.Ready != false)
             .Select(endpoint => endpoint.NodeName ?? endpoint.Addresses?.FirstOrDefault()).OfType<string>().Distinct(),
     ];
 

@@ -29,14 +29,15 @@ internal sealed class PodDiagnosis(IReadOnlyDictionary<string, string> options, 
     private CheckResult Explain(PodProbe sent, ProbeResult result, ProbeTrace? trace)
     {
         var (check, probe) = (sent.Check, sent.Probe);
+        var (gotReply, expectsReply) = (result.Error is null, probe.Kind != ProbeKind.TcpDenied);
         var packet = Describe(sent);
         var verify = $"kubectl fabric --node {sent.Node} verify";
-        if (result.Error is null == (probe.Kind != ProbeKind.TcpDenied))
+        if (gotReply == expectsReply)
         {
-            return trace is null || trace.IsAnswered == (result.Error is null) ? CheckResult.Pass(check, Summary(sent))
+            return trace is null || trace.IsAnswered == gotReply ? CheckResult.Pass(check, Summary(sent))
                 : CheckResult.Warn(check, $"{packet} {(trace.IsAnswered ? "got no reply" : "got a reply")}, but the trace says: {trace.Verdict}", verify);
         }
-        if (trace?.OverridingPolicy is { } rule && trace.IsAnswered == (result.Error is null))
+        if (trace?.OverridingPolicy is { } rule && trace.IsAnswered == gotReply)
             return CheckResult.Skip(check, $"{rule} {(trace.IsAnswered ? "accepts all" : "denies")} traffic of the test pods");
         if (probe.Kind == ProbeKind.TcpDenied)
             return CheckResult.Fail(check,

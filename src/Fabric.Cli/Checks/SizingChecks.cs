@@ -15,7 +15,7 @@ internal sealed class SizingChecks(ImmutableArray<ClusterNode> allNodes)
     /// <summary>Neighbor table entries reserved for a node's pods and other neighbors.</summary>
     private const int ReservedNeighbors = 512;
 
-    /// <summary>The first row is the chart's default.</summary>
+    /// <summary>The recommended resource requests by cluster size. The first entry is the Helm chart's default.</summary>
     public static ImmutableArray<AgentSize> Sizes { get; } = [new(300, 100, 250), new(2000, 200, 400), new(5000, 300, 600)];
 
     /// <summary>The leader's peak memory use, as a multiple of its memory request.</summary>
@@ -26,7 +26,8 @@ internal sealed class SizingChecks(ImmutableArray<ClusterNode> allNodes)
         const string Name = "agent-resources";
         var size = Sizes.FirstOrDefault(size => allNodes.Length <= size.Nodes) ?? Sizes[^1];
         if (allNodes.Length > size.Nodes)
-            yield return CheckResult.Warn(Name, $"the cluster has {allNodes.Length} nodes, and Fabric is measured with up to {size.Nodes}", $"see {ManualPage}");
+            yield return CheckResult.Warn(Name, $"the cluster has {allNodes.Length} nodes, and Fabric is measured with up to {size.Nodes}",
+                $"see {ManualPage}");
         if (resources.Cpu * 1000 < size.Millicores || resources.MemoryBytes < size.MemoryMiB * Mebi)
         {
             yield return CheckResult.Warn(Name, $"the agents request less CPU or memory than {allNodes.Length} nodes need",

@@ -43,7 +43,7 @@ internal sealed class UnderlayChecks(CheckRun run)
         string[] taken = [.. names.Zip(errors).Where(port => port.Second is not null).Select(port => $"{port.First}: {port.Second}").Distinct()];
         return (taken.Length == 0 ? CheckResult.Pass("free-ports", string.Join(", ", names.Distinct()))
             : CheckResult.Fail("free-ports", string.Join("; ", taken),
-                "stop the program that has the port (ss -tulpn), or choose another port")) with { Node = host.Node };
+                "stop the program that uses the port (ss -tulpn), or choose another port")) with { Node = host.Node };
     }
 
     private async Task<IEnumerable<CheckResult>> SendAsync(UnderlayHost from, ProbeSession session, UnderlayHost to)
@@ -61,16 +61,8 @@ internal sealed class UnderlayChecks(CheckRun run)
         var (tcp, udp) = (results.GetValueOrDefault(ProbeKind.Tcp), results.GetValueOrDefault(ProbeKind.UdpWhole));
         List<CheckResult> found =
         [
-            udp is null ? CheckResult.Skip(OverlayPort, "GRE is checked only after the installation")
-            : udp is { Error: not null, LargestBytes: null }
-                ? CheckResult.Fail(OverlayPort, $"UDP port {peer.OverlayPort} of {target} is blocked: {udp.Error}",
-                    $"allow UDP port {peer.OverlayPort} between all nodes")
-                : CheckResult.Pass(OverlayPort, $"UDP {peer.OverlayPort} is open between nodes"),
-            udp is { LargestBytes: { } largest }
-                ? CheckResult.Fail(PathMtu, $"packets to {target} are lost above {largest} bytes, and tunnels send {size}",
-                    $"raise the underlay's MTU, or set options.mtu={largest - local.OverheadBytes}")
-                : udp is { Error: null } ? CheckResult.Pass(PathMtu, $"{size} bytes pass between nodes")
-                : CheckResult.Skip(PathMtu, "this check needs the overlay port"),
+            OverlayPortResult(udp, peer.OverlayPort, target),
+            PathMtuResult(udp, size, local.OverheadBytes, target),
             tcp is null ? CheckResult.Skip(ControlPathChecks.AgentPort, "remoting-address is off")
                 : ControlPathChecks.AgentPortResult(tcp.Error, peer.AgentPort, target),
         ];
@@ -82,10 +74,27 @@ internal sealed class UnderlayChecks(CheckRun run)
         return found.Select(result => result with { Node = from.Node });
     }
 
+    private static CheckResult OverlayPortResult(ProbeResult? udp, int port, string target) => udp switch
+    {
+        null => CheckResult.Skip(OverlayPort, "GRE is checked only after the installation"),
+        { Error: not null, LargestBytes: null } =>
+            CheckResult.Fail(OverlayPort, $"UDP port {port} of {target} is blocked: {udp.Error}", $"allow UDP port {port} between all nodes"),
+        _ => CheckResult.Pass(OverlayPort, $"UDP {port} is open between nodes"),
+    };
+
+    private static CheckResult PathMtuResult(ProbeResult? udp, int size, int overheadBytes, string target) => udp switch
+    {
+        { LargestBytes: { } largest } => CheckResult.Fail(PathMtu, $"packets to {target} are lost above {largest} bytes, and tunnels send {size}",
+            $"raise the underlay's MTU, or set options.mtu={largest - overheadBytes}"),
+        { Error: null } => CheckResult.Pass(PathMtu, $"{size} bytes pass between nodes"),
+        _ => CheckResult.Skip(PathMtu, "this check needs the overlay port"),
+    };
+
     private async Task<CheckResult> SendToPortsAsync(ProbeSession session, string name, IpAddress address, int[] ports, string target)
     {
         var results = await session.SendAsync([.. ports.Select(port => new Probe(ProbeKind.Udp, address, port))], run.Interrupted);
-        var (portRange, blocked) = ($"{ports[0]} to {ports[^1]}", string.Join(", ", ports.Zip(results).Where(p => p.Second.Error is not null).Select(p => p.First)));
+        var portRange = $"{ports[0]} to {ports[^1]}";
+        var blocked = string.Join(", ", ports.Zip(results).Where(p => p.Second.Error is not null).Select(p => p.First));
         return blocked.Length == 0 ? CheckResult.Pass(name, $"UDP {portRange} are open between nodes")
             : CheckResult.Fail(name, $"UDP port {blocked} of {target} is blocked", $"allow UDP ports {portRange} between all nodes");
     }

@@ -34,7 +34,9 @@ internal sealed class UpgradeChecks(CheckRun run)
         var (exitCode, output, error) = await run.Kubectl.TryRunAsync(
             pod.ExecArgs("fabric-node", "dry-run", "--config", "/dev/stdin", "--host", PodSpecs.HostRoot), run.Interrupted,
                 run.Installation.ConfigurationFor(node.Name));
-        return exitCode == 0 ? (JsonSerializer.Deserialize(output, CheckJson.Default.DryRunReport), null) : (null, NodeChecks.CommandFailure(Replay, exitCode, error));
+        return exitCode == 0
+            ? (JsonSerializer.Deserialize(output, CheckJson.Default.DryRunReport), null)
+            : (null, NodeChecks.CommandFailure(Replay, exitCode, error));
     }
 
     private static CheckResult[] ResultsOf(DryRunReport report)
@@ -45,7 +47,7 @@ internal sealed class UpgradeChecks(CheckRun run)
         [
             CheckResult.Pass(Replay, $"{report.To} reads the journal of {report.From}"),
             CheckResult.Pass("flows", isSame ? $"all {report.Flows} unchanged"
-                : $"{report.Removed.Length} removed and {report.Added.Length} added, making {report.Flows}"),
+                : $"{report.Removed.Length} removed and {report.Added.Length} added, for a total of {report.Flows}"),
             cut > 0 ? CheckResult.Fail("verdicts", $"{cut} of {report.Connections} connections would be cut", "read the changelog before you upgrade")
             : !report.Verdicts.IsEmpty
                 ? CheckResult.Warn("verdicts", $"{report.Verdicts.Length} of {report.Connections} connections would be allowed or take another path", null)

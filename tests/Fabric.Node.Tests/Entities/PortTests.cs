@@ -39,7 +39,7 @@ public sealed class PortTests
     }
 
     [Fact]
-    public void A_mac_that_the_pod_got_later_replaces_the_one_that_it_was_made_with()
+    public void A_changed_MAC_replaces_the_original_one()
     {
         var mac = MacAddress.Parse("02:00:00:00:00:09");
         _port.When(new Command.Attach(s_wanted));
@@ -57,7 +57,7 @@ public sealed class PortTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public void It_is_plumbed_once_both_are_known_in_either_order(bool addressFirst)
+    public void The_port_is_set_up_once_address_and_port_number_arrive_in_either_order(bool addressFirst)
     {
         _port.When(new Command.Attach(s_wanted));
         ICommand[] answers = addressFirst ? [Allocated(1), Taken(1)] : [Taken(1), Allocated(1)];
@@ -78,7 +78,7 @@ public sealed class PortTests
     }
 
     [Fact]
-    public void What_was_plumbed_is_ready_and_answers_everybody_who_waits()
+    public void A_port_that_is_set_up_becomes_ready_and_replies_to_all_waiting_callers()
     {
         Attached();
         Assert.Equal(PortStage.Ready, _port.State.Stage);
@@ -87,7 +87,7 @@ public sealed class PortTests
     }
 
     [Fact]
-    public void A_repeated_attach_waits_while_it_is_being_attached_and_is_answered_when_it_is()
+    public void A_repeated_attach_waits_until_the_port_is_ready()
     {
         _port.When(new Command.Attach(s_wanted));
         Assert.Empty(Assert.IsType<Decision.Waiting>(_port.When(new Command.Attach(s_wanted))).Events);
@@ -128,7 +128,7 @@ public sealed class PortTests
     }
 
     [Fact]
-    public void A_detachment_removes_traces_first_and_gives_back_last()
+    public void A_detachment_removes_the_port_before_it_releases_address_and_port_number()
     {
         Attached();
         Assert.Single(_port.Events(Detach()));
@@ -145,7 +145,7 @@ public sealed class PortTests
     }
 
     [Fact]
-    public void Detaching_what_is_absent_succeeds_and_changes_nothing()
+    public void Detaching_an_absent_port_succeeds_and_changes_nothing()
     {
         Assert.Empty(_port.Events(Detach()));
         _port.Reply<Reply.Detached>(Detach());
@@ -173,7 +173,7 @@ public sealed class PortTests
     }
 
     [Fact]
-    public void A_removal_that_fails_is_tried_again_later_and_later()
+    public void A_failed_removal_is_retried_with_backoff()
     {
         Attached();
         _port.When(Detach());
@@ -206,7 +206,7 @@ public sealed class PortTests
     [InlineData(PortStage.Plumbing, PortStage.Unplumbing)]
     [InlineData(PortStage.Unplumbing, PortStage.Unplumbing)]
     [InlineData(PortStage.Releasing, PortStage.Releasing)]
-    public void What_was_unfinished_at_a_crash_is_undone_or_carried_on(PortStage before, PortStage after)
+    public void Work_interrupted_by_a_crash_is_rolled_back_or_resumed(PortStage before, PortStage after)
     {
         Reach(before);
         Assert.Equal([new Effect.Tell(Id(s_attachment), new Command.Recover())], _port.Resumed());
@@ -217,7 +217,7 @@ public sealed class PortTests
     }
 
     [Fact]
-    public void What_was_finished_at_a_crash_is_left_alone()
+    public void Work_completed_before_a_crash_is_not_repeated()
     {
         Assert.Empty(_port.Resumed());
         Attached();

@@ -11,7 +11,7 @@ public sealed class SysctlBackupTests : IDisposable
     private Sysctl Sysctl => new(_folder.FullName);
 
     [Fact]
-    public void What_still_has_the_agents_value_gets_the_first_one_of_this_boot_again()
+    public void A_sysctl_is_restored_to_its_original_value_unless_another_program_changed_it()
     {
         var settings = new SysctlBackup(_folder.FullName, "boot");
         Write("forward", "0");
@@ -29,7 +29,7 @@ public sealed class SysctlBackupTests : IDisposable
     }
 
     [Fact]
-    public void Notes_of_an_earlier_boot_do_not_count()
+    public void A_backup_from_an_earlier_boot_is_ignored()
     {
         Write("forward", "0");
         Change(new SysctlBackup(_folder.FullName, "earlier"), "forward", "1");

@@ -25,7 +25,7 @@ public sealed class PodAnnotationReaderTests
     });
 
     [Fact]
-    public void One_that_it_does_not_know_yet_is_asked_for_once() => Run(async bench =>
+    public void A_pod_missing_from_the_watch_is_fetched_once() => Run(async bench =>
     {
         var pod = await bench.MakePodAsync(Mac);
         Assert.Equal(Mac, (await bench.Reader.ReadAsync(pod, default)).Mac);
@@ -33,7 +33,7 @@ public sealed class PodAnnotationReaderTests
     });
 
     [Fact]
-    public void Another_pod_of_the_same_name_is_not_it() => Run(async bench =>
+    public void A_pod_with_the_same_name_and_another_uid_is_ignored() => Run(async bench =>
     {
         var pod = await bench.MakePodAsync(Mac);
         bench.Pods.Add(new PodSummary("default", pod.Name, pod.Uid, null, new PodAnnotations(null, Mac, null)));
@@ -50,7 +50,7 @@ public sealed class PodAnnotationReaderTests
     });
 
     [Fact]
-    public void An_api_that_does_not_answer_holds_no_pod_up_and_is_told_of_once() => Run(async bench =>
+    public void An_unresponsive_API_blocks_no_pod_and_is_logged_once() => Run(async bench =>
     {
         bench.Api.Api.Before = (_, cancellationToken) => Task.Delay(Timeout.InfiniteTimeSpan, bench.Time, cancellationToken);
         Assert.True((await bench.Reader.ReadAsync(new PodRef("default", "a-1", "uid-1"), default)).IsUnread);
@@ -60,7 +60,7 @@ public sealed class PodAnnotationReaderTests
     });
 
     [Fact]
-    public void A_pod_whose_annotations_had_no_effect_is_told_so_when_they_are_known() => Run(async bench =>
+    public void Ignored_annotations_are_reported_once_they_are_read() => Run(async bench =>
     {
         var (pod, plain) = (new PodRef("default", "a-1", "uid-1"), Plain(""));
         bench.Reader.OnAttachedWithoutAnnotations(pod, plain with { Annotations = AppliedAnnotations.Unread });

@@ -49,7 +49,7 @@ public sealed class NodeOptionsTests
     [InlineData("off", ServiceScope.Off)]
     [InlineData("pods", ServiceScope.Pods)]
     [InlineData("all", ServiceScope.All)]
-    public void Services_are_served_to_whom_the_option_names(string text, ServiceScope scope) =>
+    public void The_services_option_sets_the_Service_scope(string text, ServiceScope scope) =>
         Assert.Equal(scope, Good(("services", text), ("kubernetes", "in-cluster")).Services);
 
     [Fact]
@@ -108,15 +108,15 @@ public sealed class NodeOptionsTests
     [InlineData("bfd", "yes", "--bfd: 'yes' is not one of on, off")]
     [InlineData("log-level", "99", "--log-level: '99' is not one of trace, debug, information, warning, error, critical")]
     [InlineData("log-level", "none", "--log-level: 'none' is not one of trace")]
-    public void A_wrong_value_is_named_with_what_would_be_right(string option, string value, string message) =>
+    public void An_invalid_value_is_reported_with_the_valid_ones(string option, string value, string message) =>
         Assert.Contains(Errors((option, value)), e => e.StartsWith(message, StringComparison.Ordinal));
 
     [Fact]
-    public void A_socket_path_that_no_socket_can_have_is_refused_with_its_length() => Assert.Contains(
+    public void A_socket_path_that_is_too_long_is_refused_with_its_length() => Assert.Contains(
         "--cni-socket: the path of a unix socket has at most 107 bytes, this one 109", Errors(("cni-socket", "/" + new string('x', 108))));
 
     [Fact]
-    public void What_does_not_go_together_is_refused()
+    public void Conflicting_options_are_refused()
     {
         Assert.Contains("--overlay-port: GRE has no port", Errors(("overlay", "gre"), ("overlay-port", "4789")));
         Assert.Contains("--vni: 16777215 is the VNI of BFD's packets; choose another one, or --bfd off", Errors(("bfd", "on"), ("vni", "16777215")));
@@ -132,7 +132,7 @@ public sealed class NodeOptionsTests
     }
 
     [Fact]
-    public void Keys_and_variables_that_are_no_options_are_typing_errors()
+    public void Unknown_keys_and_variables_are_errors()
     {
         var errors = new List<string>();
         RawOptions.Merge(None, new Dictionary<string, string> { ["FABRIC_VNIS"] = "7" }, new Dictionary<string, string> { ["vnis"] = "7" },

@@ -217,7 +217,8 @@ public sealed class RunningClusterTests : ClusterBench
 
     private Task UntilCandidatesAsync(TestAgent[] agents, ImmutableArray<string> expected) => Wait.UntilAsync(
         () => agents.All(a => a.Cluster.LeaderCandidates.SequenceEqual(expected)),
-        () => $"{string.Join(' ', expected)}: {string.Join("; ", agents.Select(a => $"{a.Node} {string.Join(' ', a.Cluster.LeaderCandidates)}"))}\n{Story(agents)}");
+        () => $"{string.Join(' ', expected)}: {string.Join("; ", agents.Select(a => $"{a.Node} {string.Join(' ', a.Cluster.LeaderCandidates)}"))}"
+            + $"\n{Story(agents)}");
 
     /// <returns>How many questions were answered; one that is not fails the test.</returns>
     private static async Task<int> AskAsync(ActorSystem from, TestAgent to, CancellationToken done)

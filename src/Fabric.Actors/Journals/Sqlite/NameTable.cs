@@ -34,7 +34,7 @@ internal sealed class NameTable(SqliteConnection connection, string table, strin
             return existingId;
         _insert ??= connection.Prepare($"INSERT INTO {table}(name) VALUES(?1) RETURNING id");
         var id = _insert.Bind(1, prefix + name).Scalar()
-            ?? throw new JournalException(connection.Path, $"{table} gave no number for '{name}'", isTransient: false);
+            ?? throw new JournalException(connection.Path, $"table {table} returned no id for '{name}'", isTransient: false);
         Cache(name, id);
         return id;
     }

@@ -82,7 +82,8 @@ public abstract class ArchiveContract
 
         var both = await rig.RestoreAsync();
         Assert.Collection(both.JournalGaps, gap => Assert.Matches("T03:00:.* to .*T03:10:.*it was reinstalled", gap), gap => Assert.Matches("--until", gap));
-        var denials = TrafficReader.Read(TrafficFile.PathForJournal(both.Journal), Flows.A, new TrafficQuery(At(0), null, TrafficFilter.All), default).Records[0];
+        var denials =
+            TrafficReader.Read(TrafficFile.PathForJournal(both.Journal), Flows.A, new TrafficQuery(At(0), null, TrafficFilter.All), default).Records[0];
         Assert.Equal(6, denials.Counts.Connections);
         Assert.Equal(before, await ArchivedNodeRig.DescribeAsync((await rig.RestoreAsync(At(1), At(59))).Journal, At(1), At(59)));
     }

@@ -97,7 +97,8 @@ public sealed class VirtualIpTraceTests : IAsyncLifetime
         Assert.True(story.First.IsAnswered, $"{story.First}");
         var flip = Assert.Single(story.Flips);
         Assert.Equal("no node announces 198.51.100.65: none of node-a (its Open vSwitch does not answer) can", $"{flip.After}");
-        Assert.Contains("no node announces", (await new CauseFinder(flip.History).ExplainEventAsync(flip.Event, default)).Links[0].Text, StringComparison.Ordinal);
+        Assert.Contains(
+            "no node announces", (await new CauseFinder(flip.History).ExplainEventAsync(flip.Event, default)).Links[0].Text, StringComparison.Ordinal);
     }
 
     private static PacketQuery Question =>
