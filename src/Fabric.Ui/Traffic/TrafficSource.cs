@@ -14,7 +14,7 @@ internal sealed class TrafficSource(JournalSource journals)
     private const int MaxRecords = 50_000;
 
     private readonly SemaphoreSlim _lock = new(1);
-    private (DateTimeOffset? At, long Read, ClusterTraffic Traffic)? _cachedHour;
+    private (DateTimeOffset? At, long ReadTimestamp, ClusterTraffic Traffic)? _cachedHour;
 
     /// <summary>How often live views reload the records.</summary>
     public static TimeSpan RefreshInterval { get; } = TimeSpan.FromSeconds(10);
@@ -30,7 +30,7 @@ internal sealed class TrafficSource(JournalSource journals)
         await _lock.WaitAsync(cancellationToken);
         try
         {
-            if (_cachedHour is not { } cached || cached.At != at || Stopwatch.GetElapsedTime(cached.Read) > RefreshInterval / 2)
+            if (_cachedHour is not { } cached || cached.At != at || Stopwatch.GetElapsedTime(cached.ReadTimestamp) > RefreshInterval / 2)
             {
                 var traffic = await ReadRangeAsync(at, TimeSpan.FromHours(1), TrafficFilter.All, cancellationToken);
                 _cachedHour = cached = (at, Stopwatch.GetTimestamp(), traffic);

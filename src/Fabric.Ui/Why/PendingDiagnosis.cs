@@ -9,7 +9,7 @@ using Fabric.Ui.Reach;
 
 namespace Fabric.Ui.Why;
 
-/// <summary>One run of <c>fabric why</c> for a page. It outlasts the page's reloads, which come whenever a journal grows.</summary>
+/// <summary>One run of <c>fabric why</c> for a page. It survives the page's reloads, which happen whenever a journal grows.</summary>
 /// <param name="query">Null to diagnose all failures in the cluster.</param>
 /// <param name="at">Null for the newest moment.</param>
 internal sealed class PendingDiagnosis(JournalSource journals, ReachQuery? query, DateTimeOffset? at) : IDisposable
@@ -41,7 +41,10 @@ internal sealed class PendingDiagnosis(JournalSource journals, ReachQuery? query
         try
         {
             if (journals.AdminSocket is not { } socket)
-                return await DiagnoseAsync(await FileEvidence.OpenAsync([.. journals.Nodes.Select(n => (n.Node, n.History.Path))], RangeBefore, cancellationToken));
+            {
+                return await DiagnoseAsync(
+                    await FileEvidence.OpenAsync([.. journals.Nodes.Select(n => (n.Node, n.History.Path))], RangeBefore, cancellationToken));
+            }
             using var agent = new AgentClient(socket);
             using var source = await AgentEvidence.ConnectAsync(agent, new Dictionary<NodeName, string>(),
                 RangeBefore(DateTimeOffset.UtcNow), cancellationToken);
@@ -58,7 +61,8 @@ internal sealed class PendingDiagnosis(JournalSource journals, ReachQuery? query
     }
 
     private Task<DiagnosisResult> DiagnoseAsync(EvidenceSource source) => query is null ? FailureSurvey.RunForClusterAsync(source)
-        : ConnectionDiagnosis.DiagnoseAsync(source, query.From, query.To, ("default", false), query.Protocol is { } name ? PacketDescription.ParseProtocol(name) : null,
+        : ConnectionDiagnosis.DiagnoseAsync(source, query.From, query.To, ("default", false),
+            query.Protocol is { } name ? PacketDescription.ParseProtocol(name) : null,
             query.Protocol == ReachQuery.Ping ? null : query.Port);
 
     private EvidenceQuery RangeBefore(DateTimeOffset newest)

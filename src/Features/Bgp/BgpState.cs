@@ -8,7 +8,7 @@ namespace Fabric.Bgp;
 
 /// <summary>This node's BGP sessions and advertised routes: the projection of its <see cref="BgpEvent"/>.</summary>
 /// <param name="Sessions">By their names.</param>
-/// <param name="Exports">Keyed by tag. Unused entries are removed only when another is added.</param>
+/// <param name="Exports">The routes' peers and attributes, keyed by tag. Unused entries are removed only when another is added.</param>
 public sealed record BgpState(
     ImmutableSortedDictionary<string, BgpSession> Sessions, ImmutableSortedDictionary<Cidr, BgpRoute> Routes,
     ImmutableSortedDictionary<uint, BgpExport> Exports)

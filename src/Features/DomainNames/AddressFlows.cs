@@ -6,7 +6,7 @@ using Fabric.Policy;
 namespace Fabric.DomainNames;
 
 /// <summary>Builds the conjunctive flows that add the addresses from a pod's DNS answers to its domain rules (<see cref="DomainClauses"/>).</summary>
-/// <remarks>An expired answer still matches existing connections. So they survive a change to another rule with their name, and a loss of conntrack.</remarks>
+/// <remarks>Expired answers still match open connections, so these survive conntrack loss and a change to another rule for their domain.</remarks>
 /// <param name="sources">The pod's addresses.</param>
 /// <param name="clausesOf">The clauses of the pod's answers with this address and status.</param>
 public sealed class AddressFlows(ImmutableArray<IpAddress> sources, Func<IpAddress, DnsAnswerStatus, IEnumerable<DomainClause>> clausesOf)
@@ -54,11 +54,14 @@ public sealed class AddressFlows(ImmutableArray<IpAddress> sources, Func<IpAddre
             : null;
     }
 
-    /// <summary>A Deny rule for the LoadBalancer IP takes precedence over its domain name, even if the bridge sees only the endpoint.</summary>
+    /// <summary>Whether evaluation reaches the domain rule. A Deny rule for the LoadBalancer IP wins, even if the bridge sees only the endpoint.</summary>
     private static bool IsReached(DomainClause clause, LoadBalancerPort balancer, PolicyEvaluator policies, string pod) =>
         policies.State.Pods.GetValueOrDefault(pod) is not { } podPolicies || policies.IsReached(clause.Rule, podPolicies, balancer.Service);
 
-    /// <summary>The target port may differ from the rule's, so the endpoint joins the port clause too. One flow can't be in both clauses.</summary>
+    /// <summary>
+    /// The matches for one endpoint. Its target port may differ from the rule's, so it is added to the conjunction's port clause too. That needs a
+    /// separate match, because one flow can't be in two clauses.
+    /// </summary>
     /// <param name="status">Null for a former endpoint.</param>
     private static IEnumerable<FlowPart> EndpointParts(IpAddress source, PolicyPeer endpoint, DomainClause clause, DnsAnswerStatus? status)
     {

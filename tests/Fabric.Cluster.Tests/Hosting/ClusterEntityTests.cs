@@ -100,7 +100,8 @@ public sealed class ClusterEntityTests
     public void A_rejection_is_checked_against_newer_events() => SimulatedLoop.Run(async time =>
     {
         // The holder of the singletons does not read before each command: it is told when others write.
-        var holder = new ClusterEntities(ClusterActors.StartHost(time), ClusterEntities.Singletons, _store, "test", ClusterStreamSettings.Default, Node("one"), 1);
+        var holder = new ClusterEntities(
+            ClusterActors.StartHost(time), ClusterEntities.Singletons, _store, "test", ClusterStreamSettings.Default, Node("one"), 1);
         Assert.IsType<AskResult.Rejected>(await Assign(holder, "a"));
         await Configure(ClusterActors.Start(_memory, time, "two"));
         Assert.IsType<AskResult.Replied>(await Assign(holder, "a"));
@@ -203,7 +204,7 @@ public sealed class ClusterEntityTests
     });
 
     [Fact]
-    public void An_unknown_event_stops_folds_and_writers_with_an_error_that_names_it() => SimulatedLoop.Run(async time =>
+    public void An_unknown_event_stops_projections_and_writers_with_an_error_that_names_it() => SimulatedLoop.Run(async time =>
     {
         var one = ClusterActors.Start(_store, time, "one");
         await Configure(one);
@@ -266,7 +267,7 @@ public sealed class ClusterEntityTests
     });
 
     [Fact]
-    public void An_upgrade_is_finalized_in_the_form_of_its_own_level_which_all_members_read() => SimulatedLoop.Run(async time =>
+    public void The_finalization_event_uses_the_new_format_level_which_all_members_read() => SimulatedLoop.Run(async time =>
     {
         var one = ClusterActors.Start(_memory, time, "one", ClusterStreamSettings.Default);
         await Observe(one, Lease("new", 1, 3), Lease("late", 1, 2));

@@ -194,7 +194,7 @@ public sealed class MembershipTests
     }
 
     [Fact]
-    public void Another_uid_under_the_same_name_is_a_new_member_in_the_old_ones_place()
+    public void A_new_uid_under_the_same_name_replaces_the_old_member()
     {
         Observe(See("a"));
         Assert.Equal(["MemberDown", "MemberJoining", "MemberUp"], Observe(See("a", uid: "new")));

@@ -94,7 +94,7 @@ public sealed class VirtualNetworksTests
     }
 
     [Fact]
-    public void Exhaustion_names_the_blocks_and_their_holders()
+    public void Exhaustion_names_the_blocks_and_their_owners()
     {
         Create("blue", 0, Subnet("10.9.0.0/25", 26));
         Take("a");
@@ -161,7 +161,7 @@ public sealed class VirtualNetworksTests
     }
 
     [Fact]
-    public void A_claim_is_released_by_its_holder_alone()
+    public void Only_the_owner_can_release_a_claim()
     {
         Create("blue");
         Claim("a", "10.9.0.200");

@@ -22,7 +22,7 @@ public sealed class JournalFileTests : IDisposable
     public void Dispose() => _root.Delete(recursive: true);
 
     [Fact]
-    public async Task A_damaged_journal_is_replaced_also_below_a_path_that_speaks_of_versions()
+    public async Task A_damaged_journal_is_replaced_even_if_its_path_mentions_a_version()
     {
         await File.WriteAllTextAsync(_path, new string('x', 5000));
         var (journal, replaced) = JournalFile.Open(_path, 1, TimeProvider.System, _log);
@@ -32,7 +32,7 @@ public sealed class JournalFileTests : IDisposable
     }
 
     [Fact]
-    public async Task A_journal_that_is_gone_is_replaced_and_no_kept_file_is_named()
+    public async Task A_missing_journal_is_replaced_and_no_backup_file_is_reported()
     {
         var (journal, replaced) = JournalFile.Open(_path, 2, TimeProvider.System, _log);
         await using var _ = journal;
@@ -53,7 +53,7 @@ public sealed class JournalFileTests : IDisposable
     }
 
     [Fact]
-    public async Task Damage_says_which_file_it_is_in()
+    public async Task A_corruption_error_names_the_file()
     {
         await File.WriteAllTextAsync(_path, "no database at all");
         var failure = Assert.Throws<JournalException>(() => SqliteNodeJournal.Open(_path));

@@ -9,7 +9,7 @@ namespace Fabric.Node.Tests.CniSpec;
 public sealed class RuntimeConfigReaderTests
 {
     [Fact]
-    public void Limits_are_those_of_the_configuration_and_a_burst_that_nobody_chose_is_a_tenth_of_a_second()
+    public void Limits_come_from_the_configuration_and_the_default_burst_is_a_tenth_of_a_second()
     {
         // As containerd passes the annotations kubernetes.io/ingress-bandwidth and egress-bandwidth.
         var wanted = Read("""{"ingressRate":100000000,"ingressBurst":4294967295,"egressRate":1000000,"egressBurst":8000000}""");
@@ -25,7 +25,8 @@ public sealed class RuntimeConfigReaderTests
     {
         var parsed = Parse("ADD", """{"ingressRate":1000000,"egressRate":1000000}""", "\"shapeIngress\":false,");
 
-        Assert.Equal(new Bandwidth(null, new RateLimit(1_000_000, 524_288)), Assert.IsType<CniParseResult.Parsed>(parsed).Request.Configuration.Runtime.Bandwidth);
+        Assert.Equal(new Bandwidth(null, new RateLimit(1_000_000, 524_288)),
+            Assert.IsType<CniParseResult.Parsed>(parsed).Request.Configuration.Runtime.Bandwidth);
     }
 
     [Theory]
@@ -36,7 +37,7 @@ public sealed class RuntimeConfigReaderTests
     [InlineData("""{"egressBurst":1000}""", "runtimeConfig.bandwidth.egressRate is missing")]
     [InlineData("""{"ingressRate":1000,"ingressBurst":1.5}""", "runtimeConfig.bandwidth.ingressBurst = 1.5")]
     [InlineData("""[]""", "runtimeConfig.bandwidth = []")]
-    public void A_wrong_limit_is_refused_by_its_key(string bandwidth, string part)
+    public void The_error_for_an_invalid_limit_names_its_key(string bandwidth, string part)
     {
         var failed = Assert.IsType<CniParseResult.Failed>(Parse("ADD", bandwidth));
 

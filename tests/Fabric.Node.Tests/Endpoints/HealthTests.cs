@@ -8,7 +8,7 @@ namespace Fabric.Node.Tests;
 public sealed class HealthTests
 {
     [Fact]
-    public async Task Probes_tell_start_readiness_and_a_turning_loop_apart()
+    public async Task Probes_distinguish_startup_readiness_and_liveness()
     {
         await using var loop = new EventLoop("fab-t loop", _ => { });
         var started = false;
@@ -29,7 +29,7 @@ public sealed class HealthTests
     }
 
     [Fact]
-    public async Task A_loop_that_does_not_turn_is_not_alive()
+    public async Task A_stalled_event_loop_fails_the_liveness_probe()
     {
         await using var loop = new EventLoop("fab-t loop", _ => { });
         using var release = new ManualResetEventSlim();

@@ -11,7 +11,7 @@ public sealed class NetworkPoolTests
     private readonly EntitySpec<AddressPool.State> _pool = new(new AddressPool());
 
     [Fact]
-    public void Gateway_ends_and_exclusions_of_the_subnet_are_never_given()
+    public void The_gateway_and_the_first_last_and_excluded_addresses_are_never_allocated()
     {
         Open("10.9.0.0/29", "10.9.0.0/28", "10.9.0.3/32", "10.9.0.4/31");
         Assert.Equal(["10.9.0.2", "10.9.0.6", "10.9.0.7"], Give(3));
@@ -20,7 +20,7 @@ public sealed class NetworkPoolTests
     }
 
     [Fact]
-    public void The_subnets_last_address_is_reserved_in_its_own_block_and_a_blocks_is_not()
+    public void The_last_address_of_the_subnet_is_reserved_but_not_that_of_each_block()
     {
         Open("10.9.0.8/29", "10.9.0.0/28");
         Assert.Equal(Enumerable.Range(8, 7).Select(i => $"10.9.0.{i}"), Give(7));
@@ -29,7 +29,7 @@ public sealed class NetworkPoolTests
     }
 
     [Fact]
-    public void An_exclusion_of_half_an_IPv6_block_is_passed_over_at_once()
+    public void An_exclusion_of_half_an_IPv6_block_is_skipped_in_one_step()
     {
         Open("fd09::/64", "fd09::/64", "fd09::/65");
         Assert.Equal(["fd09::8000:0:0:0"], Give(1));
@@ -44,7 +44,7 @@ public sealed class NetworkPoolTests
     }
 
     [Fact]
-    public void An_address_outside_the_block_is_given_only_if_it_was_claimed()
+    public void An_address_outside_the_block_is_allocated_only_if_it_was_claimed()
     {
         Open("10.9.0.64/26", "10.9.0.0/24");
         var outside = IpAddress.Parse("10.9.0.200");

@@ -37,7 +37,7 @@ public sealed class NodeNetworkReporterTests
     }, TimeSpan.FromMinutes(10));
 
     [Fact]
-    public void A_NodeNetwork_that_a_quota_declined_is_made_later() => SimulatedLoop.Run(async time =>
+    public void A_NodeNetwork_that_a_quota_rejected_is_created_later() => SimulatedLoop.Run(async time =>
     {
         var api = new ObservedApi(time);
         api.Api.State.Load([Path.Combine(AppContext.BaseDirectory, "crds", "nodenetworks.yaml")]);
@@ -92,7 +92,7 @@ public sealed class NodeNetworkReporterTests
     }, TimeSpan.FromMinutes(10));
 
     [Fact]
-    public void An_agent_that_is_said_to_be_away_takes_that_back_once() => SimulatedLoop.Run(async time =>
+    public void An_agent_that_was_marked_unreachable_corrects_its_status_once() => SimulatedLoop.Run(async time =>
     {
         var api = new ObservedApi(time);
         api.Api.State.Load([Path.Combine(AppContext.BaseDirectory, "crds", "nodenetworks.yaml")]);

@@ -62,7 +62,7 @@ public sealed class DetectedOptionsTests : IDisposable
     [InlineData("kube-proxy", "config.conf", "clusterCIDR: 10.1.0.0/16", true, "10.1.0.0/16 kubernetes auto")]
     [InlineData("kube-proxy-config", "config", "clusterCIDR: 10.1.0.0/16", false, "10.1.0.0/16 auto auto")]
     [InlineData("kube-proxy", "config.conf", "clusterCIDR: ''", true, "auto auto auto")]
-    public async Task Last_comes_kube_proxys_ConfigMap(string name, string key, string configuration, bool hasPodCidr, string expected)
+    public async Task The_ConfigMap_of_kube_proxy_is_the_last_fallback(string name, string key, string configuration, bool hasPodCidr, string expected)
     {
         _cluster.ConfigMaps[name] = (key, configuration);
         _cluster.Add(null, NodeObject.Resource, new NodeObject(new ObjectMeta("a"), new NodeSpec(hasPodCidr ? ["10.1.0.0/24"] : null)));

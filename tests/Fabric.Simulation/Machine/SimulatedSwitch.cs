@@ -39,7 +39,8 @@ internal sealed class SimulatedSwitch : ISwitch
 
     public ImmutableSortedDictionary<NodeName, BfdStatus> BfdSessions { get; private set; } = ImmutableSortedDictionary<NodeName, BfdStatus>.Empty;
 
-    public string? BridgeDrift => IsConnected && _ownPorts.Where(name => !Ports.ContainsKey(name)).ToArray() is [var gone, ..] ? $"port {gone} was removed" : null;
+    public string? BridgeDrift =>
+        IsConnected && _ownPorts.Where(name => !Ports.ContainsKey(name)).ToArray() is [var gone, ..] ? $"port {gone} was removed" : null;
 
     public Action? Changed { get; set; }
 

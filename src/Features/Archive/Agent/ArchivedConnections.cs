@@ -63,7 +63,8 @@ internal sealed class ArchivedConnections(ServerConnection server, TimeProvider 
         try
         {
             var (restored, now) = (await restore.RestoreAsync(node, folder.FullName, cancellationToken), time.GetUtcNow());
-            var result = RecordedConnections.Read(TrafficFile.PathForJournal(restored.Journal), node, now, _ => false, isWanted, null, limit, cancellationToken);
+            var result = RecordedConnections.Read(
+                TrafficFile.PathForJournal(restored.Journal), node, now, _ => false, isWanted, null, limit, cancellationToken);
             return [result with { Since = now - ConnectionsResult.Period, Fault = restored.Gaps.FirstOrDefault() }];
         }
         catch (Exception e) when (e is HistoryException or JournalException)

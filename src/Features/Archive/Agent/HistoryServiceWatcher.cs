@@ -5,7 +5,8 @@ using Microsoft.Extensions.Logging;
 namespace Fabric.Archive.Agent;
 
 /// <summary>Watches the history server's Service. An agent on the host network can't use the cluster's DNS.</summary>
-internal sealed class HistoryServiceWatcher(ObjectKey service, IKubernetesApi api, TimeProvider time, ILogger<HistoryServiceWatcher> log, Func<double> jitter) : IAgentPart
+internal sealed class HistoryServiceWatcher(
+    ObjectKey service, IKubernetesApi api, TimeProvider time, ILogger<HistoryServiceWatcher> log, Func<double> jitter) : IAgentPart
 {
     private readonly Informer<ServiceObject, string?> _service = new(api, ServiceObject.Resource,
         new ObjectQuery(service.Namespace, FieldSelector: $"metadata.name={service.Name}"),

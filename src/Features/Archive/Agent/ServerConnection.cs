@@ -45,7 +45,8 @@ internal sealed class ServerConnection : IDisposable
         }
         catch (Exception e) when (e is HttpRequestException || e is OperationCanceledException && !cancellationToken.IsCancellationRequested)
         {
-            throw new ArchiveException(HttpStatusCode.ServiceUnavailable, $"the history server at {_options} can't be reached: {ArchiveTls.DescribeFailure(e)}", e);
+            throw new ArchiveException(
+                HttpStatusCode.ServiceUnavailable, $"the history server at {_options} can't be reached: {ArchiveTls.DescribeFailure(e)}", e);
         }
     }
 

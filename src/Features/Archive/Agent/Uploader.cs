@@ -111,7 +111,7 @@ internal sealed class Uploader(ArchiveOptions options, ServerConnection server, 
     {
         if (state() is not { Agent: { } agent } current)
             return;
-        // The export is kept only if all its segments were uploaded.
+        // Keep the exporter only if all uploads succeed. After a failure, resume from the server's position.
         var export = _export ?? await ResumeAsync(agent.Node, cancellationToken);
         _export = null;
         await (traffic?.StoreAsync(cancellationToken) ?? Task.CompletedTask);

@@ -58,7 +58,8 @@ internal sealed class ArchiveClient : IHistoryArchive, ISegmentSource
     public async Task<DateTimeOffset> ReadHistoryStartAsync(NodeName? node, CancellationToken cancellationToken)
     {
         var path = $"{ArchiveRoutes.Horizon}?{ArchiveRoutes.RangeQuery(_range.Since, null)}";
-        return (await _agent.GetAsync(node is { } other ? AgentClient.ProxyPath(other, path) : path, ArchiveJson.Default.NodeHorizon, cancellationToken)).Answer.Since;
+        return (await _agent.GetAsync(
+            node is { } other ? AgentClient.ProxyPath(other, path) : path, ArchiveJson.Default.NodeHorizon, cancellationToken)).Answer.Since;
     }
 
     public Task<RestoredNode> RestoreAsync(NodeName node, string folder, CancellationToken cancellationToken) =>

@@ -5,7 +5,7 @@ using Fabric.Messages;
 
 namespace Fabric.Archive;
 
-/// <summary>Writes one journal's events, state and shared texts into a segment, the unit of upload to the history server.</summary>
+/// <summary>Writes one journal's events, state and interned strings into a segment, the unit of upload to the history server.</summary>
 /// <param name="feature">Null for the node's own journal.</param>
 internal sealed class JournalExport(NodeHistory history, FeatureJournal? feature, SegmentWriter writer, CancellationToken cancellationToken)
 {
@@ -33,7 +33,7 @@ internal sealed class JournalExport(NodeHistory history, FeatureJournal? feature
             position = await WriteStateAsync(after);
         await foreach (var e in history.ReadEnvelopesAsync(after + 1, history.Extent.LastOrdering, cancellationToken))
         {
-            // Another node's fast clock advances the hybrid clock, and must not hold this node's events back.
+            // Check the wall time too: another node's fast clock advances the hybrid logical clock, which would delay the upload.
             if (e.Hlc.Time >= segment.To && e.WallTime >= segment.To)
                 break;
             position = Write(e);

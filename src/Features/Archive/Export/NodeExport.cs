@@ -95,7 +95,8 @@ public sealed class NodeExport(NodeName node, string journal, UploadPosition sta
         }
         var hasFlowRecords = AddFlowRecords(id, writer, unreadable);
         return writer.Finish(new SegmentHeader(
-            id, identity, [.. ends.OfType<JournalPosition>()], hasFlowRecords, [.. main.InitialTerms.Distinct()], [.. main.AddedTerms.Distinct()], [.. unreadable]));
+            id, identity, [.. ends.OfType<JournalPosition>()], hasFlowRecords,
+            [.. main.InitialTerms.Distinct()], [.. main.AddedTerms.Distinct()], [.. unreadable]));
 
         async Task<bool> TryAddAsync(JournalExport? export, string file)
         {

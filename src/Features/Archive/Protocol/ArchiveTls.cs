@@ -64,7 +64,7 @@ public static class ArchiveTls
     }
 
     /// <exception cref="IOException">A file is missing or invalid.</exception>
-    public static (SslStreamCertificateContext Own, X509ChainPolicy Trust) Load(string folder)
+    public static (SslStreamCertificateContext Identity, X509ChainPolicy Trust) Load(string folder)
     {
         try
         {

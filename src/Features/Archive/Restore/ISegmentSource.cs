@@ -2,7 +2,7 @@ using Fabric.Messages;
 
 namespace Fabric.Archive;
 
-/// <summary>Reads the archive's segments: from its storage, or through an agent.</summary>
+/// <summary>Reads the archive's segments (files with up to an hour of a node's history), from its storage or through an agent.</summary>
 public interface ISegmentSource
 {
     /// <param name="since">Null for all that the archive has.</param>

@@ -90,7 +90,8 @@ internal sealed class HistoryGateway : IAgentGateway
             : (await anyAgent.GetAsync(AdminPaths.Status, AdminJson.Default.StatusResult, cancellationToken)).Answer.Node;
         if (command.Node is null)
             await Console.Error.WriteLineAsync(AgentPods.ChosenNodeNotice(node.Value));
-        return await command.RunLocallyAsync(["--admin-socket", proxy.AddressOf(HistoryApi.AgentPath(node.Value)), .. await command.ApplyContextDefaultsAsync()]);
+        return await command.RunLocallyAsync(
+            ["--admin-socket", proxy.AddressOf(HistoryApi.AgentPath(node.Value)), .. await command.ApplyContextDefaultsAsync()]);
     }
 
     private static async Task<int> RunOnServerAsync(KubectlProxy proxy, PluginCommand command, string ns, CancellationToken cancellationToken)

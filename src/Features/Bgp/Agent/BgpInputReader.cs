@@ -14,8 +14,9 @@ using Fabric.VirtualIps.Agent;
 namespace Fabric.Bgp.Agent;
 
 /// <summary>Collects the inputs of a node's BGP configuration. Lives on the event loop.</summary>
-internal sealed class BgpInputReader(BgpObjectSource objects, ServiceAddressSource services, OwnNode ownNode, NodeProjection projection, ClusterAssignments addresses,
-    MembershipStatus membership, Reconciler reconciler, ISwitch ovs, HostNetworkWatch hostNetwork, NodeOptions options, TimeProvider time)
+internal sealed class BgpInputReader(BgpObjectSource objects, ServiceAddressSource services, OwnNode ownNode, NodeProjection projection,
+    ClusterAssignments addresses, MembershipStatus membership, Reconciler reconciler, ISwitch ovs, HostNetworkWatch hostNetwork, NodeOptions options,
+    TimeProvider time)
 {
     /// <summary>
     /// Service routes are withdrawn after an Open vSwitch outage this long. A restart is shorter, and the kernel datapath forwards meanwhile.
@@ -64,7 +65,8 @@ internal sealed class BgpInputReader(BgpObjectSource objects, ServiceAddressSour
         {
             await TaskGroup.RunAsync(token =>
             [
-                objects.Changed.SubscribeAsync(changed, token), ownNode.Changed.SubscribeAsync(changed, token), addresses.Changes.SubscribeAsync(changed, token),
+                objects.Changed.SubscribeAsync(changed, token), ownNode.Changed.SubscribeAsync(changed, token),
+                addresses.Changes.SubscribeAsync(changed, token),
                 objects.RunAsync(token), services.RunAsync(changed, token),
             ], cancellationToken);
         }

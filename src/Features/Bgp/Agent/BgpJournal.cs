@@ -26,7 +26,8 @@ internal sealed class BgpJournal(IEntityHost host, NodeProjection projection, No
     /// <inheritdoc cref="RecordRoutesAsync" path="/returns"/>
     public Task<string?> RecordSessionsAsync(ImmutableArray<BgpSession> sessions) => _writer.WriteAsync(state => LogEach(
     [
-        .. state.Sessions.Values.ExceptBy(sessions.Select(session => session.Name), session => session.Name).Select(removed => new BgpSessionChanged(removed, true)),
+        .. state.Sessions.Values.ExceptBy(sessions.Select(session => session.Name), session => session.Name)
+            .Select(removed => new BgpSessionChanged(removed, true)),
         .. sessions.Select(session => ChangeOf(state.Sessions.GetValueOrDefault(session.Name), session)).OfType<BgpSessionChanged>(),
     ]));
 
@@ -41,7 +42,8 @@ internal sealed class BgpJournal(IEntityHost host, NodeProjection projection, No
     private static IEnumerable<BgpEvent> RouteChanges(BgpState state, BgpPlan plan, string? reason)
     {
         var withdrawn = state.Routes.Values.Where(route => !plan.Routes.ContainsKey(route.Prefix)).Select(route => new BgpWithdrawal(route.Prefix,
-            reason ?? plan.WithheldRoutes.GetValueOrDefault(route.Prefix) ?? $"{route.Because} no longer has it here, or no BGPAdvertisement and BGPPeer select it"));
+            reason ?? plan.WithheldRoutes.GetValueOrDefault(route.Prefix)
+                ?? $"{route.Because} no longer has this address on this node, or no BGPAdvertisement and BGPPeer select it"));
         foreach (var batch in withdrawn.Chunk(MaxRoutesPerEvent))
             yield return new BgpRoutesChanged([], [], [.. batch]);
         // Put all exports (a route's peers and attributes) in the first event: an event with exports drops earlier ones that no route uses yet.

@@ -68,7 +68,8 @@ internal sealed class BgpPlanner(BgpInputs inputs, NodeOptions options)
         var (all, vteps) = (inputs.HostAddresses, inputs.Bridge.Vteps);
         var device = neighbor.Interface?.Value ?? (all.FirstOrDefault(host => host.Address == neighbor.Source)
             ?? all.FirstOrDefault(host => !host.IsVirtual && host.Subnet.Contains(neighbor.Address!.Value)))?.Device;
-        var onLink = all.Where(host => host.Device == device && host.Address.IsV6).OrderBy(host => host.IsVirtual).ThenBy(host => !vteps.Contains(host.Address));
+        var onLink = all.Where(host => host.Device == device && host.Address.IsV6)
+            .OrderBy(host => host.IsVirtual).ThenBy(host => !vteps.Contains(host.Address));
         if (onLink.FirstOrDefault() is not { IsVirtual: true })
             return onLink.FirstOrDefault()?.Address;
         // FRR would use the link-local address if there were no global one, but can't be told to.
@@ -129,7 +130,8 @@ internal sealed class BgpPlanner(BgpInputs inputs, NodeOptions options)
                 // With traffic policy Local, routes follow the pods, so cordoning does not lower their preference.
                 IsLastResort = isCordoned && !address.IsLocal,
                 WithheldReason = nodeFault ?? (!serviceSlices.Any(slice => slice.IsServing) ? $"Service {service.Key} has no ready endpoint"
-                    : address.IsLocal && !serviceSlices.Any(slice => slice.IsReadyLocally) ? $"Service {service.Key} has no ready endpoint on this node" : null),
+                    : address.IsLocal && !serviceSlices.Any(slice => slice.IsReadyLocally) ? $"Service {service.Key} has no ready endpoint on this node"
+                    : null),
             };
     }
 

@@ -50,7 +50,8 @@ internal sealed class BgpReconciler(BgpInputReader inputs, IBgpSpeaker speaker, 
                     _planned = (current, await Task.Run(() => new BgpPlanner(current, options).Plan(), cancellationToken));
                 await ReconcileOnceAsync(_planned.Value.Plan, cancellationToken);
             }
-            Report([.. ((string?[])[inputs.Fault, SpeakerFault, _rejections.FirstOrDefault(), _journalFault]).OfType<string>(), .. _planned?.Plan.Faults ?? []]);
+            Report([.. ((string?[])[inputs.Fault, SpeakerFault, _rejections.FirstOrDefault(), _journalFault]).OfType<string>(),
+                .. _planned?.Plan.Faults ?? []]);
             await Task.Delay(SpeakerFault is null ? MinPause : PollInterval, time, cancellationToken);
             await _wake.WaitAsync(PollInterval, time, cancellationToken);
         }
@@ -101,7 +102,8 @@ internal sealed class BgpReconciler(BgpInputReader inputs, IBgpSpeaker speaker, 
         foreach (var fault in faults.Except(Faults).Where(fault => fault != inputs.Fault))
             log.LogWarning("BGP: {Problem}", fault);
         Faults = faults;
-        var unselected = _planned?.Plan.Unadvertised is not [_, ..] addresses ? null : $"no BGPAdvertisement selects {string.Join(", ", addresses.Take(MaxListed))}"
+        var unselected = _planned?.Plan.Unadvertised is not [_, ..] addresses ? null
+            : $"no BGPAdvertisement selects {string.Join(", ", addresses.Take(MaxListed))}"
             + $"{(addresses.Length > MaxListed ? $" and {addresses.Length - MaxListed} more" : "")}: check the advertisements' addressPools and selectors";
         if (unselected is not null && unselected != UnadvertisedWarning)
             log.LogWarning("BGP: {Problem}", unselected);

@@ -10,7 +10,7 @@ internal interface IBgpSpeaker : IDisposable
     string? Warning => null;
 
     /// <summary>Changes only what differs, so sessions and routes that stay are not disturbed.</summary>
-    /// <param name="previousExports">Earlier exports (peers and attributes). They stay configured, so that no route is withdrawn while its export changes.</param>
+    /// <param name="previousExports">Earlier exports (peers and attributes). They stay configured, so that changing an export withdraws no route.</param>
     /// <param name="isAudit">Whether to reread the speaker's state instead of relying on the last call.</param>
     /// <returns>The changes that the speaker rejected. All others are applied.</returns>
     Task<ImmutableArray<string>> ApplyAsync(BgpPlan plan, ImmutableArray<BgpExport> previousExports, bool isAudit, CancellationToken cancellationToken);

@@ -15,7 +15,8 @@ internal static class BgpCommand
     {
         var addressArgument = new Argument<string?>("ADDRESS") { Description = "Show only the routes to this address", Arity = ArgumentArity.ZeroOrOne };
         var command = new StateCommand<BgpResult>(common, BgpFeature.Path, () => BgpResultJson.Default.BgpResult,
-            (past, _, _) => Task.FromResult(BgpResults.Of(past.Snapshot, [])), (answer, parsed, output) => Write(answer, parsed.GetValue(common.Verbose), output))
+            (past, _, _) => Task.FromResult(BgpResults.Of(past.Snapshot, [])),
+            (answer, parsed, output) => Write(answer, parsed.GetValue(common.Verbose), output))
         {
             Select = (parsed, answer) => parsed.GetValue(addressArgument) is { } text ? Select(answer, text) : answer,
         }.Create("bgp", "Lists this node's BGP sessions, and the routes that it advertises and has learned.");

@@ -94,7 +94,7 @@ internal sealed partial class MetalLbBgp(ILookup<string?, MetalLbObject> objects
             ? ((string[])["h", "m", "s"]).Aggregate(0L, (sum, unit) => sum * 60 + long.Parse($"0{parts[unit].Value}", CultureInfo.InvariantCulture))
         : throw new FormatException($"its {field} '{duration}' is not in whole seconds, such as 1m30s");
 
-    /// <summary>Both programs take the keepalive time as a third of the hold time, if only one is given.</summary>
+    /// <summary>Converts the hold time. If only one timer is set, both MetalLB and Fabric use a keepalive time of a third of the hold time.</summary>
     private long? HoldSeconds(string? peer, MetalLbSpec spec)
     {
         var (hold, keepalive) = (Seconds("holdTime", spec.HoldTime), Seconds("keepaliveTime", spec.KeepaliveTime));

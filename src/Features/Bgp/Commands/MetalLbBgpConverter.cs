@@ -36,7 +36,8 @@ internal sealed class MetalLbBgpConverter : IMetalLbConverter
         var peers = conversion.Convert("BGPPeer", "peer", "BGPPeer", peer => bgp.ConvertPeer(peer, families));
         bgp.ValidatePeers(peers, families);
         peers.ForEach(peer => peer["metadata"]!["labels"] = new JsonObject { [MetalLbBgp.NameLabel] = $"{peer["metadata"]!["name"]}" });
-        return [.. peers, .. conversion.Convert(AdvertisementKind, "advertisement", "BGPAdvertisement", source => Advertisement(source.Spec ?? new MetalLbSpec()))];
+        return [.. peers,
+            .. conversion.Convert(AdvertisementKind, "advertisement", "BGPAdvertisement", source => Advertisement(source.Spec ?? new MetalLbSpec()))];
 
         JsonNode Advertisement(MetalLbSpec spec) =>
             bgp.ConvertAdvertisement(spec, [.. pools.Where(pool => MetalLbConversion.Selects(spec, pool)).Select(pool => pool.Metadata!.Name!)]);

@@ -55,13 +55,14 @@ public sealed record BgpSession(string Name, string Neighbor, uint? PeerAsn, uin
 
 /// <param name="Because">The object that owns the address, such as <c>Service shop/web</c>.</param>
 /// <param name="Export">The <see cref="BgpExport.Tag"/>.</param>
-public sealed record BgpRoute(Cidr Prefix, BgpRouteKind Kind, [property: Redact(Sensitive.Description)] string Because, uint Export)
+public sealed record BgpRoute(
+    Cidr Prefix, BgpRouteKind Kind, [property: JsonPropertyName("because"), Redact(Sensitive.Description)] string Because, uint Export)
 {
     public override string ToString() => $"{Prefix} of {Because}";
 }
 
 /// <summary>A withdrawn prefix, and the reason for its withdrawal.</summary>
-public sealed record BgpWithdrawal(Cidr Prefix, [property: Redact(Sensitive.Description)] string Because)
+public sealed record BgpWithdrawal(Cidr Prefix, [property: JsonPropertyName("because"), Redact(Sensitive.Description)] string Because)
 {
     public override string ToString() => $"{Prefix} ({Because})";
 }
@@ -86,7 +87,7 @@ public sealed record BgpTarget(string Session, ImmutableArray<string> Communitie
     ]).OfType<string>());
 }
 
-/// <summary>The names are those of a BGPAdvertisement's <c>spec.advertise</c>.</summary>
+/// <summary>The kind of address that a route is for. The names are those of a BGPAdvertisement's <c>spec.advertise</c>.</summary>
 [JsonConverter(typeof(JsonStringEnumConverter<BgpRouteKind>))]
 public enum BgpRouteKind
 {

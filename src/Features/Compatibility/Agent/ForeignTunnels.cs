@@ -29,7 +29,8 @@ internal sealed class ForeignTunnels(string plugin, string closeReason, NodeProj
         projection.Changed += WakeIfChanged;
         try
         {
-            await TaskGroup.RunAsync(token => [peers.RunAsync(token), peers.Changed.SubscribeAsync(wake.Set, token), ReconcileLoopAsync(token)], cancellationToken);
+            await TaskGroup.RunAsync(
+                token => [peers.RunAsync(token), peers.Changed.SubscribeAsync(wake.Set, token), ReconcileLoopAsync(token)], cancellationToken);
         }
         finally
         {

@@ -12,10 +12,10 @@ internal sealed class ChangeTracker(Action<ObjectChange> changed, Func<string, b
 {
     private const string Pod = "Pod", Namespace = "Namespace", Service = "Service", AnnotationPrefix = "fabric.cni.dev/";
 
-    /// <summary>An older object came from a list, and is not reported as created. The margin allows for clock skew and watch reconnects.</summary>
+    /// <summary>The maximum age at which a newly seen Service is reported as created. It allows for clock skew and watch reconnects.</summary>
     private static readonly TimeSpan s_maxCreationAge = TimeSpan.FromMinutes(1);
 
-    /// <summary>One second early, because creation timestamps are truncated to seconds.</summary>
+    /// <summary>When tracking began, less one second, because creation timestamps are truncated to seconds.</summary>
     private readonly DateTimeOffset _started = time.GetUtcNow().AddSeconds(-1);
 
     private readonly Dictionary<(string Kind, ObjectKey Key), (byte[] Fields, FieldManagers? Writers)> _lastSeen = [];
@@ -39,7 +39,7 @@ internal sealed class ChangeTracker(Action<ObjectChange> changed, Func<string, b
             Report(kind, key, ObjectChange.Deleted, [], null);
     }
 
-    /// <summary>Call it when a kind is no longer watched. Otherwise the edits made meanwhile would later be reported with a wrong time.</summary>
+    /// <summary>Clears the cache of a kind that is no longer watched. Otherwise edits made meanwhile would be reported with a wrong time.</summary>
     public void Forget(string kind)
     {
         foreach (var key in _lastSeen.Keys.Where(key => key.Kind == kind).ToList())

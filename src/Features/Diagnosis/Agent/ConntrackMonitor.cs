@@ -7,7 +7,7 @@ namespace Fabric.Diagnosis.Agent;
 /// <param name="read">The latest measurement; null while there is none.</param>
 internal sealed class ConntrackMonitor(Func<ConntrackLoad?> read, IFaultLog faults, TimeProvider time) : IAgentPart
 {
-    /// <summary>Entries expire all the time, so a table that refuses connections is seldom exactly at its limit.</summary>
+    /// <summary>The usage at which the table counts as full. Entries expire constantly, so a full table is seldom exactly at its limit.</summary>
     private const double FullThreshold = 0.99;
 
     private static readonly TimeSpan s_interval = TimeSpan.FromSeconds(3);

@@ -150,7 +150,7 @@ internal interface IFaultLog
 {
     IReadOnlyCollection<NodeFault> Active { get; }
 
-    /// <summary>Ends the key's fault, unless it is of the same kind as the given one.</summary>
+    /// <summary>Replaces the key's active fault. Does nothing if both faults are of the same kind.</summary>
     /// <param name="fault">Null if there is none now.</param>
     void Set(string key, NodeFault? fault);
 }

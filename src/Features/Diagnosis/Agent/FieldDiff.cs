@@ -27,7 +27,8 @@ internal static class FieldDiff
     private static IEnumerable<FieldChange> CompareLists(string path, JsonArray before, JsonArray after)
     {
         var common = before.Reverse().Zip(after.Reverse()).TakeWhile(pair => JsonNode.DeepEquals(pair.First, pair.Second)).Count();
-        return Enumerable.Range(0, Math.Max(before.Count, after.Count) - common).SelectMany(i => Compare($"{path}[{i}]", ElementAt(before, i), ElementAt(after, i)));
+        return Enumerable.Range(0, Math.Max(before.Count, after.Count) - common)
+            .SelectMany(i => Compare($"{path}[{i}]", ElementAt(before, i), ElementAt(after, i)));
 
         JsonNode? ElementAt(JsonArray list, int index) => index < list.Count - common ? list[index] : null;
     }

@@ -17,7 +17,8 @@ internal sealed class PathMonitor(PathProbe probe, Func<NodeState> state, IFault
 
     private const int RoundsPerIdleProbe = 10;
 
-    private static readonly TimeSpan s_roundInterval = TimeSpan.FromSeconds(1), s_activeInterval = TimeSpan.FromSeconds(5), s_idleTimeout = TimeSpan.FromMinutes(5);
+    private static readonly TimeSpan s_roundInterval = TimeSpan.FromSeconds(1), s_activeInterval = TimeSpan.FromSeconds(5),
+        s_idleTimeout = TimeSpan.FromMinutes(5);
 
     private readonly Dictionary<(NodeName Peer, bool IsV6), Usage> _paths = [];
 
@@ -57,11 +58,12 @@ internal sealed class PathMonitor(PathProbe probe, Func<NodeState> state, IFault
         }
         var byAge = _paths.OrderBy(path => path.Value.ProbedAt);
         var due = byAge.Where(path => path.Value.IsSuspect).Take(MaxSuspectProbes)
-            .Concat(byAge.Where(path => !path.Value.IsSuspect && IsOlder(path.Value.ProbedAt, s_activeInterval)).Take(MaxActiveProbes)).Select(path => path.Key);
+            .Concat(byAge.Where(path => !path.Value.IsSuspect && IsOlder(path.Value.ProbedAt, s_activeInterval)).Take(MaxActiveProbes))
+            .Select(path => path.Key);
         return [.. due.Union(round % RoundsPerIdleProbe == 0 ? NextIdle(round / RoundsPerIdleProbe) : [])];
     }
 
-    /// <summary>Each node begins with its successor by name, so that the nodes don't all probe the same one.</summary>
+    /// <summary>Selects the next peer's paths, round-robin. Each node begins with its successor by name, which spreads the probes.</summary>
     private IEnumerable<(NodeName, bool)> NextIdle(long idleRound)
     {
         if (state() is not { Agent.Node: var localNode, Tunnels: { IsEmpty: false } tunnels })

@@ -41,7 +41,8 @@ internal sealed class ServiceWatcher(IKubernetesApi api, Func<NodeState> state, 
     }
 
     /// <summary>
-    /// Before it knows its peers, every new node would select itself as a recorder. Listing all Services must not delay the flows to peers either.
+    /// Waits until the node knows its peers and has flows to them. Otherwise every new node would select itself as a recorder, and listing all
+    /// Services would delay those flows.
     /// </summary>
     private async Task WaitUntilJoinedAsync(CancellationToken cancellationToken)
     {
@@ -56,7 +57,8 @@ internal sealed class ServiceWatcher(IKubernetesApi api, Func<NodeState> state, 
     private Task RecordAsync(CancellationToken cancellationToken)
     {
         var services = new TrackedKind<ServiceObject, ServiceRecord>(Watch(ServiceObject.Resource, Read), EvidenceJson.Default.ServiceRecord);
-        var slices = new TrackedKind<EndpointSliceObject, SliceRecord>(Watch(EndpointSliceObject.Resource, ServiceRecords.Of), EvidenceJson.Default.SliceRecord);
+        var slices = new TrackedKind<EndpointSliceObject, SliceRecord>(
+            Watch(EndpointSliceObject.Resource, ServiceRecords.Of), EvidenceJson.Default.SliceRecord);
         recorder.ServiceChanges = recorded => services.Informer.HasSynced && slices.Informer.HasSynced ? Changes(recorded) : [];
         return TaskGroup.RunAsync(token =>
         [

@@ -51,7 +51,10 @@ internal sealed record Attempt(NodeName Node, TrafficFlow Flow, TrafficOutcome? 
         foreach (var (outcome, first, (time, count, isLast)) in halves)
         {
             var isContinuation = isLast && count > 1 || before?.Outcome == outcome && time - before?.Time <= OutcomeFindings.MaxGap;
-            yield return before = new Attempt(node, flow.Flow, outcome, time, count) { PreviousTime = isContinuation ? before?.Time : null, SampleId = (first, isLast) };
+            yield return before = new Attempt(node, flow.Flow, outcome, time, count)
+            {
+                PreviousTime = isContinuation ? before?.Time : null, SampleId = (first, isLast),
+            };
         }
     }
 }

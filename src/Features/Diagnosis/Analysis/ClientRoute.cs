@@ -45,7 +45,8 @@ internal sealed class ClientRoute(ConnectionEnd client, IpAddress source, Packet
     public bool Includes(Attempt attempt)
     {
         var flow = attempt.Flow;
-        if (flow.Source.Address != source || attempt.Protocol != protocol || flow.Lookup is not null || !client.Period.Contains(attempt.Time, Attempt.Tolerance))
+        if (flow.Source.Address != source || attempt.Protocol != protocol || flow.Lookup is not null
+            || !client.Period.Contains(attempt.Time, Attempt.Tolerance))
             return false;
         if (Frontends.IsEmpty)
             return LegOf(attempt) is not null;

@@ -35,7 +35,8 @@ internal static class HostPortFindings
             // Packets that were already addressed to the pod when they left the client's node did not use the host port.
             .Where(a => !directFlows.Contains((a.Flow.Source.Address, a.Flow.Target.Address, a.Flow.Port)))
             .GroupBy(a => (a.Flow.Target.Address, a.Flow.Port), (_, denials) => denials.ToList())
-            .FirstOrDefault(denials => (denials[0].Time - first).Duration() < Attempt.Tolerance && (denials[^1].Time - last).Duration() < 4 * Attempt.Tolerance)?[^1];
+            .FirstOrDefault(denials => (denials[0].Time - first).Duration() < Attempt.Tolerance
+                && (denials[^1].Time - last).Duration() < 4 * Attempt.Tolerance)?[^1];
     }
 
     private static Finding Describe(ClientRoute route, Finding unanswered, NodeName node, Attempt? denial)
@@ -56,7 +57,8 @@ internal static class HostPortFindings
             Reason = $"it is forwarded to a host port of {flow.Target}, and {flow.EffectiveDecision?.Reason}",
             Evidence = [$"{address}, which denied attempts from {flow.Source} to {flow.Target} ({flow.PortName}) at the same times."],
             Remedy = new Remedy($"Policies see the client as {flow.Source.Address}. This shows the change, and a rule for that address:",
-                $"kubectl fabric why {flow.Source.Address} {DiagnosisText.ShellQuote($"{flow.Target}")} --proto {EnumNames.Of(route.Protocol)} --port {flow.Port}"),
+                $"kubectl fabric why {flow.Source.Address} {DiagnosisText.ShellQuote($"{flow.Target}")} "
+                + $"--proto {EnumNames.Of(route.Protocol)} --port {flow.Port}"),
         };
     }
 }

@@ -62,6 +62,7 @@ internal static class Investigation
         }
     }
 
+    /// <summary>Adds the attempts that the targets' nodes recorded to the routes.</summary>
     /// <returns>The targets' nodes that have flow records.</returns>
     private static async Task<HashSet<NodeName>> AddArrivalsAsync(EvidenceSource source, IReadOnlyList<ClientRoute> routes)
     {
@@ -71,7 +72,8 @@ internal static class Investigation
             node => RoutePlanner.QueryFor(source.Range, legs[node].Select(p => p.Leg.Packet.Source.Address!.Value)));
         var attempts = Attempt.Extract(records, source.Range).Where(a => a.Flow.Lookup is null)
             .ToLookup(a => (a.Node, (IpAddress?)a.Flow.Source.Address, a.Protocol));
-        var unobserved = routes.Where(route => route.Attempts.Count == 0 && (route.Client.Node is not { } clientNode || source.MissingNodes.ContainsKey(clientNode))).ToHashSet();
+        var unobserved = routes
+            .Where(route => route.Attempts.Count == 0 && (route.Client.Node is not { } clientNode || source.MissingNodes.ContainsKey(clientNode))).ToHashSet();
         foreach (var (route, leg) in legs.SelectMany(node => node))
         {
             var node = leg.Target.Node!.Value;

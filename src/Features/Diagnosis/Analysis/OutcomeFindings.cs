@@ -20,7 +20,8 @@ internal sealed class OutcomeFindings(EvidenceSource source, IReadOnlyDictionary
     public void AddTo(ClientRoute route)
     {
         var unexplained = new List<(Attempt Attempt, Leg? Leg)>();
-        var denied = route.Legs.SelectMany(leg => leg.TargetAttempts.Where(arrival => arrival.Outcome is null), (leg, arrival) => (Attempt: arrival, Leg: (Leg?)leg));
+        var denied = route.Legs.SelectMany(
+            leg => leg.TargetAttempts.Where(arrival => arrival.Outcome is null), (leg, arrival) => (Attempt: arrival, Leg: (Leg?)leg));
         foreach (var (attempt, leg) in route.Attempts.Where(p => !p.Attempt.IsSuccess).Concat(denied).OrderBy(p => p.Attempt.Time))
         {
             // A packet that is lost in transit never reaches the target's policies.
@@ -79,7 +80,8 @@ internal sealed class OutcomeFindings(EvidenceSource source, IReadOnlyDictionary
         var resumed = next is { IsSuccess: true, PreviousTime: not null } ? last.Time.AddSeconds(1) : next?.Time;
         var end = new[] { next?.Time, resumed, (leg?.Period ?? route.Client.Period).To }.Min()!.Value;
         // The rules must allow the connection by now: otherwise a rule finding would already explain the denial.
-        var isOver = (end < source.EndTime ? end : source.EndTime) - last.Time > MaxGap || end < last.Time || last.Outcome is null && leg?.IsFullyTraced == true;
+        var isOver = (end < source.EndTime ? end : source.EndTime) - last.Time > MaxGap || end < last.Time
+            || last.Outcome is null && leg?.IsFullyTraced == true;
         // A proxy follows new endpoints with a delay, which must not count as an outage until the client tries again.
         var isProxyDelay = leg is null && route.Legs.Exists(other => (failures[0].Time - other.Period.From).Duration() < Attempt.Tolerance
             && (last.Time - other.Period.From).Duration() < Attempt.Tolerance);
@@ -107,7 +109,8 @@ internal sealed class OutcomeFindings(EvidenceSource source, IReadOnlyDictionary
 
     private Finding DescribeOutcome(ClientRoute route, Leg? leg, List<Attempt> failures, Period period) => (failures[^1], leg) switch
     {
-        ({ Outcome: null, Flow.EffectiveDecision: var decision }, _) => new Finding(Cause.Policy, $"a policy dropped its packets ({decision?.Reason})", period, leg),
+        ({ Outcome: null, Flow.EffectiveDecision: var decision }, _) =>
+            new Finding(Cause.Policy, $"a policy dropped its packets ({decision?.Reason})", period, leg),
         (var last, null) => DescribeProxyFailure(route, last, period),
         ({ Outcome: TrafficOutcome.Refused } last, _) => DescribeRefused(route, leg, last, period),
         ({ Outcome: TrafficOutcome.Unreachable }, _) =>
@@ -170,8 +173,8 @@ internal sealed class OutcomeFindings(EvidenceSource source, IReadOnlyDictionary
                 Remedy = new Remedy("Let the server listen on all addresses (::).") };
         }
         var openPorts = scan.Listeners.Where(listener => listener.Scope == ListenerScope.All).Select(listener => $"{listener.Port}").ToList();
-        finding =
-            finding with { Evidence = [$"At {DiagnosisText.Time(scan.At)}, {leg.Target} listened on {(openPorts.Count == 0 ? "no TCP port" : DiagnosisText.List(openPorts))}."] };
+        var portList = openPorts.Count == 0 ? "no TCP port" : DiagnosisText.List(openPorts);
+        finding = finding with { Evidence = [$"At {DiagnosisText.Time(scan.At)}, {leg.Target} listened on {portList}."] };
         return !hasWorked && openPorts.Count > 0 && !route.Frontends.IsEmpty ? WrongTargetPort(finding, route, openPorts)
             : finding with { Cause = Cause.NoListener, Reason = $"nothing listens on {port} in {target}" };
     }

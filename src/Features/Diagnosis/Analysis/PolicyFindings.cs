@@ -25,7 +25,8 @@ internal sealed class PolicyFindings(IReadOnlyDictionary<NodeName, NodeEvidence>
         {
             { Outcome: PolicyOutcome.Denied } => $"{verdict.Rule} denies it",
             { IsolatingPolicies: [var only] } => $"{only} denies it, because no {EnumNames.Of(verdict.Direction)} rule allows it",
-            { IsolatingPolicies: [_, ..] all } => $"{DiagnosisText.List(all.Select(policy => $"{policy}"))} deny it, because no {EnumNames.Of(verdict.Direction)} rule allows it",
+            { IsolatingPolicies: [_, ..] all } =>
+                $"{DiagnosisText.List(all.Select(policy => $"{policy}"))} deny it, because no {EnumNames.Of(verdict.Direction)} rule allows it",
             _ => verdict.Reason,
         };
         var newest = new[] { route.Client, leg?.Target }.FirstOrDefault(end =>
@@ -34,7 +35,9 @@ internal sealed class PolicyFindings(IReadOnlyDictionary<NodeName, NodeEvidence>
         [
             newest is { Period.From.Ticks: > 0 } ? $"It has been denied since pod {newest} started." : null,
             .. verdict.NearMisses.Select(rule => $"{rule}."),
-            peer is not null && period.IsOpen && verdict.NearMisses.Any(rule => !rule.IsPortMismatch) ? $"{peerEnd} has the labels {Format(peer.Labels)}." : null,
+            peer is not null && period.IsOpen && verdict.NearMisses.Any(rule => !rule.IsPortMismatch)
+                ? $"{peerEnd} has the labels {Format(peer.Labels)}."
+                : null,
             leg is not null && leg.Port != route.Port && verdict.NearMisses.Any(HasServicePort)
                 ? $"Policies see the endpoint's port {leg.Port}, and not the Service's port {route.Port}."
                 : null,

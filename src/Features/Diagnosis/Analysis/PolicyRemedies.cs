@@ -74,7 +74,10 @@ internal sealed class PolicyRemedies(Func<NodeName?, string?, PodInfo?> labelsOf
         if (pod is null || peer is null && isPodPeer)
             return new Step(verdict.Remedy ?? "");
         if (PolicyRemedy.ForDenyRule(verdict, peer) is { } exception)
-            return new Step(exception, Edit: $"kubectl edit {verdict.Rule!.Policy.Kind.ToLowerInvariant()} {DiagnosisText.ShellQuote(verdict.Rule.Policy.Name)}");
+        {
+            return new Step(exception,
+                Edit: $"kubectl edit {verdict.Rule!.Policy.Kind.ToLowerInvariant()} {DiagnosisText.ShellQuote(verdict.Rule.Policy.Name)}");
+        }
         return new Step(PolicyRemedy.ForPeer(verdict, peer) ?? "", ManifestOf(verdict, pod, peer, Workloads.FromPodName($"{peerEnd}")),
             Warning: PolicyRemedy.WarningFor(peer));
     }

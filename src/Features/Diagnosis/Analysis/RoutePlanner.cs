@@ -79,7 +79,7 @@ internal sealed class RoutePlanner(EvidenceSource source, int maxLegs)
     {
         if (connection.Port is { } port)
         {
-            // Two pods or addresses with a port name one packet, as they do for fabric trace.
+            // Use the recorded protocols, unless both ends are single pods or addresses: those specify one packet, as in fabric trace.
             var observed = attempts.Where(a =>
                 a.Flow.Port == port && connection is { Protocol: null } and not { Source.DefaultsToPing: true, Target.DefaultsToPing: true });
             return observed.Select(attempt => (attempt.Protocol, port)).Distinct().DefaultIfEmpty((connection.Protocol ?? PacketProtocol.Tcp, port));
@@ -102,7 +102,8 @@ internal sealed class RoutePlanner(EvidenceSource source, int maxLegs)
     /// <summary>The client's addresses in the IP families with recorded attempts; otherwise its first address in one of the target's families.</summary>
     private static IEnumerable<IpAddress> SourcesOf(ConnectionEnd client, HashSet<IpAddress> targets, List<Attempt> used)
     {
-        var possible = client.Addresses.DistinctBy(address => address.IsV6).Where(address => targets.Count == 0 || targets.Any(other => other.IsV6 == address.IsV6)).ToList();
+        var possible = client.Addresses.DistinctBy(address => address.IsV6)
+            .Where(address => targets.Count == 0 || targets.Any(other => other.IsV6 == address.IsV6)).ToList();
         return possible.FindAll(address => used.Exists(attempt => attempt.Flow.Source.Address.IsV6 == address.IsV6)) is [_, ..] seen ? seen : possible.Take(1);
     }
 
@@ -110,7 +111,9 @@ internal sealed class RoutePlanner(EvidenceSource source, int maxLegs)
     private ClientRoute PlanDirect(ConnectionQuery connection, ConnectionEnd client, IpAddress from, PacketProtocol protocol, ushort port)
     {
         var (route, target) = (new ClientRoute(client, from, protocol, port), connection.Target);
-        var ends = target.Instances.Any(end => end.Network == client.Network) ? target.Instances.RemoveAll(end => end.Network != client.Network) : target.Instances;
+        var ends = target.Instances.Any(end => end.Network == client.Network)
+            ? target.Instances.RemoveAll(end => end.Network != client.Network)
+            : target.Instances;
         foreach (var end in ends.Where(end => end.Period.Overlaps(client.Period)))
         {
             foreach (var to in end.Addresses.Where(address => address.IsV6 == from.IsV6).Take(1))
@@ -137,7 +140,8 @@ internal sealed class RoutePlanner(EvidenceSource source, int maxLegs)
                 ? [$"{last} was removed from {last.Node} at {DiagnosisText.Time(last.Period.To)}."] : [],
             Remedy = target.Address is { } address && !source.IsStaticAddress(address)
                 ? new Remedy("Pod addresses are not permanent. Let the client use a name, and look it up again.")
-                : new Remedy("See why no pod has started:", $"kubectl get pods,events -n {DiagnosisText.ShellQuote(target.Instances[0].Namespace ?? "default")}"),
+                : new Remedy("See why no pod has started:",
+                    $"kubectl get pods,events -n {DiagnosisText.ShellQuote(target.Instances[0].Namespace ?? "default")}"),
         };
 
     /// <summary>The node whose node port is the destination, or at which an external client's packets arrive.</summary>
@@ -157,8 +161,8 @@ internal sealed class RoutePlanner(EvidenceSource source, int maxLegs)
     private bool LimitLegs(List<ClientRoute> routes, ILookup<IpAddress, IpAddress> failed)
     {
         // The rotation spreads the sample over all clients and all targets.
-        var kept = routes.SelectMany((route, number) => route.Legs.Select((leg, index) => (route, leg, Turn: (index + number) % route.Legs.Count)))
-            .OrderByDescending(p => (failed[p.route.Source].Contains(p.leg.Address), p.leg.Period.To, -p.Turn))
+        var kept = routes.SelectMany((route, number) => route.Legs.Select((leg, index) => (route, leg, Rotation: (index + number) % route.Legs.Count)))
+            .OrderByDescending(p => (failed[p.route.Source].Contains(p.leg.Address), p.leg.Period.To, -p.Rotation))
             .Select(p => p.leg.Packet).Distinct().Take(maxLegs).ToHashSet();
         var isTruncated = routes.Exists(route => route.Legs.Exists(leg => leg.Period.IsOpen && !kept.Contains(leg.Packet)));
         foreach (var route in routes)

@@ -38,17 +38,21 @@ internal sealed class ServiceFindings(ServiceTimeline timeline)
             return null;
         var patch = $$"""[{"op": "add", "path": "/spec/loadBalancerSourceRanges/-", "value": "{{new Cidr(route.Source, route.Source.Width)}}"}]""";
         return Create(Cause.SourceRange, $"{route.Source} is in none of the loadBalancerSourceRanges of Service {Key}", period,
-            route.Client.Pod is null ? new Remedy("To admit the client:", PatchCommand(Key, patch)) : new Remedy("Let the pod connect to the Service's ClusterIP."));
+            route.Client.Pod is null
+                ? new Remedy("To admit the client:", PatchCommand(Key, patch))
+                : new Remedy("Let the pod connect to the Service's ClusterIP."));
     }
 
     /// <param name="familyEndpoints">The endpoints in the client's IP family, for any port.</param>
-    public Finding NoEndpoint(ClientRoute route, ServiceRecord service, PortRecord? port, List<EndpointPeriod> familyEndpoints, List<EndpointPeriod> portEndpoints, Period gap)
+    public Finding NoEndpoint(
+        ClientRoute route, ServiceRecord service, PortRecord? port, List<EndpointPeriod> familyEndpoints, List<EndpointPeriod> portEndpoints, Period gap)
     {
         if (portEndpoints.Exists(IsReady))
         {
             var field = route.FrontendPacket is null ? "internalTrafficPolicy" : "externalTrafficPolicy";
             return Create(Cause.NoEndpoint, $"Service {Key} has no ready endpoint on {route.EntryNode}, and its {field} is Local", gap, new Remedy(
-                "Run one of its pods on that node, or use the other nodes' too:", PatchCommand(Key, $$"""[{"op": "add", "path": "/spec/{{field}}", "value": "Cluster"}]""")));
+                "Run one of its pods on that node, or use the other nodes' too:",
+                PatchCommand(Key, $$"""[{"op": "add", "path": "/spec/{{field}}", "value": "Cluster"}]""")));
         }
         var slices = SlicesRemedy(service, "See its EndpointSlices:");
         if (!familyEndpoints.Exists(e => e.Period.Overlaps(gap)) && timeline.Endpoints.Any(e => IsReady(e) && e.Period.To >= gap.To))
@@ -72,7 +76,8 @@ internal sealed class ServiceFindings(ServiceTimeline timeline)
             (0, var selector) => ($"Its EndpointSlices list no pod for its selector {selector}.",
                 new Remedy("Compare it with the running pods' labels:", $"kubectl get pods {namespaceFlag} --show-labels")),
             (_, null) => ($"Not ready: {DiagnosisText.List(unready)}.", slices),
-            (_, var selector) => ($"Not ready: {DiagnosisText.List(unready)}.", new Remedy("See why:", $"kubectl describe pods {namespaceFlag} -l {DiagnosisText.ShellQuote(selector)}")),
+            (_, var selector) => ($"Not ready: {DiagnosisText.List(unready)}.",
+                new Remedy("See why:", $"kubectl describe pods {namespaceFlag} -l {DiagnosisText.ShellQuote(selector)}")),
         };
         var last = portEndpoints.Where(e => e.State != EndpointState.Unready && e.Period.To == gap.From).Select(e => $"{e.Address}").ToList();
         return Create(Cause.NoEndpoint, $"Service {Key} has no ready endpoint", gap, remedy) with
@@ -84,7 +89,8 @@ internal sealed class ServiceFindings(ServiceTimeline timeline)
     }
 
     public static Remedy SlicesRemedy(ServiceRecord service, string text) => new(text,
-        $"kubectl get endpointslices -n {DiagnosisText.ShellQuote(service.Namespace)} -l {DiagnosisText.ShellQuote($"{EndpointSliceObject.ServiceNameLabel}={service.Name}")}");
+        $"kubectl get endpointslices -n {DiagnosisText.ShellQuote(service.Namespace)} "
+        + $"-l {DiagnosisText.ShellQuote($"{EndpointSliceObject.ServiceNameLabel}={service.Name}")}");
 
     public static string PatchCommand(string service, string operations) =>
         $"kubectl patch service {DiagnosisText.KubectlArgs(service)} --type json -p {DiagnosisText.ShellQuote(operations)}";

@@ -17,10 +17,12 @@ internal sealed class ServiceRoutePlanner(EvidenceSource source, ConnectionQuery
     private readonly Dictionary<NodeName, ServiceScope> _scopes = [];
     private readonly ServiceFindings _findings = new(timeline);
 
-    private bool IsNodePort => connection.Target.Address is { } named && !timeline.Versions.Any(v => v.Service.Addresses.Any(frontend => frontend.Address == named));
+    private bool IsNodePort =>
+        connection.Target.Address is { } named && !timeline.Versions.Any(v => v.Service.Addresses.Any(frontend => frontend.Address == named));
 
     public static IpAddress? ExternalAddressOf(ServiceTimeline timeline, IpAddress client) => timeline.Versions[^1].Service.Addresses
-        .Where(frontend => frontend.Kind != ServiceAddressKind.Cluster && frontend.Address.IsV6 == client.IsV6).Select(frontend => (IpAddress?)frontend.Address).FirstOrDefault();
+        .Where(frontend => frontend.Kind != ServiceAddressKind.Cluster && frontend.Address.IsV6 == client.IsV6)
+        .Select(frontend => (IpAddress?)frontend.Address).FirstOrDefault();
 
     /// <summary>The named port; otherwise those that clients have used, or else all.</summary>
     public IEnumerable<(PacketProtocol Protocol, ushort Port)> PortsOf(List<Attempt> attempts)
@@ -47,7 +49,8 @@ internal sealed class ServiceRoutePlanner(EvidenceSource source, ConnectionQuery
     {
         var named = connection.Target.Address ?? (client.Node is null ? ExternalAddressOf(timeline, from) : null);
         var clusterIps = timeline.Versions.SelectMany(version => version.Service.Addresses)
-            .Where(frontend => frontend.Kind == ServiceAddressKind.Cluster && frontend.Address.IsV6 == from.IsV6).Select(frontend => frontend.Address).Distinct().ToImmutableArray();
+            .Where(frontend => frontend.Kind == ServiceAddressKind.Cluster && frontend.Address.IsV6 == from.IsV6)
+            .Select(frontend => frontend.Address).Distinct().ToImmutableArray();
         var route = new ClientRoute(client, from, protocol, port)
         {
             Service = timeline, Frontends = named is { } requested ? [requested] : clusterIps, EntryNode = entry ?? client.Node,
@@ -88,7 +91,8 @@ internal sealed class ServiceRoutePlanner(EvidenceSource source, ConnectionQuery
         var portEndpoints = familyEndpoints.FindAll(e => isHeadless || (e.Port?.Name, e.Port?.Protocol) == (port!.Name, port.Protocol));
         // The announcing node follows the endpoints, so only a node port or an in-cluster client pins the entry node.
         var isLocal = policy == TrafficPolicy.Local && !isHeadless && (IsNodePort || !isExternal);
-        var serving = ServingEndpoints(portEndpoints.FindAll(e => !isLocal || OwnerOf(e)?.Name == route.EntryNode), period).DistinctBy(e => (e.Address, e.Period)).ToList();
+        var serving = ServingEndpoints(portEndpoints.FindAll(e => !isLocal || OwnerOf(e)?.Name == route.EntryNode), period)
+            .DistinctBy(e => (e.Address, e.Period)).ToList();
         foreach (var endpoint in serving)
         {
             var node = OwnerOf(endpoint)?.Name;
@@ -102,7 +106,8 @@ internal sealed class ServiceRoutePlanner(EvidenceSource source, ConnectionQuery
             route.Legs.Add(new Leg(new ConnectionEnd(node, null, [endpoint.Address], Period.Always), endpoint.Period,
                 packet with { IsEstablished = connection.IsEstablished }));
         }
-        route.Findings.AddRange(period.Except(serving.Select(e => e.Period)).Select(gap => _findings.NoEndpoint(route, service, port, familyEndpoints, portEndpoints, gap)));
+        route.Findings.AddRange(period.Except(serving.Select(e => e.Period))
+            .Select(gap => _findings.NoEndpoint(route, service, port, familyEndpoints, portEndpoints, gap)));
     }
 
     /// <summary>The address with which a pod arrives at another node's node port; null for any other route.</summary>
@@ -129,7 +134,8 @@ internal sealed class ServiceRoutePlanner(EvidenceSource source, ConnectionQuery
         if (!_scopes.TryGetValue(node, out var scope) && (await source.GetJournalsAsync([node])).TryGetValue(node, out var journal))
         {
             var excerpt = await JournalExcerpt.ReadAsync(ServiceHistory.Instance, journal, source.EndTime, source.Range.Until, source.Cancellation);
-            scope = _scopes[node] = excerpt.Events.Aggregate(((ServiceState)excerpt.InitialState).Scope, (current, e) => ((ServicesChanged)e.Event).Scope ?? current);
+            scope = _scopes[node] = excerpt.Events
+                .Aggregate(((ServiceState)excerpt.InitialState).Scope, (current, e) => ((ServicesChanged)e.Event).Scope ?? current);
         }
         return scope == ServiceScope.Off || scope != ServiceScope.All && (IsNodePort || route.Client.Pod is null);
     }

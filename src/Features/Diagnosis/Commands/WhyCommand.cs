@@ -81,7 +81,8 @@ internal sealed class WhyCommand(CommonOptions common)
             return await ExplainAddressAsync(parsed, from!, cancellationToken);
         Validate(parsed);
         var now = DateTimeOffset.UtcNow;
-        var (since, until) = (HistoryOptions.ParseBound(parsed.GetValue(_since), _since.Name, now), HistoryOptions.ParseBound(parsed.GetValue(_until), _until.Name, now));
+        var (since, until) =
+            (HistoryOptions.ParseBound(parsed.GetValue(_since), _since.Name, now), HistoryOptions.ParseBound(parsed.GetValue(_until), _until.Name, now));
         using var session = new WhySession(parsed.GetValue(common.AdminSocket)!);
         await OpenAsync(session, parsed, since, until, cancellationToken);
         var (source, packet) = (session.Source, ParsePacket(parsed));

@@ -7,7 +7,7 @@ using Fabric.Messages;
 namespace Fabric.Diagnosis;
 
 /// <summary>
-/// Finds the events that made a packet pass or fail. The result comes from the journals, and can then be confirmed with a private Open vSwitch.
+/// Finds the events that made a packet pass or fail. The result comes from the journals, and can then be confirmed with a temporary Open vSwitch.
 /// </summary>
 internal sealed class WhyQuery
 {
@@ -43,8 +43,7 @@ internal sealed class WhyQuery
         WhyReport.BuildAsync(_verdicts, _since, ImmutableDictionary<VerdictFlip, bool>.Empty, cancellationToken);
 
     /// <summary>
-    /// Returns the answer, and whether a private Open vSwitch with the historical flows confirms it. Without Open vSwitch, the answer stays
-    /// unconfirmed.
+    /// Builds the result, and confirms it in a temporary Open vSwitch with the historical flows. Without Open vSwitch, it stays unconfirmed.
     /// </summary>
     /// <param name="warn">Receives the reason if Open vSwitch is unavailable.</param>
     public async Task<WhyResult> ConfirmAsync(Action<string> warn, CancellationToken cancellationToken)

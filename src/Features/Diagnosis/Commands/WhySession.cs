@@ -19,9 +19,11 @@ internal sealed class WhySession(string adminSocket) : IDisposable
     /// <param name="range">Computes the time range, given the time of the newest evidence.</param>
     public async Task OpenAsync(string[]? journalPaths, bool mayBeLive, Func<DateTimeOffset, EvidenceQuery> range, CancellationToken cancellationToken)
     {
-        if (mayBeLive && await TryGetStatusAsync(cancellationToken) is { } status && (journalPaths is null || journalPaths.SequenceEqual([status.Journal.Path])))
+        if (mayBeLive && await TryGetStatusAsync(cancellationToken) is { } status
+            && (journalPaths is null || journalPaths.SequenceEqual([status.Journal.Path])))
         {
-            Dictionary<NodeName, string> localJournals = !_agent.IsRemote && File.Exists(status.Journal.Path) ? new() { [status.Node] = status.Journal.Path } : [];
+            Dictionary<NodeName, string> localJournals =
+                !_agent.IsRemote && File.Exists(status.Journal.Path) ? new() { [status.Node] = status.Journal.Path } : [];
             Source = await AgentEvidence.ConnectAsync(_agent, localJournals, range(DateTimeOffset.UtcNow), cancellationToken);
             return;
         }

@@ -26,7 +26,8 @@ internal static class WhyView
         }
         if (result.Flips.IsEmpty)
         {
-            output.Write(result.BeginsWithPod ? $"  the packet has been {(result.IsAnswered ? "answered" : "unanswered")} for as long as both ends have existed\n"
+            output.Write(result.BeginsWithPod
+                ? $"  the packet has been {(result.IsAnswered ? "answered" : "unanswered")} for as long as both ends have existed\n"
                 : result.Before == result.Now ? $"  none of the {result.Events} events since then has changed that; look further back with --since\n"
                 : $"  the packet has been {(result.IsAnswered ? "answered" : "unanswered")} ever since\n");
         }

@@ -15,7 +15,8 @@ public sealed class EvidenceEvents : FeatureEvents
 
     public override string StreamKind => Kind;
 
-    public override EventCatalog SeparateCatalog => field ??= new EventCatalog.Builder().Add("evidence-recorded/1", EvidenceJson.Default.EvidenceRecorded).Build();
+    public override EventCatalog SeparateCatalog =>
+        field ??= new EventCatalog.Builder().Add("evidence-recorded/1", EvidenceJson.Default.EvidenceRecorded).Build();
 
     public override IEnumerable<(string Manifest, JsonTypeInfo Json)> Snapshots =>
         [(SnapshotManifest, EvidenceJson.Default.EvidenceRecorded), new FeatureRecorder(Kind).SnapshotContract()];

@@ -40,5 +40,7 @@ internal static class JournalFaults
     }
 
     private static IEvent Unwrap(IEvent e) =>
-        e is ClusterEventObserved copy && ClusterEvents.Catalog.TryDecode(copy.Manifest, JsonMarshal.GetRawUtf8Value(copy.Payload), out var decoded) ? decoded : e;
+        e is ClusterEventObserved copy && ClusterEvents.Catalog.TryDecode(copy.Manifest, JsonMarshal.GetRawUtf8Value(copy.Payload), out var decoded)
+            ? decoded
+            : e;
 }

@@ -27,8 +27,8 @@ public sealed record AddressList(ImmutableArray<IpAddress> Addresses);
 /// <summary>What happened on a node in a time range, apart from its traffic.</summary>
 /// <param name="Labels">The pods with their latest labels.</param>
 /// <param name="Gaps">A warning for each missing part.</param>
-public sealed record NodeEvidence(ImmutableArray<ConnectionEnd> Pods, ImmutableArray<RecordedPod> Labels, ImmutableArray<NodeFault> Faults,
-    ImmutableArray<ObjectChange> Changes, ImmutableArray<ListenerScan> Scans, ImmutableArray<string> Gaps)
+public sealed record NodeEvidence(ImmutableArray<ConnectionEnd> Pods, [property: JsonPropertyName("labels")] ImmutableArray<RecordedPod> Labels,
+    ImmutableArray<NodeFault> Faults, ImmutableArray<ObjectChange> Changes, ImmutableArray<ListenerScan> Scans, ImmutableArray<string> Gaps)
 {
     /// <summary>The latest record of the pod NAMESPACE/NAME; null if there is none.</summary>
     public RecordedPod? FindPod(string? key) => Labels.Where(pod => $"{pod.Namespace}/{pod.Name}" == key).MaxBy(pod => pod.Last);

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Text.Json.Serialization;
 using Fabric.FlowRecords;
 using Fabric.Messages;
 
@@ -9,7 +10,7 @@ namespace Fabric.Diagnosis;
 /// <param name="Versions">Oldest first; empty if there was no such Service.</param>
 /// <param name="Others">Suggestions if the Service was not found: the namespace's other Services, and those with the same name elsewhere.</param>
 public sealed record ServiceTimeline(DateTimeOffset? RecordedSince, ImmutableArray<ServiceVersion> Versions, ImmutableArray<EndpointPeriod> Endpoints,
-    ImmutableArray<ObjectChange> Changes, ImmutableArray<string> Others)
+    ImmutableArray<ObjectChange> Changes, [property: JsonPropertyName("others")] ImmutableArray<string> Others)
 {
     /// <summary>Whether a flow's client asked for this Service, other than by a node port. Services may share a LoadBalancer IP.</summary>
     public bool IsAddressedBy(TrafficFlow flow) => Versions.Any(version => flow.Service switch

@@ -66,7 +66,8 @@ internal static class ServiceTimelineReader
     private static EvidenceRecorded DiffEvent(ServiceState before, ServiceState after)
     {
         var changes = after.ChangesSince(before).ToList();
-        var edited = changes.Where(c => c.Old?.EqualsExceptEndpoints(c.New) != true).Select(c => c.New ?? c.Old!).Select(f => (f.Namespace, f.Name)).ToHashSet();
+        var edited = changes.Where(c => c.Old?.EqualsExceptEndpoints(c.New) != true)
+            .Select(c => c.New ?? c.Old!).Select(f => (f.Namespace, f.Name)).ToHashSet();
         var frontends = edited.Count == 0 ? [] : after.Frontends.Where(f => edited.Contains((f.Namespace, f.Name)));
         return EvidenceRecorded.Empty with
         {

@@ -60,7 +60,8 @@ internal sealed class NameResolver(EvidenceSource source)
         };
     }
 
-    public async Task<ResolvedEndpoint?> FindServiceAsync(EndpointName name) => name.Kind is EndpointKind.Any or EndpointKind.Service ? ToEndpoint(await TimelineAsync(name)) : null;
+    public async Task<ResolvedEndpoint?> FindServiceAsync(EndpointName name) =>
+        name.Kind is EndpointKind.Any or EndpointKind.Service ? ToEndpoint(await TimelineAsync(name)) : null;
 
     private static ResolvedEndpoint? ToEndpoint(ServiceTimeline? timeline) =>
         timeline is { Versions: [.., var last] } ? new ResolvedEndpoint($"Service {last.Service.Key}", []) { Service = timeline } : null;
@@ -74,8 +75,8 @@ internal sealed class NameResolver(EvidenceSource source)
     {
         if (await IsPodAbsentAsync(name) && (await FindServiceAsync(name) ?? await FindWorkloadAsync(name)) is { } other)
             return other;
-        return await FindPodsAsync(name, useApi: false) ?? await FindServiceAsync(name) ?? await FindWorkloadAsync(name) ?? await FindPodsAsync(name, useApi: true)
-            ?? throw await NotFoundErrorAsync(name);
+        return await FindPodsAsync(name, useApi: false) ?? await FindServiceAsync(name) ?? await FindWorkloadAsync(name)
+            ?? await FindPodsAsync(name, useApi: true) ?? throw await NotFoundErrorAsync(name);
     }
 
     /// <summary>Whether a large cluster has no such pod now. Other kinds are then tried first, because finding a deleted pod queries every node.</summary>

@@ -33,12 +33,16 @@ internal sealed class ConnectionDiagnosis(EvidenceSource source, RoutePlan plan,
             throw new CommandException(ExitCode.Usage, "a ping has no port: leave out --port or --proto icmp");
         try
         {
-            return await DiagnoseAsync(source, new ConnectionQuery(clients, await names.ResolveTargetAsync(target, port, clients.Instances), protocol, port, isEstablished));
+            return await DiagnoseAsync(
+                source, new ConnectionQuery(clients, await names.ResolveTargetAsync(target, port, clients.Instances), protocol, port, isEstablished));
         }
         catch (UnknownNameException e) when (e.IsHidden)
         {
             // A client whose DNS lookup fails never connects, so the destination is hidden from a namespace-scoped user.
-            var unresolved = new ResolvedEndpoint($"{target}", []) { Domain = target.Kind == EndpointKind.Domain ? target.Name : $"{target.Name}.{target.Namespace}" };
+            var unresolved = new ResolvedEndpoint($"{target}", [])
+            {
+                Domain = target.Kind == EndpointKind.Domain ? target.Name : $"{target.Name}.{target.Namespace}",
+            };
             if (await DiagnoseAsync(source, new ConnectionQuery(clients, unresolved, protocol, port)) is { IsFailing: true } result)
                 return result;
             throw;
@@ -69,7 +73,9 @@ internal sealed class ConnectionDiagnosis(EvidenceSource source, RoutePlan plan,
         ImmutableArray<UnresponsiveNode> missing =
             [.. needed.Where(source.MissingNodes.ContainsKey).Order().Select(node => new UnresponsiveNode(node, source.MissingNodes[node]))];
         var isGone = !plan.Connection.Source.Instances.Any(client => client.Period.IsOpen && !client.Addresses.IsEmpty);
-        var (status, summary) = isGone ? SummarizeNoPod(incidents) : incidents is [{ To: null } first, ..] ? SummarizeFailing(first) : SummarizeNotFailing(incidents, missing);
+        var (status, summary) = isGone ? SummarizeNoPod(incidents)
+            : incidents is [{ To: null } first, ..] ? SummarizeFailing(first)
+            : SummarizeNotFailing(incidents, missing);
         var mostRelevant = plan.Routes.SelectMany(route => route.Findings).Where(finding => finding.Leg is not null).MaxBy(finding => finding.Period.To)?.Leg
             ?? plan.Routes.SelectMany(route => route.Legs).MaxBy(leg => leg.Period.To);
         var notes = plan.Notes.Union(Notes(status)).Union(source.Gaps);
@@ -132,7 +138,8 @@ internal sealed class ConnectionDiagnosis(EvidenceSource source, RoutePlan plan,
             return (DiagnosisStatus.Partly, $"{From} still reached {To} at {last}, although {incident.PeriodText} {incident.Reason}. Run fabric verify.");
         }
         var lookupRoutes = lookups.SelectMany(lookup => lookup.Routes).Where(route => route.Client.Period.IsOpen).ToList();
-        return _activeRoutes.TrueForAll(FailsCompletely) && !plan.IsTruncated || incident.Cause == Cause.Lookup || incident.IsOfLookup && lookupRoutes.TrueForAll(FailsCompletely)
+        return _activeRoutes.TrueForAll(FailsCompletely) && !plan.IsTruncated || incident.Cause == Cause.Lookup
+            || incident.IsOfLookup && lookupRoutes.TrueForAll(FailsCompletely)
             ? (DiagnosisStatus.Fails, $"{From} can't reach {To} {incident.PeriodText}: {incident.Reason}.")
             : (DiagnosisStatus.Partly, $"Some connections from {From} to {To} fail {incident.PeriodText}: {incident.Reason}.");
     }
@@ -141,7 +148,8 @@ internal sealed class ConnectionDiagnosis(EvidenceSource source, RoutePlan plan,
     {
         if (source.Team is { } team && plan.Routes.Count == 0)
         {
-            return (DiagnosisStatus.Unknown, TeamRouteFilter.BelongsToTeam(plan.Connection.Source, team) || TeamRouteFilter.BelongsToTeam(plan.Connection.Target, team)
+            var involvesTeam = TeamRouteFilter.BelongsToTeam(plan.Connection.Source, team) || TeamRouteFilter.BelongsToTeam(plan.Connection.Target, team);
+            return (DiagnosisStatus.Unknown, involvesTeam
                 ? $"No attempt from {From} to {To} was recorded. Try to connect, and ask again."
                 : $"Neither {From} nor {To} is in namespace {team.Namespace}. Ask about one of its pods or Services.");
         }
@@ -160,18 +168,20 @@ internal sealed class ConnectionDiagnosis(EvidenceSource source, RoutePlan plan,
             : legs.Exists(leg => !leg.IsFullyTraced) ? "its packets could not be traced through the pod network" : null;
         if (unknown is not null)
             return (DiagnosisStatus.Unknown, $"It is not known whether {From} reaches {To}: {unknown}.{earlier}");
-        var recent = _activeRoutes.SelectMany(route => route.Attempts.Where(p => p.Attempt.IsSuccess && IsConclusive(route, p.Attempt, p.Leg)), (_, p) => p.Attempt)
-            .ToList();
+        var recent = _activeRoutes
+            .SelectMany(route => route.Attempts.Where(p => p.Attempt.IsSuccess && IsConclusive(route, p.Attempt, p.Leg)), (_, p) => p.Attempt).ToList();
         if (recent.Count == 0)
             return (DiagnosisStatus.Allowed,
                 $"{From} is allowed to reach {To}, but no new connection was observed{(earlier.Length > 0 ? " since the failure" : "")}.{earlier}");
-        var proof = $"{DiagnosisText.Count(Math.Max(1, recent.Sum(a => a.Count)), "attempt")} succeeded, the last at {DiagnosisText.Time(recent.Max(a => a.Time))}";
+        var proof = $"{DiagnosisText.Count(Math.Max(1, recent.Sum(a => a.Count)), "attempt")} succeeded, "
+            + $"the last at {DiagnosisText.Time(recent.Max(a => a.Time))}";
         return plan.IsTruncated || plan.Connection.Target.Domain is not null && lookups.Count == 0
             ? (DiagnosisStatus.Allowed, $"No failure from {From} to {To} is known, and {proof}. Parts of the path were not checked.{earlier}")
             : (DiagnosisStatus.Works, $"{From} reaches {To}{(earlier.Length > 0 ? " again" : "")}: {proof}.{earlier}");
 
         // A success proves nothing for a replaced target, or if a failure has come since.
-        static bool IsConclusive(ClientRoute route, Attempt success, Leg? leg) => (leg is null || route.Legs.Exists(current => current.Period.IsOpen && current.Packet == leg.Packet))
+        static bool IsConclusive(ClientRoute route, Attempt success, Leg? leg) =>
+            (leg is null || route.Legs.Exists(current => current.Period.IsOpen && current.Packet == leg.Packet))
             && !route.Findings.Exists(finding => (finding.AppliesTo(leg) || finding.Leg!.Address == leg!.Address)
                 && (finding.Period.To - success.Time > Attempt.Tolerance || finding.Failures.Exists(f => f.Time > success.Time)));
     }

@@ -33,7 +33,9 @@ internal sealed class FailureSurvey(EvidenceSource source, string scope, Func<At
             // A team (a namespace-scoped user) may not use -A, so it is not suggested to one.
             var similar = UnknownNameException.FindSimilarNames(ns, (await names.ListPodsAsync()).Select(pod => pod.Namespace).OfType<string>());
             throw new UnknownNameException($"no pod of namespace {ns} is known since {DiagnosisText.Time(source.Range.Since)}. "
-                + (similar.Length > 0 ? $"Did you mean {DiagnosisText.List(similar, "or")}?" : $"Name another with -n{(source.Team is null ? ", or all with -A" : "")}."));
+                + (similar.Length > 0
+                    ? $"Did you mean {DiagnosisText.List(similar, "or")}?"
+                    : $"Name another with -n{(source.Team is null ? ", or all with -A" : "")}."));
         }
         var matchesPods = AddressFilter(pods);
         return await new FailureSurvey(source, $"in namespace {ns}", a => matchesPods(a) || a.Flow.Service?.Name?.Split('/')[0] == ns)
@@ -96,7 +98,10 @@ internal sealed class FailureSurvey(EvidenceSource source, string scope, Func<At
                 Target: a.Flow.Service?.Name ?? $"{a.Flow.RequestedAddress}", a.Protocol, a.RequestedPort))
             .OrderByDescending(group => group.Where(attempt => !attempt.IsSuccess).Sum(attempt => attempt.Count)).ToList();
         if (candidates.Count > MaxConnections)
-            notes.Add($"{DiagnosisText.Count(candidates.Count - MaxConnections, "smaller connection")} of this kind were not examined: fabric observe --failed lists all.");
+        {
+            notes.Add($"{DiagnosisText.Count(candidates.Count - MaxConnections, "smaller connection")} of this kind were not examined: "
+                + "fabric observe --failed lists all.");
+        }
         var plans = new List<RoutePlan>();
         foreach (var group in candidates.Take(MaxConnections))
             plans.Add(await new RoutePlanner(source, MaxLegs).PlanAsync(await ConnectionOfAsync([.. group])));
@@ -110,7 +115,8 @@ internal sealed class FailureSurvey(EvidenceSource source, string scope, Func<At
             .Where(i => i.HadAttempts || i.Cause is Cause.Mtu or Cause.SwitchDown or Cause.ConntrackFull or Cause.NodeDown)
                 .Concat(DnsDiagnosis.ErrorIncidents(failed, [], source.EndTime)).OrderByDescending(incident => (incident.To is null, incident.Attempts)),
         ];
-        var (status, summary) = Summarize(incidents, isComplete: source.MissingNodes.Count == 0 && records.Values.All(node => node.HasRecords), failed.Count > 0);
+        var (status, summary) = Summarize(
+            incidents, isComplete: source.MissingNodes.Count == 0 && records.Values.All(node => node.HasRecords), failed.Count > 0);
         return new DiagnosisResult(status, summary, source.Range.Since, source.EndTime, incidents, [.. notes.Union(source.Gaps)],
             [.. source.MissingNodes.OrderBy(node => node.Key).Select(node => new UnresponsiveNode(node.Key, node.Value))])
         {
@@ -135,8 +141,9 @@ internal sealed class FailureSurvey(EvidenceSource source, string scope, Func<At
         if (faulty.Count > MaxNodes)
             notes.Add($"{faulty.Count} nodes have recorded faults, and {MaxNodes} of them were examined.");
         var evidence = await source.QueryAsync(faulty.Take(MaxNodes), EvidenceRoutes.Node, _ => source.Range);
-        return Attempt.Extract(await source.QueryAsync(evidence.Keys, EvidenceRoutes.Attempts, _ => source.Range), source.Range).Where(a => a.IsSuccess && filter(a)
-            && evidence[a.Node].Faults.Any(fault => fault.Peer is null || fault.Peer == a.Flow.Source.Node || fault.Peer == a.Flow.Target.Node));
+        return Attempt.Extract(await source.QueryAsync(evidence.Keys, EvidenceRoutes.Attempts, _ => source.Range), source.Range)
+            .Where(a => a.IsSuccess && filter(a)
+                && evidence[a.Node].Faults.Any(fault => fault.Peer is null || fault.Peer == a.Flow.Source.Node || fault.Peer == a.Flow.Target.Node));
     }
 
     private async Task<ConnectionQuery> ConnectionOfAsync(List<Attempt> attempts)
@@ -160,7 +167,8 @@ internal sealed class FailureSurvey(EvidenceSource source, string scope, Func<At
         {
             [var only] => (DiagnosisStatus.Fails, $"Connections {scope} fail {only.PeriodText}: {only.Reason}."),
             [var largest, ..] all => (DiagnosisStatus.Fails, $"Connections {scope} fail for {all.Count} reasons. The largest: {largest.Reason}."),
-            _ when !incidents.IsEmpty => (healthy, $"No connection {scope} is known to fail now, after {DiagnosisText.Count(incidents.Length, "incident")} {since}."),
+            _ when !incidents.IsEmpty =>
+                (healthy, $"No connection {scope} is known to fail now, after {DiagnosisText.Count(incidents.Length, "incident")} {since}."),
             _ when hasFailures =>
                 (DiagnosisStatus.Unknown, $"Attempts {scope} have failed {since}, and their cause is not known: fabric observe --failed lists them."),
             _ => (healthy, $"No failed connection {scope} was recorded {since}{(isComplete ? "" : ", but records are missing")}."),

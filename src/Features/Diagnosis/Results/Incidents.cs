@@ -11,7 +11,8 @@ internal static class Incidents
         var all = from plan in plans from route in plan.Routes from finding in route.Findings select new RouteFinding(plan, route, finding);
         return
         [
-            .. all.GroupBy(part => (part.Finding.Cause, part.Finding.Reason)).SelectMany(GroupOverlapping).Where(IsReportable).Select(parts => Merge(parts, since))
+            .. all.GroupBy(part => (part.Finding.Cause, part.Finding.Reason)).SelectMany(GroupOverlapping)
+                .Where(IsReportable).Select(parts => Merge(parts, since))
                 .OrderByDescending(incident => (incident.To ?? DateTimeOffset.MaxValue, incident.Attempts)),
         ];
     }
@@ -96,7 +97,8 @@ internal static class Incidents
         var failed = (attempts, parts[0].Finding.Cause) switch
         {
             ( > 0, _) =>
-                $"{DiagnosisText.Count(attempts, "attempt")} {(attempts == 1 ? "was" : "were")} {outcome}, the last at {DiagnosisText.Time(failures.Max(a => a.Time))}.",
+                $"{DiagnosisText.Count(attempts, "attempt")} {(attempts == 1 ? "was" : "were")} {outcome}, "
+                + $"the last at {DiagnosisText.Time(failures.Max(a => a.Time))}.",
             (_, Cause.Mtu) => "Connections are established, and stall when they send more.",
             (_, Cause.SwitchDown or Cause.ConntrackFull) => "Attempts can't be recorded in this state.",
             _ when LiesBetweenFailures(parts, period) => "Its failed attempts are counted with the other incidents of that minute.",

@@ -49,7 +49,7 @@ internal sealed class AgentEvidence(AgentClient agent, ClusterHistory history, I
 
     public override async Task<IpAddress[]> ResolveDnsAsync(string name)
     {
-        // The query of a team (a namespace-scoped user) runs in a pod, whose resolver and search list would find other namespaces' Services.
+        // For a team (a namespace-scoped user), skip cluster names and the search list: they would reveal other namespaces' Services.
         if (Team is not null && name.Split('.').Contains("svc"))
             return [];
         name = Team is null ? name : $"{name}.";

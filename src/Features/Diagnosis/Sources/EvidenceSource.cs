@@ -60,7 +60,7 @@ internal abstract class EvidenceSource(ImmutableArray<KnownNode> nodes, Evidence
     /// <summary>Whether the evidence comes from running agents.</summary>
     public virtual bool IsLive => false;
 
-    /// <summary>The scope of a user who may see only one namespace (a team); null if the answer may show the whole cluster.</summary>
+    /// <summary>The scope of a user who may see only one namespace (a team); null if the result may show the whole cluster.</summary>
     public TeamScope? Team => _team?.Scope;
 
     /// <summary>Null unless the query is limited to a team's namespace.</summary>
@@ -134,8 +134,8 @@ internal abstract class EvidenceSource(ImmutableArray<KnownNode> nodes, Evidence
         where T : class
     {
         var responses = await NodeQuery.ForEachAsync(nodeNames.Distinct(), async node =>
-            (Node: node, Answer: await QueryAsync(node, route, query(node))), Cancellation);
-        return responses.Where(a => a.Answer is not null).ToDictionary(a => a.Node, a => a.Answer!);
+            (Node: node, Result: await QueryAsync(node, route, query(node))), Cancellation);
+        return responses.Where(a => a.Result is not null).ToDictionary(a => a.Node, a => a.Result!);
     }
 
     /// <summary>The paths of the available journals.</summary>

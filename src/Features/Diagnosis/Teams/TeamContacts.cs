@@ -18,12 +18,13 @@ internal sealed class TeamContacts(IReadOnlyCollection<TrafficRecord> records)
         ? contact.Record.Flow.Network == pod.Network && IsDuring(contact.Record, pod.Period)
         : $"{contact.End}" == pod.Pod);
 
-    /// <summary>Whether the team's node has recorded the same connections as a node that did not know the pod's name.</summary>
+    /// <summary>Whether the team's own records include this flow. It identifies flows that another node recorded without the pod's name.</summary>
     public bool HasFlow(TrafficFlow flow, OutcomeCount attempts) => _pods[flow.Source.Address].Any(contact =>
         KeyOf(contact.Record.Flow) == KeyOf(flow) && IsDuring(contact.Record, new Period(attempts.First, attempts.Last)));
 
     public bool HasLeg(ClientRoute route, Leg leg) => _pods[route.Source].Any(contact =>
-        KeyOf(contact.Record.Flow) == (route.Client.Network, route.Source, leg.Address, (byte)route.Protocol, leg.Port) && IsDuring(contact.Record, leg.Period));
+        KeyOf(contact.Record.Flow) == (route.Client.Network, route.Source, leg.Address, (byte)route.Protocol, leg.Port)
+        && IsDuring(contact.Record, leg.Period));
 
     /// <summary>Whether a record involves the Service. For headless Services and denials behind kube-proxy, records have only the endpoint.</summary>
     public bool HasService(ServiceTimeline service)
@@ -37,7 +38,8 @@ internal sealed class TeamContacts(IReadOnlyCollection<TrafficRecord> records)
             flow is { Service: not null } or { Target.Kind: TrafficEndKind.Node } && nodePorts.Contains(flow.Service?.Port ?? flow.Port);
     }
 
-    private static bool IsDuring(TrafficRecord record, Period period) => period.Overlaps(new Period(record.First - Attempt.Tolerance, record.Last + Attempt.Tolerance));
+    private static bool IsDuring(TrafficRecord record, Period period) =>
+        period.Overlaps(new Period(record.First - Attempt.Tolerance, record.Last + Attempt.Tolerance));
 
     private static (NetworkName?, IpAddress, IpAddress, byte, ushort) KeyOf(TrafficFlow flow) =>
         (flow.Network, flow.Source.Address, flow.Target.Address, flow.Protocol, flow.Port);

@@ -80,7 +80,7 @@ internal sealed class TeamEvidence(TeamScope team, TeamContacts contacts)
     private bool IsVisible(TrafficFlow flow, OutcomeCount attempts) => attempts.First >= team.Since
         && (_flows.Includes(flow) || flow.Lookup is null && (flow.Source.IsUnnamed || flow.Target.IsUnnamed) && contacts.HasFlow(flow, attempts));
 
-    /// <summary>A Service that the team may not know gets the same answer as one that does not exist.</summary>
+    /// <summary>Redacts or hides another namespace's Service. A hidden Service looks like one that does not exist.</summary>
     private ServiceTimeline FilterService(ServiceTimeline timeline, EvidenceQuery query) => timeline.Versions switch
     {
         [.., var last] when team.Owns(last.Service.Key) =>

@@ -13,7 +13,8 @@ internal sealed class TeamRouteFilter(EvidenceSource source, TeamScope team, Tea
 
     public static Remedy TeamReferral(string ns) => new($"Send this answer to the team of namespace {ns}, which can see the details.");
 
-    public static bool BelongsToTeam(ResolvedEndpoint endpoint, TeamScope scope) => scope.Owns(endpoint.Service?.Versions[^1].Service.Key) || endpoint.Instances.Any(end => scope.Owns(end.Pod));
+    public static bool BelongsToTeam(ResolvedEndpoint endpoint, TeamScope scope) =>
+        scope.Owns(endpoint.Service?.Versions[^1].Service.Key) || endpoint.Instances.Any(end => scope.Owns(end.Pod));
 
     public void Apply(RoutePlan plan)
     {

@@ -29,9 +29,12 @@ internal sealed class TeamRuleFindings(
         }
 
         if (verdict.Pod.Namespace != team.Namespace)
-            return new Finding(Cause.Policy, TeamFlows.DenialReason(verdict.Pod.Namespace), period, leg) { Remedy = TeamRouteFilter.TeamReferral(verdict.Pod.Namespace) };
+        {
+            var referral = TeamRouteFilter.TeamReferral(verdict.Pod.Namespace);
+            return new Finding(Cause.Policy, TeamFlows.DenialReason(verdict.Pod.Namespace), period, leg) { Remedy = referral };
+        }
 
-        // Other features' remedies and notes are about the sender's DNS answers.
+        // Show other features' remedies and notes only if the team's pod is the sender, because they reveal the sender's DNS answers.
         var isSender = verdict.Direction == PolicyDirection.Egress && !exchange.HasArrived;
         var visibleDrop = isSender ? dropped : dropped with { Explanation = dropped.Explanation! with { Remedy = verdict.Remedy } };
         var notes = isSender ? await ITraceStep.CollectNotesAsync(exchange, histories, last, cancellationToken) : [];

@@ -26,7 +26,7 @@ internal sealed class DnsInterceptor(DnsOptions options, DnsConnector connect, A
     /// <summary>The delay between batches while a pod exceeds its rate limit for new addresses.</summary>
     private static readonly TimeSpan s_throttleDelay = TimeSpan.FromMilliseconds(5);
 
-    /// <summary>After the lease has ended, the datapath's cache holds answers until its next revalidation, which usually takes milliseconds.</summary>
+    /// <summary>How long to drain at shutdown: cached datapath flows divert answers until revalidation, which usually takes milliseconds.</summary>
     private static readonly TimeSpan s_drainTime = TimeSpan.FromMilliseconds(300), s_stopTimeout = TimeSpan.FromSeconds(2);
 
     private readonly SynchronizationContext _loop = SynchronizationContext.Current

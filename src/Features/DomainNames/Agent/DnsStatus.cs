@@ -39,7 +39,8 @@ internal sealed class DnsStatus(DnsInterceptor interceptor, AnswerLearner learne
         if (learner.Statistics.LastEviction is var (evictedAt, evictingPod, limit) && now - evictedAt < s_reportDuration)
         {
             yield return ("Evicting",
-                $"pod {evictingPod} has lost allowed addresses before they expired: raise --dns-max-{(limit == AnswerChange.EvictedByNames ? "names" : "addresses")}");
+                $"pod {evictingPod} has lost allowed addresses before they expired: "
+                + $"raise --dns-max-{(limit == AnswerChange.EvictedByNames ? "names" : "addresses")}");
         }
 
         if (learner.Statistics.LastUnread is var (unreadAt, throttledPod) && now - unreadAt < s_reportDuration)

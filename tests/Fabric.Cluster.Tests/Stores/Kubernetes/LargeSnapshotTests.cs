@@ -37,7 +37,7 @@ public sealed class LargeSnapshotTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task An_unfinished_one_is_never_read_and_delays_only_other_agents(bool isRetried)
+    public async Task An_unfinished_snapshot_is_never_read_and_delays_only_other_agents(bool isRetried)
     {
         var api = _cluster.Connect();
         await using KubernetesClusterStore writer = _cluster.Open(api: api), other = _cluster.Open();

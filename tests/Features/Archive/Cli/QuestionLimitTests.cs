@@ -72,7 +72,8 @@ public sealed class QuestionLimitTests
         var unused = new IPEndPoint(IPAddress.Loopback, 0);
         using var runner = new QueryRunner(
             new UserApiOptions(new KubernetesTarget(), unused, unused, "/bin/sh", s_limits), TimeProvider.System, NullLogger<QueryRunner>.Instance);
-        return await runner.RunAsync(new CommandRequest(["-c", script], [.. "input"u8]), new TeamScope("shop", default, default), new NodeName("a"), (part, _) =>
+        var scriptRequest = new CommandRequest(["-c", script], [.. "input"u8]);
+        return await runner.RunAsync(scriptRequest, new TeamScope("shop", default, default), new NodeName("a"), (part, _) =>
         {
             read(Encoding.UTF8.GetString(part.Output ?? part.Error!));
             return Task.CompletedTask;

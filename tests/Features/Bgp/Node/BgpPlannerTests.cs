@@ -136,7 +136,8 @@ public sealed class BgpPlannerTests
         _world.Pools = initial with
         {
             Pools = initial.Pools.Add(pool, [AddressRange.Parse(range)]),
-            Held = initial.Held.Add(address, [new ClusterAddresses.VirtualIpAllocation("old", new AddressOwner("Service", "shop", "s1", "uid"), default, null)]),
+            Held = initial.Held.Add(address,
+                [new ClusterAddresses.VirtualIpAllocation("old", new AddressOwner("Service", "shop", "s1", "uid"), default, null)]),
         };
 
         _world.Service(1).Advertise("public", $"advertise: [LoadBalancerIP], addressPools: [{selected}]");

@@ -84,7 +84,8 @@ public sealed class RecordedConnectionsTests : IDisposable
             TrafficReader.Read(File, A, new TrafficQuery(DateTimeOffset.UnixEpoch, null, TrafficFilter.All), default).Records;
 
         IEnumerable<string> Lines() => Records().Select(r =>
-            $"{r.Flow.Source} {r.Flow.Target} {r.Flow.Service?.Name ?? "-"} {r.Flow.PortName} {r.Counts.Connections} {EnumNames.Of(r.Flow.Verdict)}").Order(StringComparer.Ordinal);
+            $"{r.Flow.Source} {r.Flow.Target} {r.Flow.Service?.Name ?? "-"} {r.Flow.PortName} {r.Counts.Connections} {EnumNames.Of(r.Flow.Verdict)}")
+            .Order(StringComparer.Ordinal);
     }
 
     private static string Stored([CallerFilePath] string self = "") => Path.Combine(Path.GetDirectoryName(self)!, "Stored");

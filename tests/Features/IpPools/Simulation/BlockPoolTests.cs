@@ -146,7 +146,8 @@ public sealed class BlockPoolTests
         Assert.Equal("10.60.1.2 fd00:60:1::2", world.Start("a", 0, "web").Addresses);
         Assert.Equal("10.60.9.2", world.Start("b", 0, "other").Addresses);
 
-        foreach (var (cidr, text) in new[] { ("10.60.2.1/24", ".cidr must be"), ("10.60.2.0/31", ": 10.60.2.0/31 has no addresses"), ("10.60.1.0/24", ": 10.60.1.0/24 overlaps") })
+        foreach (var (cidr, text) in
+            new[] { ("10.60.2.1/24", ".cidr must be"), ("10.60.2.0/31", ": 10.60.2.0/31 has no addresses"), ("10.60.1.0/24", ": 10.60.1.0/24 overlaps") })
         {
             world.PutPool("web", $"{Subnets(1, 6)}, {{cidr: {cidr}}}");
             world.AwaitStatus(Pools, "web", $"Invalid: spec.subnets[2]{text}");

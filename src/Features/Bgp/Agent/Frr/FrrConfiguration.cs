@@ -12,7 +12,7 @@ namespace Fabric.Bgp.Agent;
 /// </remarks>
 internal sealed class FrrConfiguration
 {
-    /// <summary>Keeps a router's full table out of the node. The session restarts a minute after it is exceeded.</summary>
+    /// <summary>The maximum-prefix limit, which keeps a full routing table out. A session that exceeds it restarts after a minute.</summary>
     private const int MaxLearnedRoutes = 100_000;
 
     private const int ConnectRetrySeconds = 5;
@@ -33,7 +33,7 @@ internal sealed class FrrConfiguration
             Families[route.Prefix.IsV6].Add($"network {route.Prefix} route-map {tagging[route.Export]}");
     }
 
-    /// <summary>Null without neighbors: then there is no BGP instance.</summary>
+    /// <summary>The local AS. Null without neighbors, in which case there is no BGP instance.</summary>
     public uint? Asn { get; }
 
     public IpAddress RouterId { get; }
@@ -43,7 +43,7 @@ internal sealed class FrrConfiguration
     /// <summary>Route maps and prefix lists, by the command that names them.</summary>
     public SortedDictionary<string, string[]> Filters { get; } = new(StringComparer.Ordinal);
 
-    /// <summary>By address or interface. The last command is the description.</summary>
+    /// <summary>Each neighbor's commands, by address or interface. The last command is the description.</summary>
     public Dictionary<string, string[]> Neighbors { get; } = new(StringComparer.Ordinal);
 
     /// <summary>The commands of each address family, by whether it is IPv6. FRR prints these as they are given.</summary>
@@ -60,7 +60,7 @@ internal sealed class FrrConfiguration
 
     public static string FamilyCommand(bool isV6) => $"address-family {(isV6 ? "ipv6" : "ipv4")} unicast";
 
-    /// <summary>The file that bgpd starts with. It opens no session before it has read all of it, so its End-of-RIB comes after all routes.</summary>
+    /// <summary>Renders bgpd's startup file. bgpd reads the whole file before it opens sessions, so its End-of-RIB follows all routes.</summary>
     public string BgpdFile() => Asn is null ? "" : Lines(
     [
         .. Filters.Values.SelectMany(commands => commands), $"router bgp {Asn}", .. Settings, .. Neighbors.Values.SelectMany(commands => commands),
@@ -71,7 +71,8 @@ internal sealed class FrrConfiguration
 
     private static string Lines(IEnumerable<string> commands) => string.Join('\n', commands) + '\n';
 
-    private static string HashName(IEnumerable<string> content) => $"fabric-{Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(Lines(content))), 0, 8)}";
+    private static string HashName(IEnumerable<string> content) =>
+        $"fabric-{Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(Lines(content))), 0, 8)}";
 
     private void AddNeighbor(BgpNeighbor neighbor, BgpPlan plan, BgpExport[] exports)
     {

@@ -23,7 +23,8 @@ internal sealed class FrrSpeaker(string directory, TimeProvider time) : IBgpSpea
     public static string? WarningFor(Version? version) =>
         version is not null && version < s_minVersion ? $"FRR {version} is not supported: install {s_minVersion} or later" : null;
 
-    public async Task<ImmutableArray<string>> ApplyAsync(BgpPlan plan, ImmutableArray<BgpExport> previousExports, bool isAudit, CancellationToken cancellationToken)
+    public async Task<ImmutableArray<string>> ApplyAsync(
+        BgpPlan plan, ImmutableArray<BgpExport> previousExports, bool isAudit, CancellationToken cancellationToken)
     {
         var desired = new FrrConfiguration(plan, previousExports);
         var (file, profiles) = (desired.BgpdFile(), desired.BfddFile());

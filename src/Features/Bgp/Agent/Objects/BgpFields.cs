@@ -10,7 +10,7 @@ namespace Fabric.Bgp.Agent;
 /// <remarks>Each method throws a <see cref="FormatException"/> that names the field.</remarks>
 internal static partial class BgpFields
 {
-    /// <summary>RFC 8326.</summary>
+    /// <summary>The GRACEFUL_SHUTDOWN community (RFC 8326).</summary>
     public const string GracefulShutdown = "65535:0";
 
     /// <summary>The limit of Linux's TCP MD5 keys.</summary>
@@ -49,7 +49,7 @@ internal static partial class BgpFields
     public static InterfaceName Interface(string field, string text) => InterfacePattern().IsMatch(text) ? new InterfaceName(text)
         : throw new FormatException($"{field} must be a letter and up to 14 letters, digits, '_', '.' or '-', not '{Truncate(text)}'");
 
-    /// <summary>A final newline does not count, because editors and <c>echo</c> add one.</summary>
+    /// <summary>Parses a TCP MD5 password. A trailing newline is ignored, because editors and <c>echo</c> add one.</summary>
     public static BgpPassword Password(string field, byte[] bytes) => Encoding.Latin1.GetString(bytes).TrimEnd('\r', '\n') is var text
         && text.Length is > 0 and <= MaxPasswordLength && text.All(c => c is > ' ' and <= '~')
             ? new BgpPassword(text)

@@ -12,7 +12,7 @@ namespace Fabric.Bgp.Agent;
 internal sealed record BgpObjectSet(
     ImmutableArray<BgpPeer> Peers, ImmutableArray<BgpAdvertisement> Advertisements, ImmutableDictionary<string, BgpObjectFault> Faults);
 
-/// <param name="Object">KIND NAME</param>
+/// <param name="Object">The object's kind and name, as in <c>BGPPeer tor</c>.</param>
 internal sealed record BgpObjectFault(string Object, string Message);
 
 /// <summary>Watches the BGPPeers, their Secrets and the BGPAdvertisements. Lives on the event loop.</summary>

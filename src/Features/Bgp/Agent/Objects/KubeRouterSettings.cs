@@ -22,7 +22,8 @@ internal sealed record KubeRouterSettings(uint? Asn, ImmutableArray<BgpNeighbor>
 
     /// <summary>Whether a Service's annotation turns the advertisement of an address on or off; null without one.</summary>
     public static bool? IsAdvertised(ObjectMeta service, BgpRouteKind kind) =>
-        service.Annotations?.GetValueOrDefault($"{Prefix}service.advertise.{EnumNames.Of(kind)}") is { } text && bool.TryParse(text, out var isOn) ? isOn : null;
+        service.Annotations?.GetValueOrDefault($"{Prefix}service.advertise.{EnumNames.Of(kind)}") is { } text
+        && bool.TryParse(text, out var isOn) ? isOn : null;
 
     /// <param name="faults">Receives a sentence for each annotation that is invalid, and so ignored.</param>
     public static KubeRouterSettings Of(ObjectMeta node, ICollection<string> faults)

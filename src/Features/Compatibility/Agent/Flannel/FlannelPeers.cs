@@ -15,7 +15,8 @@ namespace Fabric.Compatibility.Agent;
 /// Those nodes need no change. A migrated Node keeps flannel's annotations, so they keep sending its pods' packets to its address, and Fabric's bridge
 /// accepts any destination MAC from a tunnel.
 /// </remarks>
-internal sealed class FlannelPeers(IKubernetesApi api, NodeParameters node, NodeProjection projection, IEntityHost host, TimeProvider time, ILogger<FlannelPeers> log)
+internal sealed class FlannelPeers(
+    IKubernetesApi api, NodeParameters node, NodeProjection projection, IEntityHost host, TimeProvider time, ILogger<FlannelPeers> log)
     : IAgentPart
 {
     /// <summary>Refuses leftover flannel devices: they would occupy the overlay port, and their routes are more specific than Fabric's.</summary>

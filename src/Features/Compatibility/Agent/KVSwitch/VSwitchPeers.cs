@@ -10,7 +10,8 @@ using Microsoft.Extensions.Logging;
 namespace Fabric.Compatibility.Agent;
 
 /// <summary>Tunnels to the nodes that still run k-vswitch.</summary>
-public sealed class VSwitchPeers(IKubernetesApi api, NodeOptions options, NodeProjection projection, IEntityHost host, TimeProvider time, ILogger<VSwitchPeers> log)
+public sealed class VSwitchPeers(
+    IKubernetesApi api, NodeOptions options, NodeProjection projection, IEntityHost host, TimeProvider time, ILogger<VSwitchPeers> log)
     : IAgentPart
 {
     /// <summary>The key that k-vswitch's tunnels carry.</summary>

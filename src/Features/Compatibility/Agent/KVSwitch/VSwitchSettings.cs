@@ -9,7 +9,8 @@ namespace Fabric.Compatibility.Agent;
 /// <summary>k-vswitch's settings, under its own key names.</summary>
 /// <param name="Source">The origin of the settings, for messages.</param>
 /// <param name="IsOfOneNode">Whether they apply to one node. If they differ from this agent's options, only that node is unreachable.</param>
-public sealed record VSwitchSettings(string Source, bool IsOfOneNode, ImmutableSortedDictionary<string, string> Values)
+public sealed record VSwitchSettings(
+    string Source, [property: JsonPropertyName("IsOfOneNode")] bool IsOfOneNode, ImmutableSortedDictionary<string, string> Values)
 {
     private static readonly (string Key, string Option)[] s_options =
         [("clusterCIDR", "cluster-cidr"), ("serviceCIDR", "service-cidr"), ("overlayType", "overlay")];
@@ -44,7 +45,7 @@ public sealed record VSwitchSettings(string Source, bool IsOfOneNode, ImmutableS
         return added;
     }
 
-    /// <summary>The agent's CIDRs may be wider, and have a second family.</summary>
+    /// <summary>Whether an option agrees with k-vswitch's value. The agent's CIDRs may be wider, and have a second IP family.</summary>
     private static bool IsCompatible(string option, string agentValue, string vswitchValue) => option == "overlay"
         ? agentValue == vswitchValue
         : Cidr.TryParse(vswitchValue, CultureInfo.InvariantCulture, out var cidr) && agentValue.Split(',', StringSplitOptions.TrimEntries).Any(

@@ -24,7 +24,7 @@ public sealed class VSwitchSettingsReader(IKubernetesApi api, string stateDir, A
         try
         {
             var found = await ReadConfigMapAsync(cancellationToken) is { Values.IsEmpty: false } map ? [map] : await ReadObjectsAsync(cancellationToken);
-            // Other nodes still use the stored settings, and a different overlay type would disconnect this node.
+            // If the objects were deleted, use the cache: other nodes still use those settings, and a different overlay type would disconnect this node.
             return found.IsEmpty ? ReadCache() ?? found : found;
         }
         catch (KubernetesException e)

@@ -19,7 +19,7 @@ public sealed record LinenRequirement(NetworkName Network, InterfaceName LinuxBr
 {
     public override string ToString() => $"{Network} {LinuxBridge} {Controller ?? "-"} {string.Join(',', Vteps)}";
 
-    /// <summary>Null if the text has been modified and is no longer valid.</summary>
+    /// <summary>Parses the stored form; null if the text has been modified and is no longer valid.</summary>
     public static LinenRequirement? Parse(string text) =>
         text.Split(' ') is [var network, var bridge, var controller, var vteps]
         && NetworkName.TryParse(network, null, out var name) && InterfaceName.TryParse(bridge, null, out var link)
@@ -54,7 +54,8 @@ public sealed class LinenBridges(Func<OpenVSwitchDatabase?> database, string dat
 
     /// <summary>The attachments that currently need the bridges, according to OVSDB.</summary>
     /// <exception cref="SwitchException">Open vSwitch does not answer.</exception>
-    public IEnumerable<(string Bridge, AttachmentId Attachment, LinenRequirement Need)> ListRequirements() => RequirementsOf(Database().View.Bridges.Values);
+    public IEnumerable<(string Bridge, AttachmentId Attachment, LinenRequirement Requirement)> ListRequirements() =>
+        RequirementsOf(Database().View.Bridges.Values);
 
     /// <summary>Records the pod's requirements, and creates any missing bridge and ports. Completes when Open vSwitch has applied the change.</summary>
     /// <param name="members">The other nodes of the cluster.</param>
@@ -65,8 +66,8 @@ public sealed class LinenBridges(Func<OpenVSwitchDatabase?> database, string dat
         {
             if (!HasMaster(bridge) && UplinkPorts.AddressOf(new InterfaceName(bridge)) is { } nodeAddress)
             {
-                throw new SwitchException($"join bridge {bridge}", $"{bridge} has the node's own address {nodeAddress}, which would be cut off: name another ovsBridge",
-                    isTransient: false);
+                throw new SwitchException($"join bridge {bridge}",
+                    $"{bridge} has the node's own address {nodeAddress}, which would be cut off: name another ovsBridge", isTransient: false);
             }
             if (!db.View.Bridges.ContainsKey(bridge))
                 await db.EnsureBridgeAsync(new BridgeSpec(bridge, datapathType) { FailMode = "standalone", ExternalIds = s_createdIds }, cancellationToken);
@@ -135,7 +136,7 @@ public sealed class LinenBridges(Func<OpenVSwitchDatabase?> database, string dat
         }
     }
 
-    private static IEnumerable<(string Bridge, AttachmentId Attachment, LinenRequirement Need)> RequirementsOf(IEnumerable<BridgeRow> bridges) =>
+    private static IEnumerable<(string Bridge, AttachmentId Attachment, LinenRequirement Requirement)> RequirementsOf(IEnumerable<BridgeRow> bridges) =>
         from row in bridges
         from pair in row.ExternalIds
         where pair.Key.StartsWith(RequirementKey, StringComparison.Ordinal)
@@ -143,12 +144,13 @@ public sealed class LinenBridges(Func<OpenVSwitchDatabase?> database, string dat
         where requirement is not null && AttachmentId.TryParse(pair.Key.AsSpan(RequirementKey.Length), CultureInfo.InvariantCulture, out _)
         select (row.Name, AttachmentId.Parse(pair.Key.AsSpan(RequirementKey.Length), CultureInfo.InvariantCulture), requirement);
 
-    private static IEnumerable<PortRow> CreatedPorts(OpenVSwitchView view, string bridge) => view.PortsOf(bridge).Where(p => p.ExternalIds.ContainsKey(CreatedKey));
+    private static IEnumerable<PortRow> CreatedPorts(OpenVSwitchView view, string bridge) =>
+        view.PortsOf(bridge).Where(p => p.ExternalIds.ContainsKey(CreatedKey));
 
     private static async Task EnsureAsync(OpenVSwitchDatabase db, string bridge, ImmutableArray<IpAddress> members, CancellationToken cancellationToken)
     {
         var view = db.View;
-        if (!view.Bridges.TryGetValue(bridge, out var row) || RequirementsOf([row]).Select(n => n.Need).ToArray() is not { Length: > 0 } requirements)
+        if (!view.Bridges.TryGetValue(bridge, out var row) || RequirementsOf([row]).Select(n => n.Requirement).ToArray() is not { Length: > 0 } requirements)
             return;
         var remotes = requirements.SelectMany(n => n.Vteps).Concat(members).Distinct().Where(ip => !Underlay.IsLocalAddress(ip)).ToImmutableSortedSet();
         var tunnelsByRemote = view.PortsOf(bridge).Where(p => view.Interfaces.GetValueOrDefault(p.Name) is { Type: "vxlan" })
@@ -192,7 +194,9 @@ public sealed class LinenBridges(Func<OpenVSwitchDatabase?> database, string dat
             transaction = transaction.Insert("Controller", OvsdbRow.Empty.With("target", controller), out var row);
             value = OvsdbValue.Of(row);
         }
-        OvsdbMutation[] mutations = controller is null ? [DeleteExternalId(ControllerKey)] : [.. OvsdbMutation.SetPairs("external_ids", Pair(ControllerKey, controller))];
+        OvsdbMutation[] mutations = controller is null
+            ? [DeleteExternalId(ControllerKey)]
+            : [.. OvsdbMutation.SetPairs("external_ids", Pair(ControllerKey, controller))];
         await db.CommitAsync(transaction.With(
             new OvsdbOperation.Update("Bridge", [OvsdbCondition.Equal("name", bridge)], OvsdbRow.Empty.With("controller", value)),
             new OvsdbOperation.Mutate("Bridge", [OvsdbCondition.Equal("name", bridge)], [.. mutations])), cancellationToken);

@@ -108,7 +108,8 @@ public sealed class LinenService(LinenBridges bridges, NodeProjection projection
                 if (request.Command == CniCommand.Check && bridges.ListRequirements().All(n => n.Attachment != request.Attachment))
                     return Failed(request, CniErrors.UnknownContainer(request.Attachment!.Value, request.Configuration.Network, request.Correlation));
                 await bridges.AttachAsync(config.OvsBridge.Value, request.Attachment!.Value,
-                    new LinenRequirement(request.Configuration.Network, config.LinuxBridge, config.Vteps, config.Controller), PeerAddresses(), cancellationToken);
+                    new LinenRequirement(request.Configuration.Network, config.LinuxBridge, config.Vteps, config.Controller),
+                    PeerAddresses(), cancellationToken);
                 return request.Command == CniCommand.Check ? CniReply.Done
                     : CniReply.Added(request.Configuration.PrevResult!, request.Configuration.CniVersion);
             case CniCommand.Del:

@@ -81,7 +81,8 @@ internal sealed class ChainNeighborFlusher(NodeProjection projection, Reconciler
         // The flows lag behind the journal, so the reconciler will call this again.
         if (reconciler.ReconciledOrdering < projection.State.Ordering)
             return;
-        var current = projection.State.Networks.Values.Where(n => n.Transits is { IsDefaultOrEmpty: false }).ToDictionary(n => n.Network, n => n.Transits!.Value);
+        var current = projection.State.Networks.Values.Where(n => n.Transits is { IsDefaultOrEmpty: false })
+            .ToDictionary(n => n.Network, n => n.Transits!.Value);
         foreach (var network in current.Keys.Union(_programmed.Keys))
         {
             var hops = HopsOf(current, network);

@@ -26,9 +26,11 @@ public sealed record ChainPlan(
         const string Field = "spec.routingSpec.networkChain";
         ImmutableArray<ImmutableArray<ChainNetwork>> networks =
         [
-            EndNetworks(chain.HeadNetwork, chain.Left), .. chain.InnerNetworks.Select(b => ImmutableArray.Create(RequireNetwork(b))), EndNetworks(chain.TailNetwork, chain.Right),
+            EndNetworks(chain.HeadNetwork, chain.Left),
+            .. chain.InnerNetworks.Select(b => ImmutableArray.Create(RequireNetwork(b))),
+            EndNetworks(chain.TailNetwork, chain.Right),
         ];
-        // There are two pods while a Deployment replaces its pod.
+        // Take the oldest matching pod: there are two during a rolling update.
         ImmutableArray<ChainPod> hops =
         [
             .. chain.Hops.Select(h => podsOf(h) is [var pod, ..] ? pod
@@ -66,7 +68,8 @@ public sealed record ChainPlan(
                     : $"{end.Path}.networkName is '{end.Network}', and there is no such network");
             }
             return end.Gateway is not { } gateway || resolved.Subnet.Contains(gateway) ? resolved
-                : throw new FormatException($"{end.Path}.gatewayIp must be an address of network {resolved.Name}, which has {resolved.Subnet}, not '{gateway}'");
+                : throw new FormatException(
+                    $"{end.Path}.gatewayIp must be an address of network {resolved.Name}, which has {resolved.Subnet}, not '{gateway}'");
         }
     }
 

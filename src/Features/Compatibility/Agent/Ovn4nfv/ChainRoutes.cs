@@ -13,7 +13,7 @@ namespace Fabric.Compatibility.Agent;
 /// <param name="sysctl">Must be writable, at least under <c>net/</c>.</param>
 public sealed class ChainRoutes(Sysctl sysctl)
 {
-    /// <summary>Free for private use, like all numbers from 5 to 255 that rtnetlink.h does not define.</summary>
+    /// <summary>The protocol number of Fabric's routes. It is free for private use, like all numbers from 5 to 255 that rtnetlink.h does not define.</summary>
     private const byte Protocol = 0xFA;
 
     private static readonly Cidr[] s_halves = [new(IpAddress.V4(0), 1), new(IpAddress.V4(0x8000_0000), 1)];
@@ -58,7 +58,8 @@ public sealed class ChainRoutes(Sysctl sysctl)
         {
             desired.AddRange(bypassCidrs.Where(c => !c.IsV6).Select(c => new Route
             {
-                Destination = new(c.Network.ToNet(), c.PrefixLength), Gateway = defaultRoute.Gateway, OnLink = true, LinkIndex = defaultRoute.LinkIndex, Protocol = Protocol,
+                Destination = new(c.Network.ToNet(), c.PrefixLength), Gateway = defaultRoute.Gateway, OnLink = true,
+                LinkIndex = defaultRoute.LinkIndex, Protocol = Protocol,
             }));
         }
         foreach (var stale in existing.Where(r => r.Protocol == Protocol && !desired.Exists(w => IsSame(w, r))))

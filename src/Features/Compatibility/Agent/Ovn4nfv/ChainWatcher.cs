@@ -20,7 +20,7 @@ public sealed class ChainWatcher(IKubernetesApi api, TimeProvider time)
 
     private readonly Informer<Ovn4nfvObject, Ovn4nfvObject> _chains = CreateInformer(api, "NetworkChaining", time);
     private readonly Informer<Ovn4nfvObject, Ovn4nfvObject>[] _networks = [CreateInformer(api, "Network", time), CreateInformer(api, "ProviderNetwork", time)];
-    private readonly Dictionary<ObjectQuery, (Informer<PodObject, ObservedPod> Pods, CancellationTokenSource End, Task Run)> _pods = [];
+    private readonly Dictionary<ObjectQuery, (Informer<PodObject, ObservedPod> Pods, CancellationTokenSource Cancellation, Task Run)> _pods = [];
 
     /// <summary>Raised whenever the result of <see cref="Snapshot"/> changes.</summary>
     public ChangeSignal Changed { get; } = new();
@@ -76,7 +76,7 @@ public sealed class ChainWatcher(IKubernetesApi api, TimeProvider time)
     private async Task StopWatchAsync(ObjectQuery query)
     {
         _pods.Remove(query, out var watch);
-        watch.End.Cancel();
+        watch.Cancellation.Cancel();
         try
         {
             await watch.Run;
@@ -85,7 +85,7 @@ public sealed class ChainWatcher(IKubernetesApi api, TimeProvider time)
         {
             // This is the normal exit of a cancelled informer.
         }
-        watch.End.Dispose();
+        watch.Cancellation.Dispose();
     }
 
     private IEnumerable<ObjectQuery> PodQueries() => _chains.Objects.Values.Select(Read).Where(r => r.Chain is not null)
@@ -110,7 +110,8 @@ public sealed class ChainWatcher(IKubernetesApi api, TimeProvider time)
             return (stored, null, null, fault);
         try
         {
-            var plan = ChainPlan.Of(ObjectKey.Of(stored).ToString(), chain, NetworkByName, NetworkBySubnet, hop => PodsOf(new ObjectQuery(chain.Namespace, hop)));
+            var plan = ChainPlan.Of(
+                ObjectKey.Of(stored).ToString(), chain, NetworkByName, NetworkBySubnet, hop => PodsOf(new ObjectQuery(chain.Namespace, hop)));
             return (stored, chain, plan, null);
         }
         catch (FormatException e)
@@ -143,8 +144,8 @@ public sealed class ChainWatcher(IKubernetesApi api, TimeProvider time)
         && desired.Subnets.FirstOrDefault(s => !s.Cidr.IsV6) is { } subnet ? new ChainNetwork(name, subnet.Cidr) : null;
 
     private static Informer<Ovn4nfvObject, Ovn4nfvObject> CreateInformer(IKubernetesApi api, string kind, TimeProvider time) => new(
-        api, Ovn4nfvKind.All.Single(k => k.Resource.Kind == kind).Resource, ObjectQuery.All, o =>
-            o, time, NullLogger.Instance) { ListsFromCache = true, IsOptional = true };
+        api, Ovn4nfvKind.All.Single(k => k.Resource.Kind == kind).Resource, ObjectQuery.All,
+        o => o, time, NullLogger.Instance) { ListsFromCache = true, IsOptional = true };
 
     /// <param name="Pod">Null while the pod is not running.</param>
     private sealed record ObservedPod(DateTimeOffset? CreatedAt, ChainPod? Pod)
@@ -158,7 +159,7 @@ public sealed class ChainWatcher(IKubernetesApi api, TimeProvider time)
                 isRunning ? new ChainPod(metadata.Namespace!, metadata.Name!, metadata.Uid!, new NodeName(node!), Interfaces(annotation)) : null);
         }
 
-        /// <summary>Any user who can edit the pod could have written the annotation, so invalid entries are skipped.</summary>
+        /// <summary>Parses a pod's interface annotation. Invalid entries are skipped, because any user who can edit the pod can write it.</summary>
         private static ImmutableArray<ChainInterface> Interfaces(string? annotation)
         {
             try

@@ -47,7 +47,7 @@ public sealed record NetworkChain(string Namespace, ImmutableArray<string> Hops,
             hasEnds ? parts[0] : null, hasEnds ? parts[^1] : null, left, right);
     }
 
-    /// <summary>OPNFV's plugin names networks; Nodus selects them by their label <c>net</c>.</summary>
+    /// <summary>Whether a chain element is a network. OPNFV's plugin names networks; Nodus selects them by their label <c>net</c>.</summary>
     private static bool IsNetwork(string part) =>
         part.StartsWith("net=", StringComparison.Ordinal) || part.Length > 0 && !part.Contains('=', StringComparison.Ordinal);
 
@@ -79,7 +79,8 @@ public sealed record NetworkChain(string Namespace, ImmutableArray<string> Hops,
                 ? address : throw new FormatException($"{path}.gatewayIp must be an IPv4 address, not '{end.GatewayIp}'");
         }
         return new ChainEnd(
-            path, network, subnet, gateway, end.PodSelector?.ValidateOrNull($"{path}.podSelector"), end.NamespaceSelector?.ValidateOrNull($"{path}.namespaceSelector"));
+            path, network, subnet, gateway, end.PodSelector?.ValidateOrNull($"{path}.podSelector"),
+            end.NamespaceSelector?.ValidateOrNull($"{path}.namespaceSelector"));
     }
 }
 

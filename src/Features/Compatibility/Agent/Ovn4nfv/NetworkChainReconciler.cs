@@ -86,7 +86,7 @@ public sealed class NetworkChainReconciler(IKubernetesApi api, KnownPods pods, N
         ImmutableArray<(Ovn4nfvObject Object, NetworkChain? Chain, ChainPlan? Plan, string? Fault)> chains, CancellationToken cancellationToken)
     {
         var transits = new List<(NetworkName Network, TransitPod Transit, ObjectRef Object)>();
-        var uses = new Dictionary<AttachmentId, (ServiceChainConfig Use, ObjectRef Object)>();
+        var uses = new Dictionary<AttachmentId, (ServiceChainConfig Config, ObjectRef Object)>();
         foreach (var (stored, chain, plan, _) in chains)
         {
             if (plan is null)
@@ -99,7 +99,10 @@ public sealed class NetworkChainReconciler(IKubernetesApi api, KnownPods pods, N
             {
                 var hopRoutes = plan.RoutesOf(i);
                 foreach (var network in plan.Networks[i].Concat(plan.Networks[i + 1]).Where(_ => plan.Hops[i].Node == node))
-                    AddUse(PortsOf(plan.Hops[i].Namespace, plan.Hops[i].Name, network.Name), new ServiceChainConfig([.. hopRoutes[network.Name]], Forwards: true), cause);
+                {
+                    AddUse(PortsOf(plan.Hops[i].Namespace, plan.Hops[i].Name, network.Name),
+                        new ServiceChainConfig([.. hopRoutes[network.Name]], Forwards: true), cause);
+                }
             }
             string[] missing =
             [
@@ -145,13 +148,15 @@ public sealed class NetworkChainReconciler(IKubernetesApi api, KnownPods pods, N
             foreach (var attachment in attachments)
             {
                 var (other, first) = uses.GetValueOrDefault(attachment, (ServiceChainConfig.None, cause));
-                uses[attachment] = (new ServiceChainConfig([.. other.Routes.Union(use.Routes).OrderBy(r => r.Destination)], other.Forwards || use.Forwards), first);
+                uses[attachment] =
+                    (new ServiceChainConfig([.. other.Routes.Union(use.Routes).OrderBy(r => r.Destination)], other.Forwards || use.Forwards), first);
             }
         }
     }
 
     private bool SelectsPod(ChainEnd end, PodInfo pod) => end.PodSelector?.Matches(pod.Labels) == true
-        && (end.NamespaceSelector is null || end.NamespaceSelector.Matches(_namespaces.Objects.GetValueOrDefault(new ObjectKey(null, pod.Namespace))?.Metadata.Labels));
+        && (end.NamespaceSelector is null
+            || end.NamespaceSelector.Matches(_namespaces.Objects.GetValueOrDefault(new ObjectKey(null, pod.Namespace))?.Metadata.Labels));
 
     private IEnumerable<AttachmentId> PortsOf(string ns, string name, NetworkName network) => projection.State.Ports
         .Where(p => p.Value is { Stage: PortStage.Ready, Request: { Pod: { } pod, Virtual: { } attached } }

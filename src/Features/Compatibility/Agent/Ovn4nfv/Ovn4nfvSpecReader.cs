@@ -12,7 +12,7 @@ internal static class Ovn4nfvSpecReader
     private static readonly string[] s_types = ["ovn4nfv", "ovn4nfvk8s", "ovn"];
 
     /// <returns>The network's name, which only ONAP's kind sets in the spec, and the requested network.</returns>
-    public static (NetworkName Name, DesiredNetwork Wish) Read(Ovn4nfvObject stored)
+    public static (NetworkName Name, DesiredNetwork Desired) Read(Ovn4nfvObject stored)
     {
         var name = new NetworkName(stored.Metadata.Name!);
         try
@@ -39,8 +39,8 @@ internal static class Ovn4nfvSpecReader
     }
 
     /// <summary>
-    /// For a subnet smaller than /22, a block is one sixteenth of it, so that 16 nodes can have pods on it. The original plugin shared one address pool
-    /// among all nodes.
+    /// The prefix length of each node's address block. A subnet smaller than /22 is split into 16 blocks, so that 16 nodes can have pods on it.
+    /// The original plugin shared one address pool among all nodes.
     /// </summary>
     public static int BlockPrefixLength(Cidr subnet) => subnet.IsV6
         ? VirtualNetworks.DefaultBlockPrefixLength(subnet)

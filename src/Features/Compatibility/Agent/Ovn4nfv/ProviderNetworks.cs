@@ -45,8 +45,8 @@ public sealed class ProviderNetworks : IAgentPart
     private ImmutableSortedDictionary<Vni, NetworkUplink> _uplinks = ImmutableSortedDictionary<Vni, NetworkUplink>.Empty;
     private string? _lastError;
 
-    public ProviderNetworks(IKubernetesApi api, OwnNode ownNode, NodeName node, NodeProjection projection, IEntityHost host, Reconciler reconciler, UplinkPorts ports,
-        TimeProvider time, ILogger<ProviderNetworks> log)
+    public ProviderNetworks(IKubernetesApi api, OwnNode ownNode, NodeName node, NodeProjection projection, IEntityHost host, Reconciler reconciler,
+        UplinkPorts ports, TimeProvider time, ILogger<ProviderNetworks> log)
     {
         (_ownNode, _node, _projection, _host, _reconciler, _ports, _time, _log) = (ownNode, node, projection, host, reconciler, ports, time, log);
         // The node that runs the singletons reports failures for all nodes, and a cluster that never had the plugin lacks the CRD.
@@ -72,7 +72,8 @@ public sealed class ProviderNetworks : IAgentPart
         {
             await TaskGroup.RunAsync(token =>
             [
-                _objects.RunAsync(token), _objects.Changed.SubscribeAsync(_wake.Set, token), _ownNode.Changed.SubscribeAsync(_wake.Set, token), ReconcileLoopAsync(token),
+                _objects.RunAsync(token), _objects.Changed.SubscribeAsync(_wake.Set, token), _ownNode.Changed.SubscribeAsync(_wake.Set, token),
+                ReconcileLoopAsync(token),
             ], cancellationToken);
         }
         finally
@@ -147,7 +148,10 @@ public sealed class ProviderNetworks : IAgentPart
     private string? CreateVlan(InterfaceName name, InterfaceName parent, ushort vlan, IpAddress nodeAddress)
     {
         if (VlanInterfaces.Create(name, parent, vlan) is { } error)
-            return $"{parent} has the node's own address {nodeAddress}, so these pods need the VLAN interface {name} on it, and the kernel can't create it: {error}";
+        {
+            return $"{parent} has the node's own address {nodeAddress}, so these pods need the VLAN interface {name} on it, "
+                + $"and the kernel can't create it: {error}";
+        }
         _createdVlans.Add(name);
         _log.LogInformation("VLAN interface {Interface} created on {Parent}, which has the node's own address {Address}", name, parent, nodeAddress);
         return null;

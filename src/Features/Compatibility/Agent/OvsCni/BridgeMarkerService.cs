@@ -19,6 +19,7 @@ internal sealed class BridgeMarkerService(
         var bridges = new BridgeWatch(options.OvsDb, time, loggers.CreateLogger<BridgeWatch>());
         var marker = new BridgeMarker(api, options.NodeName, resources, () => ownNode.Current, () => bridges.Names, time, loggers.CreateLogger<BridgeMarker>());
         bridges.Changed = marker.Wake;
-        await TaskGroup.RunAsync(token => [bridges.RunAsync(token), marker.RunAsync(token), ownNode.Changed.SubscribeAsync(marker.Wake, token)], cancellationToken);
+        await TaskGroup.RunAsync(
+            token => [bridges.RunAsync(token), marker.RunAsync(token), ownNode.Changed.SubscribeAsync(marker.Wake, token)], cancellationToken);
     }
 }

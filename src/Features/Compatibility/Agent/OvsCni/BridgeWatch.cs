@@ -14,7 +14,7 @@ public sealed class BridgeWatch(string database, TimeProvider time, ILogger<Brid
 {
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
 
-    /// <summary>A restart of ovsdb-server should not be noticed five seconds late.</summary>
+    /// <summary>Shortens the reconnect backoff, so that the watch resumes soon after ovsdb-server restarts.</summary>
     private static readonly OvsdbClientOptions s_options = new() { MaxBackoff = TimeSpan.FromSeconds(1) };
 
     private string? _fault;

@@ -15,7 +15,8 @@ internal static class OvsFlatFile
     ];
 
     /// <summary>Like <see cref="ApplyDefaults(JsonElement)"/>, but commands that remove attachments tolerate an invalid file.</summary>
-    public static JsonElement ApplyDefaults(CniCommand command, JsonElement json) => ConfigurationReader.ReadOrDefault(command, () => ApplyDefaults(json), json);
+    public static JsonElement ApplyDefaults(CniCommand command, JsonElement json) =>
+        ConfigurationReader.ReadOrDefault(command, () => ApplyDefaults(json), json);
 
     /// <summary>The configuration with the file's values for keys that it lacks.</summary>
     public static JsonElement ApplyDefaults(JsonElement json)

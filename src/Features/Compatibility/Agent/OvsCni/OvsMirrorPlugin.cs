@@ -16,7 +16,8 @@ namespace Fabric.Compatibility.Agent;
 /// the port, because they are lost if the port is lost. The port may have been created by ovs-cni.
 /// </remarks>
 /// <param name="cache">The cache that ovs-cni reads on DEL; null if there is none.</param>
-internal sealed class OvsMirrorPlugin(IEntityHost host, NodeProjection projection, IUserBridges bridges, UserBridgeReconciler reconciler, OvsCache? cache = null)
+internal sealed class OvsMirrorPlugin(
+    IEntityHost host, NodeProjection projection, IUserBridges bridges, UserBridgeReconciler reconciler, OvsCache? cache = null)
     : IChainedPlugin
 {
     private static readonly TimeSpan AskTimeout = TimeSpan.FromSeconds(5);
@@ -62,7 +63,8 @@ internal sealed class OvsMirrorPlugin(IEntityHost host, NodeProjection projectio
         if (FindConflict(config, located) is (var mirror, var reason))
         {
             // This is ovs-cni's error text, which its users' scripts match.
-            return CniErrors.Create(CniErrorCode.InvalidConfiguration, $"cannot attach port {located.Port.Uuid} to mirror {mirror}{reason}", request.Correlation);
+            return CniErrors.Create(
+                CniErrorCode.InvalidConfiguration, $"cannot attach port {located.Port.Uuid} to mirror {mirror}{reason}", request.Correlation);
         }
         ImmutableArray<string> removeFrom = [];
         if (managed is not null)
@@ -112,7 +114,8 @@ internal sealed class OvsMirrorPlugin(IEntityHost host, NodeProjection projectio
         if (await FindAsync(request, ManagedPort(attachment), cancellationToken) is not { } located)
             return CniErrors.UnknownContainer(attachment, request.Configuration.Network, request.Correlation);
         string[] missing =
-            [.. config.Roles.Where(use => !located.Bridge.Mirrors.Any(m => m.HasRoles(located.Port.Name, use))).Select(use => $"the port is not in mirror {use}")];
+            [.. config.Roles.Where(use => !located.Bridge.Mirrors.Any(m => m.HasRoles(located.Port.Name, use)))
+                .Select(use => $"the port is not in mirror {use}")];
         return missing.Length > 0 ? CniErrors.AttachmentDiffers(attachment, missing, request.Correlation) : null;
     }
 

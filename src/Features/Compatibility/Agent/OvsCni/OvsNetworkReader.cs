@@ -80,7 +80,7 @@ internal static class OvsNetworkReader
         }
     }
 
-    /// <summary>Like <see cref="ReadDatabase(JsonElement)"/>. If the endpoint is invalid, commands that remove attachments use the agent's own database.</summary>
+    /// <summary>Like <see cref="ReadDatabase(JsonElement)"/>, but teardown commands use the agent's own database if the endpoint is invalid.</summary>
     public static string ReadDatabase(CniCommand command, JsonElement json) => ConfigurationReader.ReadOrDefault(command, () => ReadDatabase(json), "");
 
     /// <summary>The endpoint of <c>socket_file</c>; a path without a scheme is a Unix socket.</summary>

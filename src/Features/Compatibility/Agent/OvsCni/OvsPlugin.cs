@@ -16,9 +16,9 @@ namespace Fabric.Compatibility.Agent;
 /// <remarks>Lives on the event loop.</remarks>
 /// <param name="cache">The cache that ovs-cni reads on DEL; null if there is none.</param>
 internal sealed class OvsPlugin(
-    IEntityHost host, NodeProjection projection, IUserBridges bridges, UserBridgeReconciler reconciler, IKernel kernel, LinkReconciler links, Func<CniSettings> settings,
-    BasicReadiness readiness, IEnumerable<IAddStep> steps, PendingAdds pending, Detacher detacher, TimeProvider time, ILogger<OvsPlugin> log,
-    OvsCache? cache = null)
+    IEntityHost host, NodeProjection projection, IUserBridges bridges, UserBridgeReconciler reconciler, IKernel kernel, LinkReconciler links,
+    Func<CniSettings> settings, BasicReadiness readiness, IEnumerable<IAddStep> steps, PendingAdds pending, Detacher detacher, TimeProvider time,
+    ILogger<OvsPlugin> log, OvsCache? cache = null)
     : IInterfacePlugin
 {
     /// <summary>The kernel's default MTU for a veth pair.</summary>
@@ -199,7 +199,8 @@ internal sealed class OvsPlugin(
             if (cached?.Function is { NetDevice: not null } assignedVf)
             {
                 await kernel.ReleaseVfAsync(
-                    new AssignedVf(attachment, assignedVf, representor ?? HostInterfaceName.Of(attachment), null) { IsForeign = true }, sandbox, cancellationToken);
+                    new AssignedVf(attachment, assignedVf, representor ?? HostInterfaceName.Of(attachment), null) { IsForeign = true },
+                    sandbox, cancellationToken);
             }
         }
         catch (Exception e) when (e is SwitchException or KernelException)
@@ -280,7 +281,7 @@ internal sealed class OvsPlugin(
             UserBridge: location.Port);
     }
 
-    private static async Task<(PortEvent.AttachmentRequested? Wanted, CniError? Error)> LeaseAsync(
+    private static async Task<(PortEvent.AttachmentRequested? Leased, CniError? Error)> LeaseAsync(
         PortEvent.AttachmentRequested desired, CniRequest request, IpamInvoker ipam, PendingAdds.AddLock addLock, CancellationToken cancellationToken)
     {
         var (result, error) = await ipam.LeaseAsync(addLock, cancellationToken);

@@ -12,7 +12,7 @@ namespace Fabric.Compatibility.Agent;
 /// <remarks>Lives on the event loop.</remarks>
 internal sealed class OvsPortLocator(NodeProjection projection, IUserBridges bridges, IKernel kernel, Func<CniSettings> settings)
 {
-    public async Task<(UserPortLocation? Place, CniError? Error)> FindAsync(CniRequest request, CancellationToken cancellationToken)
+    public async Task<(UserPortLocation? Location, CniError? Error)> FindAsync(CniRequest request, CancellationToken cancellationToken)
     {
         var ovs = request.Configuration.Ovs!;
         VfLookup.Found? function = null;
@@ -70,7 +70,8 @@ internal sealed class OvsPortLocator(NodeProjection projection, IUserBridges bri
             {
                 VfLookup.Found found => (found, null),
                 VfLookup.Invalid invalid => (null, CniErrors.InvalidConfiguration("deviceID", $"\"{address}\"", invalid.Requirement, request.Correlation)),
-                VfLookup.Unavailable unavailable => (null, CniErrors.TryAgainLater($"deviceID {address} can't be attached: {unavailable.Reason}", request.Correlation)),
+                VfLookup.Unavailable unavailable =>
+                    (null, CniErrors.TryAgainLater($"deviceID {address} can't be attached: {unavailable.Reason}", request.Correlation)),
                 var other => throw new InvariantBrokenException($"unexpected {other}"),
             };
         }

@@ -9,11 +9,11 @@ namespace Fabric.Compatibility.Agent;
 /// <summary>Attaches pods to user-managed Open vSwitch bridges, and detaches them.</summary>
 /// <remarks>Lives on the event loop. Every call may be repeated, and may find its work partly done after a crash.</remarks>
 public sealed class UserBridgeDriver(
-    IKernel kernel, AttachmentSteps plumbing, PodLinkQueue links, IUserBridges bridges, UserPortPolicies policies, NodeProjection projection, Sandboxes sandboxes,
-    TimeProvider time) : IPortDriver
+    IKernel kernel, AttachmentSteps plumbing, PodLinkQueue links, IUserBridges bridges, UserPortPolicies policies, NodeProjection projection,
+    Sandboxes sandboxes, TimeProvider time) : IPortDriver
 {
     /// <summary>The attach calls in progress.</summary>
-    private readonly Dictionary<AttachmentId, (CancellationTokenSource Until, Task Ended)> _attaching = [];
+    private readonly Dictionary<AttachmentId, (CancellationTokenSource Cancellation, Task Ended)> _attaching = [];
 
     public bool CanHandle(IDriverCall call) => call is DriverCall.JoinBridge or DriverCall.LeaveBridge;
 
@@ -60,7 +60,7 @@ public sealed class UserBridgeDriver(
     {
         if (!_attaching.TryGetValue(attachment, out var attaching))
             return Task.CompletedTask;
-        attaching.Until.Cancel();
+        attaching.Cancellation.Cancel();
         return attaching.Ended;
     }
 

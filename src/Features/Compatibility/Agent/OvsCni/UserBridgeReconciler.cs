@@ -54,7 +54,8 @@ public sealed class UserBridgeReconciler : IAgentPart
         // After a downgrade and an upgrade, the state comes from a snapshot of a release that does not know these ports. Their own event streams still have
         // the data.
         var lost = _projection.State.Ports
-            .Where(p => p.Value.Request is { UserBridge: null, Virtual: { } v } && v.Network == UserBridgePort.PlaceholderNetwork.Network).Select(p => p.Key).ToArray();
+            .Where(p => p.Value.Request is { UserBridge: null, Virtual: { } v } && v.Network == UserBridgePort.PlaceholderNetwork.Network)
+            .Select(p => p.Key).ToArray();
         foreach (var attachment in lost)
             _host.Tell(Port.Id(attachment), new RestoreBridge(_projection.State.Ports[attachment].Attempt), CorrelationId.None);
         var isInSync = lost.Length == 0;
@@ -137,7 +138,7 @@ public sealed class UserBridgeReconciler : IAgentPart
     private void Report(string database, string? fault)
     {
         if (fault is not null && fault != _faults.GetValueOrDefault(database))
-            _log.LogWarning("the pods' ports on other bridges can't be reconciled; retrying: {Reason}", fault);
+            _log.LogWarning("the pods' ports on user-managed bridges can't be reconciled; retrying: {Reason}", fault);
         if (fault is null)
             _faults.Remove(database);
         else

@@ -99,7 +99,7 @@ internal sealed class UserPortComparison(OpenVSwitchView view, NodeName node)
         .Add(OvsCniIds.Interface, desired.Attachment.IfName.Value)
         .Add(OvsCniIds.PodUid, desired.Port.PodUid);
 
-    /// <summary>Identical to ovs-cni's, because its users compare the whole column.</summary>
+    /// <summary>The Interface's external_ids. They are identical to ovs-cni's, because its users compare the whole column.</summary>
     private static ImmutableSortedDictionary<string, string> InterfaceIds(DesiredUserPort desired) => desired.Port.LogicalPort is { } port
         ? ImmutableSortedDictionary<string, string>.Empty.Add(OvsCniIds.LogicalPort, port)
         : ImmutableSortedDictionary<string, string>.Empty;

@@ -64,7 +64,8 @@ public sealed class UserPortPolicies : IAgentPart
             foreach (var attachment in ports.Keys)
             {
                 // The port may have been detached while other ports were processed.
-                if (_projection.State.Ports.GetValueOrDefault(attachment) is not { Stage: PortStage.Ready, IsOrphaned: false, Request.UserBridge: not null } port)
+                if (_projection.State.Ports.GetValueOrDefault(attachment)
+                    is not { Stage: PortStage.Ready, IsOrphaned: false, Request.UserBridge: not null } port)
                     continue;
                 _inProgress = (attachment, ReconcileAsync(port, isRenewalDue, cancellationToken));
                 await _inProgress.Work;

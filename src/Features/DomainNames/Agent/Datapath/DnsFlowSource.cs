@@ -46,7 +46,8 @@ internal sealed class DnsFlowSource(bool recordsAll) : IFlowSource
             plan = plan.Remove(OwnerOf(removed));
         }
 
-        foreach (var pod in pods.Where(p => _planned.GetValueOrDefault(p.Attachment) is not { } old || (old.Port, old.HoldsAnswers) != (p.Port, p.HoldsAnswers)))
+        foreach (var pod in pods.Where(p =>
+            _planned.GetValueOrDefault(p.Attachment) is not { } old || (old.Port, old.HoldsAnswers) != (p.Port, p.HoldsAnswers)))
         {
             _planned[pod.Attachment] = pod;
             plan = plan.SetItem(OwnerOf(pod.Attachment), [.. DnsFlows.ForPod(_network!, pod, _hasMeters).Select(PlannedFlow.Of)]);

@@ -11,7 +11,10 @@ namespace Fabric.DomainNames.Agent;
 /// <summary>The flows and meters that bring DNS answers to the agent. docs/ovs-pipeline.md explains them.</summary>
 internal static class DnsFlows
 {
-    /// <summary>The bridge diverts answers only while a lease flow exists. After an agent crash they are lost this long; clients retry in 1 to 5 s.</summary>
+    /// <summary>
+    /// The hard timeout of the lease flows, which the agent keeps renewing. The bridge diverts answers only while one exists, so after an agent crash
+    /// answers are lost for this long. Clients retry in 1 to 5 s.
+    /// </summary>
     public const ushort LeaseSeconds = 2;
 
     /// <summary>The offset between a port's meter ids. The first range holds the bandwidth meters, whose id is the port number.</summary>

@@ -20,11 +20,13 @@ internal static class DnsPriority
 
     public static class DnsLease
     {
+        /// <summary>Short-lived flows that enable interception for as long as the agent renews them.</summary>
         public const ushort Lease = 200;
     }
 
     public static class DnsAnswer
     {
+        /// <summary>Sends an answer only to the agent, which delivers it after installing its flows.</summary>
         public const ushort Held = 200;
         public const ushort Fragment = 150;
         public const ushort Copy = 100;

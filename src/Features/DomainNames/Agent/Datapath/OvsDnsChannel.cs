@@ -3,7 +3,7 @@ using Fabric.Ovs.OpenFlow;
 namespace Fabric.DomainNames.Agent;
 
 /// <summary>
-/// Uses dedicated OpenFlow connections, so that a DNS answer never waits behind the reconciler's bundles and dumps. Only the first one sends.
+/// Uses dedicated OpenFlow connections, so that a DNS answer never waits behind the reconciler's bundles and dumps. The first one sends all changes.
 /// </summary>
 internal sealed class OvsDnsChannel(Action changed) : IDnsChannel
 {

@@ -34,6 +34,7 @@ internal sealed record WatchedPod(AttachmentId Attachment, string Pod, uint Port
     }
 
     /// <summary>Whether <see cref="ListAll"/> returns the same pods for two states. It compares only references.</summary>
-    public static bool HaveSameInputs(NodeState first, NodeState second) => ReferenceEquals(first.Ports, second.Ports) && ReferenceEquals(first.Bridge, second.Bridge)
+    public static bool HaveSameInputs(NodeState first, NodeState second) =>
+        ReferenceEquals(first.Ports, second.Ports) && ReferenceEquals(first.Bridge, second.Bridge)
         && ReferenceEquals(first.Policies.Rules, second.Policies.Rules) && ReferenceEquals(first.Policies.Pods, second.Policies.Pods);
 }
