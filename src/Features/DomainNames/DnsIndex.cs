@@ -19,7 +19,8 @@ public sealed class DnsIndex(DnsState state, NodeState node)
     private IEnumerable<AttachmentId> AttachmentsOf(TrafficEnd pod)
     {
         var withName = _pods[$"{pod}"];
-        var withAddress = withName.Where(attachment => node.Ports.GetValueOrDefault(attachment)?.Addresses.Any(a => a.Address == pod.Address) == true).ToArray();
+        var withAddress = withName
+            .Where(attachment => node.Ports.GetValueOrDefault(attachment)?.Addresses.Any(a => a.Address == pod.Address) == true).ToArray();
         return withAddress.Length > 0 ? withAddress : withName.Where(attachment => node.Ports.GetValueOrDefault(attachment) is not { IsDesired: true });
     }
 }

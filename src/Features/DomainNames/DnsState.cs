@@ -50,7 +50,7 @@ public static class DnsStateSlice
     }
 }
 
-/// <summary>Gives policies the names of valid answers.</summary>
+/// <summary>Supplies policy evaluation with the names that a connection's source has resolved to its target.</summary>
 internal sealed class ResolvedNames : IResolvedNames
 {
     public IEnumerable<string> NamesOf(NodeState state, ConnectionTuple connection) =>

@@ -7,10 +7,11 @@ using Fabric.Messages;
 namespace Fabric.Egress;
 
 /// <summary>The egress IPs of this node's pods, projected from the node's <see cref="EgressChanged"/> events.</summary>
-/// <param name="Ways">The egress path (IPs and their nodes) of each EgressAddress. The name is part of the stored format.</param>
+/// <param name="Ways">The egress path (IPs and their nodes) of each EgressAddress.</param>
 /// <param name="Pods">By <see cref="PodEgress.Key"/>. While there are egress objects, a missing pod has not been evaluated yet.</param>
 public sealed record EgressState(
-    ImmutableSortedDictionary<EgressNumber, EgressPath> Ways, ImmutableSortedDictionary<string, PodEgress> Pods) : IPeerPathSource, IEgressIpState
+    [property: JsonPropertyName("ways")] ImmutableSortedDictionary<EgressNumber, EgressPath> Ways,
+    ImmutableSortedDictionary<string, PodEgress> Pods) : IPeerPathSource, IEgressIpState
 {
     public static EgressState Empty { get; } = new(
         ImmutableSortedDictionary<EgressNumber, EgressPath>.Empty, ImmutableSortedDictionary.Create<string, PodEgress>(StringComparer.Ordinal));

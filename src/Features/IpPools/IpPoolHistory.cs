@@ -4,7 +4,7 @@ using Fabric.Messages;
 
 namespace Fabric.IpPools;
 
-/// <summary>Pools and claims in <c>explain</c>, <c>trace</c> and <c>diff</c>.</summary>
+/// <summary>Adds PodIPPools and PodIPClaims to <c>fabric explain</c>, <c>fabric trace</c> and <c>fabric diff</c>.</summary>
 internal sealed class IpPoolHistory : IFlowOwner, IDiffSource, IAddressSource
 {
     public FlowKind Kind => IpPoolsFeature.FlowKind;

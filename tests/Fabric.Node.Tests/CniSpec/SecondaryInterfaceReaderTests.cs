@@ -28,7 +28,8 @@ public sealed class SecondaryInterfaceReaderTests
               {"name": "ovn-priv-net", "interface": "net3", "defaultGateway": "true", "gwipaddress": "172.16.44.201", "IPAddress": "172.16.44.9/24"}]}
             """));
         Assert.Equal(["net2 ovn-port-net", "net3 ovn-priv-net"], wanted.Secondaries.Select(o => $"{o.Name} {o.Network}"));
-        Assert.Equal(("172.16.44.9", "172.16.44.201", true), ($"{wanted.Secondaries[1].Address}", $"{wanted.Secondaries[1].Gateway}", wanted.Secondaries[1].IsDefaultGateway));
+        Assert.Equal(("172.16.44.9", "172.16.44.201", true),
+            ($"{wanted.Secondaries[1].Address}", $"{wanted.Secondaries[1].Gateway}", wanted.Secondaries[1].IsDefaultGateway));
         Assert.Equal(new RequestedRoute(Cidr.Parse("0.0.0.0/0"), IpAddress.Parse("172.16.44.201")), Assert.Single(wanted.Secondaries[1].AllRoutes));
     }
 
@@ -41,20 +42,21 @@ public sealed class SecondaryInterfaceReaderTests
                 [{ "name": "ovn-prot-net", "interface": "net0", "netType": "provider", "ipAddress": "192.168.1.3/24", "macAddress": "0a:00:00:00:00:01" },
                  { "name": "other", "interfaceRequest": "eth1", "ip_address": "192.168.2.3", "mac_address": "0a:00:00:00:00:02" }]
                 """));
-        Assert.Equal(["net0 192.168.1.3 0a:00:00:00:00:01", "eth1 192.168.2.3 0a:00:00:00:00:02"], wanted.Secondaries.Select(o => $"{o.Name} {o.Address} {o.Mac}"));
+        Assert.Equal(["net0 192.168.1.3 0a:00:00:00:00:01", "eth1 192.168.2.3 0a:00:00:00:00:02"],
+            wanted.Secondaries.Select(o => $"{o.Name} {o.Address} {o.Mac}"));
         Assert.Single(Wanted((InterfaceAnnotations.LegacyKey, """[{"name":"old","interface":"net9"}]""")).Secondaries);
     }
 
     [Fact]
-    public void What_ovn_kubernetes_notes_on_a_pod_asks_for_nothing() => Assert.Null(
+    public void An_ovn_kubernetes_annotation_requests_no_interface() => Assert.Null(
         PodAnnotations.Of(new Dictionary<string, string> { ["ovn"] = """{"ip_address":"10.1.1.2/24"}""" }).Interfaces);
 
     [Fact]
-    public void Missing_names_are_counted_up_past_the_given_ones() => Assert.Equal(["net1", "net0", "net2"], Wanted(
+    public void Generated_interface_names_skip_the_given_ones() => Assert.Equal(["net1", "net0", "net2"], Wanted(
         (InterfaceAnnotations.OnapKey, """[{"name":"a","interface":"net1"},{"name":"b"},{"name":"c"}]""")).Secondaries.Select(o => $"{o.Name}"));
 
     [Fact]
-    public void The_first_that_wants_the_default_route_gets_it() => Assert.Equal([false, true, false], Wanted(
+    public void The_first_interface_that_requests_the_default_route_gets_it() => Assert.Equal([false, true, false], Wanted(
         (InterfaceAnnotations.OnapKey, """[{"name":"a"},{"name":"b","defaultGateway":"true"},{"name":"c","defaultGateway":true}]"""))
         .Secondaries.Select(o => o.IsDefaultGateway));
 
@@ -94,7 +96,7 @@ public sealed class SecondaryInterfaceReaderTests
     [InlineData("""{"interface":[{"name":"a","macAddress":"01:00:00:00:00:01"}]}""", ": interface[0].macAddress = ", "unicast")]
     [InlineData("""{"interface":[{"name":"a","gwIPaddress":"x"}]}""", ": interface[0].gwIPaddress = \"x\"", "an IP address")]
     [InlineData("""{"interface":[{"name":"a","defaultGateway":"yes"}]}""", ": interface[0].defaultGateway = \"yes\"", "\"true\" or \"false\"")]
-    public void A_wrong_value_is_named_with_its_place_and_what_it_must_be(string text, string place, string rule) =>
+    public void An_invalid_value_is_reported_with_its_path_and_the_expected_format(string text, string place, string rule) =>
         MustName(Read((InterfaceAnnotations.NfnKey, text)).Error, InterfaceAnnotations.NfnKey, place, rule);
 
     [Theory]
@@ -105,7 +107,7 @@ public sealed class SecondaryInterfaceReaderTests
     [InlineData("""[{"dst":"10.0.0.0/8","gw":"fd00::1","dev":"eth0"}]""", ": [0].gw = \"fd00::1\"", "an IPv4 address")]
     [InlineData("""[{"dst":"10.0.0.0/8"}]""", ": [0].dev is missing", "the name of an interface")]
     [InlineData("""[{"dst":"10.0.0.0/8","dev":"net7"}]""", ": [0].dev = \"net7\"", "an interface of the pod: eth0")]
-    public void A_wrong_route_too(string text, string place, string rule) =>
+    public void An_invalid_route_is_reported(string text, string place, string rule) =>
         MustName(Read((InterfaceAnnotations.RoutesKey, text)).Error, InterfaceAnnotations.RoutesKey, place, rule);
 
     private static void MustName(CniError? error, string key, string place, string rule)

@@ -60,7 +60,7 @@ public sealed partial class MetricsTests
     }
 
     [Fact]
-    public async Task What_policies_drop_adds_up_whatever_becomes_of_the_flows_that_count_it()
+    public async Task Policy_drop_counters_accumulate_across_flow_changes()
     {
         var metrics = new NodeMetrics("0.1.0");
         var source = new PolicyMetrics(reader: null!);

@@ -20,7 +20,7 @@ public sealed class NodeNetworksTests
     }
 
     [Fact]
-    public void An_uplink_stays_when_the_block_changes_and_goes_only_when_it_is_taken_away()
+    public void An_uplink_survives_a_block_change_until_it_is_removed()
     {
         var (blue, uplink) = (new NetworkName("blue"), new NetworkUplink(new InterfaceName("eth1"), new OfPort(3), 100));
         Assert.Equal(uplink, Assert.IsType<NetworkEvent.NetworkJoined>(Assert.Single(_networks.Events(Join("blue") with { Uplink = uplink }))).Uplink);
@@ -32,7 +32,7 @@ public sealed class NodeNetworksTests
     }
 
     [Fact]
-    public void Pods_that_pass_packets_on_are_told_once_and_stay_when_the_block_changes()
+    public void Transit_pods_are_recorded_once_and_survive_a_block_change()
     {
         var transit = new TransitPod("default/sfc", "default/slb", new NodeName("node-b"), new MacAddress(1), IpAddress.Parse("10.9.0.70"), []);
         Joined("blue");
@@ -44,14 +44,14 @@ public sealed class NodeNetworksTests
     }
 
     [Fact]
-    public void What_was_in_doubt_is_said_again()
+    public void A_write_with_an_unknown_outcome_is_repeated()
     {
         Joined("blue");
         Assert.Single(_networks.Events(Join("blue") with { IsConfirmed = true }));
     }
 
     [Fact]
-    public void No_two_networks_share_a_zone_and_none_is_soon_anothers()
+    public void No_two_networks_share_a_zone_and_a_released_zone_is_not_reused_soon()
     {
         Assert.Equal((2, 3), (Joined("blue").ConntrackZone, Joined("red").ConntrackZone));
         Assert.Single(_networks.Events(new Command.Leave(new NetworkName("blue"), "its last pod is gone")));

@@ -19,7 +19,7 @@ public sealed class NodeObjectReconcilerTests
     private string? _outage;
 
     [Fact]
-    public void Nothing_is_said_before_pods_can_be_attached_and_then_both_at_once() => Play(async (api, time) =>
+    public void The_Node_is_updated_only_once_pods_can_be_attached() => Play(async (api, time) =>
     {
         await MakeAsync(api);
         await Task.Delay(TimeSpan.FromMinutes(1), time);
@@ -31,7 +31,7 @@ public sealed class NodeObjectReconcilerTests
     });
 
     [Fact]
-    public void What_somebody_sets_again_is_cleared_again_but_not_without_a_pause() => Play(async (api, time) =>
+    public void A_condition_that_is_set_again_is_cleared_again_after_a_delay() => Play(async (api, time) =>
     {
         _readiness = Readiness.Ready;
         await MakeAsync(api);
@@ -60,7 +60,7 @@ public sealed class NodeObjectReconcilerTests
     });
 
     [Fact]
-    public void Another_plugins_condition_is_changed_only_if_pods_of_Fabric_suffer() => Play(async (api, time) =>
+    public void Another_plugins_condition_is_changed_only_if_Fabric_pods_are_affected() => Play(async (api, time) =>
     {
         await MakeAsync(api);
         await ConditionAsync(api, "False");
@@ -74,7 +74,7 @@ public sealed class NodeObjectReconcilerTests
     });
 
     [Fact]
-    public void Uninstalling_takes_its_condition_off_the_Node_and_leaves_another_networks() => Play(async (api, time) =>
+    public void Uninstalling_removes_only_the_Node_condition_that_Fabric_set() => Play(async (api, time) =>
     {
         var name = new NodeName(Name);
         _readiness = Readiness.Ready;

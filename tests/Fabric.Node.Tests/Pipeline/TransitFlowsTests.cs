@@ -84,7 +84,8 @@ public sealed class TransitFlowsTests
             Networks = start.Networks.Add(middle, new NetworkEvent.NetworkJoined(middle, new Vni(4096), 2,
                 [new NetworkSubnet(Cidr.Parse("10.1.0.0/24"), IpAddress.Parse("10.1.0.1"), [], 26)], [Cidr.Parse("10.1.0.0/26")], Transits:
                 [
-                    new TransitPod("default/sfc", "default/slb", new NodeName("node-1"), new MacAddress(0x0a_58_00_00_00_0c), IpAddress.Parse("10.1.0.5"), sources),
+                    new TransitPod(
+                        "default/sfc", "default/slb", new NodeName("node-1"), new MacAddress(0x0a_58_00_00_00_0c), IpAddress.Parse("10.1.0.5"), sources),
                     new TransitPod("default/sfc", "default/ngfw", peer, new MacAddress(0x0a_58_00_00_00_46), IpAddress.Parse("10.1.0.70"), sources),
                 ])),
             NetworkTunnels = start.NetworkTunnels.Add(Tunnel.Id(peer, middle),

@@ -36,11 +36,14 @@ internal sealed class TrustedResolvers : IAgentPart
             _services = new(api, ServiceObject.Resource, s_clusterDns, ClusterIpsOf, time, log, jitter) { ListsFromCache = true };
     }
 
-    public ImmutableArray<IpAddress> All => _startRequested.Count == 0 ? _options.Resolvers : [.. _options.Resolvers.Concat(ClusterResolvers).Concat(HostResolvers()).Distinct()];
+    public ImmutableArray<IpAddress> All =>
+        _startRequested.Count == 0 ? _options.Resolvers : [.. _options.Resolvers.Concat(ClusterResolvers).Concat(HostResolvers()).Distinct()];
 
-    private IEnumerable<IpAddress> ClusterResolvers => _services is null ? [] : _services.HasSynced ? _services.Objects.Values.SelectMany(a => a) : _fromJournal;
+    private IEnumerable<IpAddress> ClusterResolvers =>
+        _services is null ? [] : _services.HasSynced ? _services.Objects.Values.SelectMany(a => a) : _fromJournal;
 
-    /// <summary>NodeLocal DNSCache puts its addresses on a dummy interface, whose name differs between versions.</summary>
+    /// <summary>Reads the addresses of the node's DNS cache.</summary>
+    /// <remarks>NodeLocal DNSCache puts its addresses on a dummy interface, whose name differs between versions.</remarks>
     public static IEnumerable<IpAddress> ReadNodeLocalDnsAddresses()
     {
         try
@@ -56,7 +59,8 @@ internal sealed class TrustedResolvers : IAgentPart
         }
     }
 
-    public bool Contains(IpAddress resolver) => _options.Resolvers.Contains(resolver) || ClusterResolvers.Contains(resolver) || HostResolvers().Contains(resolver);
+    public bool Contains(IpAddress resolver) =>
+        _options.Resolvers.Contains(resolver) || ClusterResolvers.Contains(resolver) || HostResolvers().Contains(resolver);
 
     public async Task RunAsync(CancellationToken cancellationToken)
     {
@@ -65,7 +69,7 @@ internal sealed class TrustedResolvers : IAgentPart
     }
 
     /// <summary>Starts the watch, and waits briefly for its list. Call it once.</summary>
-    /// <param name="fromJournal">The resolvers of the journal's valid answers. They replace the Service's addresses while the API server is unavailable.</param>
+    /// <param name="fromJournal">The resolvers of the journal's valid answers. They replace the Service's addresses while the API is down.</param>
     public async Task StartAsync(IEnumerable<IpAddress> fromJournal, CancellationToken cancellationToken)
     {
         _fromJournal = [.. fromJournal.Distinct()];

@@ -27,7 +27,8 @@ internal sealed class DomainCommands : ICommandSource, IConditionCheck
             (past, _, cancellationToken) => DomainsResult.ReadAsync(past, cancellationToken),
             (answer, parsed, output) => Write(answer, parsed.GetValue(nameArgument), parsed.GetValue(tree.Common.Verbose), output))
         {
-            Select = (parsed, answer) => parsed.GetValue(nameArgument) is { } name ? answer with { Answers = [.. answer.Answers.Where(FilterFor(name))] } : answer,
+            Select = (parsed, answer) =>
+                parsed.GetValue(nameArgument) is { } name ? answer with { Answers = [.. answer.Answers.Where(FilterFor(name))] } : answer,
             NamespaceView = new NamespaceView<DomainsResult>("no matching DNS answer is recorded", FilterForTeam, answer => answer.Answers.IsEmpty),
         }.Create("domains", "Lists the DNS answers that this node's pods have received, and the rules that allow their names.");
         command.Add(nameArgument);

@@ -28,7 +28,9 @@ internal sealed record DnsExplanation(PastNode Node, AttachmentId Pod, Connectio
     /// <returns>Null if the connection is not from a pod of this node, or is to a pod whose name was not resolved.</returns>
     public static DnsExplanation? Of(PastNode node, TracedEndpoints ends) =>
         ends.Source is { } pod && AnswersFor(node, pod, ends.Connection) is var answers && (ends.Target is null || !answers.IsEmpty)
-            ? new DnsExplanation(node, pod, ends.Connection, ends.EvaluatePolicies(node.State, PolicyDirection.Egress), [.. answers.OrderByDescending(a => a.At)]) : null;
+            ? new DnsExplanation(node, pod, ends.Connection, ends.EvaluatePolicies(node.State, PolicyDirection.Egress),
+                [.. answers.OrderByDescending(a => a.At)])
+            : null;
 
     /// <returns>Null if domain names are irrelevant to the connection.</returns>
     public async Task<string?> DescribeAsync(NodeHistory history, DateTimeOffset at, CancellationToken cancellationToken)
@@ -40,11 +42,14 @@ internal sealed record DnsExplanation(PastNode Node, AttachmentId Pod, Connectio
         if (Verdict is not { IsAllowed: false } || !Patterns.Any())
             return Answers.FirstOrDefault(a => a.Key.IsTrusted) is { } trusted ? DescribeAnswer(trusted, at) : null;
 
-        return Answers.IsEmpty ? await DescribeRemovedAnswerAsync(history, at, cancellationToken) : DescribeDenial(Answers.FirstOrDefault(WouldAllow) ?? Answers[0], at);
+        return Answers.IsEmpty
+            ? await DescribeRemovedAnswerAsync(history, at, cancellationToken)
+            : DescribeDenial(Answers.FirstOrDefault(WouldAllow) ?? Answers[0], at);
     }
 
     /// <summary>The addresses by whose names a rule may allow a connection.</summary>
-    public static IEnumerable<IpAddress> AddressesOf(PastNode node, ConnectionTuple connection) => TuplesBeforeAndAfterNat(node, connection).Select(c => c.Target).Distinct();
+    public static IEnumerable<IpAddress> AddressesOf(PastNode node, ConnectionTuple connection) =>
+        TuplesBeforeAndAfterNat(node, connection).Select(c => c.Target).Distinct();
 
     private static ImmutableArray<DnsAnswer> AnswersFor(PastNode node, AttachmentId pod, ConnectionTuple connection) =>
         [.. AddressesOf(node, connection).SelectMany(address => node.State.Dns.Find(pod, address))];
@@ -71,7 +76,8 @@ internal sealed record DnsExplanation(PastNode Node, AttachmentId Pod, Connectio
         return $"the answer had expired {when}, so only older connections pass: {DescribeAnswer(answer, at)}";
     }
 
-    /// <summary>If no rule allows a LoadBalancer's endpoint, the reason lies with the address and port that the pod connected to.</summary>
+    /// <summary>The verdict that explains a denial for this answer.</summary>
+    /// <remarks>If no rule allows a LoadBalancer's endpoint, the reason lies with the address and port that the pod connected to.</remarks>
     private PolicyVerdict? VerdictFor(DnsAnswer answer) => Verdict is { Outcome: PolicyOutcome.NoRule } && answer.Address != Connection.Target
         ? new PolicyEvaluator(Node.State.Policies)
             .Evaluate(Verdict.Pod, PolicyDirection.Egress, TuplesBeforeAndAfterNat(Node, Connection).First(c => c.Target == answer.Address))
@@ -95,7 +101,8 @@ internal sealed record DnsExplanation(PastNode Node, AttachmentId Pod, Connectio
             return notFound;
 
         var until = FeatureJournal.QueryTime(history, at);
-        await foreach (var e in dnsJournal.ReadBackwardAsync(new PersistenceId(DnsEvents.Kind, Node.Name.Value), dnsJournal.Extent.LastOrdering, cancellationToken))
+        await foreach (var e in dnsJournal.ReadBackwardAsync(
+            new PersistenceId(DnsEvents.Kind, Node.Name.Value), dnsJournal.Extent.LastOrdering, cancellationToken))
         {
             if (e.Envelope.Hlc.Time > until || e.Event is not DnsAnswersChanged change)
                 continue;
@@ -113,6 +120,7 @@ internal sealed record DnsExplanation(PastNode Node, AttachmentId Pod, Connectio
             }
         }
 
-        return dnsJournal.Extent.DroppedThrough == 0 ? notFound : $"{notFound} since {Humanize.Time(dnsJournal.Extent.FirstTime, at)}, where the journal of DNS answers begins";
+        return dnsJournal.Extent.DroppedThrough == 0 ? notFound
+            : $"{notFound} since {Humanize.Time(dnsJournal.Extent.FirstTime, at)}, where the journal of DNS answers begins";
     }
 }

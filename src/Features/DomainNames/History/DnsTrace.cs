@@ -8,7 +8,7 @@ using Fabric.Policy;
 
 namespace Fabric.DomainNames;
 
-/// <summary>DNS answers in <c>trace</c> and <c>why</c>.</summary>
+/// <summary>Adds DNS answers to <c>fabric trace</c> and <c>fabric why</c>.</summary>
 internal sealed class DnsTrace : ITraceStep
 {
     public IEnumerable<Flow> UnplannedFlows(NodeState state, FlowTables recorded)
@@ -25,7 +25,8 @@ internal sealed class DnsTrace : ITraceStep
             var clauses = DomainClauses.ForPod(answers.Pod, state.Policies, all);
             var flows = new AddressFlows([.. state.Ports[attachment].Addresses.Select(a => a.Address)],
                 (address, status) => answers.Find(address).Where(a => a.Status == status).SelectMany(clauses.Matching));
-            return answers.ByAddress.Keys.SelectMany(address => flows.ForAddress(address)).Concat(flows.ForEndpoints(policies.LoadBalancers, policies, answers.Pod));
+            return answers.ByAddress.Keys.SelectMany(address => flows.ForAddress(address))
+                .Concat(flows.ForEndpoints(policies.LoadBalancers, policies, answers.Pod));
         }
     }
 
@@ -43,7 +44,8 @@ internal sealed class DnsTrace : ITraceStep
     }
 
     public PacketOutcome Explain(PacketOutcome end, Packet packet, TracedEndpoints ends) =>
-        end is PacketOutcome.Dropped { PolicyVerdict: not null, Explanation: { } explanation } dropped && DnsExplanation.Of(dropped.Node, ends)?.Remedy is { } remedy
+        end is PacketOutcome.Dropped { PolicyVerdict: not null, Explanation: { } explanation } dropped
+        && DnsExplanation.Of(dropped.Node, ends)?.Remedy is { } remedy
             ? dropped with { Explanation = explanation with { Remedy = remedy } } : end;
 
     public string? Describe(Flow flow, PastNode node, TracedEndpoints? ends) => flow.Cookie == DnsLayout.Cookie ? "the running agent" : null;
@@ -58,7 +60,7 @@ internal sealed class DnsTrace : ITraceStep
         && (change.Gone.Contains(source)
             || change.Pods.Any(pod => pod.Attachment == source && DnsExplanation.AddressesOf(after, ends.Connection).Any(pod.Has)));
 
-    /// <summary>One event has many answers, so the cause names only those of the packet.</summary>
+    /// <summary>The DNS answers that changed a verdict. One event has many answers, so the cause names only those of the packet.</summary>
     public CauseChain? CauseOf(VerdictFlip flip)
     {
         if (flip.Event.Event is not DnsAnswersChanged change || flip.After.Ends is not { } ends)

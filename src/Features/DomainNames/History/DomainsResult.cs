@@ -32,7 +32,8 @@ public sealed record DomainsResult(
 
         return await DnsHistory.Instance.StateAtAsync(dnsJournal, FeatureJournal.QueryTime(past.History, past.Snapshot.At), cancellationToken) is { } slice
             ? Of(past.Snapshot, (DnsState)slice.State, null)
-            : throw new HistoryException($"{dnsJournal.Path} has dropped the DNS answers of {Rfc3339TimeConverter.Text(past.Snapshot.At)}: raise --dns-history-size");
+            : throw new HistoryException(
+                $"{dnsJournal.Path} has dropped the DNS answers of {Rfc3339TimeConverter.Text(past.Snapshot.At)}: raise --dns-history-size");
     }
 }
 

@@ -30,7 +30,8 @@ internal static class EgressEvaluator
         // Without an egress object, no pod needs to be evaluated.
         ImmutableArray<PodEgress> evaluated = objects.IsEmpty ? [] :
         [
-            .. pods.Select(p => Evaluate(p, objects, labels) ?? state.FindPod(p)).OfType<PodEgress>().GroupBy(p => p.Key).Select(sameName => MergeByName(sameName, state))
+            .. pods.Select(p => Evaluate(p, objects, labels) ?? state.FindPod(p)).OfType<PodEgress>()
+                .GroupBy(p => p.Key).Select(sameName => MergeByName(sameName, state))
                 .Where(entry => entry != state.Pods.GetValueOrDefault(entry.Key)),
         ];
         var present = objects.IsEmpty ? [] : pods.Select(p => p.ToString()).ToHashSet(StringComparer.Ordinal);
@@ -44,8 +45,9 @@ internal static class EgressEvaluator
 
     /// <returns>Null while the labels are not known.</returns>
     public static PodEgress? Evaluate(PodRef pod, ImmutableArray<EgressObject> objects, IPodLabels labels) =>
-        labels.LabelsOf(pod) is not { } podLabels ? null : new PodEgress(pod, objects.Where(o => o.Pods.Matches(pod.Namespace, podLabels.Namespace, podLabels.Pod))
-            .OrderBy(o => o.Since).ThenBy(o => o.Path.Number).Select(o => (EgressNumber?)o.Path.Number).FirstOrDefault());
+        labels.LabelsOf(pod) is not { } podLabels ? null
+            : new PodEgress(pod, objects.Where(o => o.Pods.Matches(pod.Namespace, podLabels.Namespace, podLabels.Pod))
+                .OrderBy(o => o.Since).ThenBy(o => o.Path.Number).Select(o => (EgressNumber?)o.Path.Number).FirstOrDefault());
 
     /// <summary>Merges all pods with the same name into one entry. Known pods keep their order, and a new pod comes first.</summary>
     private static PodEgress MergeByName(IGrouping<string, PodEgress> sameName, EgressState state)
@@ -54,8 +56,8 @@ internal static class EgressEvaluator
         return sameName.OrderByDescending(p => knownPods.IndexOf(p.Pod)).Aggregate((earlier, later) => later with { Predecessor = earlier });
     }
 
-    private static string DescribeCause(ImmutableArray<EgressPath> paths, ImmutableArray<EgressNumber> removed, EgressState state, ImmutableArray<PodEgress> pods,
-        ImmutableArray<string> freed) => paths is [var path, ..] ? $"EgressAddress {path.Name} changed"
+    private static string DescribeCause(ImmutableArray<EgressPath> paths, ImmutableArray<EgressNumber> removed, EgressState state,
+        ImmutableArray<PodEgress> pods, ImmutableArray<string> freed) => paths is [var path, ..] ? $"EgressAddress {path.Name} changed"
         : removed is [var gone, ..] ? $"EgressAddress {state.Ways[gone].Name} was deleted"
         : pods is [var pod, ..] ? $"Pod {pod.Pod} changed"
         : freed is [var first, ..] ? $"Pod {first} is gone"

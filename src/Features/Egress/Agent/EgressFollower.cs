@@ -14,7 +14,8 @@ namespace Fabric.Egress.Agent;
 /// </remarks>
 /// <param name="projection">Must be loaded.</param>
 public sealed class EgressFollower(
-    IEgressSource cluster, PodLabels pods, NodeProjection projection, IEntityHost host, NodeName node, TimeProvider time, ILogger<EgressFollower> log) : IAgentPart
+    IEgressSource cluster, PodLabels pods, NodeProjection projection, IEntityHost host, NodeName node, TimeProvider time, ILogger<EgressFollower> log)
+    : IAgentPart
 {
     private static readonly TimeSpan RetryAfter = TimeSpan.FromSeconds(1);
 
@@ -79,7 +80,8 @@ public sealed class EgressFollower(
             // The first object would cut off pods with unknown labels. All pods have used this node's address so far, and keep it until the labels are known.
             if (_journal.State.IsEmpty && !objects.All.IsEmpty && !pods.HasLabelsFor(attached))
                 continue;
-            var fault = await _journal.WriteAsync(state => EgressEvaluator.ComputeChange(state, objects, attached, pods) is { IsEmpty: false } change ? [change] : []);
+            var fault = await _journal.WriteAsync(
+                state => EgressEvaluator.ComputeChange(state, objects, attached, pods) is { IsEmpty: false } change ? [change] : []);
             if (fault is not null && _fault is null)
                 log.LogWarning("the egress IPs of this node's pods can't be journalled, so the previous ones stay in effect: {Reason}", fault);
             _fault = fault;
@@ -110,7 +112,8 @@ public sealed class EgressFollower(
         foreach (var pod in virtualOnly.Select(p => EgressEvaluator.Evaluate(p, objects, pods)).OfType<PodEgress>()
             .Where(p => p.Number is not null && _warnedPods.Add(p)))
         {
-            OnNoEgressRoute(pod.Pod, $"EgressAddress {objects.First(o => o.Path.Number == pod.Number).Path.Name} selects this pod, whose network has no route out of the "
+            OnNoEgressRoute(pod.Pod,
+                $"EgressAddress {objects.First(o => o.Path.Number == pod.Number).Path.Name} selects this pod, whose network has no route out of the "
                 + "cluster: attach the pod to the default network too, or change the object's selectors");
         }
     }
@@ -123,7 +126,8 @@ public sealed class EgressFollower(
         if (moved.Count > 0)
         {
             _moved.Enqueue((projection.Journal.LastOrdering,
-                [.. projection.State.Ports.Values.Where(p => p.Request?.Pod is { } pod && moved.Contains(pod)).SelectMany(p => p.Addresses).Select(a => a.Address)]));
+                [.. projection.State.Ports.Values.Where(p => p.Request?.Pod is { } pod && moved.Contains(pod))
+                    .SelectMany(p => p.Addresses).Select(a => a.Address)]));
         }
     }
 }

@@ -11,14 +11,16 @@ namespace Fabric.Egress.Agent;
 
 /// <summary>Sends <see cref="EgressRedirects"/> for this node's egress IPs to the nodes whose agents are absent.</summary>
 /// <remarks>Lives on the event loop.</remarks>
-internal sealed class EgressRedirector(NodeName self, IEgressSource cluster, ClusterLink link, NodeProjection projection, ISwitch ovs, TimeProvider time) : IAgentPart
+internal sealed class EgressRedirector(NodeName self, IEgressSource cluster, ClusterLink link, NodeProjection projection, ISwitch ovs, TimeProvider time)
+    : IAgentPart
 {
     public async Task RunAsync(CancellationToken cancellationToken)
     {
         while (true)
         {
             var version = cluster.Changes.Count;
-            var localIps = (cluster.Read()?.All ?? []).SelectMany(o => o.Path.Exits.Where(e => e.Node == self).Select(e => (o.Path.Number, e.Address.IsV6))).ToList();
+            var localIps = (cluster.Read()?.All ?? [])
+                .SelectMany(o => o.Path.Exits.Where(e => e.Node == self).Select(e => (o.Path.Number, e.Address.IsV6))).ToList();
             var absent = localIps.Count == 0 ? [] : link.AbsentMembers.ToList();
             if (absent.Count == 0)
             {

@@ -34,7 +34,8 @@ internal sealed class ClusterEgress(StreamFollower<Egresses.State> stream, Clust
         return new EgressObjects(
         [
             .. egresses.Objects.Values.Select(o => new EgressObject(
-                new EgressPath(o.Number, o.Name, [.. addressesByUid[o.Uid].Select(a => new EgressIpAssignment(a, assignments.Places.GetValueOrDefault(a)?.Node))]),
+                new EgressPath(o.Number, o.Name,
+                    [.. addressesByUid[o.Uid].Select(a => new EgressIpAssignment(a, assignments.Places.GetValueOrDefault(a)?.Node))]),
                 SelectorText.ReadScope(o.Pods), o.Since)),
         ], [.. addresses.Held.Where(h => !h.Value.Any(use => egresses.Find(use.Holder.Uid) is not null)).Select(h => h.Key)]);
     }

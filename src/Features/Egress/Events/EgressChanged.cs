@@ -12,11 +12,11 @@ namespace Fabric.Egress;
 /// <param name="Pods">The new egress settings of these pods.</param>
 /// <param name="FreedPods">The keys of pods that are gone.</param>
 public sealed record EgressChanged(
-    [property: Redact(Sensitive.Description)] string Because,
-    ImmutableArray<EgressPath> Ways,
-    ImmutableArray<EgressNumber> RemovedWays,
+    [property: Redact(Sensitive.Description), JsonPropertyName("because")] string Because,
+    [property: JsonPropertyName("ways")] ImmutableArray<EgressPath> Ways,
+    [property: JsonPropertyName("removedWays")] ImmutableArray<EgressNumber> RemovedWays,
     ImmutableArray<PodEgress> Pods,
-    [property: Redact(Sensitive.PodKey)] ImmutableArray<string> FreedPods) : FeatureEvent, IInterningEvent, IPodEvent
+    [property: Redact(Sensitive.PodKey), JsonPropertyName("freedPods")] ImmutableArray<string> FreedPods) : FeatureEvent, IInterningEvent, IPodEvent
 {
     /// <summary>
     /// All allocated LoadBalancer IPs, sorted. They are not external destinations, and the pod's own node forwards to them. Null if unchanged.
@@ -24,7 +24,7 @@ public sealed record EgressChanged(
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public ImmutableArray<IpAddress>? Services { get; init; }
 
-    /// <summary>The kind of these events' sources.</summary>
+    /// <summary>The kind of the stream that these events belong to.</summary>
     public const string StreamKind = "node-egress";
 
     public static PersistenceId Stream(NodeName node) => new(StreamKind, node.Value);
@@ -51,7 +51,8 @@ public sealed record EgressChanged(
 /// <summary>Where the pods of an egress object leave the cluster.</summary>
 /// <param name="Name">The object's name.</param>
 /// <param name="Exits">The egress IPs and their nodes, at most one per IP family. Its pods' egress traffic of another family is dropped.</param>
-public sealed record EgressPath(EgressNumber Number, [property: Redact(Sensitive.Identifier)] string Name, ImmutableArray<EgressIpAssignment> Exits)
+public sealed record EgressPath(EgressNumber Number, [property: Redact(Sensitive.Identifier)] string Name,
+    [property: JsonPropertyName("exits")] ImmutableArray<EgressIpAssignment> Exits)
 {
     /// <summary>The kind of <see cref="Owner"/>.</summary>
     public const string OwnerKind = "egress-address";

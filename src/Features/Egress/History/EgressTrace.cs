@@ -56,7 +56,9 @@ internal sealed class EgressTrace : ITraceStep
     }
 
     private static string? DescribeEgressIp(PastNode node, ushort number, Packet packet) =>
-        PathOf(node, number) is { } path && path.EgressIpOf(IsV6(packet)) is { } exit ? $"leaves the cluster with the source address {exit.Address} of EgressAddress {path.Name}" : null;
+        PathOf(node, number) is { } path && path.EgressIpOf(IsV6(packet)) is { } exit
+            ? $"leaves the cluster with the source address {exit.Address} of EgressAddress {path.Name}"
+            : null;
 
     private static EgressPath? PathOf(PastNode node, ushort number) =>
         number is >= EgressNumber.Min and <= EgressNumber.Max ? node.State.Egress.Ways.GetValueOrDefault(new EgressNumber(number)) : null;

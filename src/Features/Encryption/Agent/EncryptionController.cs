@@ -18,7 +18,8 @@ internal sealed class EncryptionController(NodeParameters node, NodeProjection p
     HostNetworkWatch hostNetwork, TimeProvider time, ILogger<EncryptionController> log) : IAgentPart
 {
     /// <summary>The kernel does not report handshakes, so passes are frequent for a while after each change.</summary>
-    private static readonly TimeSpan BusyInterval = TimeSpan.FromMilliseconds(500), BusyDuration = TimeSpan.FromSeconds(15), IdleInterval = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan BusyInterval = TimeSpan.FromMilliseconds(500), BusyDuration = TimeSpan.FromSeconds(15),
+        IdleInterval = TimeSpan.FromSeconds(5);
 
     private static readonly TimeSpan MinInterval = TimeSpan.FromMilliseconds(50);
 

@@ -84,7 +84,8 @@ internal sealed class EncryptionMtuReconciler(NodeParameters node, NodeProjectio
         while (!await pods.ChangeAsync(from, to, IsTunneled, cancellationToken));
     }
 
-    /// <summary>Pods on a provider network have the MTU of the underlay. On a node that routes directly, some may still have the tunnel's.</summary>
+    /// <summary>Whether the interface's traffic may be tunneled.</summary>
+    /// <remarks>Pods on a provider network have the MTU of the underlay. On a node that routes directly, some may still have the tunnel's.</remarks>
     private bool IsTunneled(PortEvent.AttachmentRequested request) =>
         request.Virtual is not { } attachment || projection.State.Networks.GetValueOrDefault(attachment.Network)?.Uplink is null;
 }

@@ -9,7 +9,7 @@ namespace Fabric.Encryption.Agent;
 internal sealed class EncryptionPlanner(
     ImmutableArray<IpAddress> vteps, ImmutableSortedDictionary<NodeName, TunnelEvent.TunnelOpened> tunnels, HandshakeTracker sessions)
 {
-    /// <param name="cluster">Null while the cluster store has not been read. The peers of <paramref name="current"/> stay then.</param>
+    /// <param name="cluster">Null while the cluster store has not been read. The peers of <paramref name="current"/> are then kept.</param>
     public EncryptionState Plan(
         EncryptionState current, EncryptionMode mode, ImmutableArray<WireGuardKey> keys, ClusterKeys.State? cluster, WireGuardStatus status)
     {
@@ -49,7 +49,8 @@ internal sealed class EncryptionPlanner(
     private static IEnumerable<(WireGuardKey Own, WireGuardKey Peer)> KeyPairs(ImmutableArray<WireGuardKey> keys, EncryptionPeer peer) =>
         keys.Reverse().SelectMany(_ => peer.Keys.Reverse(), (own, other) => (own, other));
 
-    private SessionKeys? ChooseSession(EncryptionPeer peer, ImmutableArray<WireGuardKey> keys, SessionKeys? current, EncryptionMode mode, WireGuardStatus status)
+    private SessionKeys? ChooseSession(
+        EncryptionPeer peer, ImmutableArray<WireGuardKey> keys, SessionKeys? current, EncryptionMode mode, WireGuardStatus status)
     {
         var candidates = KeyPairs(keys, peer).Select(pair => new SessionKeys(pair.Own.PublicKey, pair.Peer.PublicKey));
         // Packets that are encrypted never fall back to plaintext, or blocking a port would be enough to read them.

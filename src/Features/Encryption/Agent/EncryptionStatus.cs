@@ -41,7 +41,8 @@ internal sealed class EncryptionStatus(NodeOptions options, EncryptionController
             ("OldKeyInUse", ExplainOldKey()),
         ];
         var faults = Array.FindAll(all, f => f.Message is not null);
-        _metricValues = new MetricValues(state.Mode, peers, timedOut.Length, controller.PlaintextDrops, keys.Keys.FirstOrDefault()?.Created, journal.Interruptions,
+        _metricValues = new MetricValues(
+            state.Mode, peers, timedOut.Length, controller.PlaintextDrops, keys.Keys.FirstOrDefault()?.Created, journal.Interruptions,
             IsBlocked: firewall.Fault is not null, IsHealthy: faults.Length == 0);
         agent = agent.WithConditions(faults.Select(f => f.Message))
             with { PeerDetails = agent.PeerDetails.Add(WithLiveState(agent.State.Encryption, status, controller.Misrouted)) };
@@ -74,8 +75,8 @@ internal sealed class EncryptionStatus(NodeOptions options, EncryptionController
     }
 
     private static Func<PeerEntry, PeerEntry> WithLiveState(EncryptionState state, WireGuardStatus status, ImmutableSortedSet<NodeName> misrouted) => entry =>
-        entry.Encryption is not { } encryption || state.UsedOrNewestSession(entry.Peer) is not { } session ? entry : EncryptionMeshDetails.PeerProperty.AddTo(entry,
-            encryption with
+        entry.Encryption is not { } encryption || state.UsedOrNewestSession(entry.Peer) is not { } session ? entry
+            : EncryptionMeshDetails.PeerProperty.AddTo(entry, encryption with
             {
                 Statistics = status.Sessions.GetValueOrDefault(session),
                 Protection = misrouted.Contains(entry.Peer) ? PeerProtection.Dropped : encryption.Protection,
@@ -88,13 +89,14 @@ internal sealed class EncryptionStatus(NodeOptions options, EncryptionController
             : null;
 
     private string? ExplainFailedHandshakes(PeerSession[] timedOut) => timedOut is not [var first, ..] ? null
-        : $"WireGuard's handshakes with {NodeList.Describe(timedOut.Select(session => session.Peer))} fail: check that {first.Peer} is up, and that UDP passes between "
-            + $"port {options.Encryption.Port + first.Device} here and port {first.EndpointPort} of {first.Vteps[0]}";
+        : $"WireGuard's handshakes with {NodeList.Describe(timedOut.Select(session => session.Peer))} fail: check that {first.Peer} is up, "
+            + $"and that UDP passes between port {options.Encryption.Port + first.Device} here and port {first.EndpointPort} of {first.Vteps[0]}";
 
     private string? ExplainOldKey() => keys.ObsoleteDuration > OverdueAfter && NodeList.Describe(
         controller.Sessions.Where(session => session.OwnKey == keys.Keys[0].Key && sessions.IsInUse(session.Keys)).Select(s => s.Peer).Distinct()) is { } users
         ? $"the WireGuard key {keys.Keys[0].Key} can't be deleted while it is in use with {users}: check the agent there" : null;
 
-    private sealed record MetricValues(EncryptionMode Mode, ILookup<PeerProtection, NodeName> Peers, int TimedOutPeers, (long Received, long Sent) PlaintextDrops,
+    private sealed record MetricValues(
+        EncryptionMode Mode, ILookup<PeerProtection, NodeName> Peers, int TimedOutPeers, (long Received, long Sent) PlaintextDrops,
         DateTimeOffset? KeyCreated, int Interruptions, bool IsBlocked, bool IsHealthy);
 }

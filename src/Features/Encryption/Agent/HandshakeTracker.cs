@@ -18,11 +18,13 @@ internal sealed class HandshakeTracker(TimeProvider time)
         var (before, now) = (_observations, time.GetTimestamp());
         _observations = status.Sessions.ToDictionary(session => session.Key, session =>
             before?.GetValueOrDefault(session.Key) is { } observed && observed.Handshake == session.Value.LastHandshake ? observed
-            : new ObservedHandshake(session.Value.LastHandshake, now, IsRecent: session.Value.LastHandshake is { } at && (before is not null || at > TrustedAfter)));
+            : new ObservedHandshake(
+                session.Value.LastHandshake, now, IsRecent: session.Value.LastHandshake is { } at && (before is not null || at > TrustedAfter)));
     }
 
     /// <summary>Called when peers may drop their sessions with this node, so that the handshakes so far prove nothing.</summary>
-    public void InvalidateHandshakes() => _observations = _observations?.ToDictionary(session => session.Key, session => session.Value with { IsRecent = false });
+    public void InvalidateHandshakes() =>
+        _observations = _observations?.ToDictionary(session => session.Key, session => session.Value with { IsRecent = false });
 
     public bool HasHandshake(SessionKeys keys) => Find(keys)?.Handshake is not null;
 
@@ -37,7 +39,8 @@ internal sealed class HandshakeTracker(TimeProvider time)
     public bool IsInUse(SessionKeys keys) => HasHandshake(keys) && !HasTimedOut(keys);
 
     public bool HadHandshakeWithin(PublicKey ownKey, TimeSpan period) => _observations is not null
-        && _observations.Any(session => session.Key.OwnKey == ownKey && session.Value.Handshake is not null && time.GetElapsedTime(session.Value.Since) <= period);
+        && _observations.Any(session =>
+            session.Key.OwnKey == ownKey && session.Value.Handshake is not null && time.GetElapsedTime(session.Value.Since) <= period);
 
     private ObservedHandshake? Find(SessionKeys keys) => _observations?.GetValueOrDefault(keys);
 

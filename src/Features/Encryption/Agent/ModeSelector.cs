@@ -33,7 +33,8 @@ internal sealed class ModeSelector(NodeParameters node, NodeProjection projectio
         if (_canBeStrict |= status.IsStrict)
             return null;
         var blocker = !cluster.HasSynced || cluster.StoreFault is not null ? "the cluster store has not been read"
-            : NodeList.Describe(projection.State.Tunnels.Keys.Where(peer => current.SessionWith(peer) is null)) is { } plain ? $"packets to {plain} are not encrypted"
+            : NodeList.Describe(projection.State.Tunnels.Keys.Where(peer => current.SessionWith(peer) is null)) is { } plain
+                ? $"packets to {plain} are not encrypted"
             : NodeList.Describe(cluster.AbsentMembers) is { } absent ? $"no agent runs on {absent}"
             : projection.State.Bridge.Configured?.DirectMtuBytes is not null ? "this node still accepts direct packets"
             : null;

@@ -90,9 +90,11 @@ internal sealed class EncryptionCommand(CommandTree tree)
             return await _history.FindAsync(parsed, since, cancellationToken);
         using var agent = new AgentClient(parsed.GetValue(tree.Common.AdminSocket)!);
         // The report assumes that a fetched journal is complete up to now, which is false for a dead node's archived journal.
-        return await FetchedJournals.FetchAsync(agent, FetchedJournals.SelectedNodes(parsed), new HistoryRange(since) { UsesArchive = false }, cancellationToken);
+        return await FetchedJournals.FetchAsync(
+            agent, FetchedJournals.SelectedNodes(parsed), new HistoryRange(since) { UsesArchive = false }, cancellationToken);
     }
 
-    private static DateTimeOffset? TimeOf(string? text, string option, DateTimeOffset now) => HistoryOptions.ParseBound(text, option, now) is not { } bound ? null
+    private static DateTimeOffset? TimeOf(string? text, string option, DateTimeOffset now) =>
+        HistoryOptions.ParseBound(text, option, now) is not { } bound ? null
         : bound.Time ?? throw new CommandException(ExitCode.Usage, $"{option} {text} is the number of an event in one journal: give a time");
 }

@@ -6,7 +6,7 @@ using Fabric.Ovs.Tracing;
 
 namespace Fabric.Encryption;
 
-/// <summary>Encryption in <c>trace</c>, <c>why</c> and <c>diff</c>.</summary>
+/// <summary>Adds encryption to <c>fabric trace</c>, <c>fabric why</c> and <c>fabric diff</c>.</summary>
 internal sealed class EncryptionHistory : ITraceStep, IFlowOwner, IDiffSource
 {
     private static readonly PeerPath s_encrypted = new("the encrypted tunnel", IsTunneled: true);

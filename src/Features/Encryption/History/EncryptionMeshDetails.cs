@@ -17,7 +17,8 @@ public sealed class EncryptionMeshDetails : IMeshDetails
         return NodeProperty.AddTo(mesh with { Peers = [.. mesh.Peers.Select(entry => PeerProperty.AddTo(entry, DetailsFor(entry.Peer)))] },
             local.IsInUse ? new NodeEncryption(local.Mode, [.. local.Keys.Select(key => key.PublicKey)]) : null);
 
-        PeerEncryption? DetailsFor(NodeName peer) => local.IsInUse ? new(local.ProtectionOf(peer), local.UsedOrNewestSession(peer)?.PeerKey, Statistics: null) : null;
+        PeerEncryption? DetailsFor(NodeName peer) =>
+            local.IsInUse ? new(local.ProtectionOf(peer), local.UsedOrNewestSession(peer)?.PeerKey, Statistics: null) : null;
     }
 }
 

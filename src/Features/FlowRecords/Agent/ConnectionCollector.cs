@@ -8,7 +8,7 @@ namespace Fabric.FlowRecords.Agent;
 /// <summary>Reads kernel and userspace conntrack and denied packets, each as often as its cost allows. One thread at a time, off the event loop.</summary>
 internal sealed class ConnectionCollector(KernelConnections kernel, UserspaceConnections userspace, DeniedPackets denied, TimeProvider time)
 {
-    private (long At, TimeSpan Took)? _kernelListed, _userspaceListed;
+    private (long At, TimeSpan Duration)? _kernelListed, _userspaceListed;
     private (DateTimeOffset Kernel, DateTimeOffset Userspace) _listedAt = (DateTimeOffset.MaxValue, DateTimeOffset.MaxValue);
 
     /// <summary>Why connections are not recorded; null if they are.</summary>
@@ -72,6 +72,6 @@ internal sealed class ConnectionCollector(KernelConnections kernel, UserspaceCon
         }
     }
 
-    private bool IsDumpDue((long At, TimeSpan Took)? last, bool hasEvents, bool isQuery) =>
+    private bool IsDumpDue((long At, TimeSpan Duration)? last, bool hasEvents, bool isQuery) =>
         last is not var (at, duration) || time.GetElapsedTime(at) >= ConntrackDumpSchedule.Interval(duration, hasEvents, isQuery);
 }

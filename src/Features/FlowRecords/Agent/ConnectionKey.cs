@@ -30,6 +30,7 @@ internal readonly record struct ConnectionKey(ushort Zone, byte Protocol, IpAddr
     /// <summary>For failed attempts, whether the host is known not to have translated them, as with a Service without endpoints.</summary>
     public bool IsUntranslated { get; init; }
 
+    /// <summary>Set if the key counts failed DNS lookups.</summary>
     public FailedLookup? Lookup { get; init; }
 }
 

@@ -34,7 +34,8 @@ internal sealed class DeniedPackets(ConnectionSums sums, Func<CancellationToken,
         {
             if (DroppedPacket.Of(copy.Packet) is not { Connection: var c } dropped)
                 continue;
-            var key = new ConnectionKey(dropped.Zone, c.Protocol, c.Source, c.Target, c.Port) { DropDirection = dropped.Direction, Frontend = dropped.Frontend };
+            var key = new ConnectionKey(dropped.Zone, c.Protocol, c.Source, c.Target, c.Port)
+                { DropDirection = dropped.Direction, Frontend = dropped.Frontend };
             sums.Add(key, new TrafficCounts(IsNewAttempt(dropped, copy.At) ? 1 : 0, 0, 1, dropped.Bytes), copy.At);
             _isMeterDue = true;
         }

@@ -159,7 +159,8 @@ internal sealed class FlowResolver(NodeName node, ImmutableArray<Cidr> notMasque
             : IsLocalPod(end) && !evaluated.IsPolicyExempt ? _verdicts.DecideAllowed(end, network, direction, TupleOf(evaluated)) : null;
     }
 
-    /// <summary>The bridge gives an external client the gateway's address if the endpoint is a pod on another node.</summary>
+    /// <summary>The client's address after the bridge's SNAT, if any.</summary>
+    /// <remarks>The bridge gives an external client the gateway's address if the endpoint is a pod on another node.</remarks>
     private IpAddress? MasqueradeOf(ConnectionKey key, TrafficFlow flow, BridgeEvent.BridgeConfigured bridge) =>
         key.Zone == ServiceLayout.ServiceZone && flow.Source.Node != node && flow.Target.Kind == TrafficEndKind.Pod && flow.Target.Node != node
             ? bridge.PodCidrs.Where(cidr => cidr.IsV6 == key.Source.IsV6).Select(cidr => (IpAddress?)GatewayEndpoint.GatewayOf(cidr)).FirstOrDefault() : null;
@@ -168,11 +169,12 @@ internal sealed class FlowResolver(NodeName node, ImmutableArray<Cidr> notMasque
         IsLocalPod(flow.Source) && flow.Target is { Kind: TrafficEndKind.External, Address: var target } && !notMasqueraded.Any(cidr => cidr.Contains(target))
             ? _snapshot.State.EgressIps?.AddressOf(flow.Source.ToString(), target.IsV6) : null;
 
-    private TrafficEnd Find(NetworkName? network, IpAddress address) => _snapshot.Pods.GetValueOrDefault((network, address)) ?? _addresses.Find(network, address);
+    private TrafficEnd Find(NetworkName? network, IpAddress address) =>
+        _snapshot.Pods.GetValueOrDefault((network, address)) ?? _addresses.Find(network, address);
 
     private bool IsLocalPod(TrafficEnd end) => end.Kind == TrafficEndKind.Pod && end.Node == node;
 
-    /// <summary>Routed networks share a zone, and have no address in common.</summary>
+    /// <summary>Finds an address's virtual network. Routed networks share a zone, and have no address in common.</summary>
     /// <returns>Null if no network of this node has the zone.</returns>
     private NetworkName? NetworkOf(ushort zone, IpAddress address) => _snapshot.State.Networks.Values.Where(n => n.ConntrackZone == zone)
         .OrderByDescending(n => n.Subnets.Any(s => s.Cidr.Contains(address))).FirstOrDefault()?.Network;

@@ -22,7 +22,7 @@ internal sealed class KernelConnections(ConnectionSums sums, OutcomeHints hints,
 
     private const string EventsSetting = "net/netfilter/nf_conntrack_events";
 
-    private readonly Dictionary<ulong, (TrafficCounts Counts, int Listing)> _tracked = [];
+    private readonly Dictionary<ulong, (TrafficCounts Counts, int DumpNumber)> _tracked = [];
     private readonly PendingAttempts _attempts = new(sums, hints);
     private ConntrackEvents? _events;
     private HostConnections? _table;
@@ -67,7 +67,7 @@ internal sealed class KernelConnections(ConnectionSums sums, OutcomeHints hints,
         // The event of a connection that ended during the last dump has been read by now.
         foreach (var (id, tracked) in _tracked)
         {
-            if (tracked.Listing < _dumpNumber - 1)
+            if (tracked.DumpNumber < _dumpNumber - 1)
                 _tracked.Remove(id);
         }
     }
@@ -127,7 +127,7 @@ internal sealed class KernelConnections(ConnectionSums sums, OutcomeHints hints,
         // Closed connections may use only half of the capacity, to leave space for long-lived ones.
         if (_tracked.TryGetValue(id, out var listed) || _tracked.Count < (report.IsEstablished ? MaxTracked : MaxTracked / 2))
         {
-            var isNew = listed.Listing == 0 && !HasEvents;
+            var isNew = listed.DumpNumber == 0 && !HasEvents;
             if (isNew && !isBaseline)
                 _attempts.Begin(id, 1, _now);
             _tracked[id] = (CountsOf(report), _dumpNumber);

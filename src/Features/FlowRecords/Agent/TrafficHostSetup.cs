@@ -4,7 +4,7 @@ using Fabric.Linux.Nftables;
 
 namespace Fabric.FlowRecords.Agent;
 
-/// <summary>Lets the kernel's conntrack count the packets and bytes of new connections, for flow records.</summary>
+/// <summary>Makes the kernel's conntrack count the packets and bytes of new connections, for flow records.</summary>
 public sealed record TrafficHostSetup(bool IsOn) : IHostSetup
 {
     private const string Accounting = "net/netfilter/nf_conntrack_acct";

@@ -22,7 +22,7 @@ internal sealed class TrafficMetrics(NodeMetrics metrics) : ITrafficListener, IM
     private Counter Bytes => metrics.Counter("fabric_traffic_bytes_total", "Bytes of connections in both directions, from the flow records.",
         "direction", "source_namespace", "target_namespace", "verdict");
 
-    private Counter Outcomes => metrics.Counter("fabric_traffic_outcomes_total", "What became of the attempts that this node's policies allowed.",
+    private Counter Outcomes => metrics.Counter("fabric_traffic_outcomes_total", "Outcomes of the connection attempts that this node's policies allowed.",
         "direction", "source_namespace", "target_namespace", "outcome");
 
     private Counter Lost => metrics.Counter("fabric_flow_records_lost_total", "Events, packets and connections that the flow records lack.", "kind");
@@ -34,7 +34,9 @@ internal sealed class TrafficMetrics(NodeMetrics metrics) : ITrafficListener, IM
             var (direction, source, target, verdict) = group.Key;
             if (_series.Count < MaxSeries)
                 _series.Add(group.Key);
-            string[] labels = _series.Contains(group.Key) ? [direction, source, target, EnumNames.Of(verdict)] : [direction, Other, Other, EnumNames.Of(verdict)];
+            string[] labels = _series.Contains(group.Key)
+                ? [direction, source, target, EnumNames.Of(verdict)]
+                : [direction, Other, Other, EnumNames.Of(verdict)];
             Connections.WithLabels(labels).Inc(group.Sum(r => r.Counts.Connections));
             Bytes.WithLabels(labels).Inc(group.Sum(r => r.Counts.TotalBytes));
             foreach (var outcome in group.SelectMany(r => r.Outcomes.Entries()).GroupBy(o => o.Outcome, o => o.Attempts.Count))
@@ -53,7 +55,7 @@ internal sealed class TrafficMetrics(NodeMetrics metrics) : ITrafficListener, IM
         return Task.CompletedTask;
     }
 
-    /// <summary>Both nodes count a connection between them: one as egress, the other as ingress.</summary>
+    /// <summary>The direction as seen from the recording node. Both nodes count a connection between them: one as egress, the other as ingress.</summary>
     private static string DirectionOf(TrafficRecord record) =>
         record.Flow.Source.Node != record.Node ? "ingress" : record.Flow.Target.Node != record.Node ? "egress" : "local";
 

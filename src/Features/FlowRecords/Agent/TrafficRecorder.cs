@@ -39,7 +39,8 @@ internal sealed class TrafficRecorder : IAgentPart, IStatusSource, IConnectionRe
     /// <summary>With more events in one read, the next read comes sooner, before the socket's buffer fills.</summary>
     private const int BusyEvents = 200;
 
-    private static readonly TimeSpan s_idleInterval = TimeSpan.FromSeconds(1), s_busyInterval = TimeSpan.FromMilliseconds(200), s_flushInterval = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan s_idleInterval = TimeSpan.FromSeconds(1), s_busyInterval = TimeSpan.FromMilliseconds(200),
+        s_flushInterval = TimeSpan.FromSeconds(10);
 
     private readonly NodeName _node;
     private readonly Func<NodeState> _state;

@@ -59,12 +59,12 @@ internal sealed record ClusterTraffic(
         using var history = await ClusterHistory.OpenAsync(agent, range, cancellationToken);
         var nodes = onlyNode is { } named ? [named] : isLive ? NodeQuery.ActiveNodes(history.Members) : await history.ListNodesAsync();
         var results = await NodeQuery.ForEachAsync(nodes.OrderBy(node => node != history.Members.Node), QueryNodeAsync, cancellationToken);
-        var unresponsive = results.Select(result => result.Silent).OfType<UnresponsiveNode>().ToList();
-        return results.Select(result => result.Answer).OfType<TrafficResult>().ToList() is [_, ..] answers
+        var unresponsive = results.Select(result => result.Unresponsive).OfType<UnresponsiveNode>().ToList();
+        return results.Select(result => result.Traffic).OfType<TrafficResult>().ToList() is [_, ..] answers
             ? Of(answers, unresponsive, query.Filter) with { Gaps = [.. history.Gaps, .. results.SelectMany(result => result.Gaps)] }
             : throw new CommandException(ExitCode.Unreachable, $"no flow records of node {unresponsive[0].Node}: {unresponsive[0].Error}");
 
-        async Task<(TrafficResult? Answer, UnresponsiveNode? Silent, IEnumerable<string> Gaps)> QueryNodeAsync(NodeName node)
+        async Task<(TrafficResult? Traffic, UnresponsiveNode? Unresponsive, IEnumerable<string> Gaps)> QueryNodeAsync(NodeName node)
         {
             // Without remoting, an agent answers only for itself.
             var isLocal = node == history.Members.Node;
@@ -98,7 +98,8 @@ internal sealed record ClusterTraffic(
                 if (fileNodes.Count() == 1)
                     answers.Add(TrafficReader.Read(fileNodes.Key, fileNodes.First(), query, cancellationToken));
                 else
-                    unresponsive.AddRange(fileNodes.Select(node => new UnresponsiveNode(node, $"{fileNodes.Key} is beside several journals: give each node a folder")));
+                    unresponsive.AddRange(
+                        fileNodes.Select(node => new UnresponsiveNode(node, $"{fileNodes.Key} is beside several journals: give each node a folder")));
             }
             catch (JournalException e)
             {
@@ -121,7 +122,8 @@ internal sealed record ClusterTraffic(
 /// <summary>The JSON of <c>fabric observe --top</c>.</summary>
 /// <param name="LeftOut">The number of flows omitted because of the nodes' limits.</param>
 /// <param name="Silent">The nodes that did not respond.</param>
-internal sealed record TopTalkers(ImmutableArray<TrafficSummary> Top, int LeftOut, ImmutableArray<TrafficLoss> Losses, ImmutableArray<UnresponsiveNode> Silent);
+internal sealed record TopTalkers(ImmutableArray<TrafficSummary> Top, [property: JsonPropertyName("leftOut")] int LeftOut,
+    ImmutableArray<TrafficLoss> Losses, [property: JsonPropertyName("silent")] ImmutableArray<UnresponsiveNode> Silent);
 
 [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, Converters = [typeof(Rfc3339TimeConverter)])]
 [JsonSerializable(typeof(TopTalkers))]

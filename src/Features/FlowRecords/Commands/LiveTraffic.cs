@@ -51,6 +51,6 @@ internal sealed class LiveTraffic(Func<DateTimeOffset, CancellationToken, Task<C
         };
     }
 
-    /// <summary>A minute early, because a node's clock may be behind.</summary>
+    /// <summary>The start of a new query window. A minute early, because a node's clock may be behind.</summary>
     private DateTimeOffset StartOfWindow() => time.GetUtcNow().AddMinutes(-1);
 }

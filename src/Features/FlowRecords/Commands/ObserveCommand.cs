@@ -112,7 +112,8 @@ internal sealed class ObserveCommand(CommonOptions common)
         var limit = parsed.GetValue(_limit) ?? (isJson ? int.MaxValue : DefaultRows);
         var top = parsed.GetValue(_top) is { } groups ? TrafficSummary.Of(records, GroupOf(groups)) : default;
         if (isJson && !top.IsDefault)
-            output.Write($"{JsonSerializer.Serialize(new TopTalkers([.. top.Take(limit)], traffic.Omitted, traffic.Losses, traffic.Unresponsive), TopTalkersJson.Default.TopTalkers)}\n");
+            output.Write(JsonSerializer.Serialize(
+                new TopTalkers([.. top.Take(limit)], traffic.Omitted, traffic.Losses, traffic.Unresponsive), TopTalkersJson.Default.TopTalkers) + "\n");
         else if (isJson)
             WriteJson(records.TakeLast(limit), output);
         else if (records.IsEmpty)

@@ -94,7 +94,8 @@ internal sealed record PolicySuggestion(ImmutableArray<JsonObject> Policies, Imm
         var annotations = new JsonObject();
         if (isAudited)
             annotations[Fabric.Policy.PolicyReader.Audit] = "true";
-        if (DomainsOf(workload.Where(s => IsDomainOnly(s) || s.Flow.Service is not null && HasDomainName(s)), note => notes.Add($"{name}: {note}")) is { Length: > 0 } domains)
+        if (DomainsOf(workload.Where(s => IsDomainOnly(s) || s.Flow.Service is not null && HasDomainName(s)), note => notes.Add($"{name}: {note}"))
+            is { Length: > 0 } domains)
             annotations[Fabric.Policy.PolicyReader.EgressDomains] = domains;
         if (annotations.Count > 0)
             metadata["annotations"] = annotations;
@@ -118,7 +119,8 @@ internal sealed record PolicySuggestion(ImmutableArray<JsonObject> Policies, Imm
     /// </summary>
     private static bool IsDomainOnly(PodFlow side) => side is { Flow.Service: null, Peer.Kind: TrafficEndKind.External } && HasDomainName(side);
 
-    private static bool HasDomainName(PodFlow side) => side is { Direction: PolicyDirection.Egress, Flow.Port: > 0 } && side.Peer.QueriedNames.Any(DomainPattern.IsName);
+    private static bool HasDomainName(PodFlow side) =>
+        side is { Direction: PolicyDirection.Egress, Flow.Port: > 0 } && side.Peer.QueriedNames.Any(DomainPattern.IsName);
 
     /// <summary>The value of the annotation that allows domain names.</summary>
     private static string DomainsOf(IEnumerable<PodFlow> sides, Action<string> note)

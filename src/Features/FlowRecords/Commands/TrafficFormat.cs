@@ -24,7 +24,7 @@ internal static class TrafficFormat
 
     public static string Number(long count) => count.ToString(CultureInfo.InvariantCulture);
 
-    /// <summary>An allowed flow with failed attempts must not look healthy.</summary>
+    /// <summary>The verdict to display. An allowed flow with failed attempts must not look healthy.</summary>
     public static string Verdict(TrafficRecord record) => record is { Flow.Verdict: TrafficVerdict.Allowed, HasFailed: true } ? "FAILED" : Verdict(record.Flow);
 
     /// <summary>The failed attempts and the deciding rule: <c>3 refused, 1 unanswered; allowed by …</c>.</summary>
@@ -32,7 +32,8 @@ internal static class TrafficFormat
     {
         var failures = string.Join(", ", record.Outcomes.Entries().Where(o => o.Outcome != TrafficOutcome.Established)
             .Select(o => $"{Number(o.Attempts.Count)} {record.Flow.Lookup?.ToString() ?? TrafficOutcomes.NameOf(o.Outcome)}"));
-        return failures.Length == 0 ? record.Flow.EffectiveDecision?.Reason : record.Flow.EffectiveDecision is { } rule ? $"{failures}; {rule.Reason}" : failures;
+        return failures.Length == 0 ? record.Flow.EffectiveDecision?.Reason
+            : record.Flow.EffectiveDecision is { } rule ? $"{failures}; {rule.Reason}" : failures;
     }
 
     public static string Verdict(TrafficFlow flow) => flow.Verdict == TrafficVerdict.Allowed ? "allowed" : EnumNames.Of(flow.Verdict).ToUpperInvariant();

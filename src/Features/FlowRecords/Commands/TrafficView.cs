@@ -18,8 +18,8 @@ internal static class TrafficView
                 Humanize.Time(r.First, now), $"{f.Source.Address}", $"{f.Target.Address}", f.OutboundSource?.ToString(), f.Network?.Value,
                 r.Counts.TotalPackets == 0 ? null : TrafficFormat.Number(r.Counts.TotalPackets), r.Node.Value, $"#{r.Event}",
             ];
-            table.Add([Humanize.Time(r.Last, now), $"{f.Source}", TrafficFormat.Target(f), f.Service?.ToString(), PortOf(f), TrafficFormat.Connections(r.Counts),
-                TrafficFormat.Bytes(r.Counts), .. details, TrafficFormat.Verdict(r), TrafficFormat.Reason(r)]);
+            table.Add([Humanize.Time(r.Last, now), $"{f.Source}", TrafficFormat.Target(f), f.Service?.ToString(), PortOf(f),
+                TrafficFormat.Connections(r.Counts), TrafficFormat.Bytes(r.Counts), .. details, TrafficFormat.Verdict(r), TrafficFormat.Reason(r)]);
         }
         table.Write(output, Terminal.Columns(isVerbose));
     }
@@ -37,12 +37,13 @@ internal static class TrafficView
         var table = new Table("SOURCE", "TARGET", "SERVICE", "PORTS", "CONNECTIONS", "DENIED", "PACKETS", "BYTES");
         foreach (var s in top)
         {
-            table.Add(s.Source, s.Target, s.Service, s.Ports.Length > 4 ? $"{s.Ports.Length} ports" : Humanize.List(s.Ports), TrafficFormat.Connections(s.Counts),
-                TrafficFormat.Number(s.Denied), s.Counts.TotalPackets == 0 ? null : TrafficFormat.Number(s.Counts.TotalPackets), TrafficFormat.Bytes(s.Counts));
+            table.Add(s.Source, s.Target, s.Service, s.Ports.Length > 4 ? $"{s.Ports.Length} ports" : Humanize.List(s.Ports),
+                TrafficFormat.Connections(s.Counts), TrafficFormat.Number(s.Denied),
+                s.Counts.TotalPackets == 0 ? null : TrafficFormat.Number(s.Counts.TotalPackets), TrafficFormat.Bytes(s.Counts));
         }
         table.Write(output);
     }
 
-    /// <summary>A pod pair has one record for each IP family, and only this suffix distinguishes them.</summary>
+    /// <summary>The port, with a suffix for IPv6. A pod pair has one record for each IP family, and only this suffix distinguishes them.</summary>
     private static string PortOf(TrafficFlow flow) => flow.Source.Address.IsV6 ? $"{flow.PortName} (IPv6)" : flow.PortName;
 }

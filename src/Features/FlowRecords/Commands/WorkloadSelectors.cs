@@ -63,7 +63,8 @@ internal sealed class WorkloadSelectors
         return selector;
     }
 
-    /// <summary>Records from earlier versions may have labels specific to one run, and a pod's first records may have no labels.</summary>
+    /// <summary>The stable labels that all selectors share.</summary>
+    /// <remarks>Records from earlier versions may have labels specific to one run, and a pod's first records may have no labels.</remarks>
     private static string? CommonLabels(IEnumerable<string?> selectors) => string.Join(',', selectors.OfType<string>().DefaultIfEmpty("")
         .Select(selector => Workloads.ParseSelector(selector).AsEnumerable()).Aggregate((a, b) => a.Intersect(b))
         .Where(label => !Workloads.IsPerRunLabel(label.Key, label.Value)).Select(label => $"{label.Key}={label.Value}")) is { Length: > 0 } text ? text : null;

@@ -14,7 +14,8 @@ public sealed class TeamFlows(TeamScope team)
     public static string DenialReason(string? ns) => $"a policy in {(ns is null ? "the peer's namespace" : $"namespace {ns}")} denies it";
 
     /// <summary>Whether the flow is from or to the team's pods or Services. A failed DNS lookup is visible only to its client's team.</summary>
-    public bool Includes(TrafficFlow flow) => IsInTeamNamespace(flow.Source) || flow.Lookup is null && (IsInTeamNamespace(flow.Target) || team.Owns(flow.Service?.Name));
+    public bool Includes(TrafficFlow flow) =>
+        IsInTeamNamespace(flow.Source) || flow.Lookup is null && (IsInTeamNamespace(flow.Target) || team.Owns(flow.Service?.Name));
 
     /// <summary>The same, except for the records of an earlier namespace with the team's name.</summary>
     public bool Includes(TrafficRecord record) => Includes(record.Flow) && record.First >= team.Since
@@ -29,7 +30,8 @@ public sealed class TeamFlows(TeamScope team)
     {
         // A target's domain names come from the client's DNS queries, so only the client's team may see them.
         var isClient = IsInTeamNamespace(flow.Source);
-        return new TrafficFlow(Restrict(flow.Source), isClient ? Restrict(flow.Target).WithDomainsOf(flow.Target) : Restrict(flow.Target), flow.Protocol, flow.Port)
+        return new TrafficFlow(
+            Restrict(flow.Source), isClient ? Restrict(flow.Target).WithDomainsOf(flow.Target) : Restrict(flow.Target), flow.Protocol, flow.Port)
         {
             Network = flow.Network,
             Service = Restrict(flow.Service),

@@ -12,7 +12,7 @@ namespace Fabric.FlowRecords;
 /// <param name="Port">The target's port; 0 for a protocol without ports.</param>
 public sealed record TrafficFlow(TrafficEnd Source, TrafficEnd Target, byte Protocol, ushort Port)
 {
-    /// <summary>Thousands of names may share an address.</summary>
+    /// <summary>The limit of domain names per flow. Thousands of names may share an address.</summary>
     private const int MaxDomains = 32;
 
     /// <summary>The target's virtual network; null for the default network.</summary>
@@ -75,7 +75,8 @@ public sealed record TrafficFlow(TrafficEnd Source, TrafficEnd Target, byte Prot
     {
         var additional = others.Take(MaxDomains - 1).OrderBy(answer => answer.Name, StringComparer.Ordinal).ToArray();
         var aliases = additional.Prepend(first).SelectMany(answer => answer.Aliases).Distinct();
-        return this with { Target = Target with { Domain = first.Name, OtherDomains = Join(additional.Select(answer => answer.Name)), Aliases = Join(aliases) } };
+        return this with
+            { Target = Target with { Domain = first.Name, OtherDomains = Join(additional.Select(answer => answer.Name)), Aliases = Join(aliases) } };
 
         static string? Join(IEnumerable<string> names) => string.Join(',', names) is { Length: > 0 } text ? text : null;
     }

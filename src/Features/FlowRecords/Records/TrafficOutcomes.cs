@@ -45,7 +45,7 @@ public readonly record struct TrafficOutcomes(
 
     public static TrafficOutcomes Of(TrafficOutcome outcome, OutcomeCount count) => Create(kind => kind == outcome ? count : null);
 
-    /// <summary>As in the JSON.</summary>
+    /// <summary>The outcome's name as it appears in JSON.</summary>
     public static string NameOf(TrafficOutcome outcome) => outcome == TrafficOutcome.DnsError ? "dnsError" : outcome.ToString().ToLowerInvariant();
 
     public IEnumerable<(TrafficOutcome Outcome, OutcomeCount Attempts)> Entries()
@@ -75,7 +75,8 @@ public readonly record struct TrafficOutcomes(
     }
 
     private static TrafficOutcomes Create(Func<TrafficOutcome, OutcomeCount?> count) => new(
-        count(TrafficOutcome.Established), count(TrafficOutcome.Refused), count(TrafficOutcome.Unanswered), count(TrafficOutcome.Unreachable), count(TrafficOutcome.DnsError));
+        count(TrafficOutcome.Established), count(TrafficOutcome.Refused), count(TrafficOutcome.Unanswered),
+        count(TrafficOutcome.Unreachable), count(TrafficOutcome.DnsError));
 
     private OutcomeCount? Get(TrafficOutcome outcome) => outcome switch
     {

@@ -9,7 +9,8 @@ namespace Fabric.FlowRecords;
 /// <param name="LeftOut">The number of flows omitted because of the limit, whether they match the filter or not.</param>
 /// <param name="Denials">The minutes with denied connections, if the query asks for them.</param>
 public sealed record TrafficResult(
-    NodeName Node, ImmutableArray<TrafficRecord> Records, int LeftOut, ImmutableArray<TrafficLoss> Losses, ImmutableArray<DeniedMinute> Denials)
+    NodeName Node, ImmutableArray<TrafficRecord> Records, [property: JsonPropertyName("leftOut")] int LeftOut,
+    ImmutableArray<TrafficLoss> Losses, ImmutableArray<DeniedMinute> Denials)
 {
     public const string Path = "/v1/traffic";
 }

@@ -20,7 +20,7 @@ public static class AttemptReader
 
     /// <returns>The flows, and the time before which attempts were omitted because there are too many.</returns>
     /// <exception cref="JournalException">The file is missing, damaged, or has a newer format.</exception>
-    public static (ImmutableArray<FlowAttempts> Flows, DateTimeOffset? CutAt) Read(
+    public static (ImmutableArray<FlowAttempts> Flows, DateTimeOffset? TruncatedBefore) Read(
         string path, DateTimeOffset since, DateTimeOffset until, bool onlyFailed, Func<TrafficFlow, bool> filter, CancellationToken cancellationToken)
     {
         using var connection = TrafficFile.Open(path, isWriter: false);
@@ -65,7 +65,7 @@ public static class AttemptReader
         return TrafficReader.FromUnixMs(connection.Query("SELECT recorded_until FROM meta"));
     }
 
-    /// <summary>The newest first. A denied flow has an odd id and no outcomes.</summary>
+    /// <summary>Builds the SQL query for attempts. The newest first. A denied flow has an odd id and no outcomes.</summary>
     private static string Query(bool hasOutcomes, bool onlyFailed)
     {
         const string Range = "width = ?1 AND start >= ?2 AND start < ?3 AND last >= ?4 AND first <= ?5";

@@ -42,7 +42,7 @@ public static class RecordedConnections
             pods, [.. connections.Take(limit)]);
     }
 
-    /// <summary>A later pod may have the same name, so the addresses are part of the key.</summary>
+    /// <summary>A pod's key in the file. A later pod may have the same name, so the addresses are part of the key.</summary>
     public static string KeyOf(RecordedPod pod) => $"{pod.Namespace}/{pod.Name} {string.Join(',', pod.Addresses)}";
 
     private static ImmutableArray<PolicyPeer>? ServicesOf(IEnumerable<TrafficFlow> flows, ConnectionTuple connection)
@@ -53,7 +53,8 @@ public static class RecordedConnections
         return services.IsEmpty ? null : services;
     }
 
-    /// <summary>Only the DNS answers of the address's current pod keep an open connection allowed. The records may also include earlier pods.</summary>
+    /// <summary>The flows that supply a connection's domain names.</summary>
+    /// <remarks>Only the DNS answers of the address's current pod keep an open connection allowed. The records may also include earlier pods.</remarks>
     private static TrafficFlow[] FlowsWithDomains(TrafficRecord[] records, Func<TrafficFlow, bool> isOpen, DnsIndex? dns)
     {
         var newest = records.MaxBy(record => record.Last)!.Flow;
@@ -83,7 +84,8 @@ public static class RecordedConnections
             yield return new ConnectionTuple(source.Address, service, flow.Protocol, frontend.Port);
     }
 
-    /// <summary>A pod is stored once its labels are known, which may be after its first connection. The files of earlier versions have no pods.</summary>
+    /// <summary>Combines the stored pods with those that the records name.</summary>
+    /// <remarks>A pod is stored once its labels are known, which may be after its first connection. The files of earlier versions have no pods.</remarks>
     private static ImmutableArray<RecordedPod> MergeRecordedPods(List<RecordedPod> stored, ImmutableArray<TrafficRecord> records, NodeName node)
     {
         var ends = (

@@ -40,7 +40,8 @@ public sealed class TrafficBuilder : IDisposable
             case [var name, var rest] when _tables.TryGetValue(name, out var target):
                 var keys = rest.Split('/');
                 for (var column = 0; column < target.Table.Columns; column++)
-                    target.Insert.Bind(column + 1, column < keys.Length ? long.Parse(keys[column], CultureInfo.InvariantCulture) : value.Read7BitEncodedInt64());
+                    target.Insert.Bind(
+                        column + 1, column < keys.Length ? long.Parse(keys[column], CultureInfo.InvariantCulture) : value.Read7BitEncodedInt64());
                 target.Insert.Run();
                 break;
         }

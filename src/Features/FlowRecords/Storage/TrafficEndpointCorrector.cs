@@ -14,7 +14,8 @@ internal static class TrafficEndpointCorrector
         var pods = records.SelectMany(record => new[] { record.Flow.Source, record.Flow.Target }, (record, end) => (Record: record, End: end))
             .Where(entry => entry.End.Pod is not null && entry.End.Node == entry.Record.Node).GroupBy(entry => (entry.Record.Flow.Network, entry.End.Address))
             .Where(group => group.DistinctBy(entry => $"{entry.End}").Count() == 1)
-            .ToDictionary(group => group.Key, group => (group.Last().End, First: group.Min(entry => entry.Record.First), Last: group.Max(entry => entry.Record.Last)));
+            .ToDictionary(group => group.Key,
+                group => (group.Last().End, First: group.Min(entry => entry.Record.First), Last: group.Max(entry => entry.Record.Last)));
         // If conntrack picks up an existing connection from a reply packet, it mistakes the Service for the client.
         return records.Where(record => record.Flow is not { Source.Kind: TrafficEndKind.External, Verdict: TrafficVerdict.Allowed, Service: null }
                 || !services.Contains(record.Flow.Source.Address))

@@ -66,7 +66,7 @@ public static class TrafficFile
 
     internal static long Floor(long seconds, long width) => seconds - seconds % width;
 
-    /// <summary>The lowest bit lets a query put denied flows first without decoding them.</summary>
+    /// <summary>A flow's id: a hash of its JSON, odd unless it is allowed. The lowest bit lets a query put denied flows first without decoding them.</summary>
     internal static long IdOf(ReadOnlySpan<byte> json, bool isAllowed) =>
         BinaryPrimitives.ReadInt64LittleEndian(SHA256.HashData(json)) << 1 | (isAllowed ? 0L : 1);
 

@@ -59,12 +59,14 @@ public static class TrafficMerge
     }
 
     /// <summary>
+    /// Distributes the target node's connection counts among the source node's records.
     /// Both nodes' verdicts have changed, not necessarily at the same time. Each target record, strictest first, takes its connections from the source
     /// records of the same period, so that no connection gets the verdict of another period.
     /// </summary>
     private static IEnumerable<TrafficRecord> Apportion(TrafficRecord[] sources, TrafficRecord[] targets)
     {
-        var remaining = sources.GroupBy(sent => sent.Flow.Egress).Select(group => group.Aggregate((a, b) => a.Plus(b)) with { Flow = WithCommonFields([.. group]).Flow })
+        var remaining = sources.GroupBy(sent => sent.Flow.Egress)
+            .Select(group => group.Aggregate((a, b) => a.Plus(b)) with { Flow = WithCommonFields([.. group]).Flow })
             .ToDictionary(sent => sent, sent => sent.Counts.Connections);
         var unused = remaining.Keys.ToHashSet();
         foreach (var received in targets.OrderByDescending(t => t.Flow.Verdict).ThenBy(t => t.Last - t.First))

@@ -38,7 +38,7 @@ public static class TrafficReader
 
     /// <summary>The pods that the node has had since a time, and when the file's first record or pod was seen.</summary>
     /// <exception cref="JournalException">The file is missing, damaged, or has a newer format.</exception>
-    public static (List<RecordedPod> Pods, DateTimeOffset? Begins) ReadPods(string path, DateTimeOffset since)
+    public static (List<RecordedPod> Pods, DateTimeOffset? FirstSeen) ReadPods(string path, DateTimeOffset since)
     {
         using var connection = Open(path, isWriter: false);
         var (pods, start) = (new List<RecordedPod>(), connection.Query($"SELECT min(first) FROM total WHERE width = {Hour}"));
@@ -91,13 +91,15 @@ public static class TrafficReader
             "SELECT flow, kind, count, first, last FROM outcome WHERE width = ?1 AND start >= ?2 AND start < ?3 AND last >= ?4 AND first <= ?5");
         for (select.Bind(1, buckets.Width).Bind(2, buckets.Start).Bind(3, buckets.End).Bind(4, since).Bind(5, until); select.Step();)
         {
-            var outcomes = TrafficOutcomes.Of((TrafficOutcome)select.Int64(1), new OutcomeCount(select.Int64(2), FromUnixMs(select.Int64(3)), FromUnixMs(select.Int64(4))));
+            var outcomes = TrafficOutcomes.Of(
+                (TrafficOutcome)select.Int64(1), new OutcomeCount(select.Int64(2), FromUnixMs(select.Int64(3)), FromUnixMs(select.Int64(4))));
             if (sums.TryGetValue(select.Int64(0), out var sum))
                 sums[select.Int64(0)] = sum with { Outcomes = sum.Outcomes.Plus(outcomes) };
         }
     }
 
-    private static (ImmutableArray<TrafficLoss>, ImmutableArray<DeniedMinute>) ReadLossesAndDenials(SqliteConnection connection, NodeName node, long since, long until)
+    private static (ImmutableArray<TrafficLoss>, ImmutableArray<DeniedMinute>) ReadLossesAndDenials(
+        SqliteConnection connection, NodeName node, long since, long until)
     {
         using var select = connection.PrepareOnce("SELECT kind, first, last, count FROM note WHERE start >= ?1 AND last >= ?2 AND first <= ?3");
         select.Bind(1, Floor(since / 1000, Minute)).Bind(2, since).Bind(3, until);

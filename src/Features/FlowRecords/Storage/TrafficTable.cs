@@ -8,5 +8,6 @@ internal sealed record TrafficTable(string Name, int Columns, int KeyColumns)
 
     public static TrafficTable Outcome { get; } = new("outcome", 7, 4);
 
+    /// <summary>The losses and the denied connections of each minute.</summary>
     public static TrafficTable Note { get; } = new("note", 5, 2);
 }

@@ -26,7 +26,8 @@ internal sealed class PoolAddressSource(
             return default;
         var summary = kubernetes.FindPod(pod);
         if (desired.Virtual is { } network)
-            return (null, PoolSelector.RequestsPool(summary) ? Refuse(request, $"it is on the virtual network {network.Network}: remove one annotation") : null);
+            return (null, PoolSelector.RequestsPool(summary)
+                ? Refuse(request, $"it is on the virtual network {network.Network}: remove one annotation") : null);
         if (summary is not null && poolWatch.IsStarting)
             await poolWatch.Changed.UntilAsync(() => !poolWatch.IsStarting, s_firstListTimeout, time, cancellationToken);
         if (!selector.HasPools && !PoolSelector.RequestsPool(summary))
@@ -34,7 +35,7 @@ internal sealed class PoolAddressSource(
             missedPools.Check(pod, null);
             return default;
         }
-        // A repeated ADD gets the same answer, even if the pools have changed.
+        // A repeated ADD gets the same result, even if the pools have changed.
         if (projection.State.Ports.GetValueOrDefault(desired.Attachment)?.Request is { } first)
             return (new AddressGrant(first.Pools, first.RequestedAddresses, first.Mac), null);
         var selection = await selector.SelectAsync(pod, desired.RequestedAddresses, cancellationToken);
@@ -79,7 +80,7 @@ internal sealed class PoolAddressSource(
             case RejectionCode.AddressInUse or RejectionCode.AddressOutOfRange or RejectionCode.AddressReserved or RejectionCode.AddressMismatch:
                 return Refuse(request, reason, CniErrorCode.AddressUnavailable);
             default:
-                // Other errors of this code become an Event only after half a minute.
+                // Report it now: otherwise a "try again later" error becomes an Event only after half a minute.
                 kubernetes.Report(request.Args.Pod!, AddressPending, reason);
                 return CniErrors.TryAgainLater($"pod {request.Args.Pod} waits for its address: {reason}", request.Correlation);
         }

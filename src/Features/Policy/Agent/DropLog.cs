@@ -24,7 +24,7 @@ internal sealed class DropLog(Func<NodeState> getState, TimeProvider time, ILogg
     private static readonly TimeSpan NameLookupTimeout = TimeSpan.FromSeconds(2);
 
     private readonly SynchronizationContext _loop = SynchronizationContext.Current
-        ?? throw new InvalidOperationException("a log of drops must be created on the event loop that it runs on");
+        ?? throw new InvalidOperationException("the drop log must be created on the event loop that it runs on");
 
     private readonly Dictionary<DropKey, LoggedDrop> _logged = [];
     private (PolicyState State, PolicyEvaluator Evaluator)? _evaluator;

@@ -49,7 +49,8 @@ internal sealed class LocalPolicyPods(TimeProvider time, Action<PodInfo> set, Ac
 
     /// <summary>Pods with a port here whose labels are not known.</summary>
     public IEnumerable<PodRef> PodsWithoutLabels =>
-        _pods.Where(p => p.Value is { IsAttached: true } entry && (entry.Summary is null || entry.IsPlaceholder)).Select(p => new PodRef(p.Key.Namespace, p.Key.Name, ""));
+        _pods.Where(p => p.Value is { IsAttached: true } entry && (entry.Summary is null || entry.IsPlaceholder))
+            .Select(p => new PodRef(p.Key.Namespace, p.Key.Name, ""));
 
     /// <summary>The pods whose labels are known.</summary>
     public IEnumerable<PodInfo> PodsWithLabels => _pods.Values.Select(entry => entry.Info).OfType<PodInfo>();

@@ -144,7 +144,8 @@ public sealed class PolicyFaultsTests
         node.Apply($$$"""{"apiVersion": "networking.k8s.io/v1", "kind": "ServiceCIDR", "metadata": {"name": "kubernetes"}, "spec": {"cidrs": ["{{{real}}}"]}}""");
         await node.RestartAsync();
         await node.SettleAsync();
-        Assert.Equal(isNamed, node.Follower.GetStatus().Conditions.Any(c => c.Contains("--service-cidr", StringComparison.Ordinal) && c.Contains(real, StringComparison.Ordinal)));
+        Assert.Equal(isNamed, node.Follower.GetStatus().Conditions
+            .Any(c => c.Contains("--service-cidr", StringComparison.Ordinal) && c.Contains(real, StringComparison.Ordinal)));
         Assert.Equal(isNamed ? 1 : 0, node.Api.Lines.Count(l => l.Contains("--service-cidr", StringComparison.Ordinal)));
     });
 

@@ -1,10 +1,10 @@
 namespace Fabric.DomainNames.Agent;
 
-/// <summary>The CNAME, SRV, SVCB and HTTPS records that one pod may have cached. It may then ask only for their targets.</summary>
+/// <summary>The CNAME, SRV, SVCB and HTTPS records that one pod may have cached. With such a record, the pod queries only its target.</summary>
 /// <param name="isAllowed">Whether a rule matches the name. Such records are evicted last.</param>
 internal sealed class AliasCache(int maxTargets, Func<string, bool> isAllowed)
 {
-    /// <summary>Limits the names of one target, and the answers that are derived from one.</summary>
+    /// <summary>Limits the names that point to one target, and the answers that are derived from one answer.</summary>
     private const int MaxNames = 32;
 
     private readonly Dictionary<string, List<Link>> _byTarget = new(StringComparer.Ordinal);

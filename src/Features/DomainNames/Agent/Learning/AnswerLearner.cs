@@ -90,7 +90,8 @@ internal sealed class AnswerLearner(DnsOptions options, DnsRecorder recorder, Fu
         {
             var watchedPod = watched.GetValueOrDefault(pod.Attachment);
             var podClauses = watchedPod is null ? DomainClauses.None : DomainClauses.ForPod(pod.Pod, latest.Policies, clauses);
-            pod.Update(watchedPod, watchedPod is null || programmedClauses is null ? podClauses : podClauses.Union(DomainClauses.ForPod(pod.Pod, programmed, programmedClauses)), now);
+            pod.Update(watchedPod, watchedPod is null || programmedClauses is null ? podClauses
+                : podClauses.Union(DomainClauses.ForPod(pod.Pod, programmed, programmedClauses)), now);
             if (watchedPod is not null)
                 _byPort[watchedPod.Port] = pod;
         }
@@ -303,7 +304,8 @@ internal sealed class AnswerLearner(DnsOptions options, DnsRecorder recorder, Fu
 
         _evaluator.NamesOf = c => c.Target == connection.Target ? answers.SelectMany(answer => answer.Names) : [];
         // A later fragment has no port, and is useless without the first.
-        if (IpPacket.Read(denied.Frame) is { Fragment.Offset: > 0 } || _evaluator.Evaluate(podPolicies, PolicyDirection.Egress, connection).Rule?.Domain is not null)
+        if (IpPacket.Read(denied.Frame) is { Fragment.Offset: > 0 }
+            || _evaluator.Evaluate(podPolicies, PolicyDirection.Egress, connection).Rule?.Domain is not null)
             _batch.Packets.AddRange(FramesOf(denied, pod).Select(frame => DnsFlows.Resend(pod.Watched.Port, frame)));
     }
 

@@ -2,6 +2,7 @@ using Fabric.Messages;
 
 namespace Fabric.DomainNames.Agent;
 
+/// <summary>A failed DNS lookup, and how often it was repeated.</summary>
 /// <param name="Query">From the pod to its resolver.</param>
 public sealed record LookupFailure(ConnectionTuple Query, FailedLookup Lookup, DateTimeOffset At, int Count);
 

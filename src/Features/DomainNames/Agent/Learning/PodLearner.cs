@@ -95,7 +95,7 @@ internal sealed class PodLearner
         _changed.Clear();
     }
 
-    /// <summary>Additions come first, so that a connection has a flow at every moment.</summary>
+    /// <summary>The flow changes from actual to desired. Additions come first, so that a connection has a flow at every moment.</summary>
     public static IEnumerable<FlowMod> Difference(IReadOnlyList<Flow> actual, IReadOnlyList<Flow> desired) => desired.Except(actual).Select(FlowMod.Add)
         .Concat(actual.Select(flow => flow.Key).Except(desired.Select(flow => flow.Key)).Select(key => FlowMod.DeleteStrict(key)));
 }

@@ -98,7 +98,8 @@ internal sealed record DnsResponse(string Name, ImmutableArray<string> Aliases, 
         _ => "",
     };
 
-    /// <summary>Hints count for the record's own name and not for its target, because no resolver checks them against the target's zone.</summary>
+    /// <summary>A record's address, or its SVCB address hints.</summary>
+    /// <remarks>Hints count for the record's own name and not for its target, because no resolver checks them against the target's zone.</remarks>
     private static IEnumerable<IPAddress> AddressesOf(DnsRecordBase record) => record switch
     {
         AddressRecordBase address => [address.Address],
@@ -114,7 +115,7 @@ internal sealed record DnsResponse(string Name, ImmutableArray<string> Aliases, 
         return $"{parameter}".Split('=', ',').Skip(1).Select(text => IPAddress.TryParse(text, out var address) ? address : null).OfType<IPAddress>();
     }
 
-    /// <summary>A target must not be an alias (RFC 2782), so only its own address records count.</summary>
+    /// <summary>The targets' addresses in the additional section. A target must not be an alias (RFC 2782), so only its own address records count.</summary>
     private static ImmutableArray<DnsResponse> TargetsOf(DnsAlias[] services, ILookup<string, DnsRecordBase> additional) =>
     [
         .. services.Select(service => service.Target).Distinct().Select(target =>
@@ -126,7 +127,7 @@ internal sealed record DnsResponse(string Name, ImmutableArray<string> Aliases, 
     /// <summary>A TTL with the highest bit set counts as 0 (RFC 2181, 8).</summary>
     private static int TtlOf(DnsRecordBase record) => Math.Clamp(record.TimeToLive, 0, MaxTtlSeconds);
 
-    /// <summary>In lower case. A label may contain any byte, and an escaped dot can't pass for a separator (RFC 1035, 5.1).</summary>
+    /// <summary>Formats a name in lower case. Special bytes are escaped, so that a dot in a label is not taken for a separator (RFC 1035, 5.1).</summary>
     private static string TextOf(DomainName name) => string.Join('.', name.Labels.Select(label => label.All(IsPlain) ? label.ToLowerInvariant()
         : string.Concat(label.Select(c => IsPlain(c) ? $"{char.ToLowerInvariant(c)}" : string.Create(CultureInfo.InvariantCulture, $"\\{(int)c:000}")))));
 

@@ -12,7 +12,7 @@ internal sealed class MessageReader
     private const int UdpBytes = 8, TcpBytes = 20;
     private const byte Fin = 1, Syn = 2, Rst = 4;
 
-    /// <summary>A sender reuses the identification of IPv4 fragments.</summary>
+    /// <summary>How long fragments wait for reassembly. A sender reuses the identification of IPv4 fragments.</summary>
     private static readonly TimeSpan s_fragmentTimeout = TimeSpan.FromSeconds(5);
 
     private readonly OrderedDictionary<Key, PendingMessage> _pending = [];

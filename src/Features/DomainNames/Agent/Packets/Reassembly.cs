@@ -19,7 +19,7 @@ internal sealed class Reassembly(uint next)
     /// <summary>The bytes before <see cref="Next"/> that are not consumed.</summary>
     public ReadOnlyMemory<byte> Contiguous => _buffer.AsMemory(0, _length);
 
-    /// <summary>The memory that it holds.</summary>
+    /// <summary>The size of the buffers.</summary>
     public int Bytes => _buffer.Length + _outOfOrder.Sum(part => part.Bytes.Length);
 
     /// <returns>False if the part exceeds the buffer's limits.</returns>

@@ -4,7 +4,7 @@ namespace Fabric.DomainNames.Agent;
 
 /// <summary>Finds the messages in a resolver's side of a TCP connection, also after bytes that the pod got and the agent missed.</summary>
 /// <remarks>
-/// Each message follows its length in two bytes (RFC 1035, 4.2.2). Missed bytes are never retransmitted, so reading resumes at the next segment that
+/// Each message has a two-byte length prefix (RFC 1035, 4.2.2). Missed bytes are never retransmitted, so reading resumes at the next segment that
 /// begins like a response. The gap stays open meanwhile, because it may be an ordinary loss.
 /// </remarks>
 /// <param name="first">The sequence number of the first byte; null if the handshake was missed.</param>
@@ -22,10 +22,12 @@ internal sealed class TcpMessages(uint? first)
     /// <summary>Consecutive segments beyond the gap that are too short to tell whether one begins a response.</summary>
     private readonly List<(uint Position, ReadOnlyMemory<byte> Bytes)> _shortSegments = [];
 
+    /// <summary>The stream up to the first gap; null while its message boundaries are unknown.</summary>
     private Reassembly? _aligned = first is { } position ? new Reassembly(position) : null;
+    /// <summary>The stream from the first response after the gap.</summary>
     private Reassembly? _resumed;
 
-    /// <summary>The memory that it holds.</summary>
+    /// <summary>The size of the buffers.</summary>
     public int Bytes => (_aligned?.Bytes ?? 0) + (_resumed?.Bytes ?? 0);
 
     /// <summary>The position of the first byte that is missing.</summary>

@@ -11,7 +11,8 @@ namespace Fabric.Egress.Agent;
 /// <summary>An EgressAddress's request for IPs from the address pools.</summary>
 /// <param name="Generation">Changes with the spec.</param>
 /// <param name="Pods">The selected pods, as in <see cref="EgressEvent.EgressSet"/>; null if the selectors can't be read.</param>
-internal sealed record EgressClaim(ObjectRef Ref, ImmutableArray<IpAddress> StatusAddresses, long Generation, string? Pods) : AddressClaim(Ref, [], StatusAddresses, []);
+internal sealed record EgressClaim(ObjectRef Ref, ImmutableArray<IpAddress> StatusAddresses, long Generation, string? Pods)
+    : AddressClaim(Ref, [], StatusAddresses, []);
 
 /// <summary>Reads EgressAddress objects. If a field can't be read, the fault names its path.</summary>
 /// <remarks>The API server has checked what a schema can express, but an older schema may have let other values pass.</remarks>

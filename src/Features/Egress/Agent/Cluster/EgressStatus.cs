@@ -31,7 +31,8 @@ internal static class EgressStatus
         NodeName? NodeOf(IpAddress address) => results.Assignments.GetValueOrDefault(address)?.Node;
     }
 
-    private static (string Reason, string Message) Condition(AddressClaimStatus result, ImmutableArray<IpAddress> allocated, ImmutableArray<IpAddress> unassigned)
+    private static (string Reason, string Message) Condition(
+        AddressClaimStatus result, ImmutableArray<IpAddress> allocated, ImmutableArray<IpAddress> unassigned)
     {
         var (egressIps, problem) = (string.Join(" and ", allocated), result.PendingReason);
         return result.Claim.Fault is { } fault ? ("Invalid", allocated.IsEmpty ? fault : $"{fault}; the previous spec stays in effect")

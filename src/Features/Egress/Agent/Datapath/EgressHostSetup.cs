@@ -11,7 +11,8 @@ public sealed record EgressHostSetup(ImmutableSortedDictionary<EgressNumber, Egr
 {
     public static IHostSetup Of(NodeState state) => new EgressHostSetup(state.Egress.Ways, state.Agent?.Node);
 
-    public NodeRulesetSpec AddRules(NodeRulesetSpec spec) => Paths.IsEmpty ? spec : spec with { EgressMac = EgressLayout.BaseMac.ToString(), Egress = LocalEgressIps() };
+    public NodeRulesetSpec AddRules(NodeRulesetSpec spec) =>
+        Paths.IsEmpty ? spec : spec with { EgressMac = EgressLayout.BaseMac.ToString(), Egress = LocalEgressIps() };
 
     public void Apply(HostNetwork host, IHostSetup? previous)
     {

@@ -13,7 +13,7 @@ namespace Fabric.Egress.Agent;
 /// <param name="notMasqueraded">Destinations that pods always reach from their own node.</param>
 public sealed class EgressPlan(ImmutableArray<Cidr> notMasqueraded) : IFlowSource
 {
-    /// <summary>The kind of the owners of pods' flows.</summary>
+    /// <summary>The kind of the ids under which the plan groups each pod's flows.</summary>
     private const string PodKind = "pod-egress";
 
     private static readonly bool[] s_families = [false, true];
@@ -78,7 +78,8 @@ public sealed class EgressPlan(ImmutableArray<Cidr> notMasqueraded) : IFlowSourc
             LocalNodeAddresses.Of(bridge).Concat(state.Tunnels.Values.SelectMany(t => t.Vteps.Concat(t.Addresses ?? []))).Concat(state.Egress.Services)
                 .Select(a => new Cidr(a, a.Width)));
         Put(plan, EgressChanged.Stream(self),
-            [.. EgressFlows.SharedFlows(network, exempt, OwnerIdOf(EgressChanged.Stream(self))), .. peers.Values.SelectMany(p => EgressFlows.ForPeer(network, p))]);
+            [.. EgressFlows.SharedFlows(network, exempt, OwnerIdOf(EgressChanged.Stream(self))),
+                .. peers.Values.SelectMany(p => EgressFlows.ForPeer(network, p))]);
         foreach (var path in state.Egress.Ways.Values)
             Put(plan, path.Owner, [.. s_families.Where(v6 => bridge.PodCidrs.Any(b => b.IsV6 == v6)).Select(v6 => ExitFlow(path, v6))]);
         var gone = _owners.Where(o => o.Kind == EgressPath.OwnerKind).Except(state.Egress.Ways.Values.Select(w => w.Owner)).ToList();
@@ -87,7 +88,8 @@ public sealed class EgressPlan(ImmutableArray<Cidr> notMasqueraded) : IFlowSourc
 
         Flow ExitFlow(EgressPath path, bool v6) => path.EgressIpOf(v6)?.Node is { } owner && owner == self
             ? EgressFlows.ForLocalIp(network, path.Number, v6, OwnerIdOf(path.Owner))
-            : EgressFlows.ForRemoteIp(network, path.Number, v6, path.EgressIpOf(v6)?.Node is { } node ? peers.GetValueOrDefault(node) : null, OwnerIdOf(path.Owner));
+            : EgressFlows.ForRemoteIp(
+                network, path.Number, v6, path.EgressIpOf(v6)?.Node is { } node ? peers.GetValueOrDefault(node) : null, OwnerIdOf(path.Owner));
     }
 
     private void PlanPods(Plan.Builder plan, NodeState state, NodeName self)

@@ -21,7 +21,7 @@ public static class EgressRoutes
     private const byte Static = 4;
 
     /// <summary>Makes rules and tables match these egress IPs. Without any, all are removed.</summary>
-    /// <returns>What has changed, a sentence each.</returns>
+    /// <returns>A description of each change.</returns>
     /// <exception cref="Linux.Netlink.NetlinkException">The kernel refuses.</exception>
     public static IReadOnlyList<string> Reconcile(RouteNetlink host, IReadOnlyCollection<NodeEgress> egress)
     {
@@ -61,7 +61,8 @@ public static class EgressRoutes
         ];
     }
 
-    /// <summary>A host with source-based routing has the interface's default route in a separate table, so default routes are taken from any table.</summary>
+    /// <summary>The routes to copy into an interface's table.</summary>
+    /// <remarks>A host with source-based routing has the interface's default route in a separate table, so default routes are taken from any table.</remarks>
     private static List<Route> RoutesFor(RouteNetlink host, AddressFamily family, uint table)
     {
         var link = (int)(table - FirstTable);

@@ -71,7 +71,8 @@ public sealed class ClusterKeys : IReplicatedEntity<ClusterKeys.State>
         KeysWithdrawn x => state with { Members = state.Members.Remove(x.Node) },
         KeyRotationRequested x => state with
         {
-            Members = state.Members.SetItems(SelectEntries(state, x.Node).Select(m => KeyValuePair.Create(m.Published.Node, m with { ExpiredKey = NewestKey(m) }))),
+            Members = state.Members.SetItems(
+                SelectEntries(state, x.Node).Select(m => KeyValuePair.Create(m.Published.Node, m with { ExpiredKey = NewestKey(m) }))),
         },
         EncryptionMtuChanged x => state with { IsMtuReduced = x.IsReduced },
         _ => throw new UnreachableException(e.ToString()),

@@ -27,6 +27,7 @@ public sealed class ClusterKeysController(LeaderTerm term) : ISingletonControlle
     }
 
     /// <summary>
+    /// Whether the node that published these keys was removed or replaced.
     /// If a node has pod CIDRs but no membership entry, the store has lost that entry. The node was not removed, so its peers must keep encrypting.
     /// </summary>
     private bool IsNodeRemoved(ClusterKeyEvent.KeysPublished keys) => term.Members.Members.TryGetValue(keys.Node, out var member)

@@ -13,7 +13,8 @@ internal static class KeysInUse
         if (encryption.Keys.IsEmpty)
             return null;
         // The journal does not have the peers' modes. Each peer corrects its entry.
-        var members = encryption.ByPeer.Values.Append(new EncryptionPeer(node.Options.NodeName, node.NodeUid, node.Options.Encryption.Port, encryption.Keys, null))
+        var members = encryption.ByPeer.Values
+            .Append(new EncryptionPeer(node.Options.NodeName, node.NodeUid, node.Options.Encryption.Port, encryption.Keys, null))
             .Select(peer => new ClusterKeyEvent.KeysPublished(peer.Peer, peer.PeerUid, peer.Port, peer.Keys, encryption.Mode == EncryptionMode.Strict));
         return new ClusterKeys.State(
             members.ToImmutableSortedDictionary(keys => keys.Node, keys => new ClusterKeys.Entry(keys)), state.Bridge.Configured?.ReservedBytes > 0);

@@ -43,6 +43,7 @@ public sealed class OwnKey(WireGuardKey key, ImmutableArray<byte> privateKey, Da
     public ReadOnlySpan<byte> GetPrivateKey() => privateKey.AsSpan();
 }
 
+/// <summary>The desired WireGuard configuration of this node.</summary>
 /// <param name="Keys">At most two, of consecutive generations.</param>
 /// <param name="ClusterCidrs">Strict mode drops unencapsulated packets between these addresses too.</param>
 public sealed record WireGuardSetup(ImmutableArray<OwnKey> Keys, ImmutableArray<PeerSession> Sessions, bool IsStrict, ImmutableArray<Cidr> ClusterCidrs)
@@ -65,6 +66,7 @@ public sealed record PeerSession(
     public int EndpointPort => PeerPort + WireGuardLayout.DeviceOf(PeerKey.Generation, OwnKey.Generation);
 }
 
+/// <summary>The WireGuard state as read from the kernel.</summary>
 /// <param name="Keys">The keys whose devices are all up.</param>
 /// <param name="RoutedVteps">The addresses whose tunnel packets the kernel sends into WireGuard.</param>
 /// <param name="HasStrictRules">Whether the nftables rules of strict mode are in place.</param>

@@ -65,7 +65,8 @@ public sealed class LinuxWireGuard(WireGuardSettings settings, Sysctl sysctl, Ti
             }
         }
         new WireGuardRoutes(host, settings).Write(setup, links, changes);
-        var guarded = stillGuarded.Union(setup.Sessions.Where(session => session.IsActive && links.ContainsKey(session.Device)).SelectMany(session => session.Vteps));
+        var guarded = stillGuarded.Union(
+            setup.Sessions.Where(session => session.IsActive && links.ContainsKey(session.Device)).SelectMany(session => session.Vteps));
         if (guarded.Count > stillGuarded.Count && _table.Write(setup, guarded) || isTableChanged)
             changes.Add($"nft table {EncryptionTable.Name} {(setup.IsEmpty ? "removed" : "changed")}");
         devices.RemoveStale(links.Keys, changes);

@@ -43,7 +43,7 @@ internal sealed partial class PlaintextFilter(WireGuardSettings settings)
     public static string RenderElements(string verb, IEnumerable<IpAddress> vteps) => string.Concat(vteps.Order().GroupBy(vtep => vtep.IsV6)
         .Select(family => $"{verb} element {EncryptionTable.Name} {SetOf(family.Key)} {{ {string.Join(", ", family)} }}\n"));
 
-    /// <remarks>The postrouting hook sees the device that a packet really leaves by: routing may be repeated after the output hook.</remarks>
+    /// <remarks>The postrouting hook sees the device through which a packet really leaves: routing may be repeated after the output hook.</remarks>
     public string Render(WireGuardSetup setup) => $$"""
         counter received {}
         counter sent {}
@@ -65,6 +65,7 @@ internal sealed partial class PlaintextFilter(WireGuardSettings settings)
         $"chain {name} {{ type filter hook {hook} priority {priority}; {string.Concat(matches.Select(match => $"{match} drop; "))}}}";
 
     /// <summary>
+    /// The nftables match for ICMP errors that would leak plaintext.
     /// An ICMP error quotes the decrypted packet, and bypasses WireGuard. The kernel sends one whenever the overlay's port is closed, as during a restart of
     /// ovs-vswitchd. The offsets are those of the quoted destination address, protocol and destination port, in bits.
     /// </summary>

@@ -28,7 +28,7 @@ internal sealed class WireGuardRoutes(RouteNetlink host, WireGuardSettings setti
 
     /// <param name="links">The indexes of the WireGuard devices.</param>
     /// <returns>The addresses whose tunnel packets the kernel sends into WireGuard, and whether the blackhole routes are in place.</returns>
-    public (ImmutableHashSet<IpAddress> Routed, bool DropsOthers) Read(HashSet<int> links)
+    public (ImmutableHashSet<IpAddress> Routed, bool HasBlackholes) Read(HashSet<int> links)
     {
         var (rules, routed, blackholes) = (host.ListOutputRules(Table), ImmutableHashSet.CreateBuilder<IpAddress>(), 0);
         foreach (var local in settings.Vteps)
@@ -80,7 +80,8 @@ internal sealed class WireGuardRoutes(RouteNetlink host, WireGuardSettings setti
             where session.IsActive && links.ContainsKey(session.Device)
             from vtep in session.Vteps
             where vtep.IsV6 == local.IsV6
-            select new Route { Destination = new IPNetwork(vtep.ToNet(), vtep.Width), LinkIndex = links[session.Device], Source = local.ToNet(), Table = Table };
+            select new Route
+                { Destination = new IPNetwork(vtep.ToNet(), vtep.Width), LinkIndex = links[session.Device], Source = local.ToNet(), Table = Table };
         var defaultRoute = new IPNetwork(local.IsV6 ? IPAddress.IPv6Any : IPAddress.Any, 0);
         return setup.IsStrict ? toPeers.Prepend(new Route { Destination = defaultRoute, Kind = RouteKind.Blackhole, Table = Table }) : toPeers;
     }

@@ -71,6 +71,7 @@ internal sealed class KeyRing(
     }
 
     /// <summary>
+    /// Whether the state directory may have been copied from another node.
     /// A copied disk has the original's uid too. Peers send to whoever last used a key, so the copy's handshakes would take over the original's traffic before
     /// the cluster refuses the copy.
     /// </summary>

@@ -24,7 +24,8 @@ internal sealed class KeyRotationRoute(NodeOptions options, NodeReader reader, C
         {
             AskResult.Rejected rejected => throw new AdminException(404, rejected.Reason.Message),
             AskResult.Unavailable unavailable => throw new AdminException(503, $"outcome unknown: {unavailable.Reason}. It is safe to repeat the command"),
-            _ => $"{(allNodes ? "every node" : $"node {node}")} creates a new key, and deletes the old one once it is unused for --wireguard-key-overlap. fabric mesh shows the keys",
+            _ => $"{(allNodes ? "every node" : $"node {node}")} creates a new key, and deletes the old one once it is unused for --wireguard-key-overlap. "
+                + "fabric mesh shows the keys",
         };
         await request.WriteAsync(new AdminOperationResult(time.GetUtcNow(), options.NodeName, message), AdminJson.Default.AdminOperationResult);
     }

@@ -83,7 +83,7 @@ internal sealed class OtlpResponseHandler(TimeProvider time) : DelegatingHandler
         return (0, ByteString.Empty);
     }
 
-    /// <summary>The text is the second field both of a Status and of an ExportLogsPartialSuccess.</summary>
+    /// <summary>Reads the collector's error message. The text is the second field both of a Status and of an ExportLogsPartialSuccess.</summary>
     private static string ReadReason(ByteString message) => Field(message, 2).Bytes.ToStringUtf8() is { Length: > 0 } text
         ? $": {string.Concat(text.Take(MaxMessageLength).Select(letter => char.IsControl(letter) ? ' ' : letter))}" : "";
 

@@ -60,7 +60,8 @@ internal sealed class OtlpSink : IFlowSink
         var (flow, counts) = (record.Flow, record.Counts);
         (string Name, object? Value)[] all =
         [
-            .. EndpointAttributes("source", flow.Source), .. EndpointAttributes("destination", flow.Target), ("destination.port", (int)flow.Port), ("server.address", flow.Target.Domain),
+            .. EndpointAttributes("source", flow.Source), .. EndpointAttributes("destination", flow.Target),
+            ("destination.port", (int)flow.Port), ("server.address", flow.Target.Domain),
             ("network.transport", flow.ProtocolName), ("network.type", flow.Source.Address.IsV6 ? "ipv6" : "ipv4"),
             ("flow.start", Rfc3339TimeConverter.Text(record.First)), ("flow.end", Rfc3339TimeConverter.Text(record.Last)),
             ("flow.connections", counts.Connections), ("flow.packets", counts.Packets), ("flow.bytes", counts.Bytes),

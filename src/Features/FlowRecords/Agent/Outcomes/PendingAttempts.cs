@@ -17,7 +17,7 @@ internal sealed class PendingAttempts(ConnectionSums sums, OutcomeHints hints)
 
     private readonly Dictionary<ulong, Attempt> _attempts = [];
 
-    /// <summary>The UDP servers that have answered a client. Their silence is a failure, unlike that of a server that never answers.</summary>
+    /// <summary>The UDP servers that have answered a client. A missing reply counts as a failure only for them, since other servers may never reply.</summary>
     private readonly RecentMap<bool> _responsiveServers = new(MaxNew, TimeSpan.FromMinutes(10));
 
     private int _dumpNumber;
@@ -55,7 +55,8 @@ internal sealed class PendingAttempts(ConnectionSums sums, OutcomeHints hints)
                 return;
             attempt = new Attempt(now, 1, _dumpNumber, HasFailed: false);
         }
-        var hasFailed = attempt.HasFailed || now - attempt.StartedAt >= s_hintDelay && TryRecordFailure(attempt with { Weight = 1 }, key, sourcePort, isReset, now);
+        var hasFailed = attempt.HasFailed
+            || now - attempt.StartedAt >= s_hintDelay && TryRecordFailure(attempt with { Weight = 1 }, key, sourcePort, isReset, now);
         _attempts[id] = attempt with { DumpNumber = _dumpNumber, HasFailed = hasFailed };
     }
 

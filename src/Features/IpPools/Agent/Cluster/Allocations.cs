@@ -28,8 +28,9 @@ public sealed record Allocations(
 
     public ImmutableSortedDictionary<string, IpClaim> Claims { get; init; } = Claims.WithComparers(StringComparer.Ordinal);
 
-    /// <summary>A pool has either blocks or claims, so claims need not be considered.</summary>
-    public AddressSpace AddressSpaceOf(IpPool pool) => new(pool.Subnets, BlocksOf(pool.Name).Select(block => (block.Key, block.Value.Node.Node)), Quarantined, []);
+    /// <summary>A pool's subnets with their allocated and quarantined blocks. A pool has either blocks or claims, so claims need not be considered.</summary>
+    public AddressSpace AddressSpaceOf(IpPool pool) =>
+        new(pool.Subnets, BlocksOf(pool.Name).Select(block => (block.Key, block.Value.Node.Node)), Quarantined, []);
 
     public IEnumerable<KeyValuePair<Cidr, BlockOwner>> BlocksOf(string pool) => Blocks.Where(block => block.Value.Pool == pool);
 
@@ -54,12 +55,13 @@ public sealed record BlockOwner(string Pool, NodeRef Node);
 
 public sealed record ClaimBinding(NodeRef Node, PodRef Pod);
 
+/// <summary>The addresses that are reserved for a PodIPClaim, and the pod that uses them.</summary>
 /// <param name="Addresses">At most one of each family, IPv4 first.</param>
 /// <param name="Generation">Grows with each binding, so that a late request to end an earlier one does nothing.</param>
 /// <param name="Binding">Null while no pod has the addresses.</param>
 public sealed record IpClaim(string Pool, ImmutableArray<IpAddress> Addresses, ClaimOwner? Owner = null, long Generation = 0, ClaimBinding? Binding = null)
 {
-    /// <summary>Derived from the key, so that it survives even the loss of the claim. The derivation must never change.</summary>
+    /// <summary>A claim's MAC address. Derived from the key, so that it survives even the loss of the claim. The derivation must never change.</summary>
     public static MacAddress MacOf(string key) =>
         MacAddress.LocallyAdministered(BitConverter.ToUInt64(SHA256.HashData(Encoding.UTF8.GetBytes($"PodIPClaim {key}"))));
 

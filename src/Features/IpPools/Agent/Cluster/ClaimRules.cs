@@ -113,7 +113,8 @@ internal static class ClaimRules
             : null;
     }
 
-    /// <summary>A claim in another namespace is not named, because the requester may have no access to that namespace.</summary>
+    /// <summary>Describes the claim that has an address.</summary>
+    /// <remarks>A claim in another namespace is not named, because the requester may have no access to that namespace.</remarks>
     private static string DescribeOwner(Allocations state, IpAddress address, string requester)
     {
         var owner = state.Claims.First(claim => claim.Value.Addresses.Contains(address)).Key;

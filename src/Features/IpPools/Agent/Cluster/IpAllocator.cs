@@ -45,7 +45,7 @@ public sealed class IpAllocator : IReplicatedEntity<Allocations>
 
         public sealed record Unbind(string Claim, NodeRef Node, long Generation) : Command;
 
-        /// <summary>Frees the addresses of those of the claims that are not bound.</summary>
+        /// <summary>Frees the addresses of the given claims. Bound claims are skipped.</summary>
         public sealed record Release(ImmutableArray<string> Claims, string Reason) : Command;
 
         /// <summary>Unbinds the claims of a node whose pods are known to be gone.</summary>

@@ -63,7 +63,7 @@ internal sealed class ClaimController(LeaderTerm term, IKubernetesApi api, Known
     /// <summary>A claim that Fabric made for a single pod ends with that pod's sandbox, so that finished Jobs keep no addresses.</summary>
     private static bool IsObsolete(IpClaim claim) => claim is { Binding: null, Owner.Kind: "Pod" };
 
-    /// <summary>The spec has the addresses, because backups often omit the status.</summary>
+    /// <summary>Builds a claim's PodIPClaim object. The spec has the addresses, because backups often omit the status.</summary>
     private static PodIPClaimObject ObjectOf(string key, IpClaim claim)
     {
         var ((ns, name), owner) = (ObservedClaim.ParseKey(key), claim.Owner!);
@@ -102,7 +102,7 @@ internal sealed class ClaimController(LeaderTerm term, IKubernetesApi api, Known
         {
             if (CheckNamespace(observed) is { } refusal)
                 refusals[observed.Key] = refusal;
-            // A named address does not wait for the finalizer, because a claim for any address could take it meanwhile.
+            // A request for a specific address does not wait for the finalizer, because a claim for any address could take it meanwhile.
             else if (ObjectWriter.HasFinalizer(observed.Object) || !observed.Request.Addresses.IsEmpty)
                 requests.Add(observed.RequestWithStatusAddresses);
         }

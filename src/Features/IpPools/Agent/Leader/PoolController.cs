@@ -32,7 +32,8 @@ internal sealed class PoolController(LeaderTerm term, PoolWatch poolWatch, IKube
         return poolWatch.IsCurrent ? LeaderTerm.MinDelay(next, await RemovePoolsAsync(cancellationToken) ?? await SetPoolsAsync(cancellationToken)) : next;
     }
 
-    /// <summary>A node that is merely unreachable keeps its blocks and claims, because its pods may still run.</summary>
+    /// <summary>Releases the allocations of removed nodes, and unbinds the claims of out-of-service nodes.</summary>
+    /// <remarks>A node that is merely unreachable keeps its blocks and claims, because its pods may still run.</remarks>
     private async Task<TimeSpan?> FreeNodesAsync(CancellationToken cancellationToken)
     {
         var bound = State.Claims.Values.Select(claim => claim.Binding?.Node).OfType<NodeRef>().Distinct().ToList();

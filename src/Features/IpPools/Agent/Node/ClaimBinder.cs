@@ -84,13 +84,16 @@ internal sealed class ClaimBinder(LocalPools local, LocalBlocks blocks, Allocati
 
     private IpClaim? Find(string key) => cluster.State?.Claims.GetValueOrDefault(key);
 
-    /// <summary>A binding that was rebuilt after data loss in the cluster store has no pod uid, and is compared by name.</summary>
+    /// <summary>Whether the claim is bound to another pod or node.</summary>
+    /// <remarks>A binding that was rebuilt after data loss in the cluster store has no pod uid, and is compared by name.</remarks>
     private bool IsBoundToOther(string key, PodRef pod) =>
         Find(key)?.Binding is { } binding && (binding.Node != cluster.Self || binding.Pod != pod && binding.Pod != pod with { Uid = "" });
 
-    private IEnumerable<PortState> PortsOf(IpClaim claim) => claim.Addresses.SelectMany(address => local.PortsInBlock(claim.Pool, new Cidr(address, address.Width)));
+    private IEnumerable<PortState> PortsOf(IpClaim claim) =>
+        claim.Addresses.SelectMany(address => local.PortsInBlock(claim.Pool, new Cidr(address, address.Width)));
 
-    /// <summary>A pod keeps its claim between two sandboxes, so that it can restart while the cluster store is down.</summary>
+    /// <summary>Whether the bound pod may still need the claim.</summary>
+    /// <remarks>A pod keeps its claim between two sandboxes, so that it can restart while the cluster store is down.</remarks>
     private bool IsInUse(string key, IpClaim claim)
     {
         var pod = claim.Binding!.Pod;

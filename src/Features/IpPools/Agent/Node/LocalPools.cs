@@ -11,7 +11,8 @@ namespace Fabric.IpPools.Agent;
 /// <summary>This node's share of the PodIPPools: an <see cref="AddressPool"/> for each pool and IP family. Lives on the event loop.</summary>
 /// <remarks>Methods return the failure, or null.</remarks>
 internal sealed class LocalPools(
-    AllocationFollower cluster, RouteRecorder routes, ClusterLink link, LocalBlocks blocks, NodeProjection projection, GatewayReconciler gateway, TimeProvider time)
+    AllocationFollower cluster, RouteRecorder routes, ClusterLink link, LocalBlocks blocks, NodeProjection projection,
+    GatewayReconciler gateway, TimeProvider time)
 {
     /// <summary>Keeps these pools' ids apart from those of networks, whose names can't contain a slash.</summary>
     private const string Prefix = "ippool/";

@@ -20,7 +20,8 @@ internal sealed class PoolBlockManager(LocalPools local, LocalBlocks blocks, All
         if (failure is not null && local.PreviousSandboxPorts(request) is [var last, ..] predecessors)
         {
             previous = [.. last.Addresses.Select(assigned => assigned.Address).Where(address => pool.SubnetOf(address) is not null)];
-            failure = await local.DetachAsync(predecessors, "its pod has a new sandbox") ?? await ReserveAsync(pool, pool.Families(), request, cancellationToken);
+            failure = await local.DetachAsync(predecessors, "its pod has a new sandbox")
+                ?? await ReserveAsync(pool, pool.Families(), request, cancellationToken);
         }
         return failure is null ? (new AddressGrant([.. pool.Families().Select(isV6 => LocalPools.IdOf(pool.Name, isV6))], previous), null) : (null, failure);
     }
@@ -55,7 +56,9 @@ internal sealed class PoolBlockManager(LocalPools local, LocalBlocks blocks, All
             var hasEmptyBlock = local.BlocksOf(pool.Name, isV6).Any(block => !blocks.StateOf(id).OwnersIn(block.Cidr).Any());
             // The last free block is left for a node that needs it now. If the pool has no free block, no node keeps a spare one.
             await blocks.ShrinkAsync(id, hasEmptyBlock && CountFree(pool, isV6, limit: 1) == 0 ? 0 : spare);
-            return blocks.CountSpare(id) < spare && !hasEmptyBlock && CountFree(pool, isV6, limit: 2) == 2 ? await AllocateBlockAsync(pool, isV6, null, token) : null;
+            return blocks.CountSpare(id) < spare && !hasEmptyBlock && CountFree(pool, isV6, limit: 2) == 2
+                ? await AllocateBlockAsync(pool, isV6, null, token)
+                : null;
         }, cancellationToken);
 
     /// <summary>Releases a block that this node owns, unless it has begun to use it.</summary>

@@ -35,7 +35,8 @@ internal sealed class PoolReconciler(
         try
         {
             await TaskGroup.RunAsync(
-                token => [routes.Changed.SubscribeAsync(_wake.Set, token), kubernetes.Pods.CacheChanged.SubscribeAsync(_wake.Set, token), ReconcileLoopAsync(token)],
+                token =>
+                    [routes.Changed.SubscribeAsync(_wake.Set, token), kubernetes.Pods.CacheChanged.SubscribeAsync(_wake.Set, token), ReconcileLoopAsync(token)],
                 cancellationToken);
         }
         finally

@@ -52,7 +52,8 @@ internal sealed class RouteRecorder(
     {
         // Skip the routes of an earlier host that had this node's name.
         var routes =
-            cluster.Routes().Where(entry => entry.Route.Node != self.Node || entry.NodeUid == self.Uid).ToDictionary(entry => entry.Route.Prefix, entry => entry.Route);
+            cluster.Routes().Where(entry => entry.Route.Node != self.Node || entry.NodeUid == self.Uid)
+                .ToDictionary(entry => entry.Route.Prefix, entry => entry.Route);
         var withdrawn = new List<RoutedPrefix>();
         foreach (var route in current.Routes)
         {
@@ -62,7 +63,8 @@ internal sealed class RouteRecorder(
                 withdrawn.Add(route);
         }
         var pools =
-            new IpPoolsChanged([.. cluster.Pools.Values.Except(current.Pools)], [.. current.Pools.Select(pool => pool.Name).Except(cluster.Pools.Keys)], [], []);
+            new IpPoolsChanged(
+                [.. cluster.Pools.Values.Except(current.Pools)], [.. current.Pools.Select(pool => pool.Name).Except(cluster.Pools.Keys)], [], []);
         return
         [
             .. withdrawn.Chunk(MaxRoutesPerEvent).Select(part => new IpPoolsChanged([], [], [], [.. part])),

@@ -7,7 +7,8 @@ using Fabric.Messages;
 namespace Fabric.IpPools.Agent;
 
 /// <summary>Reports an Event for each pod that a PodIPPool selects, but that got its address elsewhere. Lives on the event loop.</summary>
-internal sealed class MissedPoolReporter(PoolSelector selector, PoolWatch poolWatch, KubernetesLink kubernetes, KnownNamespaces namespaces, NodeProjection projection) : IAgentPart
+internal sealed class MissedPoolReporter(
+    PoolSelector selector, PoolWatch poolWatch, KubernetesLink kubernetes, KnownNamespaces namespaces, NodeProjection projection) : IAgentPart
 {
     public const string PoolIgnored = "FabricPoolIgnored";
 

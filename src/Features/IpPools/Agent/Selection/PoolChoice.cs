@@ -26,7 +26,8 @@ internal abstract record PoolChoice
         var current = active.ToDictionary(pool => pool.Name, StringComparer.Ordinal);
         var pending = objects.Where(o => o is { Rejection: null, IsDeleting: false } && o.Selection != current.GetValueOrDefault(o.Name)?.Selection).ToList();
         var currentChoice = ChooseFrom(active, pod, requested);
-        if (pending.Count > 0 && ChooseFrom(pending.Select(o => o.Pool!).UnionBy(active, pool => pool.Name), pod, requested) is var nextChoice && nextChoice != currentChoice)
+        if (pending.Count > 0
+            && ChooseFrom(pending.Select(o => o.Pool!).UnionBy(active, pool => pool.Name), pod, requested) is var nextChoice && nextChoice != currentChoice)
         {
             var awaited = pending.Find(o => o.Name == (nextChoice as Chosen)?.Pool.Name) ?? pending[0];
             var reason = awaited.Ready is { IsTrue: false } ready ? ready.Message : "fabric status shows whether the leader and the cluster store work";

@@ -13,7 +13,8 @@ internal sealed record PodSelection(PoolChoice Choice, ClaimRequest? Claim = nul
 
 /// <summary>Finds a pod's pool and claim. Lives on the event loop.</summary>
 internal sealed class PoolSelector(
-    PoolWatch poolWatch, AllocationFollower cluster, NodeProjection projection, KubernetesLink kubernetes, KnownNamespaces namespaces, IKubernetesApi api, TimeProvider time)
+    PoolWatch poolWatch, AllocationFollower cluster, NodeProjection projection, KubernetesLink kubernetes, KnownNamespaces namespaces,
+    IKubernetesApi api, TimeProvider time)
 {
     public const string PoolAnnotation = "fabric.cni.dev/ip-pool", ClaimAnnotation = "fabric.cni.dev/ip-claim";
 
@@ -25,9 +26,11 @@ internal sealed class PoolSelector(
     public static bool RequestsPool(PodSummary? pod) => (pod?.Annotation(PoolAnnotation) ?? pod?.Annotation(ClaimAnnotation)) is not null;
 
     public PoolSelectorLabels LabelsOf(PodRef pod) =>
-        new(pod.Namespace, namespaces.LabelsOf(pod.Namespace), kubernetes.FindPod(pod)?.PolicyInfo?.Labels, PoolSelectorLabels.LabelsOf(kubernetes.OwnNode.Current));
+        new(pod.Namespace, namespaces.LabelsOf(pod.Namespace), kubernetes.FindPod(pod)?.PolicyInfo?.Labels,
+            PoolSelectorLabels.LabelsOf(kubernetes.OwnNode.Current));
 
-    public PoolChoice Choose(PodRef pod, string? requested) => PoolChoice.Of(LabelsOf(pod), requested, projection.State.IpPools.Pools, poolWatch.Objects.Values);
+    public PoolChoice Choose(PodRef pod, string? requested) =>
+        PoolChoice.Of(LabelsOf(pod), requested, projection.State.IpPools.Pools, poolWatch.Objects.Values);
 
     /// <param name="addresses">The static addresses that the pod asks for.</param>
     public async Task<PodSelection> SelectAsync(PodRef pod, ImmutableArray<IpAddress> addresses, CancellationToken cancellationToken)
@@ -91,7 +94,7 @@ internal sealed class PoolSelector(
     }
 
     /// <returns>The claim, or what to wait for. Neither if there is no such claim.</returns>
-    private async Task<(IpClaim? Claim, string? Wait)> FindClaimAsync(string key, PodRef pod, CancellationToken cancellationToken)
+    private async Task<(IpClaim? Claim, string? WaitReason)> FindClaimAsync(string key, PodRef pod, CancellationToken cancellationToken)
     {
         if (cluster.State is not { } state)
             return (null, "the claims have not been read from the cluster store since the agent's start");

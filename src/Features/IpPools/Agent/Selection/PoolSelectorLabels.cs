@@ -22,7 +22,8 @@ internal sealed record PoolSelectorLabels(string Namespace, ImmutableSortedDicti
     }
 
     /// <returns>False if any selector does not match, even if another is unknown.</returns>
-    public bool? Match(PoolSelection selection) => MatchNamespace(selection.Namespaces) & Matches(selection.Pods, PodLabels) & Matches(selection.Nodes, NodeLabels);
+    public bool? Match(PoolSelection selection) =>
+        MatchNamespace(selection.Namespaces) & Matches(selection.Pods, PodLabels) & Matches(selection.Nodes, NodeLabels);
 
     /// <summary>Names the selector that does not match.</summary>
     public string DescribeMismatch(PoolSelection selection)
@@ -36,7 +37,7 @@ internal sealed record PoolSelectorLabels(string Namespace, ImmutableSortedDicti
 
     private static LabelSelector Parse(string selector) => s_parsed.GetValue(selector, SelectorText.ReadLabels);
 
-    /// <summary>The label with the namespace's name is known without the API server.</summary>
+    /// <summary>Matches a namespace selector. The label with the namespace's name is known without the API server.</summary>
     private bool? MatchNamespace(string selector) => Matches(selector, NsLabels
         ?? (Parse(selector).Requirements.All(label => label.Key == NamespaceLabels.Name) ? NamespaceLabels.Of(Namespace) : null));
 }

@@ -15,7 +15,7 @@ public sealed class PodDirectory(NodeName node, IKnownPods? knownPods, TimeProvi
     private static readonly TimeSpan s_refreshInterval = TimeSpan.FromSeconds(1);
 
     private readonly Dictionary<(NetworkName?, IpAddress), Entry> _entries = [];
-    private readonly List<(PodName Name, long Seen)> _replaced = [];
+    private readonly List<(PodName Name, long SeenAt)> _replaced = [];
     private ImmutableSortedDictionary<AttachmentId, PortState> _ports = NodeState.Initial.Ports;
     private ImmutableDictionary<(NetworkName?, IpAddress), TrafficEnd> _pods = ImmutableDictionary<(NetworkName?, IpAddress), TrafficEnd>.Empty;
     private long _refreshedAt;
@@ -40,9 +40,9 @@ public sealed class PodDirectory(NodeName node, IKnownPods? knownPods, TimeProvi
 
     /// <summary>The current owners of the given addresses, followed by the previous owners, newest first.</summary>
     public IEnumerable<PodName> HistoryOf(IReadOnlySet<IpAddress> addresses) =>
-        from pod in Read().Select(p => (Name: new PodName(p.Key.Network, p.Value), _entries[p.Key].Seen)).Concat(Enumerable.Reverse(_replaced))
+        from pod in Read().Select(p => (Name: new PodName(p.Key.Network, p.Value), _entries[p.Key].SeenAt)).Concat(Enumerable.Reverse(_replaced))
         where addresses.Contains(pod.Name.Pod.Address)
-        select pod.Name with { GoneFor = pod.Seen == _refreshedAt ? null : time.GetElapsedTime(pod.Seen, _refreshedAt) };
+        select pod.Name with { GoneFor = pod.SeenAt == _refreshedAt ? null : time.GetElapsedTime(pod.SeenAt, _refreshedAt) };
 
     private void Refresh()
     {
@@ -56,8 +56,8 @@ public sealed class PodDirectory(NodeName node, IKnownPods? knownPods, TimeProvi
             select (Key: (port.Request!.Virtual?.Network, address.Address), Pod: port.Request.Pod!);
         foreach (var (key, pod) in owners.DistinctBy(owner => owner.Key))
             Put(key, pod);
-        _replaced.RemoveAll(pod => time.GetElapsedTime(pod.Seen, _refreshedAt) > s_retention);
-        foreach (var (key, _) in _entries.Where(e => time.GetElapsedTime(e.Value.Seen, _refreshedAt) > s_retention).ToList())
+        _replaced.RemoveAll(pod => time.GetElapsedTime(pod.SeenAt, _refreshedAt) > s_retention);
+        foreach (var (key, _) in _entries.Where(e => time.GetElapsedTime(e.Value.SeenAt, _refreshedAt) > s_retention).ToList())
         {
             _entries.Remove(key);
             _pods = _pods.Remove(key);
@@ -70,11 +70,11 @@ public sealed class PodDirectory(NodeName node, IKnownPods? knownPods, TimeProvi
         // The Pod may be deleted from the API before its port is removed. Keep its labels in that case.
         if (_entries.TryGetValue(key, out var old) && old.Pod == pod && (labels is null || ReferenceEquals(labels, old.Labels)))
         {
-            _entries[key] = old with { Seen = _refreshedAt };
+            _entries[key] = old with { SeenAt = _refreshedAt };
             return;
         }
         if (old.Pod is not null && old.Pod != pod)
-            _replaced.Add((new PodName(key.Network, _pods[key]), old.Seen));
+            _replaced.Add((new PodName(key.Network, _pods[key]), old.SeenAt));
         _entries[key] = new Entry(pod, labels, _refreshedAt);
         _pods = _pods.SetItem(key, new TrafficEnd(key.Address, TrafficEndKind.Pod, node)
         {
@@ -85,5 +85,5 @@ public sealed class PodDirectory(NodeName node, IKnownPods? knownPods, TimeProvi
         });
     }
 
-    private readonly record struct Entry(PodRef Pod, ImmutableSortedDictionary<string, string>? Labels, long Seen);
+    private readonly record struct Entry(PodRef Pod, ImmutableSortedDictionary<string, string>? Labels, long SeenAt);
 }

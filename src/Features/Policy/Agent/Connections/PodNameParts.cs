@@ -24,7 +24,8 @@ internal static class PodNameParts
             s.GetRequiredService<NodeOptions>().NodeName, s.GetService<KubernetesLink>()?.Pods, s.GetRequiredService<TimeProvider>()))
         .AddPart<PodNameServer>().AddSingleton<IAdminRoutes>(s => s.GetRequiredService<PodNameServer>())
         .AddSingleton(s => new RemotePodNames(
-            s.GetService<AgentRemoting>() is { } remoting ? CreateSender(remoting, s.GetRequiredService<NodeProjection>()) : null, s.GetRequiredService<TimeProvider>()));
+            s.GetService<AgentRemoting>() is { } remoting ? CreateSender(remoting, s.GetRequiredService<NodeProjection>()) : null,
+            s.GetRequiredService<TimeProvider>()));
 
     private static NodeRequestSender CreateSender(AgentRemoting remoting, NodeProjection projection) => async (node, path, cancellationToken) =>
     {
@@ -38,7 +39,7 @@ internal static class PodNameParts
     };
 }
 
-/// <summary>Keeps the <see cref="PodDirectory"/> current, and answers other agents from it.</summary>
+/// <summary>Keeps the <see cref="PodDirectory"/> current, and serves other agents' queries from it.</summary>
 internal sealed class PodNameServer(PodDirectory directory, NodeProjection projection, EventLoop loop) : IAgentPart, IAdminRoutes
 {
     public bool StartsBeforeRecovery => true;

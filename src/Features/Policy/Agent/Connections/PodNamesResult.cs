@@ -11,6 +11,7 @@ public sealed record PodNamesResult(ImmutableArray<PodName> Pods)
     public const string Path = "/v1/pod-names";
 }
 
+/// <summary>A pod that has, or recently had, an address.</summary>
 /// <param name="Network">Null for the default network.</param>
 public sealed record PodName(NetworkName? Network, TrafficEnd Pod)
 {

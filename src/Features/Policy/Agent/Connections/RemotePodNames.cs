@@ -35,7 +35,8 @@ public sealed class RemotePodNames(NodeRequestSender? sendRequest, TimeProvider 
         foreach (var (key, _) in _cache.Where(k => time.GetUtcNow() - k.Value.At > s_cacheLifetime).ToList())
             _cache.Remove(key);
         var missing = unnamed
-            .Where(u => u.Pod.Node is not null && (!_cache.TryGetValue((u.Network, u.Pod.Address), out var cached) || cached.Pods is not null && cached.At < u.At))
+            .Where(u => u.Pod.Node is not null
+                && (!_cache.TryGetValue((u.Network, u.Pod.Address), out var cached) || cached.Pods is not null && cached.At < u.At))
             .GroupBy(u => u.Pod.Node!.Value, u => (u.Network, u.Pod.Address)).Take(MaxNodes).ToArray();
         await Task.WhenAll(missing.Select(node => FetchAsync(sendRequest, node.Key, [.. node.Distinct().Take(MaxAddresses)], cancellationToken)));
     }
@@ -56,7 +57,8 @@ public sealed class RemotePodNames(NodeRequestSender? sendRequest, TimeProvider 
         return owner.Pod;
     }
 
-    private async Task FetchAsync(NodeRequestSender send, NodeName node, (NetworkName? Network, IpAddress Address)[] addresses, CancellationToken cancellationToken)
+    private async Task FetchAsync(
+        NodeRequestSender send, NodeName node, (NetworkName? Network, IpAddress Address)[] addresses, CancellationToken cancellationToken)
     {
         using var timeout = new CancellationTokenSource(s_timeout, time);
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellationToken);

@@ -24,7 +24,8 @@ internal static class MidStreamFlows
     /// <param name="filtered">The directions in which policies may drop a connection of the pod.</param>
     /// <param name="zone">The conntrack zone of the pod's network, in which the address is unique.</param>
     /// <param name="listening">Null if not known yet, which stalls the pod's mid-stream packets.</param>
-    internal static IEnumerable<PolicyFlowPart> ForPod(IReadOnlyCollection<PolicyDirection> filtered, ushort zone, IpAddress address, PodListeningPorts? listening)
+    internal static IEnumerable<PolicyFlowPart> ForPod(
+        IReadOnlyCollection<PolicyDirection> filtered, ushort zone, IpAddress address, PodListeningPorts? listening)
     {
         var owner = PolicyOwner.Of(new Cidr(address, address.Width));
         var any = Match.Any.Reg(RegisterLayout.Zone, zone);

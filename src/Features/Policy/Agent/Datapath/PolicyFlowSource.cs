@@ -44,6 +44,7 @@ public sealed class PolicyFlowSource(DropCopies copies) : IFlowSource, IRefusalS
         _ => [],
     };
 
+    /// <summary>Whether the owner's flows enforce policies.</summary>
     public bool IsFilter(PersistenceId owner) => owner.Kind == PolicyOwner.Kind;
 
     public IEnumerable<FlowKey> FiltersOf(AttachmentId attachment) => _plan?.FlowsOf(attachment) ?? [];

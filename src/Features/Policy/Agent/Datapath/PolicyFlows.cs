@@ -32,7 +32,8 @@ internal static class PolicyFlows
     {
         if (position.Clauses == 1)
             yield break;
-        yield return new PolicyFlowPart(PolicyOwner.Of(rule), Key(position.Table, position.VerdictPriority, Match.Any.ConjId(rule.Id)), rule.Id, position.Verdict);
+        yield return new PolicyFlowPart(
+            PolicyOwner.Of(rule), Key(position.Table, position.VerdictPriority, Match.Any.ConjId(rule.Id)), rule.Id, position.Verdict);
         if (rule.Domain is not null)
             yield return DomainClause(rule, position);
         foreach (var ports in rule.Ports ?? [])
@@ -77,9 +78,10 @@ internal static class PolicyFlows
     /// <summary>The flows for one address of a pod that policies select.</summary>
     /// <param name="positionOf">Looks up a rule of the pod; null if the node does not know it.</param>
     internal static IEnumerable<PolicyFlowPart> ForPod(
-        PodPolicies pod, Vni network, IpAddress address, Func<uint, (PolicyRule Rule, RulePosition Place)?> positionOf, bool isUserspace)
+        PodPolicies pod, Vni network, IpAddress address, Func<uint, (PolicyRule Rule, RulePosition Position)?> positionOf, bool isUserspace)
     {
-        var (from, to) = (PolicyMatches.SelectedPod(PolicyDirection.Egress, network, address), PolicyMatches.SelectedPod(PolicyDirection.Ingress, network, address));
+        var (from, to) =
+            (PolicyMatches.SelectedPod(PolicyDirection.Egress, network, address), PolicyMatches.SelectedPod(PolicyDirection.Ingress, network, address));
         var owner = PolicyOwner.Of(new Cidr(address, address.Width));
         foreach (var (_, flow) in DefaultDropFlows(pod, network, address))
             yield return new PolicyFlowPart(owner, flow, 0, DropActions(pod.LogsDrops));
@@ -89,7 +91,7 @@ internal static class PolicyFlows
                 yield return ToNodeClause(owner, from, isClosed: true, clause: 1);
             yield break;
         }
-        var rules = pod.Rules.Select(r => (Applied: r, Known: positionOf(r.Rule))).Where(r => r.Known is not null).ToArray();
+        var rules = pod.Rules.Select(r => (Applied: r, Entry: positionOf(r.Rule))).Where(r => r.Entry is not null).ToArray();
         foreach (var (applied, entry) in rules)
         {
             var (rule, position) = entry!.Value;
@@ -137,7 +139,8 @@ internal static class PolicyFlows
     }
 
     /// <summary>Traffic to Services in this range is evaluated against the endpoint that the host chooses, when the packet returns from the host.</summary>
-    internal static PolicyFlowPart ForServiceCidr(Vni network, Cidr addresses) => new(PolicyOwner.Node, Key(PipelineTable.EgressAdmin, PolicyPriority.Rules.Service,
+    internal static PolicyFlowPart ForServiceCidr(Vni network, Cidr addresses) => new(PolicyOwner.Node,
+        Key(PipelineTable.EgressAdmin, PolicyPriority.Rules.Service,
         PolicyMatches.Peer(PolicyDirection.Egress, addresses).Reg(RegisterLayout.Network, network.Value)), 0, [Goto(PipelineTable.Forward)]);
 
     /// <summary>The flows of a verdict on connections from a group of pods to Services whose traffic does not return from the host.</summary>

@@ -26,7 +26,7 @@ internal static class PolicyMatches
     /// <summary>The fragments of UDP datagrams, except the first.</summary>
     internal static Match LaterFragments(bool v6) => (v6 ? Tracked.Ipv6() : Tracked.Ip()).LaterFragments();
 
-    /// <summary>The same among the packets of a match, which must name an address family.</summary>
+    /// <summary>Restricts a match, which must name an address family, to the UDP fragments after the first.</summary>
     internal static Match LaterFragments(this Match match) => match.CtNwProto(PortRange.Udp).IpFrag(IpFragment.Later);
 
     /// <summary>The match with destination ports; one match for each aligned part of the range.</summary>

@@ -75,11 +75,11 @@ internal sealed class PolicyPlan(BridgeEvent.BridgeConfigured bridge, DropCopies
             : _pods.Where(pod => !_rules.ContainsKey(part.Rule) || pod.Value.Policies.Rules.Any(applied => applied.Rule == part.Rule)))
         .Select(pod => pod.Key);
 
-    /// <summary>A Pass rule also restricts traffic: it skips the later allow rules of its tier.</summary>
+    /// <summary>Whether a part can block traffic. A Pass rule also restricts traffic: it skips the later allow rules of its tier.</summary>
     private bool MayRestrict(PolicyFlowPart part) => _rules.TryGetValue(part.Rule, out var planned)
         ? planned.Rule.Action != PolicyAction.Accept : !PolicyFlows.OnlyAllows(part);
 
-    /// <summary>All policy flows derive from one stream, which is copied into the node's journal.</summary>
+    /// <summary>The cookie of the policy flows. All policy flows derive from one stream, which is copied into the node's journal.</summary>
     private static ulong? CookieOf(NodeState state)
     {
         foreach (var stream in state.Observed.Keys)
@@ -117,10 +117,10 @@ internal sealed class PolicyPlan(BridgeEvent.BridgeConfigured bridge, DropCopies
     private void PlanRounds()
     {
         var conjunctive = _rules.Values.Where(r => r.Rule is { Tier: PolicyTier.NetworkPolicy, MatchesAll: false, Domain: null })
-            .Select(r => (r.Rule, r.Place, Round: _roundByRule.GetValueOrDefault(r.Rule.Id))).Where(r => r.Round != RuleRounds.None).ToArray();
+            .Select(r => (r.Rule, r.Position, Round: _roundByRule.GetValueOrDefault(r.Rule.Id))).Where(r => r.Round != RuleRounds.None).ToArray();
         PolicyFlowPart[] parts =
         [
-            .. conjunctive.Select(r => PolicyFlows.RoundClause(r.Rule, r.Place, r.Round)),
+            .. conjunctive.Select(r => PolicyFlows.RoundClause(r.Rule, r.Position, r.Round)),
             .. conjunctive.GroupBy(r => r.Rule.Direction)
                 .SelectMany(rules => PolicyFlows.NextRoundFlows(rules.Key, Math.Min(rules.Max(r => r.Round), PolicyFlows.LastRound))),
         ];
@@ -139,7 +139,7 @@ internal sealed class PolicyPlan(BridgeEvent.BridgeConfigured bridge, DropCopies
         var changed = _rules.Keys.Where(id => !current.ContainsKey(id)).ToHashSet();
         foreach (var (id, rule) in current)
         {
-            if (!_rules.TryGetValue(id, out var planned) || planned.Rule != rule || planned.Place != RulePosition.Of(rule, _orders))
+            if (!_rules.TryGetValue(id, out var planned) || planned.Rule != rule || planned.Position != RulePosition.Of(rule, _orders))
                 changed.Add(id);
         }
         return changed;
@@ -155,16 +155,16 @@ internal sealed class PolicyPlan(BridgeEvent.BridgeConfigured bridge, DropCopies
             {
                 if (!changes.TryGetValue(set, out var change))
                     changes[set] = change = SetDifference.Between(_policies, current, set);
-                _flows.Remove(change.Removed.SelectMany(p => PolicyFlows.ForPeer(rule.Rule, rule.Place, p, _isUserspace)));
-                _flows.Add(change.Added.SelectMany(p => PolicyFlows.ForPeer(rule.Rule, rule.Place, p, _isUserspace)));
+                _flows.Remove(change.Removed.SelectMany(p => PolicyFlows.ForPeer(rule.Rule, rule.Position, p, _isUserspace)));
+                _flows.Add(change.Added.SelectMany(p => PolicyFlows.ForPeer(rule.Rule, rule.Position, p, _isUserspace)));
             }
         }
     }
 
     private IEnumerable<PolicyFlowPart> PartsOf(PlannedRule rule, ImmutableSortedDictionary<string, ImmutableSortedSet<PolicyPeer>> sets) =>
-        PolicyFlows.ForRule(rule.Rule, rule.Place).Concat(_isUserspace ? PolicyFlows.ForLaterFragments(rule.Rule, rule.Place) : [])
+        PolicyFlows.ForRule(rule.Rule, rule.Position).Concat(_isUserspace ? PolicyFlows.ForLaterFragments(rule.Rule, rule.Position) : [])
             .Concat((rule.Rule.Peers ?? []).Distinct()
-                .SelectMany(set => sets.GetValueOrDefault(set, [])).SelectMany(peer => PolicyFlows.ForPeer(rule.Rule, rule.Place, peer, _isUserspace)));
+                .SelectMany(set => sets.GetValueOrDefault(set, [])).SelectMany(peer => PolicyFlows.ForPeer(rule.Rule, rule.Position, peer, _isUserspace)));
 
     private void PlanPods(NodeState state, HashSet<uint> changed, bool samePolicies)
     {
@@ -198,7 +198,8 @@ internal sealed class PolicyPlan(BridgeEvent.BridgeConfigured bridge, DropCopies
         _flows.Remove(gone!.Parts);
     }
 
-    private (PolicyRule Rule, RulePosition Place)? PositionOf(uint rule) => _rules.TryGetValue(rule, out var planned) ? (planned.Rule, planned.Place) : null;
+    private (PolicyRule Rule, RulePosition Position)? PositionOf(uint rule) =>
+        _rules.TryGetValue(rule, out var planned) ? (planned.Rule, planned.Position) : null;
 
     private Vni? NetworkOf(PortState port, NodeState state) =>
         port.Request?.Virtual is { } v ? state.Networks.GetValueOrDefault(v.Network)?.Vni : bridge.Vni;
@@ -238,7 +239,7 @@ internal sealed class PolicyPlan(BridgeEvent.BridgeConfigured bridge, DropCopies
         _serviceParts = parts;
     }
 
-    private sealed record PlannedRule(PolicyRule Rule, RulePosition Place);
+    private sealed record PlannedRule(PolicyRule Rule, RulePosition Position);
 
     private sealed record PlannedPod(
         PortEvent.AttachmentRequested Request, Vni Network, PodPolicies Policies, PodListeningPorts? ListeningPorts, ImmutableArray<PolicyFlowPart> Parts);

@@ -9,7 +9,8 @@ namespace Fabric.Policy.Agent;
 internal sealed class ServicePlan(BridgeEvent.BridgeConfigured bridge)
 {
     private readonly ImmutableArray<IpAddress> _nodeAddresses = LocalNodeAddresses.Of(bridge);
-    private readonly Dictionary<string, (ImmutableSortedSet<PolicyPeer> All, ImmutableSortedSet<PolicyPeer> Near)> _reducedSets = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, (ImmutableSortedSet<PolicyPeer> All, ImmutableSortedSet<PolicyPeer> Reduced)> _reducedSets =
+        new(StringComparer.Ordinal);
     private ImmutableArray<IpAddress> _endpoints = [];
     private PolicyState _latest = PolicyState.Empty, _evaluated = PolicyState.Empty;
     private ImmutableArray<ServiceVerdict> _verdicts = [];
@@ -21,7 +22,8 @@ internal sealed class ServicePlan(BridgeEvent.BridgeConfigured bridge)
             return _verdicts;
         _latest = policies;
         var reduced = ReduceToEndpoints(policies);
-        if (!ReferenceEquals(policies.Rules, _evaluated.Rules) || !ReferenceEquals(policies.Pods, _evaluated.Pods) || !ReferenceEquals(reduced, _evaluated.Sets))
+        if (!ReferenceEquals(policies.Rules, _evaluated.Rules) || !ReferenceEquals(policies.Pods, _evaluated.Pods)
+            || !ReferenceEquals(reduced, _evaluated.Sets))
         {
             _evaluated = policies with { Sets = reduced };
             _verdicts = ServiceVerdict.EvaluateAll(_evaluated, _nodeAddresses);
@@ -45,7 +47,8 @@ internal sealed class ServicePlan(BridgeEvent.BridgeConfigured bridge)
     /// <summary>The sets, reduced to the few members that contain a Service endpoint. Returns the same instance while the result is unchanged.</summary>
     private ImmutableSortedDictionary<string, ImmutableSortedSet<PolicyPeer>> ReduceToEndpoints(PolicyState policies)
     {
-        var (outside, balancers) = (policies.Sets.GetValueOrDefault(ServiceSets.NonPodServices, []), policies.Sets.GetValueOrDefault(ServiceSets.LoadBalancers, []));
+        var (outside, balancers) =
+            (policies.Sets.GetValueOrDefault(ServiceSets.NonPodServices, []), policies.Sets.GetValueOrDefault(ServiceSets.LoadBalancers, []));
         var services = outside.Union(balancers);
         if (services.IsEmpty)
             return PolicyState.Empty.Sets;
@@ -71,7 +74,7 @@ internal sealed class ServicePlan(BridgeEvent.BridgeConfigured bridge)
     {
         if (!_reducedSets.TryGetValue(name, out var cached) || !ReferenceEquals(cached.All, all))
             _reducedSets[name] = cached = (all, [.. _endpoints.SelectMany(address => MembersContaining(address, all))]);
-        return cached.Near;
+        return cached.Reduced;
     }
 
     /// <summary>The members that contain an address. They are looked up by CIDR, because a set may have thousands of pods.</summary>

@@ -3,7 +3,7 @@ using Fabric.Messages;
 
 namespace Fabric.Policy.Agent;
 
-/// <summary>The verdict on connections from a group of pods to a group of the Services of <see cref="ServiceEvaluator"/>.</summary>
+/// <summary>The verdict on connections from a group of pods to a group of Services that <see cref="ServiceEvaluator"/> evaluates by their endpoints.</summary>
 /// <param name="Number">The zero-based index within a state.</param>
 /// <param name="Outcome">Anything but <see cref="PolicyOutcome.NotSelected"/>, which needs no flow.</param>
 /// <param name="Rule">The rule that decides; 0: none.</param>

@@ -76,7 +76,7 @@ internal sealed class ClusterConnections(
             Vteps = others.DistinctBy(m => m.Node).ToImmutableDictionary(m => m.Node, m => m.UnderlayAddresses).Add(node, LocalNodeAddresses.Of(bridge)),
         };
 
-        async Task<(ConnectionsResult? Answer, FailedAgent? Fault)> TryQueryAsync(MemberView other)
+        async Task<(ConnectionsResult? Result, FailedAgent? Fault)> TryQueryAsync(MemberView other)
         {
             await slots.WaitAsync(cancellationToken);
             using var timeout = new CancellationTokenSource(RequestTimeout);
@@ -119,7 +119,7 @@ internal sealed class ClusterConnections(
         body.Position = 0;
         return status switch
         {
-            200 => JsonSerializer.Deserialize(body, PolicyResultJson.Default.ConnectionsResult) ?? throw new JsonException("the answer is empty"),
+            200 => JsonSerializer.Deserialize(body, PolicyResultJson.Default.ConnectionsResult) ?? throw new JsonException("the response is empty"),
             // Its release does not have this route.
             404 => throw new IOException($"its agent records no connections: it has version {other.Version}"),
             _ => throw new IOException(JsonSerializer.Deserialize(body, AdminJson.Default.AdminError)?.Error),
@@ -132,7 +132,8 @@ internal sealed class ClusterConnections(
 /// <param name="ClusterCidrs">The address ranges of pods.</param>
 /// <param name="GatewayAddresses">The addresses in these ranges that nodes use to reach pods.</param>
 internal sealed record ClusterRecords(
-    ImmutableArray<ConnectionsResult> Results, ImmutableArray<FailedAgent> FailedAgents, ImmutableArray<Cidr> ClusterCidrs, ImmutableHashSet<IpAddress> GatewayAddresses)
+    ImmutableArray<ConnectionsResult> Results, ImmutableArray<FailedAgent> FailedAgents, ImmutableArray<Cidr> ClusterCidrs,
+    ImmutableHashSet<IpAddress> GatewayAddresses)
 {
     /// <summary>The address ranges of Services.</summary>
     public ImmutableArray<Cidr> ServiceCidrs { get; init; } = [];

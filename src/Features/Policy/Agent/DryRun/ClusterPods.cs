@@ -78,7 +78,8 @@ internal sealed class ClusterPods
     public bool HasPodsOn(NodeName node) => _nodes.Contains(node.Value);
 
     /// <summary>The existing pods that one of the scopes selects.</summary>
-    public IEnumerable<PodInfo> SelectPods(IReadOnlyCollection<PodScope> scopes) => _currentPods.Values.Where(p => !p.IsHostNetwork && scopes.Any(s => IsInScope(s, p)));
+    public IEnumerable<PodInfo> SelectPods(IReadOnlyCollection<PodScope> scopes) =>
+        _currentPods.Values.Where(p => !p.IsHostNetwork && scopes.Any(s => IsInScope(s, p)));
 
     public bool IsInScope(PodScope scope, PodInfo pod) =>
         scope.Matches(pod.Namespace, NamespaceLabels.Of(pod.Namespace, _watched.Namespaces.GetValueOrDefault(pod.Namespace)), pod.Labels);

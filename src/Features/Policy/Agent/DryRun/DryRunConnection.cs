@@ -10,7 +10,8 @@ internal sealed record DryRunConnection(
     NetworkName? Network, ConnectionTuple Connection, ClusterPods.OwningPod? Source, ClusterPods.OwningPod? Target, DateTimeOffset First, DateTimeOffset Last,
     bool IsOpen)
 {
-    private const string RecordNamesRemedy = $"to record the names, apply the policy with the annotation {PolicyReader.Audit}: \"true\", or use --dns-records on. "
+    private const string RecordNamesRemedy =
+        $"to record the names, apply the policy with the annotation {PolicyReader.Audit}: \"true\", or use --dns-records on. "
         + "Test again after the pods have reconnected";
 
     /// <summary>The addresses of the source's node. Only needed if the source used a Service.</summary>
@@ -60,7 +61,8 @@ internal sealed record DryRunConnection(
     private DryRunResult? CompareEachName(PolicyEvaluator before, PolicyEvaluator after)
     {
         ImmutableArray<string> denied =
-            QueriedNames.Length < 2 ? [] : [.. QueriedNames.Where(name => FindDenial(before, WithAliases(name)) is null && FindDenial(after, WithAliases(name)) is not null)];
+            QueriedNames.Length < 2 ? []
+                : [.. QueriedNames.Where(name => FindDenial(before, WithAliases(name)) is null && FindDenial(after, WithAliases(name)) is not null)];
         return denied is [var first, ..] && FindDenial(after, WithAliases(first)) is { } denial
             ? Result(DryRunEffect.Undecided, denial, $"the pod also resolved {string.Join(", ", denied)} to this address, which no rule would allow",
                 RemedyFor(after, denial, denied))
@@ -106,7 +108,8 @@ internal sealed record DryRunConnection(
 
     private DryRunResult Result(DryRunEffect effect, PolicyVerdict verdict, string reason, string? remedy) => new(effect, new TestedConnection(
         NameOf(Source) ?? $"{Connection.Source}", Connection.Source, NameOf(Target) ?? Domains.FirstOrDefault() ?? $"{Connection.Target}", Connection.Target,
-        Network, Connection.Service, First, Last, IsOpen, reason, verdict.Rule is { } rule ? [rule.Policy] : verdict.IsolatingPolicies, verdict.Rule?.Part, remedy));
+        Network, Connection.Service, First, Last, IsOpen, reason,
+        verdict.Rule is { } rule ? [rule.Policy] : verdict.IsolatingPolicies, verdict.Rule?.Part, remedy));
 }
 
 internal sealed record DryRunResult(DryRunEffect Effect, TestedConnection Connection);

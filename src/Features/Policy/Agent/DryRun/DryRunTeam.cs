@@ -3,7 +3,7 @@ using Fabric.CommandLine;
 namespace Fabric.Policy.Agent;
 
 /// <summary>Limits a dry run to one namespace's policies, and to what its team (its namespace-scoped users) may see of their peers.</summary>
-/// <remarks>Only that namespace's policies change, so every verdict that the answer explains concerns one of its own pods.</remarks>
+/// <remarks>Only that namespace's policies change, so every verdict in the result concerns one of its own pods.</remarks>
 /// <param name="Since">The namespace's creation time.</param>
 public sealed record DryRunTeam(string Namespace, DateTimeOffset Since)
 {
@@ -11,7 +11,7 @@ public sealed record DryRunTeam(string Namespace, DateTimeOffset Since)
     internal void EnsureInNamespace(IEnumerable<PolicyDefinition> policies)
     {
         if (policies.FirstOrDefault(policy => policy.Ref.Namespace != Namespace) is { } other)
-            throw new PolicyDryRunException($"{other.Ref} is not in namespace {Namespace}: leave it out, or test it with its own -n", "body", "");
+            throw new PolicyDryRunException($"{other.Ref} is not in namespace {Namespace}: omit it, or test it with -n set to its namespace", "body", "");
     }
 
     /// <summary>Removes the pods and connections of an earlier namespace with the same name, and hides the agents' error messages.</summary>

@@ -15,6 +15,7 @@ public interface IArchivedConnections
 {
     /// <param name="excludedNodes">The nodes to skip, because their agents have responded.</param>
     /// <param name="podFilter">Selects the pods whose connections are returned; null for all.</param>
-    /// <returns>An answer for each other node that can be read.</returns>
-    Task<List<ConnectionsResult>> ReadAsync(IReadOnlySet<NodeName> excludedNodes, Func<RecordedPod, bool>? podFilter, int limit, CancellationToken cancellationToken);
+    /// <returns>A result for each other node that can be read.</returns>
+    Task<List<ConnectionsResult>> ReadAsync(
+        IReadOnlySet<NodeName> excludedNodes, Func<RecordedPod, bool>? podFilter, int limit, CancellationToken cancellationToken);
 }

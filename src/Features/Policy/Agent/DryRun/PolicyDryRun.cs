@@ -10,9 +10,8 @@ namespace Fabric.Policy.Agent;
 /// <param name="readPolicies">The cluster's current policies; null if they have not been read.</param>
 /// <param name="connections">Reads the connections of the pods in the given scopes.</param>
 internal sealed class PolicyDryRun(
-    IKubernetesApi api, NodeName node, Func<Task<WatchedPolicyObjects?>> readPolicies, Func<ImmutableArray<PodScope>, CancellationToken,
-        Task<ClusterRecords>> connections,
-    TimeProvider time) : IPolicyDryRun
+    IKubernetesApi api, NodeName node, Func<Task<WatchedPolicyObjects?>> readPolicies,
+    Func<ImmutableArray<PodScope>, CancellationToken, Task<ClusterRecords>> connections, TimeProvider time) : IPolicyDryRun
 {
     /// <summary>Each test holds all of the cluster's pods in memory, so only one runs at a time.</summary>
     private readonly SemaphoreSlim _lock = new(1);
@@ -66,8 +65,10 @@ internal sealed class PolicyDryRun(
                 .. @new.Values.Select(p => new TestedPolicy(p.Ref, false, CountOf(p))),
                 .. old.Where(p => deletedRefs.Contains(p.Ref) && !@new.ContainsKey(p.Ref)).Select(p => new TestedPolicy(p.Ref, true, CountOf(p))),
             ],
-            [.. records.Results.Select(a => a.Node).Order()], [.. records.FailedAgents.Where(s => pods.HasPodsOn(s.Node))], recorded.Length, records.Results.Sum(a => a.LeftOut),
-            records.Results.Any(a => a.Since is null) ? null : records.Results.Max(a => a.Since), [.. effects[DryRunEffect.Cut]], [.. effects[DryRunEffect.Allowed]],
+            [.. records.Results.Select(a => a.Node).Order()], [.. records.FailedAgents.Where(s => pods.HasPodsOn(s.Node))],
+            recorded.Length, records.Results.Sum(a => a.LeftOut),
+            records.Results.Any(a => a.Since is null) ? null : records.Results.Max(a => a.Since),
+            [.. effects[DryRunEffect.Cut]], [.. effects[DryRunEffect.Allowed]],
             [.. NoLongerIsolated(selected, current, proposed)])
         {
             Departed = records.RemovedNodes.IsEmpty ? null : records.RemovedNodes,
@@ -80,17 +81,17 @@ internal sealed class PolicyDryRun(
     /// <summary>The selected pods' connections, each only once: a connection between pods on two nodes is recorded by both.</summary>
     private static IEnumerable<DryRunConnection> ConnectionsOf(ClusterRecords records, ClusterPods pods, ImmutableArray<PodScope> scopes)
     {
-        var all = records.Results.SelectMany(a => a.Connections.Select(c => (By: a.Node, Seen: c)));
-        var withDomains = all.Select(c => c.Seen).Where(c => c.Domains is not null).ToArray();
+        var all = records.Results.SelectMany(a => a.Connections.Select(c => (a.Node, Record: c)));
+        var withDomains = all.Select(c => c.Record).Where(c => c.Domains is not null).ToArray();
         var namedSince = withDomains.GroupBy(c => c.Source).ToDictionary(same => same.Key, same => same.Min(c => c.First));
         var byAddress = withDomains.ToLookup(c => (c.Source, c.ResolvedAddress ?? c.Target));
-        foreach (var reports in all.GroupBy(c => (c.Seen.Network, new ConnectionTuple(c.Seen.Source, c.Seen.Target, c.Seen.Protocol, c.Seen.Port))))
+        foreach (var reports in all.GroupBy(c => (c.Record.Network, new ConnectionTuple(c.Record.Source, c.Record.Target, c.Record.Protocol, c.Record.Port))))
         {
             var (network, connection) = reports.Key;
             var isToService = network is null && records.ServiceCidrs.Any(c => c.Contains(connection.Target));
             if (isToService && !pods.HasExternalEndpoints(connection))
                 continue;
-            var same = reports.Select(c => c.Seen).ToArray();
+            var same = reports.Select(c => c.Record).ToArray();
             var last = same.Max(c => c.Last);
             var (source, target) = (pods.Find(network, connection.Source, last), pods.Find(network, connection.Target, last));
             // No node has a record of this pod, so its labels are unknown.
@@ -108,11 +109,13 @@ internal sealed class PolicyDryRun(
                     HostServices = [.. same.SelectMany(HostServicesOf)],
                     WasDnsRecorded = namedSince.TryGetValue(connection.Source, out var since) && since <= same.Min(c => c.First),
                     // Only the source's node sees a connection to a Service.
-                    NodeAddresses = [.. reports.Where(c => isToService || c.Seen.HostServices is [_, ..]).Take(1).SelectMany(c => records.Vteps.GetValueOrDefault(c.By, []))],
+                    NodeAddresses = [.. reports.Where(c => isToService || c.Record.HostServices is [_, ..]).Take(1)
+                        .SelectMany(c => records.Vteps.GetValueOrDefault(c.Node, []))],
                 };
             }
 
-            bool IsPodAddress(IpAddress address) => network is null && !records.GatewayAddresses.Contains(address) && records.ClusterCidrs.Any(c => c.Contains(address));
+            bool IsPodAddress(IpAddress address) =>
+                network is null && !records.GatewayAddresses.Contains(address) && records.ClusterCidrs.Any(c => c.Contains(address));
         }
 
         // The bridge passes ClusterIPs to the host without evaluating the rules.

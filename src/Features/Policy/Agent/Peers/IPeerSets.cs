@@ -3,7 +3,7 @@ using Fabric.Kubernetes.Pods;
 
 namespace Fabric.Policy.Agent;
 
-/// <summary>Resolves the selectors of rules to their members. Used on the event loop.</summary>
+/// <summary>Resolves the selectors of policy rules to their members, the addresses that they match. Used on the event loop.</summary>
 internal interface IPeerSets
 {
     /// <summary>
@@ -18,7 +18,7 @@ internal interface IPeerSets
     /// <summary>The members of a followed selector; null while they are not known.</summary>
     ImmutableSortedSet<PolicyPeer>? Members(PeerSelector selector);
 
-    /// <summary>This node knows its own pods' addresses before the API does.</summary>
+    /// <summary>Adds or updates a local pod. This node knows its own pods' addresses before the API does.</summary>
     void SetLocalPod(PodInfo pod);
 
     void RemoveLocalPod(string ns, string name);

@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 
 namespace Fabric.Policy.Agent;
 
-/// <summary>Another agent that knows the members of selectors. Used on the event loop.</summary>
+/// <summary>Another agent that streams the addresses that policy selectors match, as JSON lines. Used on the event loop.</summary>
 internal interface IPeerSource
 {
     /// <summary>Whether no other agent is reachable, so that no updates will arrive.</summary>

@@ -51,7 +51,8 @@ internal static class PolicyStates
 
     /// <summary>The flows of policies alone.</summary>
     internal static ImmutableArray<Flow> PolicyFlowsOf(NodeState state) =>
-        [.. AgentTestOptions.NewFlowPlan().Compute(state).Where(owned => owned.Key.Kind == PolicyOwner.Kind).SelectMany(owned => owned.Value).Select(f => f.Flow)];
+        [.. AgentTestOptions.NewFlowPlan().Compute(state).Where(owned => owned.Key.Kind == PolicyOwner.Kind)
+            .SelectMany(owned => owned.Value).Select(f => f.Flow)];
 
     internal static PolicyRule Rule(uint id, PolicyDirection direction, ImmutableArray<string>? peers, params ImmutableArray<PortRange> ports) => new(
         id, new PolicyRef("NetworkPolicy", "default", "db"), "ingress[0]", direction, PolicyTier.NetworkPolicy, 0, PolicyAction.Accept, null, peers,
