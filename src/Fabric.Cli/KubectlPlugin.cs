@@ -50,7 +50,8 @@ internal static class KubectlPlugin
         {
             // The web UI runs locally for the browser, and reaches the agent through a relay.
             await using var relay = new AdminRelay(() =>
-                kubectl.Start(["exec", "-n", Namespace, "-i", pod, "-c", "fabric-node", "--", "fabric", RelayCommand.Name], captureStdout: true, hasInput: true));
+                kubectl.Start(["exec", "-n", Namespace, "-i", pod, "-c", "fabric-node", "--", "fabric", RelayCommand.Name],
+                    captureStdout: true, hasInput: true));
             return await FabricCommand.InvokeAsync(["--admin-socket", relay.Path, .. args], serveUi);
         }
         (args, var input) = await call.PrepareRemoteCallAsync();

@@ -82,7 +82,8 @@ public sealed class AgentPods(Kubectl kubectl)
             {
                 if (untried.TryDequeue(out var next))
                 {
-                    processes.Add(kubectl.Start(["exec", "-n", Namespace, next.Name, "-c", "fabric-node", "--", "fabric", "--version"], true, captureStderr: true));
+                    processes.Add(kubectl.Start(
+                        ["exec", "-n", Namespace, next.Name, "-c", "fabric-node", "--", "fabric", "--version"], captureStdout: true, captureStderr: true));
                     running[ReadErrorAsync(processes[^1])] = next;
                 }
                 await Task.WhenAny([.. running.Keys, Task.Delay(untried.Count > 0 ? NextProbeAfter : Timeout.InfiniteTimeSpan)]);

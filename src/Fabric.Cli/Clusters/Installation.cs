@@ -104,7 +104,7 @@ internal sealed record Installation(string? Image, ImmutableArray<string> PullSe
     public string ConfigurationFor(string node) =>
         new JsonObject(Options.SetItem("node-name", node).Select(o => KeyValuePair.Create(o.Key, (JsonNode?)o.Value))).ToJsonString();
 
-    /// <summary>A values file may set only the tag.</summary>
+    /// <summary>Applies the chart's <c>image</c> values to the current image. They may set just a part, such as the tag.</summary>
     private string ImageOf(JsonNode image)
     {
         var current = Image ?? "fabric:dev";
@@ -121,7 +121,7 @@ internal sealed record Installation(string? Image, ImmutableArray<string> PullSe
 
     private static ImmutableArray<string> NamesIn(JsonNode? references) => [.. (references?.AsArray() ?? []).Select(r => (string?)r?["name"]).OfType<string>()];
 
-    /// <summary>As in Helm, null removes an option.</summary>
+    /// <summary>Applies changes to the options. As in Helm, null removes an option.</summary>
     private static ImmutableSortedDictionary<string, string> Merge(ImmutableSortedDictionary<string, string> options, JsonNode? changes) =>
         (changes?.AsObject() ?? [])
             .Aggregate(options, (all, option) => option.Value is null ? all.Remove(option.Key) : all.SetItem(option.Key, option.Value.GetValueKind() switch

@@ -43,11 +43,11 @@ internal sealed class TemporaryObjects : IAsyncDisposable
 
     public string Namespace => _podSecurity is null ? AgentPods.Namespace : _runName;
 
-    /// <summary>For <see cref="PodSpecs.Restricted"/>.</summary>
+    /// <summary>Creates a set for <see cref="PodSpecs.Restricted"/> pods, in a new namespace.</summary>
     public static TemporaryObjects Restricted(Kubectl kubectl, Installation installation, CancellationToken interrupted) =>
         new(kubectl, installation, "restricted", interrupted);
 
-    /// <summary>For <see cref="PodSpecs.HostNetwork"/>. A cluster that runs the agents already admits such pods in their namespace.</summary>
+    /// <summary>Creates a set for <see cref="PodSpecs.HostNetwork"/> pods. If Fabric is installed, it uses Fabric's namespace, which admits them.</summary>
     public static TemporaryObjects Privileged(Kubectl kubectl, Installation installation, CancellationToken interrupted) =>
         new(kubectl, installation, installation.IsInstalled ? null : "privileged", interrupted);
 
@@ -57,7 +57,10 @@ internal sealed class TemporaryObjects : IAsyncDisposable
         {
             ["apiVersion"] = apiVersion,
             ["kind"] = kind,
-            ["metadata"] = new JsonObject { ["name"] = name, ["namespace"] = Namespace, ["labels"] = new JsonObject { [RunLabel] = _runName, [RoleLabel] = role } },
+            ["metadata"] = new JsonObject
+            {
+                ["name"] = name, ["namespace"] = Namespace, ["labels"] = new JsonObject { [RunLabel] = _runName, [RoleLabel] = role },
+            },
         };
         if (spec is not null)
             manifest["spec"] = spec;
@@ -87,7 +90,8 @@ internal sealed class TemporaryObjects : IAsyncDisposable
             var statuses = list["items"]!.AsArray().ToDictionary(pod => (string)pod!["metadata"]!["name"]!, pod => pod!["status"]);
             var observed = names.Select(name => ParsePodStatus(name, statuses.GetValueOrDefault(name))).ToList();
             if (!observed.Contains(null) || Stopwatch.GetElapsedTime(began) > timeout)
-                return await Task.WhenAll(observed.Select(async (pod, i) => pod ?? await DiagnoseTimeoutAsync(names[i], (string)pods[i].Spec["nodeName"]!, timeout)));
+                return await Task.WhenAll(observed.Select(async (pod, i) =>
+                    pod ?? await DiagnoseTimeoutAsync(names[i], (string)pods[i].Spec["nodeName"]!, timeout)));
         }
     }
 

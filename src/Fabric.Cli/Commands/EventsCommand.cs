@@ -138,7 +138,8 @@ internal sealed class EventsCommand(CommonOptions common)
     }
 
     /// <summary>Merges the events of all nodes. Agents that don't respond are reported and skipped.</summary>
-    private async Task<int> QueryAllNodesAsync(EventQuery query, ParseResult parsed, StreamWriter output, DateTimeOffset now, CancellationToken cancellationToken)
+    private async Task<int> QueryAllNodesAsync(
+        EventQuery query, ParseResult parsed, StreamWriter output, DateTimeOffset now, CancellationToken cancellationToken)
     {
         if (query.Follow)
             throw new CommandException(ExitCode.Usage, "--follow supports only one node: omit --all-nodes");

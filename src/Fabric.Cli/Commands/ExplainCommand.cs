@@ -17,7 +17,8 @@ internal sealed class ExplainCommand(CommonOptions common, Action<Command, strin
     {
         var explain = new Command("explain", "Shows the events that led to a flow, an interface, an address or a drop, the newest first.")
         {
-            Subcommand("flow", ("COOKIE|MATCH", "The flow's cookie, parts of its match, or a line of a dump"), "Shows why a flow is on the bridge.", ExplainFlowAsync,
+            Subcommand("flow", ("COOKIE|MATCH", "The flow's cookie, parts of its match, or a line of a dump"),
+                "Shows why a flow is on the bridge.", ExplainFlowAsync,
                 "fabric explain flow ip,nw_dst=10.244.1.3", "fabric explain flow 0xf300a1b2c3d4e5f6 --at 02:55"),
             Subcommand("port", ("POD|ID|IF", "A pod (NAMESPACE/NAME), a container's id, or an interface on the host"),
                 "Shows the events that created or changed a pod's interface.",
@@ -62,7 +63,8 @@ internal sealed class ExplainCommand(CommonOptions common, Action<Command, strin
     private async Task<int> ExplainPortAsync(string input, ParseResult parsed, CancellationToken cancellationToken)
     {
         await _journalQuery.RunAsync(parsed, (history, moment) => ExplainQuery.PortAsync(history, moment, input, cancellationToken),
-            () => DiagnosticsJson.Default.ExplainPortResult, (a, output, now) => new CauseView(output, now).Write(a), cancellationToken, QuerySubject.Of(input));
+            () => DiagnosticsJson.Default.ExplainPortResult, (a, output, now) => new CauseView(output, now).Write(a),
+            cancellationToken, QuerySubject.Of(input));
         return ExitCode.Ok;
     }
 
@@ -70,7 +72,8 @@ internal sealed class ExplainCommand(CommonOptions common, Action<Command, strin
     {
         var address = IpCommand.ParseAddress(input);
         await _journalQuery.RunAsync(parsed, (history, moment) => ExplainQuery.AddressAsync(history, moment, address, cancellationToken),
-            () => DiagnosticsJson.Default.ExplainAddressResult, (a, output, now) => new CauseView(output, now).Write(a), cancellationToken, QuerySubject.Of(input));
+            () => DiagnosticsJson.Default.ExplainAddressResult, (a, output, now) => new CauseView(output, now).Write(a),
+            cancellationToken, QuerySubject.Of(input));
         return ExitCode.Ok;
     }
 }

@@ -114,27 +114,34 @@ internal static class FabricCommand
             "fabric status", "fabric status --all-nodes");
         tree.Add(CommandGroup.State, MembersCommand.Create(common), "fabric members", "fabric members --watch", "fabric members --at 02:55");
         tree.Add(CommandGroup.State, MeshCommand.Create(common), "fabric mesh", "fabric mesh --network blue", "fabric mesh --at 02:55");
-        tree.Add(CommandGroup.State, PortsCommand.Create(common), "fabric ports --verbose", "fabric ports --node node-b", "fabric ports --at 02:55", "fabric ports --at -10m --journal node-a.db");
-        tree.Add(CommandGroup.State, IpsCommand.Create(common), "fabric ips", "fabric ips -o json | jq '.pools[] | {pool, used, free}'", "fabric ips --at 02:55");
+        tree.Add(CommandGroup.State, PortsCommand.Create(common), "fabric ports --verbose", "fabric ports --node node-b", "fabric ports --at 02:55",
+            "fabric ports --at -10m --journal node-a.db");
+        tree.Add(CommandGroup.State, IpsCommand.Create(common), "fabric ips", "fabric ips -o json | jq '.pools[] | {pool, used, free}'",
+            "fabric ips --at 02:55");
         tree.Add(CommandGroup.State, FlowsCommand.Create(common), "fabric flows | grep web-0", "fabric flows --at '#1234' | ovs-ofctl add-flows br-scratch -");
-        tree.Add(CommandGroup.State, ActorsCommand.Create(common), "fabric actors", "fabric actors port/4f1d3f3b0c5e/eth0", "fabric actors -o json | jq '.actors[] | select(.restarts > 0)'");
+        tree.Add(CommandGroup.State, ActorsCommand.Create(common), "fabric actors", "fabric actors port/4f1d3f3b0c5e/eth0",
+            "fabric actors -o json | jq '.actors[] | select(.restarts > 0)'");
         tree.Add(CommandGroup.History, DiffCommand.Create(common), "fabric diff 02:50 02:55", "fabric diff 10m --pod default/web-0",
             "fabric diff '#1200' '#1234' --flows");
         tree.Add(CommandGroup.History, EventsCommand.Create(common), "fabric events --pod default/web-0", "fabric events --since 10m --follow",
             "fabric events --node node-c", "fabric events --all-nodes --since 10m",
             "fabric events --journal /var/lib/fabric/journal.db --kind node -v");
         tree.Add(CommandGroup.History, JournalCommand.Create(common, tree.SetExamples));
-        tree.Add(CommandGroup.Troubleshooting, VerifyCommand.Create(common), "fabric verify", "fabric verify -o json | jq '.differences[] | {what, subject, because}'");
+        tree.Add(CommandGroup.Troubleshooting, VerifyCommand.Create(common), "fabric verify",
+            "fabric verify -o json | jq '.differences[] | {what, subject, because}'");
         tree.Add(CommandGroup.History, ReplayCommand.Create(common), "fabric replay --from -10m", "fabric replay --until 02:55 --step",
             "fabric replay --until 02:55 --into ovs");
         tree.Add(CommandGroup.History, ExplainCommand.Create(common, tree.SetExamples));
         tree.Add(CommandGroup.History, IpCommand.Create(common, tree.SetExamples));
         tree.Add(CommandGroup.History, TimelineCommand.Create(common), "fabric timeline default/web-0", "fabric timeline --correlation 3f0c2c1e5a77");
-        tree.Add(CommandGroup.Connections, TraceCommand.Create(common), "fabric trace default/web-0 default/db-0 --port 5432", "fabric trace default/web-0 192.0.2.53 --proto udp --port 53",
+        tree.Add(CommandGroup.Connections, TraceCommand.Create(common), "fabric trace default/web-0 default/db-0 --port 5432",
+            "fabric trace default/web-0 192.0.2.53 --proto udp --port 53",
             "fabric trace default/web-0 default/db-0 --at 02:55 --journal node-a.db --journal node-b.db");
-        tree.Add(CommandGroup.Connections, UiCommand.Create(common, serveUi), "fabric ui", "fabric ui --journal night.fabric-journal.gz", "fabric ui --journal node-a.db --journal node-b.db");
+        tree.Add(CommandGroup.Connections, UiCommand.Create(common, serveUi), "fabric ui", "fabric ui --journal night.fabric-journal.gz",
+            "fabric ui --journal node-a.db --journal node-b.db");
         tree.Add(CommandGroup.Troubleshooting, new CheckCommand(common, kubectl).Create(tree.SetExamples));
-        tree.Add(CommandGroup.Troubleshooting, new SupportBundleCommand(common, kubectl).Create(), "fabric support-bundle", "fabric support-bundle incident.tar.gz --since 2h --redact",
+        tree.Add(CommandGroup.Troubleshooting, new SupportBundleCommand(common, kubectl).Create(), "fabric support-bundle",
+            "fabric support-bundle incident.tar.gz --since 2h --redact",
             "fabric support-bundle --local");
         tree.Add(CommandGroup.Other, RelayCommand.Create(common));
         tree.Add(CommandGroup.Other, ProbeCommand.Create());

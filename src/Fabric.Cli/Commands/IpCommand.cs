@@ -49,7 +49,8 @@ internal static class IpCommand
             && await QueryClusterAsync(parsed.GetValue(common.AdminSocket)!, parsed, address, cancellationToken) is { } found)
             return found;
         return parsed.GetValue(common.AllNodes) || options.GetExplicitPaths(parsed) is [_, _, ..]
-            ? await IpHistoryQuery.SearchJournalsAsync(address, await options.FindAsync(parsed, IpHistoryQuery.FullRange.Since, cancellationToken), cancellationToken)
+            ? await IpHistoryQuery.SearchJournalsAsync(
+                address, await options.FindAsync(parsed, IpHistoryQuery.FullRange.Since, cancellationToken), cancellationToken)
             : null;
     }
 

@@ -53,7 +53,7 @@ internal sealed partial class JournalCommand
         return command;
     }
 
-    /// <summary>Only one process may write a journal. If that is an agent, it must do the compaction.</summary>
+    /// <summary>Requests the compaction from the agent that has locked the journal, because only one process may write it.</summary>
     private async Task<AdminOperationResult> CompactViaAgentAsync(
         ParseResult parsed, string path, string lockError, string query, CancellationToken cancellationToken)
     {

@@ -138,7 +138,8 @@ internal sealed partial class JournalCommand(CommonOptions common, Action<Comman
         {
             var path = await JournalBundle.UnpackAsync(parsed.GetValue(bundle)!, parsed.GetValue(folder)!, cancellationToken);
             var (_, findings) = JournalCheck.Run(path, cancellationToken);
-            await ResultPrinter.WriteAsync(common, parsed, new JournalImportResult(path, findings), () => DiagnosticsJson.Default.JournalImportResult, (imported, output) =>
+            var result = new JournalImportResult(path, findings);
+            await ResultPrinter.WriteAsync(common, parsed, result, () => DiagnosticsJson.Default.JournalImportResult, (imported, output) =>
             {
                 if (!imported.Findings.IsEmpty)
                     JournalView.WriteFindings(imported.Path, imported.Findings, output);

@@ -8,7 +8,7 @@ using Fabric.Messages;
 
 namespace Fabric.Cli;
 
-/// <summary>A query that is answered from one node's journal, whether or not its agent is running.</summary>
+/// <summary>Runs a query against one node's journal, whether or not its agent is running.</summary>
 /// <param name="history">Options shared with the command's other queries; null to create new ones.</param>
 /// <param name="timeOption">The option that selects the time; null for --at.</param>
 internal sealed class JournalQueryRunner(CommonOptions common, HistoryOptions? history = null, Option<string?>? timeOption = null)
@@ -22,9 +22,9 @@ internal sealed class JournalQueryRunner(CommonOptions common, HistoryOptions? h
         command.Add(_history.Journals);
     }
 
-    /// <param name="evaluate">Computes the answer for the selected time, which defaults to the newest event.</param>
+    /// <param name="evaluate">Computes the result for the selected time, which defaults to the newest event.</param>
     /// <param name="subjects">Determines which node to query; null for the local node.</param>
-    /// <param name="write">Prints the answer as text. Its time and the journal's range are printed afterwards.</param>
+    /// <param name="write">Prints the result as text. Its time and the journal's range are printed afterwards.</param>
     public async Task RunAsync<T>(ParseResult parsed, Func<NodeHistory, Moment, Task<T>> evaluate, Func<JsonTypeInfo<T>> json,
         Action<T, TextWriter, DateTimeOffset> write, CancellationToken cancellationToken, params QuerySubject[] subjects)
         where T : IPointInTimeResult

@@ -21,7 +21,8 @@ internal sealed partial class OperationCommands(CommandTree tree)
         {
             Description = "Remove the node although its agent runs. The agent joins again, possibly with another pod CIDR",
         };
-        var remove = OperationCommand.Create(tree, "remove", "Removes a dead node from the cluster and frees its pod CIDR. Make sure first that its pods are gone.",
+        var remove = OperationCommand.Create(tree, "remove",
+            "Removes a dead node from the cluster and frees its pod CIDR. Make sure first that its pods are gone.",
             AdminPaths.RemoveNode,
             parsed => [("node", parsed.GetValue(_node)), ("uid", parsed.GetValue(uid)), ("force", parsed.GetValue(force) ? "true" : null)],
             "fabric node remove node-c", "fabric node remove node-c --uid 5ad1ca3e");
@@ -41,7 +42,8 @@ internal sealed partial class OperationCommands(CommandTree tree)
 
     public Command UpgradeCommand()
     {
-        var finalize = OperationCommand.Create(tree, "finalize", "Finalizes the cluster's upgrade, after which no agent can roll back. Refused while a node runs the previous release "
+        var finalize = OperationCommand.Create(tree, "finalize",
+            "Finalizes the cluster's upgrade, after which no agent can roll back. Refused while a node runs the previous release "
             + "or is unreachable.", AdminPaths.FinalizeUpgrade, _ => [], "fabric upgrade finalize");
         var upgrade = new Command("upgrade", "Finalizes upgrades. fabric status shows whether one is pending.") { finalize };
         tree.SetExamples(upgrade, ["fabric upgrade finalize"]);

@@ -52,7 +52,7 @@ internal sealed class TraceCommand
         return command;
     }
 
-    /// <summary>Also replays the journals to the requested time, so that the private Open vSwitch for a past trace can start concurrently.</summary>
+    /// <summary>Creates the evaluator, and replays the journals to the requested time. A past trace's private Open vSwitch starts meanwhile.</summary>
     private async Task<PacketEvaluator> CreateEvaluatorAsync(ParseResult parsed, JournalSet journals, EventBound? at, CancellationToken cancellationToken)
     {
         if (!_history.AreSpecified(parsed) && !FetchedJournals.AreInUse)

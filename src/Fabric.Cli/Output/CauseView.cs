@@ -54,7 +54,8 @@ internal sealed class CauseView(TextWriter output, DateTimeOffset now)
         var table = new Table(["FROM", "TO", "POD", .. hasNodes ? ["NODE"] : Array.Empty<string>(), "OWNER", "POOL", "RELEASED BECAUSE"]);
         foreach (var h in result.Holders)
         {
-            table.Add([h.From is null ? "before the oldest event" : Humanize.Time(h.From, now), h.To is null ? "still" : Humanize.Time(h.To, now),
+            table.Add([h.From is null ? "before the oldest event" : Humanize.Time(h.From, now),
+                h.To is null ? "still" : Humanize.Time(h.To, now),
                 h.Pod is { } pod ? $"{pod.Namespace}/{pod.Name}" : null, .. hasNodes ? [$"{h.Node}"] : Array.Empty<string>(),
                 Humanize.ShortIds(h.Attachment.ToString()), h.Pool.Key, h.Why is { } why ? Humanize.ShortIds(why) : null]);
         }

@@ -23,7 +23,7 @@ internal static class DiffView
         if (answer.PodsBetween > 0)
             output.Write($"{answer.PodsBetween} {(answer.PodsBetween == 1 ? "pod" : "pods")} came and went in between\n");
         if (!answer.MembersBetween.IsEmpty)
-            output.Write($"changed in between, but are the same at both times: {string.Join(", ", answer.MembersBetween)}\n");
+            output.Write($"members that changed in between, but are the same at both times: {string.Join(", ", answer.MembersBetween)}\n");
         foreach (var line in AsOfLines.Of(answer.From, now).Concat(AsOfLines.Of(answer.To, now)))
             output.Write($"{line}\n");
     }

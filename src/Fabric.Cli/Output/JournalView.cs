@@ -26,7 +26,7 @@ internal static class JournalView
             ? $"{Humanize.Duration(retention.Age)}, {Humanize.Bytes(retention.SizeBytes)}; compacted {Time(journal.CompactedAt)}"
             : "not compacted yet");
         if (journal.Uncovered is { } uncovered)
-            Line("held by", $"{uncovered.Stream} since #{uncovered.Ordering}, {Time(uncovered.Time)}: no snapshot covers that, so compaction keeps it");
+            Line("held by", $"{uncovered.Stream} since #{uncovered.Ordering}, {Time(uncovered.Time)}: compaction keeps events that no snapshot covers");
         if (info.Gaps.IsEmpty)
             Line("gaps", "none");
         foreach (var gap in info.Gaps)

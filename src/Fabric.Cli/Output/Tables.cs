@@ -4,7 +4,7 @@ using Fabric.Messages;
 
 namespace Fabric.Cli;
 
-/// <summary>Prints answers as tables. They fit in 100 columns unless names are very long.</summary>
+/// <summary>Prints query results as tables. They fit in 100 columns unless names are very long.</summary>
 internal static class Tables
 {
     /// <param name="all">Whether to include removed members that no longer have a pod CIDR.</param>
@@ -68,8 +68,8 @@ internal static class Tables
         var table = new Table(["PEER", "VTEP", "POD CIDRS", "STATE", .. columns.Select(c => c.Header), .. CellIf(hasBfd, "BFD"), "SINCE"]);
         foreach (var p in a.Peers)
         {
-            table.Add([p.Peer.Value, Humanize.List(p.Vteps), Humanize.List(p.PodCidrs), p.State, .. columns.Select(c => c.Cell(p)), .. CellIf(hasBfd, p.Bfd ?? "-"),
-                Humanize.Time(p.Since, a.At)]);
+            table.Add([p.Peer.Value, Humanize.List(p.Vteps), Humanize.List(p.PodCidrs), p.State, .. columns.Select(c => c.Cell(p)),
+                .. CellIf(hasBfd, p.Bfd ?? "-"), Humanize.Time(p.Since, a.At)]);
         }
         table.Write(output);
         foreach (var feature in features)

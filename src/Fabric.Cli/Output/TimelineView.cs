@@ -24,7 +24,8 @@ internal sealed class TimelineView(TextWriter output, DateTimeOffset now)
     private void Write(TimelineAttempt run)
     {
         var end = run.Failure is { } failure ? $", FAILED: {failure}" : run.IsOver ? "" : ", not finished";
-        output.Write($"  {run.Operation} at {Humanize.Time(run.Began, now)}, {Milliseconds(run.Milliseconds)}, request {run.Correlation}{end}\n");
+        output.Write($"  {run.Operation} at {Humanize.Time(run.Began, now)}, {Milliseconds(run.Milliseconds)}, "
+            + $"request {run.Correlation}{end}\n");
         foreach (var stage in run.Stages)
         {
             output.Write($"    {Milliseconds(stage.Milliseconds),10}  {Bar(run, stage)}  {stage.Name,-15}  "

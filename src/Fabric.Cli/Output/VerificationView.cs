@@ -17,7 +17,7 @@ internal static class VerificationView
                 output.Write($"  is         {d.Found}\n");
             output.Write(d.Because is { } e
                 ? $"  because    #{e.Ordering} {Humanize.Time(e.Time, v.At)} {Humanize.ShortIds($"{e.Stream}: {e.Text}")}\n"
-                : "  because    no event asks for it\n");
+                : "  because    no event in the journal requires it\n");
             if (d.Remedy is not null)
                 output.Write($"  → {d.Remedy}\n");
         }

@@ -8,10 +8,12 @@ namespace Fabric.Cli;
 /// <param name="Token">Prefixes every message of this run, so that unrelated replies and datagrams are ignored.</param>
 internal sealed record ProbeRequest(string Token, ImmutableArray<Listener> Listeners, ImmutableArray<Probe> Probes);
 
+/// <summary>One line of output of <c>fabric probe</c>.</summary>
 /// <param name="Mtu">The MTU of <c>eth0</c>; 0 if there is no such interface.</param>
 /// <param name="ListenerErrors">For each listener, why its port can't be opened, or null.</param>
 internal sealed record ProbeResponse(int Mtu, ImmutableArray<string?> ListenerErrors, ImmutableArray<ProbeResult> Results);
 
+/// <summary>A port on which to answer probes.</summary>
 /// <param name="Address">Null: all addresses of both families.</param>
 internal sealed record Listener(bool IsUdp, int Port, IpAddress? Address = null);
 

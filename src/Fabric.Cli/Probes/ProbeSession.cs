@@ -28,7 +28,7 @@ internal sealed class ProbeSession : IAsyncDisposable
     public async Task<IReadOnlyList<ProbeResult>> SendAsync(IEnumerable<Probe> probes, CancellationToken cancellationToken) =>
         (await ExchangeAsync(new ProbeRequest(_token, [], [.. probes]), cancellationToken)).Results;
 
-    /// <summary>Closes the probe's input first. Only killing kubectl would leave it running, and the next check would find the ports in use.</summary>
+    /// <summary>Stops the probe by closing its input. Merely killing kubectl would leave it running, with its ports still in use at the next check.</summary>
     public async ValueTask DisposeAsync()
     {
         await Kubectl.WriteStdinAsync(_kubectl, []);

@@ -5,7 +5,7 @@ using Fabric.Messages;
 
 namespace Fabric.Cli;
 
-/// <summary>Finds the pods that have had an address on several nodes. A pod CIDR passes from a deleted node to a new one.</summary>
+/// <summary>Searches several nodes for the pods that have had an address, because a pod CIDR can pass from a deleted node to a new one.</summary>
 internal static class IpHistoryQuery
 {
     /// <summary>Everything that the nodes' own journals and the archive have.</summary>
@@ -57,7 +57,8 @@ internal static class IpHistoryQuery
     {
         await using var journal = await NodeHistory.OpenAsync(path, cancellationToken);
         var last = await journal.StateAtAsync(at: null, cancellationToken);
-        var holders = (await new AddressHistory(journal).ListAllocationsAsync(address, cancellationToken)).Select(holder => holder with { Node = last.State.Agent?.Node })
+        var holders = (await new AddressHistory(journal).ListAllocationsAsync(address, cancellationToken))
+            .Select(holder => holder with { Node = last.State.Agent?.Node })
             .Select(holder => holder.To is null && end is not null ? holder with { To = end, Why = "unknown: the node's history ends" } : holder);
         return new IpHistoryResult(address, [.. holders], HistoricalResults.AsOf(journal, last.Moment));
     }

@@ -17,7 +17,8 @@ internal static class JournalFile
             throw new HistoryException($"there is no journal at {path}; name one with --journal");
         await using var history = FeatureJournal.All.FirstOrDefault(journal => query.IsForJournalOf(journal.Events)) is not { } featureJournal
             ? await NodeHistory.OpenAsync(path, cancellationToken)
-            : await featureJournal.OpenSiblingAsync(path, cancellationToken) ?? throw new HistoryException($"there is no journal of {featureJournal.Title} beside {path}");
+            : await featureJournal.OpenSiblingAsync(path, cancellationToken)
+                ?? throw new HistoryException($"there is no journal of {featureJournal.Title} beside {path}");
         var catalog = history.Events;
         var filter = new EventFilter(query, catalog);
         if (filter.FiltersByPod)

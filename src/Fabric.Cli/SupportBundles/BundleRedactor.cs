@@ -16,7 +16,7 @@ internal sealed class BundleRedactor(SupportBundle bundle, Redaction redaction)
         ["Node"] = "node", ["Namespace"] = "ns", ["Service"] = "service", ["EndpointSlice"] = "endpointslice", ["Pod"] = "pod",
     };
 
-    /// <summary>Fields with free text, or with a name as part of a longer one, which no pseudonym would match.</summary>
+    /// <summary>Fields that are removed because they can't be redacted reliably: they have free text, or a name embedded in a longer one.</summary>
     private static readonly string[] s_droppedFields = ["annotations", "images", "generateName", "providerID"];
 
     /// <summary>Fields whose members are labels.</summary>
@@ -84,7 +84,8 @@ internal sealed class BundleRedactor(SupportBundle bundle, Redaction redaction)
         }
         catch (JournalException e)
         {
-            bundle.ReportMissing(Path.GetFileName(Path.GetDirectoryName(records))!, $"its {featureFile.Contents} can't be redacted, and are omitted: {e.Message}");
+            bundle.ReportMissing(Path.GetFileName(Path.GetDirectoryName(records))!,
+                $"its {featureFile.Contents} can't be redacted, and are omitted: {e.Message}");
             bundle.WriteMissing();
         }
         featureFile.Delete(unredacted);
@@ -105,7 +106,7 @@ internal sealed class BundleRedactor(SupportBundle bundle, Redaction redaction)
         }
     }
 
-    /// <summary>The DNS names of Nodes, load balancers and ExternalName Services often contain the object's name and the company's domain.</summary>
+    /// <summary>Assigns pseudonyms to the DNS names of Nodes, load balancers and ExternalName Services. They often reveal object names and domains.</summary>
     private void LearnHostNames(JsonNode? node)
     {
         foreach (var item in node as JsonArray ?? [])
@@ -120,7 +121,7 @@ internal sealed class BundleRedactor(SupportBundle bundle, Redaction redaction)
         }
     }
 
-    /// <summary>Replaces within strings, so that a pod named like a field leaves the JSON intact.</summary>
+    /// <summary>Redacts each JSON string separately, so that a pod named like a field leaves the JSON intact.</summary>
     /// <param name="field">The name of the field that contains the JSON node or its list.</param>
     private JsonNode? Redact(JsonNode? node, string field = "") => node switch
     {
@@ -147,7 +148,7 @@ internal sealed class BundleRedactor(SupportBundle bundle, Redaction redaction)
     private string RedactKey(string key, string field) =>
         key.All(char.IsAsciiLetter) && field != "data" && !s_labelFields.Contains(field) ? key : redaction.RedactIdentifier(key);
 
-    /// <summary>Some labels repeat the name of an object, and must still match it.</summary>
+    /// <summary>Redacts a label's value. A label that repeats an object's name gets that object's pseudonym.</summary>
     private JsonNode RedactLabel(string key, string value) => key switch
     {
         "kubernetes.io/metadata.name" => redaction.Learn("ns", value),

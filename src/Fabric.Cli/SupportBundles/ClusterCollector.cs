@@ -115,7 +115,8 @@ internal sealed partial class ClusterCollector(Kubectl kubectl, SupportBundle bu
             if (pod.Fault is not null)
                 throw new CommandException(ExitCode.Unreachable, $"neither its agent nor a temporary pod runs: {pod.Fault}");
             const string Host = PodSpecs.HostRoot;
-            await kubectl.SaveAsync(pod.ExecArgs([.. collect, $"--journal={Host}{HistoryOptions.DefaultJournal}", $"--admin-socket={Host}/run/fabric/admin.sock",
+            await kubectl.SaveAsync(pod.ExecArgs([.. collect, $"--journal={Host}{HistoryOptions.DefaultJournal}",
+                $"--admin-socket={Host}/run/fabric/admin.sock",
                 $"--ovs-db=unix:{Host}/run/openvswitch/db.sock", $"--ovs-run-dir={Host}/run/openvswitch"]), archive, cancellationToken);
         }
         await SupportBundle.ExtractAsync(archive, (_, _) => bundle.FolderOf(node.Name), cancellationToken);

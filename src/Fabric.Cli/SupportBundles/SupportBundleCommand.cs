@@ -96,7 +96,8 @@ internal sealed class SupportBundleCommand(CommonOptions common, Kubectl kubectl
         foreach (var missing in result.Missing)
             output.Write($"missing: {missing}\n");
         output.Write(
-            $"{result.Bundle}: {result.Nodes} {(result.Nodes == 1 ? "node" : "nodes")}{(result.IsRedacted ? ", redacted" : "")}, {Humanize.Bytes(result.SizeBytes)}\n");
+            $"{result.Bundle}: {result.Nodes} {(result.Nodes == 1 ? "node" : "nodes")}{(result.IsRedacted ? ", redacted" : "")}, "
+            + $"{Humanize.Bytes(result.SizeBytes)}\n");
         output.Write($"to open it: fabric ui --journal {result.Bundle}\n");
     }
 }

@@ -73,7 +73,8 @@ public sealed class AddressSpace(ImmutableArray<NetworkSubnet> subnets, IEnumera
         var assigned = owners.Where(owner => subnet.Cidr.Contains(owner.Block)).ToList();
         var released = quarantined.Keys.Count(block => IsBlockOf(subnet, block));
         var withClaims = BlocksWith(subnet, claimed).Except(quarantined.Keys).Except(assigned.Select(owner => owner.Block)).Count();
-        return string.Create(CultureInfo.InvariantCulture, $"no free /{subnet.BlockPrefixLength} in {subnet.Cidr}: {assigned.Count} of {subnet.BlockCount()} blocks at ")
+        return string.Create(CultureInfo.InvariantCulture,
+            $"no free /{subnet.BlockPrefixLength} in {subnet.Cidr}: {assigned.Count} of {subnet.BlockCount()} blocks are assigned to ")
             + (assigned.Count == 0 ? "no node" : ListNodes([.. assigned.Select(owner => owner.Node).Distinct().Order()]))
             + (released == 0 ? "" : string.Create(CultureInfo.InvariantCulture, $", {released} are quarantined"))
             + (withClaims == 0 ? "" : string.Create(CultureInfo.InvariantCulture, $", {withClaims} have claimed addresses"))

@@ -37,8 +37,8 @@ public sealed class ClusterEntities : IAsyncDisposable
     /// incarnations start again.
     /// </param>
     /// <param name="mayRetry">Called after a write conflict: whether this agent may retry the command. Null always retries.</param>
-    public ClusterEntities(EntityHost agentHost, string supervisor, IClusterStore store, string cluster, ClusterStreamSettings rules, NodeRef writer, long incarnation,
-        Func<bool>? mayRetry = null)
+    public ClusterEntities(EntityHost agentHost, string supervisor, IClusterStore store, string cluster, ClusterStreamSettings rules,
+        NodeRef writer, long incarnation, Func<bool>? mayRetry = null)
     {
         (_store, _cluster, _keepEvents, _mayRetry) = (store, cluster, rules.KeepEvents, mayRetry ?? (static () => true));
         var options = new HostOptions

@@ -6,7 +6,7 @@ namespace Fabric.Cluster;
 /// <summary>A handle to this agent's actor for one cluster entity. Used on the event loop.</summary>
 public abstract class ClusterEntity
 {
-    /// <summary>An older command is probably obsolete. Each store call times out much sooner.</summary>
+    /// <summary>A command that has waited this long is probably obsolete. Each store call times out much sooner.</summary>
     private static readonly TimeSpan AskTimeout = TimeSpan.FromMinutes(2);
 
     private readonly bool _refreshFirst;

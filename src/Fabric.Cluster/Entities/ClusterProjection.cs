@@ -108,7 +108,8 @@ public sealed class ClusterProjection<TState>(
     private async Task<ProjectionStep<TState>?> LoadSnapshotAsync(StreamProjection<TState> projection, string? gap, CancellationToken cancellationToken)
     {
         if (await projection.LoadSnapshotAsync(store, cancellationToken) is { } snapshot)
-            return new ProjectionStep<TState>.SnapshotLoaded(projection.State, projection.SequenceNr) { Hlc = snapshot.Hlc, Rebuilt = RebuiltSnapshot.EventOf(snapshot) };
+            return new ProjectionStep<TState>.SnapshotLoaded(projection.State, projection.SequenceNr)
+                { Hlc = snapshot.Hlc, Rebuilt = RebuiltSnapshot.EventOf(snapshot) };
         if (gap is null)
             return null;
         Replica?.RequireFullCheck();

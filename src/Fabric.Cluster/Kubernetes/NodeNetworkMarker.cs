@@ -36,7 +36,7 @@ internal sealed class NodeNetworkMarker(IKubernetesApi api, TimeProvider time, I
     /// <summary>The nodes without a running agent.</summary>
     public ImmutableSortedDictionary<NodeName, AbsentAgent> Absent { get; set; } = ImmutableSortedDictionary<NodeName, AbsentAgent>.Empty;
 
-    /// <summary>Updates their NodeNetworks until cancelled.</summary>
+    /// <summary>Updates the NodeNetworks of absent agents until cancelled.</summary>
     public Task RunAsync(CancellationToken cancellationToken) =>
         TaskGroup.RunAsync(token => [_objects.RunAsync(token), MarkAsync(token)], cancellationToken);
 

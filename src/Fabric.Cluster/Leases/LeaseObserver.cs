@@ -93,7 +93,7 @@ internal sealed class LeaseObserver(TimeProvider time)
         return before is null || liveness != LivenessOf(_leases[name], now) || !before.Lease.Value.Span.SequenceEqual(lease.Value.Span);
     }
 
-    /// <summary>A lease that was deleted and created again may have the same renewal number, so the value is compared too.</summary>
+    /// <summary>Whether the lease was renewed. The value is compared too, because a recreated lease may have the same renewal number.</summary>
     private static bool IsRenewed(Lease before, Lease lease) =>
         before.Renewal != lease.Renewal || !before.Value.Span.SequenceEqual(lease.Value.Span);
 

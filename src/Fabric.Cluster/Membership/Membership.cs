@@ -102,6 +102,7 @@ public sealed class Membership : IReplicatedEntity<Membership.State>
         }
 
         /// <summary>The highest level that all members read. Null without members, and after a snapshot of the first releases until a member changes.</summary>
+        [JsonPropertyName("readByAll")]
         public CommonFormatLevel? ReadByAll { get; init; }
 
         /// <summary>Whether <see cref="ReadByAll"/> is still the level of the cluster's first member, so that no upgrade has changed it.</summary>

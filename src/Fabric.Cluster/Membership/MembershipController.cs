@@ -11,7 +11,7 @@ internal sealed class MembershipController(LeaderTerm term, SingletonLeaseRecord
     private TimeSpan? _apiRetryDelay;
 
     // The format level that all members can read, and the monotonic time at which this leader first saw it.
-    private (CommonFormatLevel Reached, long Since)? _commonLevel;
+    private (CommonFormatLevel Level, long Since)? _commonLevel;
 
     /// <summary>The time until a removal may be due without any further change.</summary>
     public TimeSpan? NextRemoval => MinDelay(_apiRetryDelay, term.Settings.RemovalAfter is { } after ? term.Unresponsive.FindTimedOut(after).Next : null);
@@ -35,7 +35,7 @@ internal sealed class MembershipController(LeaderTerm term, SingletonLeaseRecord
         var members = term.Members;
         if (term.Settings.FinalizeAfter is not { } after || members.ReadByAll is not { } reached || reached.Level <= members.EventLevel)
             return null;
-        if (_commonLevel?.Reached != reached)
+        if (_commonLevel?.Level != reached)
             _commonLevel = (reached, term.Time.GetTimestamp());
         var (wallElapsed, termElapsed) = (term.Time.GetUtcNow() - reached.Since, term.Time.GetElapsedTime(_commonLevel.Value.Since));
         var isNeeded = members.IsNew && term.NeedsNewestFormat;

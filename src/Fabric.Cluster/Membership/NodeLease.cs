@@ -192,7 +192,7 @@ public sealed class NodeLease(
         }
     }
 
-    /// <summary>Ends early after <see cref="RenewNow"/>.</summary>
+    /// <summary>Waits for the next renewal, and returns early after <see cref="RenewNow"/>.</summary>
     private async Task PauseAsync(TimeSpan timeout, CancellationToken cancellationToken)
     {
         var seen = _renewalRequested.Count;

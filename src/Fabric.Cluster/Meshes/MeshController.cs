@@ -13,6 +13,7 @@ internal sealed class MeshController(LeaderTerm term, VtepMesh.Command.Open open
     public Task<TimeSpan?> SyncDefaultAsync(CancellationToken cancellationToken) =>
         SyncAsync(term.Entities.PodCidr.State.CidrsOf, term.Entities.PodCidr.SequenceNr, _ => true, cancellationToken, AddressesOf);
 
+    /// <summary>Creates the mesh if needed, and updates its members. Returns the retry delay, or null on success.</summary>
     /// <param name="cidrsOf">Returns a node uid's CIDRs in this network; empty if the node is not in it.</param>
     /// <param name="sequenceNr">The last event that these CIDRs include.</param>
     /// <param name="keepsCidrs">Whether a member can't have released its CIDRs. It then keeps them in the mesh if a rebuilt store has lost them.</param>

@@ -31,6 +31,7 @@ public sealed partial class VtepMesh : IReplicatedEntity<VtepMesh.State>
         {
         }
 
+        /// <summary>Creates the mesh with its VNI and encapsulation, or checks that the existing one has them.</summary>
         public sealed record Open(string Network, Vni Vni, OverlayKind Overlay, int OverlayPort) : Command
         {
             /// <summary>Whether to replace the settings of a mesh that is already open. Its members stay.</summary>

@@ -48,7 +48,8 @@ internal static class NetworkCreation
         while (next < Vni.Bfd.Value && (next == create.DefaultVni.Value || new Vni(next).IsReserved || state.ChosenVnis.Contains(new Vni(next))))
             next++;
         return next >= Vni.Bfd.Value
-            ? Decision.Reject(RejectionCode.VnisExhausted, $"every VNI from {FirstVni} to {Vni.Bfd.Value - 1} has been assigned once: choose one that is free now")
+            ? Decision.Reject(RejectionCode.VnisExhausted,
+                $"every VNI from {FirstVni} to {Vni.Bfd.Value - 1} has been assigned once: choose one that is free now")
             : Accept(new Vni(next), isChosen: false);
 
         Decision Accept(Vni vni, bool isChosen) => Decision.AcceptAndReply(

@@ -96,6 +96,7 @@ public sealed class VirtualNetworks : IReplicatedEntity<VirtualNetworks.State>
     /// <param name="Blocks">One of each of the network's families, IPv4 first, and then those added later.</param>
     public sealed record NodeAllocation(NodeName Node, string Uid, ImmutableArray<Cidr> Blocks);
 
+    /// <summary>The owner of a single address outside its node's blocks.</summary>
     public sealed record Claim(NodeName Node, string Uid, AttachmentId Attachment);
 
     public readonly record struct QuarantinedBlock(NetworkName Network, Cidr Block) : IComparable<QuarantinedBlock>
@@ -124,6 +125,7 @@ public sealed class VirtualNetworks : IReplicatedEntity<VirtualNetworks.State>
         ImmutableSortedDictionary<IpAddress, Claim> Claims)
     {
         // Restores the ordinal comparer after deserialization. A culture-dependent order could differ between nodes.
+        [JsonPropertyName("holdings")]
         public ImmutableSortedDictionary<string, NodeAllocation> Holdings { get; init; } = Holdings.WithComparers(StringComparer.Ordinal);
 
         /// <summary>Whether the cluster's router connects this network to all other routed networks.</summary>
@@ -178,7 +180,9 @@ public sealed class VirtualNetworks : IReplicatedEntity<VirtualNetworks.State>
     {
         Command.Create create => NetworkCreation.Create(state, create),
         Command.Delete delete => Delete(state, delete.Network),
-        Command.AllocateBlocks allocate => Find(state, allocate.Network) is { } network ? NetworkBlockAllocator.Allocate(network, allocate) : RejectUnknownNetwork(state, allocate.Network),
+        Command.AllocateBlocks allocate => Find(state, allocate.Network) is { } network
+            ? NetworkBlockAllocator.Allocate(network, allocate)
+            : RejectUnknownNetwork(state, allocate.Network),
         Command.ReleaseNodeBlocks request => NetworkBlockAllocator.Release(Find(state, request.Network), request, at),
         Command.ClaimAddress claim => Find(state, claim.Network) is { } network
             ? NetworkBlockAllocator.ClaimAddress(network, claim)

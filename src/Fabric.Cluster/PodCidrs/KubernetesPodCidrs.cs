@@ -34,7 +34,8 @@ internal static class KubernetesPodCidrs
             }
             // A reinstalled machine has another uid, but Kubernetes gives its Node object the blocks of the earlier uid.
             var predecessors = byNode[node.Node].Concat(added.Where(h => h.Node == node.Node))
-                .Where(h => h.Uid != node.Uid && h.Cidrs.Any(cidr => owners.GetValueOrDefault(cidr) == h)).OrderBy(h => h.Cidrs.Min()).ToList();
+                .Where(h => h.Uid != node.Uid && h.Cidrs.Any(cidr => owners.GetValueOrDefault(cidr) == h))
+                .OrderBy(h => h.Cidrs.Min()).ToList();
             var conflicts = cidrs.SelectMany(cidr => Overlapping(assignedCidrs, cidr)).Select(cidr => KeyValuePair.Create(cidr, owners[cidr]))
                 .Where(h => h.Value.Uid != node.Uid && !predecessors.Contains(h.Value)).ToList();
             if (conflicts is [var other, ..])

@@ -102,7 +102,7 @@ public sealed class PodCidr : IReplicatedEntity<PodCidr.State>
         ImmutableSortedSet<ClusterCidr> ClusterCidrs,
         ImmutableSortedDictionary<string, Assignment> Assigned,
         [property: JsonPropertyName("resting")] ImmutableSortedDictionary<Cidr, QuarantineEntry> Quarantined,
-        ImmutableSortedSet<bool> LowIsV6)
+        [property: JsonPropertyName("lowIsV6")] ImmutableSortedSet<bool> LowIsV6)
     {
         // Restores the ordinal comparer after deserialization. A culture-dependent order could differ between nodes.
         public ImmutableSortedDictionary<string, Assignment> Assigned { get; init; } =
@@ -203,7 +203,8 @@ public sealed class PodCidr : IReplicatedEntity<PodCidr.State>
         var assigned = free.Nodes.Select(n => state.Assigned.GetValueOrDefault(n.Uid)).OfType<Assignment>().Distinct().ToList();
         ImmutableArray<IEvent> events =
         [
-            .. assigned.Take(MaxEventsPerCommit).Select(h => new PodCidrEvent.PodCidrFreed(h.Node, h.Uid, h.Cidrs, free.Reason, at)),
+            .. assigned.Take(MaxEventsPerCommit)
+                .Select(h => new PodCidrEvent.PodCidrFreed(h.Node, h.Uid, h.Cidrs, free.Reason, at)),
         ];
         return new Decision.Accepted(events, new Reply.Freed(
             assigned.Count <= MaxEventsPerCommit, [.. assigned.Take(MaxEventsPerCommit).SelectMany(h => h.Cidrs)]));

@@ -62,7 +62,7 @@ internal static class PodCidrAllocator
         LowIsV6 = [.. state.LowIsV6.Where(v6 => Usage(state.ClusterCidrs, state.Assigned, v6) is var (held, blocks) && IsLow(held, blocks))],
     };
 
-    private static (long Held, long Blocks) Usage(
+    private static (long Used, long Blocks) Usage(
         ImmutableSortedSet<ClusterCidr> ranges, ImmutableSortedDictionary<string, Assignment> assigned, bool isV6) => (
         assigned.Values.Sum(a => a.Cidrs.Count(c => c.IsV6 == isV6)),
         ranges.Where(r => r.Cidr.IsV6 == isV6).Sum(r => (long)r.Blocks));

@@ -18,7 +18,8 @@ internal static class PodCidrMerge
             if (assignment.Cidrs.All(c => ranges.Any(r => r.Cidr.Contains(c) && r.NodePrefixLength == c.PrefixLength)))
                 continue;
             assigned = assigned.Remove(assignment.Uid);
-            merge.Conflicts.Add($"pod CIDR {string.Join(", ", assignment.Cidrs)} does not fit {string.Join(", ", ranges)}: recreate the pods on node {assignment.Node}");
+            merge.Conflicts.Add(
+                $"pod CIDR {string.Join(", ", assignment.Cidrs)} does not fit {string.Join(", ", ranges)}: recreate the pods on node {assignment.Node}");
         }
 
         var quarantined = merge.MergeEntries(s => s.Quarantined).RemoveRange(assigned.Values.SelectMany(assignment => assignment.Cidrs));

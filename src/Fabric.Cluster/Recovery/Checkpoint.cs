@@ -6,7 +6,7 @@ using Fabric.Messages;
 namespace Fabric.Cluster;
 
 /// <summary>A node's local copy of a cluster stream's state, as of the last event that the node has read.</summary>
-/// <param name="Latest">The highest clock reading among its events.</param>
+/// <param name="Latest">The highest hybrid logical clock timestamp among its events.</param>
 /// <param name="Store">The store that it was read from; null if not known yet.</param>
 internal sealed record Checkpoint<TState>(TState State, StreamPosition Position, Hlc Latest, StoreIdentity? Store)
     where TState : class
@@ -28,6 +28,7 @@ internal sealed record Checkpoint<TState>(TState State, StreamPosition Position,
     private static uint ChecksumOf(ReadOnlySpan<byte> state) => Crc32c.Finish(Crc32c.Append(Crc32c.Start, state));
 }
 
+/// <summary>A checkpoint's format on disk.</summary>
 internal sealed record StoredCheckpoint(string Manifest, StreamPosition Position, Hlc Latest, StoreIdentity? Store, uint Crc32C,
     [property: JsonConverter(typeof(RawJsonConverter))] ReadOnlyMemory<byte> State);
 

@@ -49,6 +49,7 @@ public sealed class ClusterReplicas(IClusterStore store, ICheckpointStore checkp
     /// <summary>Staggers rebuilds, so that the number of nodes that try doubles each second. Even the first waits, as a deletion may be in progress.</summary>
     internal TimeSpan RebuildDelay => TimeSpan.FromSeconds(1 + Math.Log2(1 + Rank));
 
+    /// <summary>This node's position among the members, ordered by name.</summary>
     private int Rank => Members?.State?.Members.Keys.Count(n => n.CompareTo(settings.Node.Node) < 0) ?? 0;
 
     private bool IsSettling => _rebuiltAt is { } at && time.GetElapsedTime(at) < SettleTime;
@@ -110,6 +111,7 @@ public sealed class ClusterReplicas(IClusterStore store, ICheckpointStore checkp
     }
 }
 
+/// <summary>The node's identity and the callbacks that its replicas share.</summary>
 /// <param name="Location">The store's address.</param>
 public sealed record ReplicaSettings(NodeRef Node, long Incarnation, string Location, EventCatalog Catalog, ILogger Log)
 {

@@ -7,7 +7,7 @@ namespace Fabric.Cluster;
 /// <summary>The snapshot from which a rebuilt stream continues: the entity's state, with the additional JSON property <c>rebuilt</c>.</summary>
 internal static class RebuiltSnapshot
 {
-    /// <summary>Its sequence number is a multiple of this, so it also exceeds the numbers that other nodes have seen.</summary>
+    /// <summary>The snapshot's sequence number is rounded up to a multiple of this, so that it also exceeds those that other nodes have seen.</summary>
     private const long SequenceNrStep = 1_000_000;
 
     private static ReadOnlySpan<byte> Prefix => "{\"rebuilt\":"u8;

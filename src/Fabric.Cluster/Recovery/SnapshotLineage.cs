@@ -11,11 +11,14 @@ internal static class SnapshotLineage
 {
     public const int MaxRanges = 64;
 
-    /// <summary>A node that was offline for longer accepts the store's state, because its replica would undo too many newer decisions.</summary>
+    /// <summary>
+    /// How long exact ranges are kept. A node that was offline for longer accepts the store's state, because its replica would undo too many newer decisions.
+    /// </summary>
     private static readonly TimeSpan MaxAge = TimeSpan.FromDays(1);
 
     private static ReadOnlySpan<byte> Prefix => "{\"lineage\":"u8;
 
+    /// <summary>The ranges of events that a snapshot includes.</summary>
     /// <remarks>A snapshot of an earlier release is taken to include all events up to its number.</remarks>
     public static ImmutableArray<EventRange> Of(Snapshot snapshot)
     {
@@ -65,7 +68,7 @@ internal static class SnapshotLineage
         return snapshot with { Payload = (byte[])[.. Prefix, .. json, (byte)',', .. snapshot.Payload.Span[1..]] };
     }
 
-    /// <summary>Replaces the oldest ranges by one that includes any event with their numbers.</summary>
+    /// <summary>Merges the oldest ranges into one that matches events by sequence number alone.</summary>
     private static ImmutableArray<EventRange> Shorten(List<EventRange> ranges, Hlc now)
     {
         var expired = ranges.FindLastIndex(r => r.NotBefore != default && now.UnixMilliseconds - r.NotBefore.UnixMilliseconds > MaxAge.TotalMilliseconds) + 1;

@@ -19,7 +19,8 @@ public sealed record StateMerge<TState>(TState Base, TState Replica, TState Stor
     /// <summary>Receives a message for each resource that has two owners, with both and a remedy.</summary>
     public List<string> Conflicts { get; init; } = [];
 
-    public StateMerge<TPart> Select<TPart>(Func<TState, TPart> selector) => new(selector(Base), selector(Replica), selector(Stored), IsBaseAncestor) { Conflicts = Conflicts };
+    public StateMerge<TPart> Select<TPart>(Func<TState, TPart> selector) =>
+        new(selector(Base), selector(Replica), selector(Stored), IsBaseAncestor) { Conflicts = Conflicts };
 
     /// <summary>Merges one value, with the precedence of <see cref="MergeEntries"/>. Null counts as absent.</summary>
     public TValue MergeValue<TValue>(Func<TState, TValue> selector) =>

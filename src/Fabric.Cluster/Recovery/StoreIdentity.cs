@@ -25,7 +25,7 @@ internal sealed class StoreIdentityReader(IClusterStore store, ReplicaSettings s
     /// <summary>The identity that was read last.</summary>
     public StoreIdentity? Current { get; private set; }
 
-    /// <summary>Concurrent callers share the requests.</summary>
+    /// <summary>Reads or creates the identity. Concurrent callers share one read.</summary>
     /// <param name="saved">The identity in the caller's checkpoint.</param>
     /// <exception cref="JournalException">The store or the Kubernetes API is unavailable.</exception>
     public Task<StoreIdentity> ReadAsync(StoreIdentity? saved) => _reading is { IsCompleted: false } ? _reading : _reading = ReadOrCreateAsync(saved);

@@ -5,7 +5,7 @@ using Fabric.Messages;
 namespace Fabric.Cluster;
 
 /// <summary>The stored remainder of a stream, split at the point where it diverges from a replica.</summary>
-/// <param name="Base">See <see cref="StateMerge{TState}"/>.</param>
+/// <param name="Base">The state at the point of divergence, which is the base of the <see cref="StateMerge{TState}"/>.</param>
 /// <param name="Unseen">The events in <paramref name="State"/> that the replica may lack.</param>
 /// <param name="Rebuilt">An earlier rebuild that the replica has not seen.</param>
 internal sealed record StoredStream<TState>(TState Base, TState State, ImmutableArray<EventRange> Unseen, StreamRebuilt? Rebuilt)
@@ -50,7 +50,9 @@ internal sealed record StoredStream<TState>(TState Base, TState State, Immutable
             if (!stored.Unseen.IsEmpty)
                 return;
             var isSeen = replica is not null && projection.SequenceNr <= replica.Position.SequenceNr && hlc <= replica.Latest;
-            stored = isSeen ? stored with { Base = projection.State } : stored with { Unseen = [new EventRange(projection.SequenceNr, head.LastSequenceNr, hlc)] };
+            stored = isSeen
+                ? stored with { Base = projection.State }
+                : stored with { Unseen = [new EventRange(projection.SequenceNr, head.LastSequenceNr, hlc)] };
         }
     }
 }

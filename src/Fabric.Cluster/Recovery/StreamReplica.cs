@@ -25,7 +25,8 @@ public sealed class StreamReplica<TState> : IStreamReplica
 
     /// <param name="journalPosition">The last event that the node's journal has a copy of. The saved checkpoint may be older.</param>
     /// <param name="localState">The part of the state that the node's pods depend on, according to its journal; null if there is none.</param>
-    public StreamReplica(IReplicatedEntity<TState> entity, PersistenceId id, ClusterReplicas cluster, StreamPosition journalPosition, Func<Task<TState?>> localState)
+    public StreamReplica(
+        IReplicatedEntity<TState> entity, PersistenceId id, ClusterReplicas cluster, StreamPosition journalPosition, Func<Task<TState?>> localState)
     {
         (_entity, _id, _cluster, _readLocalState) = (entity, id, cluster, localState);
         _lock = new RebuildLock(cluster.Store, id, cluster.Settings.Node.Node, cluster.Time);
@@ -179,6 +180,7 @@ public sealed class StreamReplica<TState> : IStreamReplica
     }
 }
 
+/// <summary>The part of <see cref="StreamReplica{TState}"/> that does not depend on the state's type.</summary>
 internal interface IStreamReplica
 {
     /// <summary>Why the stream needs a rebuild; null if it does not.</summary>

@@ -83,6 +83,7 @@ public sealed class SingletonHost(IClusterStore store, ClusterSettings settings,
         }
     }
 
+    /// <summary>Watches the singleton lease, and acquires it when it becomes available.</summary>
     /// <returns>The acquired lease; null if this agent is a cluster client, and the leader monitors reachability and reports no store fault.</returns>
     private async Task<HeldLease?> CompeteAsync(CancellationToken cancellationToken)
     {
@@ -174,7 +175,8 @@ public sealed class SingletonHost(IClusterStore store, ClusterSettings settings,
         await using var entities = new ClusterEntities(actors(), ClusterEntities.Singletons, store, settings.Cluster, settings.Streams,
             new NodeRef(self.Node, self.Uid), self.Incarnation, () => held.IsWithinRenewDeadline);
         var nodes = nodeObjects?.Invoke();
-        var reconciler = new LeaderReconciler(new LeaderTerm(settings, entities, nodes, watcher.Changed, time), store, self, watcher, reachability, controllers);
+        var reconciler = new LeaderReconciler(
+            new LeaderTerm(settings, entities, nodes, watcher.Changed, time), store, self, watcher, reachability, controllers);
         Task?[] tasks =
         [
             placement?.WhenExcludedAsync(self.Node, _wasCandidate, termSource.Token),
@@ -280,6 +282,7 @@ public sealed record SingletonLeaseRecord(NodeName Node, string Uid, long Incarn
 {
     /// <summary>Whether the leader monitors reachability in the Akka cluster, which lets reachable nodes use long leases.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    [JsonPropertyName("isListening")]
     public bool IsListening { get; init; }
 
     public const string LeaseName = "singleton";

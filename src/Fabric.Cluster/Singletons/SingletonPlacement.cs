@@ -50,7 +50,7 @@ public sealed class SingletonPlacement
     internal bool? IsCandidate(NodeName node) => Candidates is { IsEmpty: false } names ? names.Contains(node.Value) : null;
 
     /// <summary>Completes when the node stops being a candidate. A leader stays while it is any candidate, so that leadership rarely moves.</summary>
-    /// <param name="wasCandidate"><see cref="IsCandidate"/> at the start of the term. A leader that was no candidate then stays until it is excluded again.</param>
+    /// <param name="wasCandidate">Whether it was a candidate at the start of the term. If false, only a new exclusion completes the task.</param>
     internal async Task WhenExcludedAsync(NodeName node, bool? wasCandidate, CancellationToken cancellationToken)
     {
         while (true)

@@ -6,7 +6,8 @@ namespace Fabric.Cluster;
 /// <param name="Use">Its purpose, for messages, such as <c>a cluster CIDR</c>.</param>
 public sealed record UsedRange(AddressRange Range, string Text, string Use)
 {
-    public static UsedRange Of(Cidr cidr, string use) => new(new AddressRange(cidr.Network, cidr.Last), cidr.Size == 1 ? $"{cidr.Network}" : $"{cidr}", use);
+    public static UsedRange Of(Cidr cidr, string use) =>
+        new(new AddressRange(cidr.Network, cidr.Last), cidr.Size == 1 ? $"{cidr.Network}" : $"{cidr}", use);
 
     public override string ToString() => $"{Text}, {Use}";
 }
@@ -39,7 +40,8 @@ public static class UsedRanges
     private static IEnumerable<UsedRange> ClusterRanges(LeaderTerm term) =>
     [
         .. term.Entities.PodCidr.State.ClusterCidrs.Select(range => UsedRange.Of(range.Cidr, "a cluster CIDR")),
-        .. term.Entities.PodCidr.State.Assigned.Values.SelectMany(assignment => assignment.Cidrs, (assignment, cidr) => UsedRange.Of(cidr, $"node {assignment.Node}'s pod CIDR")),
+        .. term.Entities.PodCidr.State.Assigned.Values.SelectMany(
+            assignment => assignment.Cidrs, (assignment, cidr) => UsedRange.Of(cidr, $"node {assignment.Node}'s pod CIDR")),
         .. term.Settings.ServiceCidrs.Select(cidr => UsedRange.Of(cidr, "the Services' CIDR")),
         .. term.Members.Members.Values.SelectMany(member => NodeRanges(member.Node, member.UnderlayAddresses)),
         .. (term.Nodes?.Snapshot()?.Values ?? []).SelectMany(node => NodeRanges(node.Node, node.Addresses)),

@@ -20,7 +20,7 @@ internal static class StoredReferences
             && long.TryParse(text.AsSpan(0, space), CultureInfo.InvariantCulture, out var number)
             && PersistenceId.TryParse(text.AsSpan(space + 1), null, out var stream)
                 ? new Causation(stream, number)
-                : throw new FormatException($"'{text}' is not a cause (STREAM and sequence number)");
+                : throw new FormatException($"'{text}' is not a cause: expected a sequence number, a space and a stream");
     }
 
     public static ImmutableArray<string>? EncodeObjectRef(ObjectRef? o) =>

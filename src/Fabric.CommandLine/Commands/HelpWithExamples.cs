@@ -20,7 +20,7 @@ internal sealed class HelpWithExamples(HelpAction help, CommandTree tree) : Sync
         return result;
     }
 
-    /// <summary>System.CommandLine has no groups, so its list of commands is replaced.</summary>
+    /// <summary>Prints the root's help, with a grouped list of commands in place of System.CommandLine's flat one.</summary>
     private int InvokeForRoot(ParseResult parsed)
     {
         var (output, defaultHelp) = (parsed.InvocationConfiguration.Output, new StringWriter());

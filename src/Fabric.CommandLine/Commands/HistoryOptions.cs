@@ -100,7 +100,7 @@ public sealed class HistoryOptions
         return agent.IsRemote;
     }
 
-    /// <summary>For commands that must run on the journal's node, because they need its switch or write access.</summary>
+    /// <summary>Throws unless the command runs on the journal's node. Some commands need its switch or write access.</summary>
     /// <exception cref="CommandException">--node or --all-nodes is given.</exception>
     public static void RequireLocalNode(ParseResult parsed)
     {

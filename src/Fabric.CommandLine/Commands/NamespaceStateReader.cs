@@ -8,7 +8,7 @@ namespace Fabric.CommandLine.Commands;
 
 /// <summary>Makes a <see cref="StateCommand{T}"/> show one namespace on all nodes.</summary>
 /// <param name="EmptyMessage">Printed if no node has anything to show. "in namespace NAME" follows.</param>
-/// <param name="Filter">Reduces a node's answer to the part that a team (a namespace-scoped user) may see.</param>
+/// <param name="Filter">Reduces a node's result to the part that a team (a namespace-scoped user) may see.</param>
 public sealed record NamespaceView<T>(string EmptyMessage, Func<T, TeamScope, T> Filter, Predicate<T> IsEmpty);
 
 /// <summary>Reads the state of the nodes that may have a namespace's pods, from their agents or the archive.</summary>
@@ -22,7 +22,7 @@ internal sealed class NamespaceStateReader<T>(AgentClient agent, string path, Js
 
     /// <param name="onlyNode">Null for all nodes.</param>
     /// <param name="at">Null for the present.</param>
-    public async Task<IEnumerable<(NodeName Node, T Answer)>> ReadAsync(string ns, NodeName? onlyNode, DateTimeOffset? at, CancellationToken cancellationToken)
+    public async Task<IEnumerable<(NodeName Node, T Result)>> ReadAsync(string ns, NodeName? onlyNode, DateTimeOffset? at, CancellationToken cancellationToken)
     {
         using var history = await ClusterHistory.OpenAsync(agent, new HistoryRange(at ?? DateTimeOffset.UtcNow, at), cancellationToken);
         var nodes = onlyNode is { } named ? [named] : await history.ListNodesAsync();

@@ -20,7 +20,8 @@ public static class PacketDescription
             throw new CommandException(ExitCode.Usage, "a ping has no port: leave out --port or --proto icmp");
         var (sourceName, targetName) = names ?? ("SRC", "DST");
         var from = ParseEndpoint(source, sourceName);
-        return new PacketQuery(from, ParseEndpoint(WithNamespace(target, from), targetName), kind, kind == PacketProtocol.Icmp ? null : port ?? DefaultPort, isEstablished);
+        return new PacketQuery(
+            from, ParseEndpoint(WithNamespace(target, from), targetName), kind, kind == PacketProtocol.Icmp ? null : port ?? DefaultPort, isEstablished);
     }
 
     /// <exception cref="CommandException">The protocol is not known.</exception>

@@ -8,10 +8,10 @@ using Fabric.Messages;
 
 namespace Fabric.CommandLine.Commands;
 
-/// <summary>A query about the node's state. The agent answers for the present, and a journal for any time that it covers.</summary>
+/// <summary>A command that shows a node's state: the current one from the agent, or a past one from a journal.</summary>
 /// <param name="path">The request path on the agent's admin socket.</param>
-/// <param name="queryJournal">Answers from a journal.</param>
-/// <param name="write">Writes either answer as human-readable text.</param>
+/// <param name="queryJournal">Computes the result from a journal.</param>
+/// <param name="write">Writes the result as human-readable text.</param>
 public sealed class StateCommand<T>(CommonOptions common, string path, Func<JsonTypeInfo<T>> json,
     Func<HistoricalResults, ParseResult, CancellationToken, Task<T>> queryJournal, Action<T, ParseResult, TextWriter> write)
     where T : IPointInTimeResult
@@ -29,7 +29,7 @@ public sealed class StateCommand<T>(CommonOptions common, string path, Func<Json
     /// <summary>The query string for the agent.</summary>
     public Func<ParseResult, string> QueryString { get; init; } = _ => "";
 
-    /// <summary>Selects the requested part of the answer; null selects all of it.</summary>
+    /// <summary>Selects the requested part of the result; null selects all of it.</summary>
     public Func<ParseResult, T, T>? Select { get; init; }
 
     /// <summary>Null if the command has no option for a namespace.</summary>
@@ -57,7 +57,8 @@ public sealed class StateCommand<T>(CommonOptions common, string path, Func<Json
         if (!IsHistorical(parsed))
         {
             return await NodeQuery.QueryAndPrintAsync(common, parsed, path + QueryString(parsed), json(),
-                (answer, output) => write(answer, parsed, output), null, cancellationToken, CommentPrefix, Select is null ? null : answer => Select(parsed, answer));
+                (answer, output) => write(answer, parsed, output), null, cancellationToken, CommentPrefix,
+                Select is null ? null : answer => Select(parsed, answer));
         }
         var at = HistoryOptions.ParseBound(parsed.GetValue(_history.At), _history.At.Name, DateTimeOffset.UtcNow);
         await using var history = await _history.OpenOneAsync(parsed, cancellationToken);
@@ -96,8 +97,8 @@ public sealed class StateCommand<T>(CommonOptions common, string path, Func<Json
         var state = new NamespaceStateReader<T>(agent, path, json(), answers => queryJournal(answers, parsed, cancellationToken));
         NodeName? onlyNode = parsed.GetValue(common.Node) is { } name ? CommonOptions.ParseNode(name) : null;
         var nodes = await state.ReadAsync(team.Namespace, onlyNode, at?.Time is { } time ? team.ClampStart(time, time) : null, cancellationToken);
-        var shown = nodes.Select(node => (node.Node, Answer: view.Filter(node.Answer, team)))
-            .Select(node => (node.Node, Answer: Select is null ? node.Answer : Select(parsed, node.Answer))).Where(node => !view.IsEmpty(node.Answer)).ToList();
+        var shown = nodes.Select(node => (node.Node, Result: view.Filter(node.Result, team)))
+            .Select(node => (node.Node, Result: Select is null ? node.Result : Select(parsed, node.Result))).Where(node => !view.IsEmpty(node.Result)).ToList();
 
         await using var output = StdoutStream.Buffered();
         foreach (var (index, (node, answer)) in shown.Index())

@@ -231,7 +231,7 @@ public sealed class AgentClient : IDisposable
         return new CommandException(code, $"the agent answered with HTTP status {(int)status}") { IsNotFound = status == HttpStatusCode.NotFound };
     }
 
-    /// <summary>The API server sends a Status object or plain text.</summary>
+    /// <summary>Extracts the error message from an API server's response, which is a Status object or plain text.</summary>
     private static string ReasonIn(byte[] body)
     {
         try

@@ -21,7 +21,7 @@ public sealed class SqliteClusterStoreTests : ClusterStoreContract
     }
 
     [Fact]
-    public async Task Of_two_processes_that_race_for_a_stream_one_wins_each_number()
+    public async Task Concurrent_writers_never_append_the_same_sequence_number()
     {
         const int Each = 100;
         using var other = Process.Start(new ProcessStartInfo(Environment.ProcessPath!,

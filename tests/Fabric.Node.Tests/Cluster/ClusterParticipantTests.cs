@@ -11,7 +11,7 @@ public sealed class ClusterParticipantTests
     private static readonly string Definition = File.ReadAllText(Path.Combine(AppContext.BaseDirectory, "crds", "journals.yaml"));
 
     [Fact]
-    public void Every_node_knows_why_the_store_refuses_what_its_one_writer_writes() => SimulatedLoop.Run(async time =>
+    public void Every_node_reports_why_the_store_rejects_the_leaders_writes() => SimulatedLoop.Run(async time =>
     {
         var api = new ObservedApi(time);
         api.Api.State.Load([Path.Combine(AppContext.BaseDirectory, "crds", "journalsegments.yaml")]);

@@ -47,14 +47,14 @@ public sealed class CniRequestTests
     [InlineData("\"network\":\"default\"", null)]
     [InlineData("\"network\":\"blue\"", "blue")]
     [InlineData("\"network\":\"blue\",\"ipam\":{}", "blue")]
-    public void The_virtual_network_is_the_key_network_and_absent_it_is_the_default_one(string members, string? network) =>
+    public void The_network_key_selects_a_virtual_network_and_is_optional(string members, string? network) =>
         Assert.Equal(network, Ok(Frame(With(members))).Configuration.VirtualNetwork?.Value);
 
     [Theory]
     [InlineData("\"network\":7", "network = 7")]
     [InlineData("\"network\":\"a b\"", "network = \"a b\"")]
     [InlineData("\"network\":\"blue\",\"ipam\":{\"type\":\"host-local\"}", "ipam.type = \"host-local\"")]
-    public void A_virtual_network_that_cannot_be_one_is_refused(string members, string named)
+    public void An_invalid_virtual_network_is_refused(string members, string named)
     {
         var error = Bad(Frame(With(members))).Error;
         Assert.Equal(CniErrorCode.InvalidConfiguration, error.Code);
@@ -97,7 +97,7 @@ public sealed class CniRequestTests
     }
 
     [Fact]
-    public void Addresses_follow_the_same_order()
+    public void Requested_addresses_have_the_same_precedence_as_the_mac()
     {
         const string argsCni = "\"args\":{\"cni\":{\"ips\":[\"10.0.0.3\"]}}";
         Assert.Equal("10.0.0.1", Ok(Frame(With(argsCni + ",\"runtimeConfig\":{\"ips\":[\"10.0.0.1\"]}"), args: "IP=10.0.0.2")).Configuration.Ips.Single().ToString());
@@ -176,7 +176,7 @@ public sealed class CniRequestTests
     [InlineData("", "invalid environment: CNI_COMMAND is missing")]
     [InlineData("VERSION", "invalid environment: CNI_COMMAND VERSION is answered by the binary")]
     [InlineData("FROB", "invalid environment: CNI_COMMAND 'FROB' is not one of ADD, DEL, CHECK, GC, STATUS, VERSION")]
-    public void A_command_that_is_not_the_agents_is_error_4(string command, string message) =>
+    public void A_command_that_the_agent_does_not_handle_is_error_4(string command, string message) =>
         AssertError(Frame(command: command), 4, message);
 
     [Theory]
@@ -186,7 +186,7 @@ public sealed class CniRequestTests
     [InlineData("null")]
     [InlineData("{\"cniVersion\":\"1.0.0\",\"name\":\"\\ud800\"}")]
     [InlineData("{\"cniVersion\":\"1.0.0\",}")]
-    public void What_is_no_json_object_is_error_6(string stdin) => Assert.Equal(CniErrorCode.Undecodable, Bad(Frame(stdin)).Error.Code);
+    public void Input_that_is_not_a_json_object_is_error_6(string stdin) => Assert.Equal(CniErrorCode.Undecodable, Bad(Frame(stdin)).Error.Code);
 
     [Theory]
     [InlineData("{\n \"ipam\": {\"type\": \"x\",}\n}", "line 2, column 23: ")]
@@ -205,7 +205,7 @@ public sealed class CniRequestTests
     [InlineData("""{"cniVersion":"0.0.9","name":"pods","type":"t"}""", "cniVersion '0.0.9' is not supported; ")]
     [InlineData("""{"cniVersion":"2.0.0","cniVersions":["2.0.0","0.0.9"],"name":"pods","type":"t"}""", "cniVersion '2.0.0' is not supported; ")]
     [InlineData("""{"cniVersions":["0.0.9","2.0.0"],"name":"pods","type":"t"}""", "cniVersion '2.0.0' is not supported; ")]
-    public void A_version_that_is_not_spoken_is_error_1(string stdin, string message)
+    public void An_unsupported_version_is_error_1(string stdin, string message)
     {
         var failed = Bad(Frame(stdin));
         Assert.Equal(CniErrorCode.IncompatibleVersion, failed.Error.Code);
@@ -218,7 +218,7 @@ public sealed class CniRequestTests
     [InlineData("", "[\"0.3.1\",\"0.2.0\"]", "0.3.1")]
     [InlineData("", "[]", "0.1.0")]
     [InlineData("0.2.0", "[\"1.0.0\"]", "0.2.0")]
-    public void The_settled_version_counts_and_else_the_highest_supported_of_the_list(string version, string versions, string expected) =>
+    public void The_negotiated_version_is_used_or_else_the_highest_supported_one_in_the_list(string version, string versions, string expected) =>
         Assert.Equal(expected, Ok(Frame(With($"\"cniVersions\":{versions}", version))).Configuration.CniVersion);
 
     [Theory]
@@ -264,7 +264,7 @@ public sealed class CniRequestTests
     public void No_ipam_means_that_fabric_assigns(string members) => Assert.Null(Ok(Frame(With(members))).Configuration.Ipam);
 
     [Fact]
-    public void Gc_reads_what_is_still_valid()
+    public void Gc_reads_the_valid_attachments()
     {
         var json = With("\"cni.dev/valid-attachments\":[{\"containerID\":\"a\",\"ifname\":\"eth0\"},{\"containerID\":\"b\",\"ifname\":\"net1\"}]");
         var request = Ok(Frame(json, "GC"));
@@ -282,7 +282,7 @@ public sealed class CniRequestTests
         "cni.dev/valid-attachments = {\"containerID\":\"\",\"ifname\":\"eth0\"} is invalid: it must be a list of {\"containerID\": …, \"ifname\": …}")]
     [InlineData("\"cni.dev/valid-attachments\":[7]",
         "cni.dev/valid-attachments = 7 is invalid: it must be a list of {\"containerID\": …, \"ifname\": …}")]
-    public void A_gc_without_a_sound_list_is_refused(string members, string message) => AssertError(Frame(With(members), "GC"), 7, message);
+    public void A_gc_without_a_well_formed_attachment_list_is_refused(string members, string message) => AssertError(Frame(With(members), "GC"), 7, message);
 
     [Fact]
     public void Status_needs_neither_container_nor_interface()
@@ -299,7 +299,7 @@ public sealed class CniRequestTests
     }
 
     [Fact]
-    public void Random_input_is_judged_and_never_throws() => Prop.ForAll(
+    public void Parsing_random_input_never_throws() => Prop.ForAll(
         ArbMap.Default.ArbFor<byte[]>(), ArbMap.Default.ArbFor<string>(), (bytes, text) =>
         {
             foreach (var command in (string[])["ADD", "DEL", "CHECK", "GC", "STATUS"])

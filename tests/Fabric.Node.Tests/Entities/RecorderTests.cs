@@ -67,7 +67,7 @@ public sealed class RecorderTests
     }
 
     [Fact]
-    public void A_gap_of_flows_states_what_is_programmed()
+    public void A_gap_in_the_flow_history_records_the_programmed_flows()
     {
         var recorder = new FlowRecorder();
         var flow = new EntitySpec<FlowRecorder.State>(recorder).Given(Changed([], [3, 1]));
@@ -91,7 +91,7 @@ public sealed class RecorderTests
     }
 
     [Fact]
-    public void The_agents_life_remembers_its_last_start()
+    public void The_agent_lifecycle_keeps_the_last_start()
     {
         var entity = new AgentLifecycle();
         var life = new EntitySpec<AgentLifecycle.State>(entity);

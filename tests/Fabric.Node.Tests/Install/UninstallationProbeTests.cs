@@ -8,7 +8,7 @@ namespace Fabric.Node.Tests;
 public sealed class UninstallationProbeTests
 {
     [Fact]
-    public async Task It_succeeds_only_once_nothing_is_left()
+    public async Task The_probe_succeeds_only_after_cleanup_is_complete()
     {
         using var port = new ReservedPort();
         var address = port.EndPoint;

@@ -27,7 +27,7 @@ public sealed class PodEventsTests
     });
 
     [Fact]
-    public void A_command_in_an_event_runs_where_kubectl_does() => Run(async (events, api, time) =>
+    public void An_event_suggests_commands_as_kubectl_fabric() => Run(async (events, api, time) =>
     {
         events.Answered(Call(7, "there is no network 'blue'; there is none, fabric network create makes one; the fabric agent says so"));
         var told = await OnlyAsync(api, time, e => e.Count == 1);
@@ -36,7 +36,7 @@ public sealed class PodEventsTests
     });
 
     [Fact]
-    public void What_is_repeated_each_second_is_one_event_that_is_written_now_and_then() => Run(async (events, api, time) =>
+    public void A_repeated_failure_is_one_event_with_throttled_updates() => Run(async (events, api, time) =>
     {
         for (var i = 0; i < 600; i++)
         {
@@ -50,7 +50,7 @@ public sealed class PodEventsTests
     });
 
     [Fact]
-    public void Try_again_later_is_told_only_when_it_lasts() => Run(async (events, api, time) =>
+    public void Try_again_later_is_reported_only_if_it_persists() => Run(async (events, api, time) =>
     {
         events.Answered(Call(11, "the agent is starting"));
         await Task.Delay(TimeSpan.FromSeconds(20), time);
@@ -67,7 +67,7 @@ public sealed class PodEventsTests
     });
 
     [Fact]
-    public void A_detachment_is_told_when_it_lasts() => Run(async (events, api, time) =>
+    public void A_stuck_detachment_is_reported() => Run(async (events, api, time) =>
     {
         for (var i = 0; i < 7; i++)
         {
@@ -81,7 +81,7 @@ public sealed class PodEventsTests
     });
 
     [Fact]
-    public void An_api_that_is_away_gets_it_later_and_a_lost_answer_makes_no_second_event() => Run(async (events, api, time) =>
+    public void An_event_is_retried_after_an_api_outage_and_not_duplicated_after_a_lost_response() => Run(async (events, api, time) =>
     {
         for (var i = 0; i < 6; i++)
             api.Faults.Enqueue(ApiFault.Unreachable);
@@ -111,7 +111,7 @@ public sealed class PodEventsTests
     });
 
     [Fact]
-    public void Another_agent_goes_on_with_the_event_that_is_there_and_one_that_ran_out_is_made_anew() => Run(async (events, api, time) =>
+    public void A_restarted_agent_updates_the_existing_event_and_recreates_an_expired_one() => Run(async (events, api, time) =>
     {
         events.Answered(Call(101, "first"));
         var first = await OnlyAsync(api, time, e => e.Count == 1);
@@ -127,7 +127,7 @@ public sealed class PodEventsTests
     });
 
     [Fact]
-    public void What_does_not_fit_is_dropped_oldest_first_and_counted() => Run(async (events, api, time) =>
+    public void On_overflow_the_oldest_events_are_dropped_and_counted() => Run(async (events, api, time) =>
     {
         api.Faults.Enqueue(ApiFault.Unreachable);
         for (var i = 0; i < PodEvents.MaxSeries + 10; i++)

@@ -9,7 +9,8 @@ public sealed class OptionReviewTests
 {
     private const string Services = "10.96.0.0/12,fd00:96::/112";
 
-    private static readonly ObservedClusterSettings s_cluster = new(ServiceRanges: [Cidr.Parse("10.96.0.0/16"), Cidr.Parse("fd00:96::/112"), Cidr.Parse("10.7.0.0/24")]);
+    private static readonly ObservedClusterSettings s_cluster =
+        new(ServiceRanges: [Cidr.Parse("10.96.0.0/16"), Cidr.Parse("fd00:96::/112"), Cidr.Parse("10.7.0.0/24")]);
 
     [Theory]
     [InlineData("overlay=geneve")]
@@ -31,7 +32,7 @@ public sealed class OptionReviewTests
     }
 
     [Fact]
-    public void A_change_that_cuts_nothing_off_is_applied()
+    public void A_non_disruptive_change_is_applied()
     {
         var (state, geneve) = (Running(), Parse("overlay=geneve"));
 
@@ -86,7 +87,8 @@ public sealed class OptionReviewTests
         var given = changes.Split(' ', StringSplitOptions.RemoveEmptyEntries).Select(c => c.Split('=', 2)).ToDictionary(c => c[0], c => c[1]);
         given.TryAdd("service-cidr", Services);
         errors ??= [];
-        return new NodeOptionsParser(RawOptions.Merge(given, new Dictionary<string, string>(), new Dictionary<string, string>(), "", errors), errors).Parse("a")!;
+        return new NodeOptionsParser(
+            RawOptions.Merge(given, new Dictionary<string, string>(), new Dictionary<string, string>(), "", errors), errors).Parse("a")!;
     }
 
     private static BridgeEvent.BridgeConfigured BridgeOf(NodeOptions options) =>

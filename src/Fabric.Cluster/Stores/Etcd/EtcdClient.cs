@@ -152,7 +152,7 @@ internal sealed class EtcdClient : IDisposable
         return response;
     }
 
-    /// <summary>A login is slower than a request, so it may take this member's whole share of the deadline.</summary>
+    /// <summary>Gets the auth token. A login is slower than a request, so it may take this member's whole share of the deadline.</summary>
     private async Task<string> GetTokenAsync(EtcdEndpoint endpoint, CancellationToken callTimeout, CancellationToken cancellationToken)
     {
         var share = _deadline / MemberCount;

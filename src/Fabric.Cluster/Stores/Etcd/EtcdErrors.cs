@@ -56,7 +56,7 @@ internal static class EtcdErrors
             : new EtcdException(member, status.Detail, FaultOf(status.StatusCode), IsRefused(status.StatusCode));
     }
 
-    /// <summary>The reason with which a member cancelled a watch.</summary>
+    /// <summary>Translates the reason for which a member cancelled a watch.</summary>
     public static EtcdException FromWatchCancel(EtcdEndpoint member, string reason)
     {
         var (text, fault) = Find(reason) ?? (reason, EtcdFault.Member);

@@ -17,7 +17,7 @@ internal sealed class EtcdHeads(EtcdClient client, EtcdKeys keys)
 
     /// <summary>Replaces the expected head, if it is still the stored one.</summary>
     /// <returns>Whether the write succeeded, and the current head.</returns>
-    public async Task<(bool Done, VersionedHead Now)> UpdateAsync(
+    public async Task<(bool Succeeded, VersionedHead Current)> UpdateAsync(
         PersistenceId stream, VersionedHead expected, EtcdHead updated, RequestOp? extra, CancellationToken cancellationToken)
     {
         var key = keys.Head(stream);
@@ -44,5 +44,6 @@ internal sealed class EtcdHeads(EtcdClient client, EtcdKeys keys)
         : new VersionedHead(EtcdHead.Empty, 0);
 }
 
+/// <summary>A stream's head, with the etcd revision for compare-and-set.</summary>
 /// <param name="ModRevision">0: there is no head yet.</param>
 internal sealed record VersionedHead(EtcdHead Head, long ModRevision);

@@ -25,6 +25,7 @@ internal sealed record EtcdHead(
     public StreamHead ToStreamHead(PersistenceId stream) => new(stream, Last, Last == 0 ? null : CommitId.Parse(Commit), SnapshotNr);
 }
 
+/// <summary>A head's reference to its snapshot.</summary>
 /// <param name="Digest">The beginning of the content's SHA-256; part of its keys.</param>
 /// <param name="Parts">The number of keys that it is split into, because etcd limits a request to 1.5 MiB.</param>
 internal sealed record EtcdSnapshotRef(long SequenceNr, string Manifest, ulong Hlc, uint Crc32C, string Digest, int Parts);
@@ -44,7 +45,7 @@ internal sealed record EtcdStoredEvent(
     ImmutableArray<string>? Object,
     [property: JsonConverter(typeof(RawJsonConverter))] ReadOnlyMemory<byte> Payload);
 
-/// <summary>JSON inside JSON that must come back exactly as it was, because a checksum covers it.</summary>
+/// <summary>Preserves embedded JSON byte for byte, because a checksum covers it.</summary>
 internal sealed class RawJsonConverter : JsonConverter<ReadOnlyMemory<byte>>
 {
     public override ReadOnlyMemory<byte> Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options)
@@ -127,11 +128,11 @@ internal static class EtcdRecords
         }
     }
 
-    /// <summary>A line with the duration in milliseconds, then the value as it is.</summary>
+    /// <summary>Encodes a lease as a line with the duration in milliseconds, followed by the value.</summary>
     public static byte[] EncodeLease(ReadOnlyMemory<byte> value, TimeSpan duration) =>
         [.. Encoding.ASCII.GetBytes(FormattableString.Invariant($"{(long)duration.TotalMilliseconds}\n")), .. value.Span];
 
-    /// <summary>A record in a format that this version does not know has no duration, so it counts as expired at once.</summary>
+    /// <summary>Decodes a lease. A record in an unknown format has no duration, so it counts as expired at once.</summary>
     public static Lease DecodeLease(string name, KeyValue row)
     {
         var value = row.Value.Memory;

@@ -5,7 +5,7 @@ namespace Fabric.Cluster;
 
 /// <summary>All watches of a store: one request for the commits of all streams, one for each watch of leases.</summary>
 /// <remarks>
-/// A node watches the <c>singleton</c> lease or, while it holds that, the nodes' leases: two requests, whatever the number
+/// A node watches the <c>singleton</c> lease or, while it is the leader, the nodes' leases. So it needs two requests, whatever the number
 /// of streams and nodes. Used on the store's event loop.
 /// </remarks>
 internal sealed class EtcdWatches(EtcdClient client, TimeProvider time, EtcdKeys keys)
@@ -21,7 +21,7 @@ internal sealed class EtcdWatches(EtcdClient client, TimeProvider time, EtcdKeys
 
     public void RemoveCommitWatch(EtcdWatch watch) => _commits.Remove(watch);
 
-    /// <summary>Every interruption ends the watch with an exception.</summary>
+    /// <summary>Starts a lease watch. Any interruption ends it with an exception.</summary>
     public EtcdLeaseWatch AddLeaseWatch(ByteString begin, ByteString end, long fromRevision, CancellationToken lifetime)
     {
         var feed = new EtcdFeed(client, time, begin, end, failsOnInterruption: true);
@@ -72,7 +72,7 @@ internal sealed class EtcdWatches(EtcdClient client, TimeProvider time, EtcdKeys
             await RunAsync(feed, stop.Token);
     }
 
-    /// <summary>If a feed fails in an unforeseen way, its watches get the failure.</summary>
+    /// <summary>Runs a feed. After an unexpected exception, fails its watches and restarts it.</summary>
     private static async Task RunAsync(EtcdFeed feed, CancellationToken cancellationToken)
     {
         while (!cancellationToken.IsCancellationRequested)

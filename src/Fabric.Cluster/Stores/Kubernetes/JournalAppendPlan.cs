@@ -10,6 +10,7 @@ internal sealed record JournalAppendPlan(int MergedSegments, ImmutableArray<Stor
 {
     private const int CommitOverhead = 100;
 
+    /// <summary>Adds a commit to the tail (the commits in the Journal object itself), and spills any overflow to segments (separate objects).</summary>
     public static JournalAppendPlan For(JournalSpec head, StoredCommit next, JournalSizes sizes)
     {
         var size = JournalRecords.StoredBytes(next);

@@ -28,7 +28,7 @@ internal sealed class JournalNames(string ns, string cluster)
 
     public string Cluster => cluster;
 
-    /// <summary>At most 63 characters, so that it is also a valid label value.</summary>
+    /// <summary>The Journal object's name. It has at most 63 characters, so that it is also a valid label value.</summary>
     public string Journal(PersistenceId stream) => Name($"{cluster}-{stream.Value}", $"{cluster}\0{stream.Value}");
 
     public string Segment(PersistenceId stream, SegmentRef segment) =>

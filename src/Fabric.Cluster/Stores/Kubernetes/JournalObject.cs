@@ -42,10 +42,12 @@ internal sealed record JournalSpec(
     public long TailFirst => Tail.IsEmpty ? Last + 1 : Tail[0].First;
 }
 
+/// <summary>A reference to a segment, which is a separate object with older commits.</summary>
 /// <param name="Bytes">Its size as it is stored.</param>
 /// <param name="Digest">The end of its object's name (<see cref="JournalNames"/>).</param>
 internal sealed record SegmentRef(long First, long Last, int Bytes, string Digest);
 
+/// <summary>A reference to a snapshot, which is stored in separate objects.</summary>
 /// <param name="Parts">The number of objects that it is split into.</param>
 /// <param name="Digest">Part of their names.</param>
 internal sealed record SnapshotRef(long SequenceNr, string Manifest, string Hlc, uint Crc32C, int Parts, string Digest);

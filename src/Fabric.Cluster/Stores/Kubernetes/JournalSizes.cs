@@ -15,8 +15,8 @@ public sealed record JournalSizes(int TailBytes, int KeptBytes, int SegmentBytes
     public bool IsCompact { get; init; }
 
     /// <summary>
-    /// A rollout writes to the membership for every node, and each write is sent to every node. So that journal is compact, although an append then
-    /// takes four requests.
+    /// Returns a stream's limits. The membership journal is compact, because a rollout writes to it for every node, and each write is sent to every node.
+    /// The cost is four requests for each append.
     /// </summary>
     internal JournalSizes For(PersistenceId stream) =>
         stream.Kind == Membership.PersistenceKind ? this with { IsCompact = true, KeptBytes = 0, SegmentBytes = SegmentBytes / 2 } : this;

@@ -14,8 +14,8 @@ namespace Fabric.Cluster;
 /// server's storage, not from its cache. One watch of all journals feeds all stream watches; each watch of leases is a request of its own.
 /// </para>
 /// <para>
-/// A call ends within <see cref="CallTimeout"/>, a lease's write within <see cref="LeaseWriteTimeout"/>. Connections are opened on first use. All work runs on the
-/// store's event loop, so that decoding a large response does not block the caller's.
+/// A call ends within <see cref="CallTimeout"/>, a lease's write within <see cref="LeaseWriteTimeout"/>. Connections are opened on first use.
+/// All work runs on the store's event loop, so that decoding a large response does not block the caller's.
 /// </para>
 /// </remarks>
 public sealed class KubernetesClusterStore : IClusterStore
@@ -233,8 +233,8 @@ public sealed class KubernetesClusterStore : IClusterStore
     }
 
     /// <summary>Makes room in the tail for a commit.</summary>
-    /// <returns>The new head; or IsWritten false if the known head is stale and must be read again.</returns>
-    private async Task<(bool IsWritten, JournalSpec Moved)> SpillAsync(
+    /// <returns>The new head; or IsWritten false if the cached head is stale and must be read again.</returns>
+    private async Task<(bool IsWritten, JournalSpec Head)> SpillAsync(
         PersistenceId stream, CachedJournal cached, StoredCommit commit, CancellationToken cancellationToken)
     {
         var head = cached.Head;
@@ -262,7 +262,7 @@ public sealed class KubernetesClusterStore : IClusterStore
 
     /// <summary>Reads this journal, then joins the feed of all journals.</summary>
     /// <remarks>No change is missed: the feed either has a later version cached, or will deliver it.</remarks>
-    private async Task<(JournalWatch Watch, CachedJournal Known)> BeginWatchAsync(PersistenceId stream, CancellationToken cancellationToken)
+    private async Task<(JournalWatch Watch, CachedJournal Journal)> BeginWatchAsync(PersistenceId stream, CancellationToken cancellationToken)
     {
         var cached = await _journals.ReadAsync(stream, cancellationToken);
         return (_feed.Add(_names.Journal(stream)), cached);

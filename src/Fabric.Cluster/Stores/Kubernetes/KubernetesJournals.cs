@@ -59,7 +59,7 @@ internal sealed class KubernetesJournals(IKubernetesApi api, JournalNames names,
     /// <summary>Replaces the cached head, if it is still the stored one.</summary>
     /// <returns>Whether the write succeeded, and the current head.</returns>
     /// <exception cref="KubernetesException">The write failed although the cached head is still stored, or its outcome is unknown.</exception>
-    public async Task<(bool Done, CachedJournal Now)> UpdateAsync(
+    public async Task<(bool Succeeded, CachedJournal Current)> UpdateAsync(
         PersistenceId stream, CachedJournal cached, JournalSpec updated, CancellationToken cancellationToken)
     {
         _heads.Remove(stream);
@@ -81,8 +81,9 @@ internal sealed class KubernetesJournals(IKubernetesApi api, JournalNames names,
             // The journal is unchanged, so a quota or a webhook rejected the write. It would reject an immediate retry too.
             if (latest.Version == cached.Version)
                 throw;
-            // Previous may name a large snapshot that has no parts to delete yet. The retry names it again.
-            DropUnused(stream, cached.Version, PartsOnlyIn(stream, updated with { Previous = null }, latest.Head), latest, maySweep: !IsLarge(latest.Head));
+            // Skip Previous: it may refer to a large snapshot whose parts are not uploaded yet, and the retry refers to it again.
+            DropUnused(stream, cached.Version, PartsOnlyIn(stream, updated with { Previous = null }, latest.Head), latest,
+                maySweep: !IsLarge(latest.Head));
             return (false, latest);
         }
         catch (Exception e) when (e is KubernetesException or OperationCanceledException)
@@ -90,7 +91,8 @@ internal sealed class KubernetesJournals(IKubernetesApi api, JournalNames names,
             RecordFailedWrite(stream, cached.Version);
             throw;
         }
-        DropUnused(stream, cached.Version, PartsOnlyIn(stream, cached.Head, updated), latest, maySweep: updated.Last == cached.Head.Last || !IsLarge(updated));
+        DropUnused(stream, cached.Version, PartsOnlyIn(stream, cached.Head, updated), latest,
+            maySweep: updated.Last == cached.Head.Last || !IsLarge(updated));
         return (true, latest);
     }
 
@@ -133,7 +135,10 @@ internal sealed class KubernetesJournals(IKubernetesApi api, JournalNames names,
         _failedVersions[stream] = version;
     }
 
-    /// <summary>A sweep downloads all parts. In a large stream it therefore follows only the rare writes that append nothing, such as a snapshot.</summary>
+    /// <summary>
+    /// Whether the stream is too large to sweep for orphaned parts after an append. A sweep downloads all parts, so it then runs only after the rare
+    /// writes that append nothing, such as a snapshot.
+    /// </summary>
     private static bool IsLarge(JournalSpec head) => head.Snapshot is { Parts: > 1 } || head.Segments.Sum(segment => (long)segment.Bytes) > 256 << 10;
 
     private ImmutableArray<(bool IsSegment, string Name)> PartsOnlyIn(PersistenceId stream, JournalSpec head, JournalSpec other) =>

@@ -99,7 +99,7 @@ internal sealed class KubernetesSnapshots(KubernetesJournals journals, JournalPa
         return latest.Head.Snapshot == reference;
     }
 
-    /// <summary>First announces the snapshot in <see cref="JournalSpec.Previous"/>, so that concurrent appends don't make its parts garbage.</summary>
+    /// <summary>Saves a large snapshot after announcing it in <see cref="JournalSpec.Previous"/>, so that concurrent appends don't orphan its parts.</summary>
     private async Task<bool> SaveLargeAsync(Snapshot snapshot, CachedJournal cached, CancellationToken cancellationToken)
     {
         var (stream, split) = (snapshot.Stream, parts.Split(snapshot, cached.Version));

@@ -50,7 +50,7 @@ public sealed class DeclinedCreationTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_snapshot_is_not_referred_to_until_it_is_there()
+    public async Task A_journal_refers_to_a_snapshot_only_after_it_is_stored()
     {
         Assert.IsType<AppendOutcome.Appended>(await _store.AppendAsync(_appends.Next(A, 0), default));
         _server.Faults.DeclineCreation("journalsnapshots");

@@ -58,7 +58,8 @@ internal sealed class ArchivedNodeRig : TimeProvider, IAsyncDisposable
     public static async Task<string> DescribeAsync(string journal, DateTimeOffset since, DateTimeOffset until)
     {
         await using var history = await NodeHistory.OpenAsync(journal, default);
-        var (first, last) = (await history.StateAtAsync(new EventBound(null, since), default), await history.StateAtAsync(new EventBound(null, until), default));
+        var (first, last) =
+            (await history.StateAtAsync(new EventBound(null, since), default), await history.StateAtAsync(new EventBound(null, until), default));
         var events = await history.ReadEnvelopesAsync(first.Moment.Ordering, last.Moment.Ordering, default).ToListAsync();
         var flows = await history.Journal.ReadTextsAsync([.. ReferencedTextIds.Of(first.State).Union(ReferencedTextIds.Of(last.State))], default);
         var traffic = TrafficReader.Read(TrafficFile.PathForJournal(journal), new NodeName("n"), new TrafficQuery(since, until, TrafficFilter.All), default);

@@ -16,7 +16,8 @@ public sealed class VSwitchConfigurationTests
     {
         var frame = new CniRequestFrame("ADD", "c0ffee", "/run/netns/x", "eth0", "", "/opt/cni/bin", CniNetNs.Attached,
             Encoding.UTF8.GetBytes($$"""{"name": "pods", "type": "{{type}}", "mtu": 1500, "isDefaultGateway": true}"""));
-        var read = Assert.IsType<CniParseResult.Parsed>(CniRequest.Parse(frame, new CorrelationId("c1"), new VSwitchConfigurationReader())).Request.Configuration;
+        var read = Assert.IsType<CniParseResult.Parsed>(
+            CniRequest.Parse(frame, new CorrelationId("c1"), new VSwitchConfigurationReader())).Request.Configuration;
         Assert.Equal((mtuBytes, isDefaultGateway), (read.MtuBytes, read.IsDefaultGateway));
     }
 }

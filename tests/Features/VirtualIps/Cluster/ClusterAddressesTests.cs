@@ -197,7 +197,8 @@ public sealed class ClusterAddressesTests
         foreach (var index in new[] { _state.Index, stored.Index })
         {
             Assert.True(index.ByAge.SequenceEqual(_state.Quarantined.Select(r => (r.Value.Since, r.Key)).OrderBy(r => r.Since)), when);
-            Assert.True(index.QuarantinedFor(Holder("s0", "another")).SequenceEqual(_state.Quarantined.Where(r => r.Value.Holder.Name == "s0").Select(r => r.Key)), when);
+            Assert.True(index.QuarantinedFor(Holder("s0", "another"))
+                .SequenceEqual(_state.Quarantined.Where(r => r.Value.Holder.Name == "s0").Select(r => r.Key)), when);
             Assert.True(index.BySharingKey["k0"].SequenceEqual(_state.Held.Where(h => h.Value[0].Sharing?.Key == "k0").Select(h => h.Key)), when);
         }
 
@@ -209,7 +210,8 @@ public sealed class ClusterAddressesTests
     private string Pool(string name, params string[] ranges) => Do(new Command.SetPool(name, [.. ranges.Select(r => AddressRange.Parse(r))]));
 
     private string Give(string name, bool isV6 = false, ImmutableArray<string>? pools = null, string? wished = null, AddressSharing? sharing = null,
-        string? uid = null) => Do(new Command.AllocateIp(Holder(name, uid), isV6, pools ?? ["a", "b"], wished is null ? null : IpAddress.Parse(wished), null, sharing));
+        string? uid = null) =>
+        Do(new Command.AllocateIp(Holder(name, uid), isV6, pools ?? ["a", "b"], wished is null ? null : IpAddress.Parse(wished), null, sharing));
 
     private string Return(string name, string address) => Do(new Command.ReleaseIp(Holder(name), IpAddress.Parse(address), "it is gone"));
 

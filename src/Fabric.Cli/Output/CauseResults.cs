@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Text.Json.Serialization;
 using Fabric.History;
 using Fabric.Messages;
 
@@ -9,16 +10,21 @@ namespace Fabric.Cli;
 /// <param name="Others">The number of additional causes whose flows match, but are omitted.</param>
 /// <param name="Drift">The event that reported the flow as differing from the programmed flows.</param>
 internal sealed record ExplainFlowResult(
-    string Asked, ImmutableArray<FlowFinding> Flows, int Others, string? Remark, CauseLink? Drift, AsOfInfo? AsOf) : IPointInTimeResult;
+    [property: JsonPropertyName("asked")] string Asked, ImmutableArray<FlowFinding> Flows, [property: JsonPropertyName("others")] int Others,
+    string? Remark, CauseLink? Drift, AsOfInfo? AsOf) : IPointInTimeResult;
 
 /// <summary>The result of <c>fabric explain port</c>.</summary>
-internal sealed record ExplainPortResult(string Asked, ImmutableArray<PortFinding> Ports, AsOfInfo? AsOf) : IPointInTimeResult;
+internal sealed record ExplainPortResult(
+    [property: JsonPropertyName("asked")] string Asked, ImmutableArray<PortFinding> Ports, AsOfInfo? AsOf) : IPointInTimeResult;
 
 /// <summary>The result of <c>fabric explain ip</c>.</summary>
 internal sealed record ExplainAddressResult(IpAddress Address, ImmutableArray<AddressFinding> Findings, AsOfInfo? AsOf) : IPointInTimeResult;
 
 /// <summary>The owners of an address over time.</summary>
-internal sealed record IpHistoryResult(IpAddress Address, ImmutableArray<AddressAllocationPeriod> Holders, AsOfInfo? AsOf) : IPointInTimeResult;
+internal sealed record IpHistoryResult(
+    IpAddress Address, [property: JsonPropertyName("holders")] ImmutableArray<AddressAllocationPeriod> Holders, AsOfInfo? AsOf) : IPointInTimeResult;
 
 /// <summary>The attempts to attach and detach a pod's interfaces.</summary>
-internal sealed record PodTimelineResult(string Asked, ImmutableArray<TimelineAttempt> Runs, AsOfInfo? AsOf) : IPointInTimeResult;
+internal sealed record PodTimelineResult(
+    [property: JsonPropertyName("asked")] string Asked, [property: JsonPropertyName("runs")] ImmutableArray<TimelineAttempt> Runs,
+    AsOfInfo? AsOf) : IPointInTimeResult;
